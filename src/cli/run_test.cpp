@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <sstream>
 
+#include "cli/source_commit.hpp"
 #include "cli/testing.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "runtime/files.hpp"
@@ -136,7 +137,10 @@ TEST(CommandLine, a_generated_key_is_one_that_the_configuration_takes) {
 }
 
 TEST(CommandLine, versions_and_topics_are_shown) {
-    EXPECT_EQ(grapevine({"version"}).out, "grapevine " GRAPEVINE_VERSION "\n");
+    const std::string commit(source_commit());
+    EXPECT_EQ(
+        grapevine({"version"}).out,
+        "grapevine " GRAPEVINE_VERSION + (commit.empty() ? "" : " (commit " + commit + ")") + "\n");
     EXPECT_EQ(grapevine({"--version"}).out, "grapevine " GRAPEVINE_VERSION "\n");
     EXPECT_NE(grapevine({"help", "exit-codes"}).out.find("  3  no daemon"), std::string::npos);
     EXPECT_EQ(grapevine({"help", "record", "set"}).out, grapevine({"record", "set", "-h"}).out);

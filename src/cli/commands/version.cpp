@@ -1,4 +1,7 @@
+#include <fmt/core.h>
+
 #include "cli/command.hpp"
+#include "cli/source_commit.hpp"
 
 namespace grapevine::cli {
 
@@ -8,8 +11,13 @@ struct Version : JsonCommand {
     using JsonCommand::JsonCommand;
 
     Attempt<void> run() override {
-        return print(json::object{{"version", GRAPEVINE_VERSION}},
-                     [](auto&, auto&) { return std::string("grapevine " GRAPEVINE_VERSION "\n"); });
+        json::object version{{"version", GRAPEVINE_VERSION}};
+        std::string line = "grapevine " GRAPEVINE_VERSION;
+        if (!source_commit().empty()) {
+            version["commit"] = source_commit();
+            line += fmt::format(" (commit {})", source_commit());
+        }
+        return print(version, [&](auto&, auto&) { return line + "\n"; });
     }
 };
 

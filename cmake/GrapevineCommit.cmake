@@ -1,0 +1,27 @@
+# Defines grapevine::cli::source_commit() in a library of its own, so that a new commit compiles
+# one line and nothing else.
+function(grapevine_commit)
+  set(commit "")
+  if(EXISTS ${CMAKE_SOURCE_DIR}/.git)
+    set(in_clone WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_STRIP_TRAILING_WHITESPACE)
+    execute_process(COMMAND git rev-parse --short HEAD OUTPUT_VARIABLE commit ${in_clone})
+    # This file grows with each commit and checkout.
+    execute_process(COMMAND git rev-parse --path-format=absolute --git-path logs/HEAD
+                    OUTPUT_VARIABLE log ${in_clone})
+    if(EXISTS "${log}")
+      set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${log})
+    endif()
+  endif()
+  set(made ${CMAKE_CURRENT_BINARY_DIR}/source_commit.cpp)
+  file(CONFIGURE OUTPUT ${made} @ONLY CONTENT [[
+#include "cli/source_commit.hpp"
+
+std::string_view grapevine::cli::source_commit() {
+    return "@commit@";
+}
+]])
+  add_library(gv_commit STATIC ${made})
+  target_link_libraries(gv_commit PUBLIC gv_flags)
+  target_link_libraries(gv_cli PUBLIC gv_commit)
+endfunction()
+grapevine_commit()
