@@ -8,8 +8,9 @@ target_compile_options(gv_flags INTERFACE
   -Wno-missing-field-initializers)
 target_compile_definitions(gv_flags INTERFACE
   GRAPEVINE_VERSION="${PROJECT_VERSION}"
-  BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED
-  SPDLOG_FMT_EXTERNAL)
+  BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
+# A fused multiply-add rounds once, not twice: the same seed would give another trace.
+target_compile_options(gv_flags INTERFACE -ffp-contract=off)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ 12 destroys temporaries of awaited expressions twice; see docs/decisions.
   target_compile_options(gv_flags INTERFACE -fno-coroutines)

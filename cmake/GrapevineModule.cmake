@@ -81,11 +81,13 @@ function(grapevine_test program)
   endif()
 endfunction()
 
-# grapevine_unity(VARIABLE TARGET SOURCE...): with GRAPEVINE_UNITY the sources of a folder are
-# compiled together, in files of includes in the build folder, because four fifths of the time to
-# compile one alone go into headers that all include. VARIABLE becomes what TARGET is to be made of.
+# grapevine_unity(VARIABLE TARGET SOURCE...): sources are compiled together, in files of includes in
+# the build folder, because four fifths of the time to compile one alone go into headers and
+# templates that all use. VARIABLE becomes what TARGET is to be made of. GRAPEVINE_UNITY is
+#   module  up to 64 sources of the target at once: the least work for a whole build
+#   folder  up to 24 sources of one folder: a third more work, but less after an edit
 #
-# A large folder is divided by a hash of the names, so that a new file joins one group and leaves
+# More sources are divided by a hash of the names, so that a new file joins one group and leaves
 # the others as they are. The includes are relative to src/, so that ccache knows a group again in
 # another checkout.
 function(grapevine_unity variable target)
@@ -97,7 +99,13 @@ function(grapevine_unity variable target)
   set(folders)
   foreach(source ${ARGN})
     cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} NORMALIZE)
-    cmake_path(GET source PARENT_PATH folder)
+    if(GRAPEVINE_UNITY STREQUAL "folder")
+      cmake_path(GET source PARENT_PATH folder)
+      set(most 24)
+    else()
+      set(folder ${CMAKE_SOURCE_DIR}/src/${target})
+      set(most 64)
+    endif()
     list(APPEND folders ${folder})
     list(APPEND sources_of_${folder} ${source})
   endforeach()
@@ -106,7 +114,7 @@ function(grapevine_unity variable target)
   foreach(folder ${folders})
     list(LENGTH sources_of_${folder} count)
     set(groups 1)
-    while(groups LESS 16 AND count GREATER 24)
+    while(groups LESS 16 AND count GREATER most)
       math(EXPR groups "${groups} * 2")
       math(EXPR count "${count} / 2")
     endwhile()

@@ -16,9 +16,9 @@
 namespace grapevine::cli {
 namespace {
 
-constexpr std::chrono::milliseconds kRetryPause(500);
+constexpr std::chrono::milliseconds kRegisterPause(500);
 /// The daemon sends something every 15 seconds.
-constexpr Duration kSilenceMax = std::chrono::seconds(40);
+constexpr Duration kHoldSilenceMax = std::chrono::seconds(40);
 constexpr int kSignalBase = 128;  ///< As shells report the signal that ended a program.
 
 /// Not before Linux 5.3, and not in some containers.
@@ -84,10 +84,10 @@ private:
                 if (line == "data: {}" && event == "drain") drained_();
                 return !stop.stop_requested() && event != "ended";
             };
-            const auto held = remote_.stream(service_path(id_) + "/hold", kSilenceMax, on_line);
+            const auto held = remote_.stream(service_path(id_) + "/hold", kHoldSilenceMax, on_line);
             is_lost_ = !held && held.error().code == ExitCode::not_found;
             if (stop.stop_requested()) return;
-            std::this_thread::sleep_for(kRetryPause);
+            std::this_thread::sleep_for(kRegisterPause);
             if (!stop.stop_requested()) (void)put();
         }
     }
@@ -174,7 +174,7 @@ private:
         while (clock.now() < end) {
             const auto removed = remote.remove(service_path(id_));
             if (removed || removed.error().code != ExitCode::unreachable) return;
-            std::this_thread::sleep_for(kRetryPause);
+            std::this_thread::sleep_for(kRegisterPause);
         }
     }
 

@@ -12,7 +12,7 @@ namespace {
 
 constexpr Duration kRetryPause = std::chrono::seconds(1);
 
-Refusal no_answer() {
+Refusal disk_is_silent() {
     return {Refusal::Code::unavailable, "the disk that holds the state does not answer",
             "it may be written later; check the disk, and what it is mounted from", ""};
 }
@@ -134,7 +134,7 @@ void Writes::when_written(std::move_only_function<void(Outcome<void>)> done) {
     const auto wanted = std::exchange(change_, nullptr);
     if (!wanted) return done({});
     if (wanted->open == 0) return done(wanted->outcome);
-    if (is_late_) return done(std::unexpected(no_answer()));
+    if (is_late_) return done(std::unexpected(disk_is_silent()));
     wanted->done = std::move(done);
     std::erase_if(waiting_, [](const auto& waiting) { return waiting.expired(); });
     waiting_.push_back(wanted);
@@ -171,9 +171,9 @@ void Writes::release() {
 /// The disk does not answer.
 void Writes::give_up() {
     is_late_ = true;
-    if (!failure_) runtime::log::error("store", "{}: {}", overlay_, describe(no_answer()));
-    failure_ = no_answer();
-    refuse_waiting(no_answer());
+    if (!failure_) runtime::log::error("store", "{}: {}", overlay_, describe(disk_is_silent()));
+    failure_ = disk_is_silent();
+    refuse_waiting(disk_is_silent());
     if (has_begun_) release();
 }
 
