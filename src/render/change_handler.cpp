@@ -1,5 +1,6 @@
 #include <fmt/core.h>
 
+#include "render/causes.hpp"
 #include "render/handler.hpp"
 #include "render/model.hpp"
 #include "render/mutant.hpp"
@@ -39,6 +40,11 @@ std::string fingerprint_of(json::object lists) {
     return fmt::format("{:016x}", hash_of(to_json(std::move(lists))));
 }
 
+std::string_view last_line(std::string_view output) {
+    output = output.substr(0, output.find_last_not_of(" \r\n") + 1);
+    return output.substr(output.rfind('\n') + 1);
+}
+
 class ChangeHandler final : public Handler {
 public:
     ChangeHandler(Context& context, const HandlerSpec& spec, Feed& feed, const json::value& saved)
@@ -54,6 +60,7 @@ public:
     void note(const Change& change) override {
         if (!concerns(change, spec_.reads)) return;
         pace_.note_change(context_.moment.now);
+        causes_.note(change);
     }
 
 private:
@@ -84,6 +91,7 @@ private:
             return false;
         }
         pace_.clear();
+        cause_ = causes_.take();
         fingerprint_ = fingerprint_of(*found);
         present_ = *std::move(found);
         if (!is_start_owed_ && (handled_.is_null() || handled_ == present_)) {
@@ -101,12 +109,17 @@ private:
         waits_since_ = kNever;
         if (!result) return;
         announce_done(fingerprint_);
+        if (const auto action = last_line(*result); spec_.is_announced && !action.empty()) {
+            context_.reports.announce(fmt::format("render.handler.{}", spec_.name),
+                                      context_.view.self(), action, cause_);
+        }
         accept();
     }
 
     void accept() {
         waits_since_ = kNever;
         is_start_owed_ = false;
+        causes_.forget_taken();
         if (handled_ == present_) return;
         handled_ = present_;
         save(json::object{{"lists", handled_}});
@@ -115,6 +128,8 @@ private:
     json::value handled_;  ///< Null before the first start.
     json::value present_;
     std::string fingerprint_;  ///< Of `present_`.
+    Causes causes_;
+    std::string cause_;  ///< Of `present_`.
     std::string last_done_;
     Instant waits_since_ = kNever;
     bool is_start_owed_;

@@ -75,6 +75,7 @@ struct GroupSpec {
     /// Checks need up to 5 s to notice that a service hangs.
     Duration turn_pause = std::chrono::seconds(5);
     std::string program = "none";  ///< For the program of --exec: "restart", or a signal.
+    bool is_announced = false;
 };
 
 /// With `topics` it handles events, with `query` queries, otherwise changes of `reads`.
@@ -89,6 +90,7 @@ struct HandlerSpec {
     Timing timing;
     bool is_on_one_host = false;
     bool is_run_at_start = false;
+    bool is_announced = false;
     bool is_serf = false;
     Texts serf_events;  ///< Of members: "member-join", ...
 };

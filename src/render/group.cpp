@@ -18,17 +18,6 @@ Selections all_reads(const GroupSpec& group) {
     return reads;
 }
 
-std::string cause_of(const Change& change) {
-    const bool is_removed = change.after.is_null();
-    const json::value& row = is_removed ? change.before : change.after;
-    if (change.kind == Kind::keys) return fmt::format("the key {} changed", text_in(row, "key"));
-    std::string who = text_in(row, "name");
-    if (change.kind == Kind::service) who += fmt::format(" on {}", text_in(row, "host"));
-    if (!change.record_key.empty()) return fmt::format("{} changed {}", who, change.record_key);
-    if (field(change.before, "status") == field(change.after, "status")) return who + " changed";
-    return fmt::format("{} is {}", who, is_removed ? "removed" : text_in(row, "status"));
-}
-
 Outcome<std::string> in_file(const std::string& path, Outcome<std::string> text) {
     if (!text) text.error().message = fmt::format("{}: {}", path, text.error().message);
     return text;
@@ -75,7 +64,7 @@ void Group::note(const Change& change) {
                          field(change.after, "is_self") == true;
     if (!is_self && !concerns(change, reads_)) return;
     pace_.note_change(context_.moment.now);
-    if (cause_.empty()) cause_ = cause_of(change);
+    causes_.note(change);
 }
 
 Outcome<Replacement> Group::plan_file(const TemplateSpec& spec) {
@@ -132,19 +121,34 @@ void Group::attempt() {
     if (!planned && planned.error().code == Refusal::Code::busy) {
         return pace_.look_at(now + kModelRetry);
     }
-    const std::string cause = std::exchange(cause_, {});
+    cause_ = causes_.take();
     if (!planned) return finish(std::unexpected(planned.error()));
     if (context_.options.show) show(*planned);
     if (context_.options.show || (planned->empty() && !installer_.owes_reload())) return finish({});
-    if (turn_ && !turn_->take()) {
-        cause_ = cause;
-        return pace_.look_at(now);
-    }
-    summary_ = fmt::format("{}: {}", spec_.name, planned->empty() ? "reloaded" : "wrote");
-    for (const Replacement& each : *planned) summary_ += ' ' + each.spec->target.path;
-    if (!cause.empty()) summary_ += fmt::format(" ({})", cause);
+    if (turn_ && !turn_->take()) return pace_.look_at(now);
+    written_.clear();
+    for (const Replacement& each : *planned) written_.push_back(each.spec->target.path);
     installer_.begin(*std::move(planned));
     ++context_.installing;
+}
+
+void Group::report_success() {
+    std::string logged = written_.empty() ? "reloaded" : "wrote";
+    std::string action = logged;
+    for (const std::string& path : written_) {
+        logged += ' ' + path;
+        action += ' ' + path.substr(path.rfind('/') + 1);
+    }
+    if (!cause_.empty()) logged += fmt::format(" ({})", cause_);
+    context_.system.inform(fmt::format("{}: {}", spec_.name, logged));
+    if (!spec_.is_announced) return;
+    if (!written_.empty() && !spec_.reload.arguments.empty()) action += " and reloaded";
+    const Program* const program = context_.options.program;
+    if (program != nullptr && program->has_begun() && spec_.program != "none") {
+        action += spec_.program == "restart" ? " and restarted" : " and sent " + spec_.program;
+    }
+    context_.reports.announce(fmt::format("render.template.{}", spec_.name), context_.view.self(),
+                              action, cause_);
 }
 
 void Group::finish(Outcome<void> outcome) {
@@ -157,6 +161,7 @@ void Group::finish(Outcome<void> outcome) {
     if (!is_held_) reports.clear("template_held", spec_.name);
     if (outcome) {
         pace_.note_success();
+        causes_.forget_taken();
     } else {
         reports.raise(is_held_ ? "template_held" : "template_failing", spec_.name, outcome.error());
         if (!is_held_) pace_.note_failure(context_.moment.now);
@@ -181,7 +186,7 @@ void Group::advance() {
     }
     if (const auto installed = is_busy() ? installer_.advance() : std::nullopt) {
         --context_.installing;
-        if (*installed) context_.system.inform(summary_);
+        if (*installed) report_success();
         pace_.note_run(moment.now);
         finish(*installed);
         moment.wake_at(moment.now);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "render/causes.hpp"
 #include "render/feed.hpp"
 #include "render/installer.hpp"
 #include "render/turn.hpp"
@@ -28,6 +29,7 @@ private:
     Outcome<std::vector<Replacement>> plan();
     Outcome<Replacement> plan_file(const TemplateSpec& spec);
     void show(const std::vector<Replacement>& replacements);
+    void report_success();
     void finish(Outcome<void> outcome);
     [[nodiscard]] bool lacks_a_file() const;
 
@@ -40,8 +42,9 @@ private:
     json::value slots_;  ///< By target, as in the files.
     json::object planned_slots_;
     bool is_held_ = false;  ///< A list is too short or too long.
-    std::string cause_;     ///< The first change since the last attempt, for the log.
-    std::string summary_;
+    Causes causes_;
+    std::string cause_;  ///< Of the present attempt.
+    Texts written_;      ///< Its files.
     std::optional<std::uint64_t> shown_;
     std::optional<Outcome<void>> outcome_;
     bool has_files_ = false;

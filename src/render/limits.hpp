@@ -41,6 +41,9 @@ inline constexpr std::size_t kGroupsAtOnceMax = 16;
 /// next run.
 /// At the limit: one run in 5 seconds, with a condition.
 inline constexpr std::size_t kLoopRunsMax = 20;
+/// Members, instances and keys that are named as the cause of one run.
+/// At the limit: the text ends with "and more".
+inline constexpr std::size_t kCausesMax = 6;
 /// Events in one run of a handler.
 /// At the limit: the others wait in the daemon's log.
 inline constexpr std::size_t kHandlerEventsMax = 64;

@@ -185,6 +185,46 @@ TEST_F(Rendering, too_many_keys_are_a_condition) {
     EXPECT_TRUE(host.has_condition("render_waiting"));
 }
 
+TEST_F(Rendering, a_reload_is_announced_when_it_has_succeeded_and_only_if_asked_for) {
+    file() = make_template("/a", "{{m.count}}", {"m", Kind::members});
+    start();
+    group().is_announced = true;
+    start();
+    host.succeeds = [](const Command&) { return false; };
+    set_member("b");
+    run(10s);
+    EXPECT_TRUE(host.announced.empty());
+    host.succeeds = [](const Command&) { return true; };
+    run(1min);
+    EXPECT_EQ(host.announced,
+              Texts{R"({"host":"a","action":"wrote a and reloaded","cause":"b is alive"})"});
+}
+
+TEST_F(Rendering, few_causes_are_named_and_each_once) {
+    file() = make_template("/a", "{{m.count}}", {"m", Kind::members});
+    start();
+    for (std::size_t index = 0; index <= kCausesMax; ++index) set_member(to_json(index));
+    run(1min);
+    EXPECT_TRUE(host.log.ends_with("4 is alive, 5 is alive, and more)\n")) << host.log;
+    for (std::size_t index = 1; index <= kCausesMax; ++index) set_member(to_json(index), "dead");
+    run(1min);
+    EXPECT_TRUE(host.log.ends_with("5 is dead, 6 is dead)\n")) << host.log;
+}
+
+TEST_F(Handling, the_last_line_is_announced_with_the_causes_of_its_own_run) {
+    handler().reads = {{"m", Kind::members}};
+    handler().is_announced = true;
+    start();
+    host.command_time = 5s;
+    set_member("b");
+    run(2s);
+    host.output = "looking\nadded \xff\r\n";
+    set_member("c");
+    run(1min);
+    EXPECT_EQ(host.runs.size(), 2U);
+    EXPECT_EQ(host.announced, Texts{R"({"host":"a","action":"added ?","cause":"c is alive"})"});
+}
+
 TEST_F(Handling, changes_during_a_restart_are_one_run_with_old_and_new) {
     handler();
     start();

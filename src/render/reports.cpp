@@ -30,8 +30,19 @@ void Reports::erase(const std::string& key) {
     send({"DELETE", "/state", key});
 }
 
+void Reports::announce(const std::string& topic, const json::value& self, std::string_view action,
+                       std::string_view cause) {
+    const std::string payload = to_json({{"host", text_in(self, "name")},
+                                         {"action", reportable(action)},
+                                         {"cause", reportable(cause)}});
+    send({"POST", "/events", "", {}, {{"topic", topic}, {"payload", payload}}});
+}
+
 void Reports::send(Request request) {
-    waiting_.remove_if([&](const Request& other) { return other.name == request.name; });
+    waiting_.remove_if([&](const Request& other) {
+        return other.name == request.name &&
+               field(other.body, "topic") == field(request.body, "topic");
+    });
     waiting_.push_back(std::move(request));
 }
 
@@ -79,7 +90,7 @@ void Reports::finish(Moment& moment, const Outcome<std::string>& result) {
                                  describe(result.error())));
     }
     // Conditions are sent again anyway while they hold, and end by themselves.
-    if (sent_.path == "/conditions") return;
+    if (sent_.path == "/conditions" || sent_.path == "/events") return;
     retry_at_ = moment.now + back_off(1);
     for (const Request& later : waiting_) {
         if (later.name == sent_.name) return;

@@ -9,9 +9,9 @@
 
 namespace grapevine::render {
 
-/// What the renderer sends to its daemon: its conditions, and keys of the shared map for the
-/// renderers of other hosts. A request is repeated until it succeeds or a later one for the same
-/// key replaces it, so at most one for each key waits.
+/// What the renderer sends to its daemon: its conditions, announcements, and keys of the shared map
+/// for the renderers of other hosts. A request is repeated until it succeeds or a later one for the
+/// same key replaces it, so at most one for each key or topic waits.
 class Reports {
 public:
     /// Without a `reporter`, conditions are only logged.
@@ -21,6 +21,10 @@ public:
     /// With a `lifetime`, the key ends by itself if this renderer does.
     void put(const std::string& key, const std::string& value, Duration lifetime = {});
     void erase(const std::string& key);
+
+    /// Publishes what the member `self` has done. Not repeated, or it might be published twice.
+    void announce(const std::string& topic, const json::value& self, std::string_view action,
+                  std::string_view cause);
 
     /// `name`: one of control::kReportedConditions. Logs what is new.
     void raise(const std::string& name, const std::string& subject, const Refusal& why);

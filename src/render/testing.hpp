@@ -150,7 +150,7 @@ struct Host : System {
     }
     std::unique_ptr<Job> run(const Command& command) override {
         runs.push_back({command, overlay.now, text(), from_json(command.input)});
-        if (succeeds(command)) return job(command_time, "");
+        if (succeeds(command)) return job(command_time, output);
         return job(command_time, refuse("it failed", ""));
     }
     std::unique_ptr<Job> post(const std::string&, const Command& command) override {
@@ -173,6 +173,7 @@ struct Host : System {
             return {{"services", from_json(R"([{"name":"web"}])")}, {"instances", list}};
         }
         if (request.path == "/conditions") conditions = to_json(request.body);
+        if (request.path == "/events") announced.push_back(text_in(request.body, "payload"));
         if (request.path != "/state") return {{"state", "running"}};
         if (request.method == "PUT") overlay.put(request.name, text_in(request.body, "value"));
         if (request.method == "DELETE") overlay.erase(request.name);
@@ -239,6 +240,8 @@ struct Host : System {
     json::object saved;
     std::vector<Run> runs;
     std::string conditions;
+    Texts announced;
+    std::string output;  ///< Of each command.
     std::string log;
     std::function<bool(const Command&)> succeeds = [](const Command&) { return true; };
     Duration command_time = 10ms;

@@ -5,6 +5,7 @@ import json
 import threading
 import unittest
 
+from daemons import BINARY
 from renderers import QUICK, RenderTest
 
 HANDLER = '[handler.h]\ncommand = ["sh", "-c", "env > env; cat >> inputs"]\n'
@@ -49,6 +50,22 @@ class Handlers(RenderTest):
         self.assertEqual((record["old"]["record"], record["new"]["record"]), ({}, {"r": "1"}))
         self.assertEqual((key["old"]["value"], key["new"]["value"]), ("red", "blue"))
         self.assertNotIn("SECRET", render.read("env"))
+
+    def test_other_hosts_get_announcements(self):
+        common = 'read.k.keys = "shade"\nannounce = true\n' + QUICK
+        self.put("shade", "light")
+        render = self.started(f'[handler.h]\ncommand = ["echo", "painted"]\n{common}[template.t]\n'
+                              'target = "t"\nformat = "text"\ntext = "{{#k}}{{value}}{{/k}}"\n'
+                              + common)
+        render.expect("t", "light")
+        render.spawn(BINARY, "subscribe", "render.*.*", "--from=oldest",
+                     f"--url=unix:{self.two.state}/api.sock", log="events")
+        self.put("shade", "dark")
+        for action in ("painted", "wrote t"):
+            render.expect_in("events", f'"one","action":"{action}","cause":"the key shade changed"')
+        # It could handle its own announcements without end.
+        render.write("render.toml", HANDLER + 'events = [">"]\nannounce = true')
+        self.assertIn("only for handlers on lists", render.run("--check", code=1))
 
     def test_events_come_once_over_restarts_of_renderer_and_daemon(self):
         daemon = self.enterContext(self.agent("three", *self.seed))

@@ -116,6 +116,7 @@ render::GroupSpec read_group(Settings& from) {
     group.turn_pause = from.duration("turn_pause", group.turn_pause);
     const std::string_view action = kActions[from.choice("program", kActions)];
     if (from.has("program") || !from.has("reload")) group.program = action;
+    group.is_announced = from.flag("announce");
     return group;
 }
 
@@ -241,10 +242,11 @@ std::vector<HandlerSpec> read_handlers(Settings& from) {
     spec.query = from.text("query");
     spec.is_on_one_host = from.choice("run", kHosts) == 1;
     spec.is_run_at_start = from.flag("at_start");
+    spec.is_announced = from.flag("announce");
     spec.is_serf = from.choice("style", kStyles) == 1;
     const bool is_on_lists = !from.has("events") && !from.has("query") && !spec.is_serf;
     spec.timing = read_timing(from, {.quiet = is_on_lists ? 1s : 0s});
-    if (!is_on_lists) from.forbid({"at_start"}, "is only for handlers on lists");
+    if (!is_on_lists) from.forbid({"at_start", "announce"}, "is only for handlers on lists");
     if (!spec.is_serf) from.forbid({"on"}, "is only for the style serf");
     if (is_on_lists && spec.reads.empty()) {
         from.refuse("", "would never run", "give read.NAME, events or query");
@@ -321,7 +323,7 @@ private:
             return from.finish();
         }
         from.forbid({"reload", "user", "timeout", "quiet", "quiet_max", "interval", "splay",
-                     "turns", "turn_pause", "program"},
+                     "turns", "turn_pause", "program", "announce"},
                     fmt::format("belongs into [group.{}]", group));
         const auto found = std::ranges::find(groups_, group, &Settings::title);
         if (found == groups_.end()) {
