@@ -142,3 +142,17 @@ test("the death of a host is the end of its services", async () => {
   expect(await until("the status", 1_000, () => seen.page.getByText("unavailable").count())).toBe(1);
   await closeClean(seen);
 });
+
+test("the overview shows earlier and new reconfigurations", async () => {
+  const announce = (action: string) => beta.ask("POST", "/v1/overlays/demo/events", {
+    topic: "render.template.web", payload: JSON.stringify({ host: "beta", action, cause: kOddText }),
+  });
+  await announce("wrote first.conf");
+  const seen = await open("#/o/demo");
+  const newest = seen.page.getByRole("region", { name: "Reconfigurations" }).getByRole("listitem").first();
+  await newest.getByText(`wrote first.conf, because ${kOddText}`).waitFor();
+  await announce("wrote second.conf");
+  await newest.getByText("wrote second.conf").waitFor();
+  await picture(seen.page, "reconfigurations");
+  await closeClean(seen);
+});

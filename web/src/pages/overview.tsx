@@ -11,6 +11,7 @@ import { OverlayActions } from "../parts/actions";
 import { Conditions } from "../parts/conditions";
 import { GraphCard } from "../parts/graph_card";
 import { HealthCard } from "../parts/health_card";
+import { ReconfigurationsCard } from "../parts/reconfigurations_card";
 import { StatusBadge } from "../parts/status";
 import { TimelineCard } from "../parts/timeline_card";
 
@@ -72,6 +73,7 @@ export default function Overview({ store }: PageProperties) {
       <div class="overview">
         <GraphCard store={store} />
         <HealthCard store={store} />
+        <ReconfigurationsCard store={store} />
         <TimelineCard store={store} />
         <section class="charts" aria-label="Rates of this member">
           {kCharts.map((chart) => <RateChart key={chart.title} chart={chart} store={store} />)}
