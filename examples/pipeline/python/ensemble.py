@@ -1,0 +1,138 @@
+"""Keeps the members of the ZooKeeper ensemble equal to the servers that run.
+
+prepare      before a server starts: writes its files
+reconfigure  the handler: adds and removes servers
+leave        before a machine stops: waits until the others can do without its vote
+"""
+
+import contextlib
+import json
+import logging
+import math
+import os
+import pathlib
+import re
+import socket
+import sys
+from collections.abc import Iterable, Iterator
+
+from kazoo.client import KazooClient
+from kazoo.exceptions import ConnectionLoss, KazooException
+from kazoo.handlers.threading import KazooTimeoutError
+
+from overlay import Failure, grapevine, instances, run_main, wait_until
+
+PORT = 2181
+ERRORS = (KazooException, KazooTimeoutError)
+SETTINGS = """\
+tickTime=1000
+initLimit=10
+syncLimit=5
+standaloneEnabled=false
+reconfigEnabled=true
+admin.enableServer=false
+preAllocSize=1024
+dataDir={folder}/data
+dynamicConfigFile={folder}/zoo.members
+"""
+Servers = dict[str, int]  # The number for each address.
+
+# It warns of each connection that it opens again. What fails for good is an exception.
+logging.getLogger("kazoo").setLevel(logging.ERROR)
+
+
+def lines_of(servers: Servers) -> list[str]:
+    return [f"server.{number}={address}:2888:3888:participant;{address}:{PORT}"
+            for address, number in servers.items()]
+
+
+def servers_in(text: str) -> Servers:
+    return {address: int(number) for number, address in re.findall(r"server\.(\d+)=([^:]+)", text)}
+
+
+def is_serving(address: str) -> bool:
+    """A server opens its port at once, but serves only while it has a leader."""
+    try:
+        with socket.create_connection((address, PORT), 2) as connection:
+            connection.sendall(b"srvr")
+            return "Mode:" in connection.makefile().read()
+    except OSError:
+        return False
+
+
+@contextlib.contextmanager
+def connected(address: str) -> Iterator[KazooClient]:
+    client = KazooClient(f"{address}:{PORT}")
+    client.start(5)
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
+
+
+def voters(addresses: Iterable[str]) -> Servers:
+    """As the first of these servers that answers has them. Empty if none does."""
+    for address in filter(is_serving, addresses):
+        with contextlib.suppress(*ERRORS), connected(address) as client:
+            return servers_in(client.get_async("/zookeeper/config").get(timeout=5)[0].decode())
+    return {}
+
+
+def write_files() -> bool:
+    """False while there is no ensemble to join."""
+    own, folder = os.environ["ADDRESS"], pathlib.Path.cwd()
+    rows = map(str.split, (folder / "servers").read_text().splitlines())
+    machines = {address: int(number) for address, number in rows}
+    present = voters(machines)
+    config = folder / "zoo.cfg"
+    if not present and config.exists():
+        # The others may need its vote, so it starts with the members that it knew.
+        members = re.findall(r"dynamicConfigFile=(.*)", config.read_text())[0]
+        return own in servers_in(pathlib.Path(members).read_text())
+    # Only the very first server may begin an ensemble, or there would be two.
+    if not present and machines[own] != 1:
+        return False
+    (folder / "data").mkdir(exist_ok=True)
+    (folder / "data/myid").write_text(f"{machines[own]}\n")
+    (folder / "zoo.members").write_text("\n".join(lines_of(present | {own: machines[own]})))
+    config.write_text(SETTINGS.format(folder=folder))
+    return True
+
+
+def prepare() -> None:
+    if not write_files():
+        print("waiting for a ZooKeeper that serves")
+        wait_until(write_files, math.inf)
+
+
+def reconfigure() -> None:
+    listed = json.load(sys.stdin)["new"]["servers"]
+    wanted = {server["address"]: server["number"] for server in listed}
+    if not wait_until(lambda: all(map(is_serving, wanted)), 8):
+        raise Failure("a ZooKeeper has no leader", "start more than half of the ensemble")
+    if voters(wanted) == wanted:
+        return
+    # The answer is lost if the leader changes, so the result is read afterwards.
+    with connected(next(iter(wanted))) as client, contextlib.suppress(ConnectionLoss):
+        client.reconfig(joining=None, leaving=None, new_members=",".join(lines_of(wanted)))
+    if not wait_until(lambda: voters(wanted) == wanted, 8):
+        raise Failure("ZooKeeper has not taken the new members", "look at its log")
+    print("reconfig: the ensemble is", ", ".join(server["host"] for server in listed))
+
+
+def leave() -> None:
+    own = os.environ["ADDRESS"]
+
+    def is_free_to_go() -> bool:
+        others = {server["address"] for server in instances("zookeeper")} - {own}
+        return not others or own not in (voters(others) or [own])
+
+    # Out of the list, but still running: of two servers, one alone cannot remove the other.
+    grapevine("service", "drain", "zookeeper", "--reason", "it leaves the ensemble")
+    if not wait_until(is_free_to_go, 30):
+        raise Failure("the handler has not removed this server", "see 'grapevine info'")
+
+
+if __name__ == "__main__":
+    run_main({"prepare": prepare, "reconfigure": reconfigure, "leave": leave}[sys.argv[1]], *ERRORS)

@@ -1,0 +1,6 @@
+#!/bin/sh
+# A job pauses whenever the partitions are shared anew. With --fall that is no failure.
+exec grapevine service run samza --port 8091 --http /health --fall 10 --drain 0s \
+    --meta "zookeeper=$(sed -n 's/.*zk.connect=//p' samza.properties)" \
+    --meta "kafka=$(sed -n 's/.*bootstrap.servers=//p' samza.properties)" -- \
+    pipeline-java samza -Xmx128m CountLines samza.properties "$ADDRESS" 8091
