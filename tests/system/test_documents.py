@@ -99,6 +99,9 @@ BEFORE = {
 NEEDS = {"docs/guide/maelstrom.md": "grapevine-maelstrom",
          "docs/tutorial/build-your-own.md": "example_rumor"}
 
+# From this heading on a page needs Java, and tests/pipeline runs it.
+JAVA_FROM = {"docs/tutorial/pipeline.md": "## 4. ZooKeeper", "docs/guide/pipeline.md": "## Run it"}
+
 
 def pages() -> list[str]:
     found = [CHECKOUT / "README.md", CHECKOUT / "CONTRIBUTING.md", CHECKOUT / "packaging/README.md",
@@ -114,6 +117,8 @@ def read(page: str, commands: Commands) -> tuple[list[str], set[Instead]]:
         return [], {entry for entry in INSTEAD if re.fullmatch(entry.page, page)}
     begun = time.monotonic()
     wrong = commands.wrong_spans(page, text)
+    if page in JAVA_FROM:
+        text = text[:text.index(JAVA_FROM[page])]
     reader = Reader(page, text, BEFORE.get(page), INSTEAD)
     try:
         reader.read()
