@@ -256,7 +256,8 @@ def check_test_namespace(path, relative, code, findings):
 def source_files(root):
     for folder in ("src", "tests", "bench", "tools", "cmake", "lab", "packaging", "examples"):
         for path in sorted((root / folder).rglob("*")):
-            if path.suffix in SOURCE_SUFFIXES and path.is_file():
+            is_fetched = "build" in path.relative_to(root).parts
+            if path.suffix in SOURCE_SUFFIXES and path.is_file() and not is_fetched:
                 yield path
     for name in ("dev", "CMakeLists.txt", ".ci/run"):
         if (root / name).is_file():
