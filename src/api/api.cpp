@@ -6,6 +6,7 @@
 
 #include "api/access.hpp"
 #include "api/limits.hpp"
+#include "api/origins.hpp"
 #include "api/problem.hpp"
 #include "api/routes.hpp"
 #include "api/service.hpp"
@@ -185,7 +186,13 @@ Checked<std::shared_ptr<Call>> prepare(Service& service, Instant now, Request re
     call->query = std::move(target->query);
     call->request = std::move(request);
     call->now = now;
-    GV_TRY_VOID(check_site(call->request, call->route->access));
+    if (allowed_origin(call->request, service.options().origins)) {
+        // The browser may run on this host, but the page has none of the rights of its programs.
+        call->request.peer_is_loopback = false;
+        call->request.local_peer.reset();
+    } else {
+        GV_TRY_VOID(check_site(call->request, call->route->access));
+    }
     // Before the search for the token: the error must explain a token in the target.
     GV_TRY_VOID(check_query(*call->route, call->query));
     call->caller = GV_TRY(authenticate(call->request, *call->route, service.tokens(),
@@ -206,6 +213,10 @@ Api::~Api() = default;
 
 void Api::handle(Instant now, Request request, std::shared_ptr<Exchange> exchange) {
     service_->reap_streams();
+    if (auto origin = allowed_origin(request, service_->options().origins)) {
+        exchange = readable_by(*std::move(origin), std::move(exchange));
+        if (request.method == "OPTIONS") return exchange->reply(preflight_response());
+    }
     auto call = prepare(*service_, now, std::move(request));
     if (!call) {
         exchange->reply(to_response(call.error()));

@@ -45,6 +45,9 @@ struct Options {
     /// a proxy or a container.
     std::vector<std::string> allowed_hosts{};
 
+    /// Other sites whose pages may use the API, as browsers write them. They always need a token.
+    std::vector<std::string> origins{};
+
     /// What the users who can connect to the Unix socket may do on all overlays without a token.
     /// The user of the daemon and root may do everything.
     std::vector<Scope> socket_scopes{};

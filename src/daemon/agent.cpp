@@ -164,6 +164,7 @@ private:
         }
         options.host_names = runtime::loopback_names(config_.sources.host_name);
         options.allowed_hosts = config_.http.host_names;
+        options.origins = config_.http.origins;
         options.daemon_user = ::geteuid();
         if (!config_.http.socket_group.empty()) {
             for (const std::string& scope : config_.http.socket_scopes) {

@@ -37,6 +37,7 @@ ConfigSources sources_of_process();
 struct HttpConfig {
     std::vector<std::string> bind;           ///< "ip:port", at least one; port 0: a free one.
     std::vector<std::string> host_names;     ///< Allowed in the Host header; in lower case.
+    std::vector<std::string> origins;        ///< Other sites whose pages may use the API.
     std::string socket;                      ///< A Unix socket; empty: none.
     std::string socket_group;                ///< May use it too; empty: none.
     std::vector<std::string> socket_scopes;  ///< Of the members of that group.

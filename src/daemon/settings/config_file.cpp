@@ -39,6 +39,7 @@ std::string form_of(const Key& key) {
                 : key.type == KeyType::address  ? "0.0.0.0:8080"
                 : key.name == "overlay.keys"    ? "1:SECRET"
                 : key.name == "http.host_names" ? "gossip.example.com"
+                : key.name == "http.origins"    ? "https://app.example.com"
                 : key.name == "dns.networks"    ? "10.0.0.0/8"
                 : key.type == KeyType::list     ? "192.0.2.7:9471"
                                                 : "web-1";

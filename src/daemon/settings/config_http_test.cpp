@@ -72,6 +72,19 @@ TEST(HttpKeys, host_names_are_compared_in_lower_case_and_have_no_port) {
     }
 }
 
+TEST(HttpKeys, origins_are_kept_as_browsers_send_them) {
+    EXPECT_EQ(good("origins = ['https://App.Example:443/', 'http://[::1]:8080']").origins,
+              (Texts{"https://app.example", "http://[::1]:8080"}));
+    for (const std::string text :
+         {"*", "null", "a.example", "http://", "http://a/b", "http://*.a"}) {
+        EXPECT_EQ(bad("origins = ['" + text + "']"),
+                  "/etc/g.toml:2:11: http.origins: '" + text + "' is not an origin");
+    }
+    EXPECT_EQ(good("origins = " + list_of(64, "http://a")).origins.size(), 64U);
+    EXPECT_EQ(bad("origins = " + list_of(65, "http://a")),
+              "/etc/g.toml:2:11: http.origins: 65 entries, more than 64");
+}
+
 TEST(HttpKeys, the_socket_is_in_the_folder_of_the_service_or_of_the_state) {
     ConfigSources from = sources();
     EXPECT_EQ(good("", from).socket, "/users/ann/.local/state/grapevine/api.sock");

@@ -4,6 +4,7 @@
 #include <array>
 #include <concepts>
 
+#include "api/limits.hpp"
 #include "base/limits.hpp"
 #include "base/overloaded.hpp"
 #include "dns/limits.hpp"
@@ -119,6 +120,10 @@ const OwnKey kDaemonKeys[] = {
         {0, kHttpHostNamesMax},
         "Names that the header Host of a request without a token may have, beside localhost: those "
         "under which a proxy or a container on this host reaches the API."),
+    own("http.origins", at<&Config::http, &HttpConfig::origins>, KeyType::list,
+        {0, kHttpOriginsMax},
+        "Other sites whose pages may use the API in a browser, such as https://app.example.com. "
+        "They always need a token."),
     own("http.tls_certificate", at<&Config::http, &HttpConfig::tls_certificate>, KeyType::path, {},
         "PEM file with the certificate chain of the API. Requires http.tls_key."),
     own("http.tls_key", at<&Config::http, &HttpConfig::tls_key>, KeyType::path, {},

@@ -1,5 +1,6 @@
 #include "daemon/settings/config_listeners.hpp"
 
+#include <boost/algorithm/string/case_conv.hpp>
 #include <fmt/core.h>
 
 #include "base/subnet.hpp"
@@ -61,6 +62,24 @@ Outcome<void> check_network(const std::string& network) {
                   "write an address and a number of bits, such as 10.0.0.0/8 or fd00::/8");
 }
 
+/// Brings it into the form in which browsers send it (RFC 6454, section 6.2).
+Outcome<void> normalize_origin(std::string& origin) {
+    std::string text = boost::algorithm::to_lower_copy(origin);
+    if (text.ends_with('/')) text.pop_back();
+    const bool is_secure = text.starts_with("https://");
+    if (text.ends_with(is_secure ? ":443" : ":80")) text.resize(text.rfind(':'));
+    const std::string_view scheme = is_secure ? "https://" : "http://";
+    constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyz0123456789-_.:[]";
+    if (!text.starts_with(scheme) || text == scheme ||
+        text.find_first_not_of(kLetters, scheme.size()) != text.npos) {
+        return refuse("", fmt::format("'{}' is not an origin", printable(origin)),
+                      "write scheme, host and port without a path or wildcard, such as "
+                      "https://app.example.com or http://localhost:5173");
+    }
+    origin = std::move(text);
+    return {};
+}
+
 }  // namespace
 
 std::vector<Refusal> check_listeners(Config& config) {
@@ -68,6 +87,7 @@ std::vector<Refusal> check_listeners(Config& config) {
     const auto note = [&](std::string_view key, const Outcome<void>& checked) {
         if (!checked) refusals.emplace_back(checked.error()).field = key;
     };
+    for (std::string& origin : config.http.origins) note("http.origins", normalize_origin(origin));
     const ConsulConfig& consul = config.consul;
     for (const auto& address : consul.bind)
         note("consul.bind", check_consul_address(config, address));
