@@ -1,5 +1,7 @@
 #include "api/asking.hpp"
 
+#include <fmt/core.h>
+
 namespace grapevine::api {
 
 Problem unsigned_problem(const control::ToSign& to_sign) {
@@ -12,6 +14,19 @@ Problem unsigned_problem(const control::ToSign& to_sign) {
         "those that it had";
     problem.members = {{"draft", to_sign.draft}, {"to_sign", to_sign.bytes}};
     return problem;
+}
+
+Refusal no_overlay(const std::string& name) {
+    return {Refusal::Code::not_found, fmt::format("there is no overlay \"{}\"", name),
+            "GET /v1/overlays lists them", "overlay"};
+}
+
+control::Registrar registrar_of(const Call& call) {
+    control::Registrar by;
+    by.is_admin = call.caller.may(Scope::admin, call.path_value("overlay"));
+    const auto& peer = call.request.local_peer;
+    if (peer && peer->pid > 0) by.process = peer->pid;
+    return by;
 }
 
 }  // namespace grapevine::api

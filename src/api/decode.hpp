@@ -87,6 +87,7 @@ struct SubscribeMessage {
     std::optional<std::string> cursor;
     std::optional<std::string> from;
 };
+void add_fields(BodyFields& from, SubscribeMessage& message);
 struct UnsubscribeMessage {
     std::string id;
 };

@@ -96,6 +96,9 @@ struct StreamItem {
 /// Names the `subscription` if there is one.
 [[nodiscard]] StreamItem encode_item(const control::LogItem& item, const std::string& life,
                                      std::optional<std::string_view> subscription);
+/// The same with a cursor of the caller.
+[[nodiscard]] StreamItem encode_item_at(const control::LogItem& item, std::string cursor,
+                                        std::optional<std::string_view> subscription);
 
 enum class MissedReason : std::uint8_t {
     unknown_position,  ///< The cursor is of another life of the log: the number is unknown.

@@ -236,11 +236,6 @@ Wanted wanted(const Request& request) {
     return takes_page ? Wanted::page : Wanted::neither;
 }
 
-Refusal no_overlay(const std::string& name) {
-    return {Refusal::Code::not_found, fmt::format("there is no overlay \"{}\"", name),
-            "GET /v1/overlays lists them", "overlay"};
-}
-
 void reply_page(const Call& call, Feed feed) {
     const auto limit = call.query_number("limit");
     if (!limit) return call.refuse(limit.error());

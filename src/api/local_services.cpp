@@ -160,14 +160,6 @@ boost::json::object held_schema(Schemas& /*schemas*/) {
     return {{"type", "object"}};
 }
 
-control::Registrar registrar_of(const Call& call) {
-    control::Registrar by;
-    by.is_admin = call.caller.may(Scope::admin, call.path_value("overlay"));
-    const auto& peer = call.request.local_peer;
-    if (peer && peer->pid > 0) by.process = peer->pid;
-    return by;
-}
-
 void handle_put_service(Service& service, const CallPointer& call) {
     auto spec = decode<ServiceSpec>(call->request.body);
     if (!spec) return call->refuse(spec.error());

@@ -39,6 +39,8 @@ std::string_view describe_placeholder(std::string_view name) {
     if (name == "name") return "The name of the aggregate or statement.";
     if (name == "query") return "The id of the query, from serveQueries.";
     if (name == "service") return "The name of a service, or the id of an instance on this host.";
+    if (name == "session") return "The id of the session, from its first item.";
+    if (name == "part") return "A name that the client chooses, unique in the session.";
     assert(name == "id" && "every placeholder of the table is described here");
     return "The id of the token.";
 }

@@ -82,6 +82,12 @@ const std::vector<Example> kExamples = {
     {"listLocalServices", "/v1/overlays/a/local-services", ""},
     {"getLocalService", "/v1/overlays/a/local-services/web-1", ""},
     {"listScrapeTargets", "/v1/overlays/a/prometheus-sd", ""},
+    {"openSession", "/v1/overlays/a/sessions", ""},
+    {"putSubscription", "/v1/overlays/a/sessions/ID/subscriptions/1", R"({"topics":["t"]})"},
+    {"putLookup", "/v1/overlays/a/sessions/ID/lookups/1", R"({"name":"db"})"},
+    {"putRegistration", "/v1/overlays/a/sessions/ID/registrations/1", R"({"name":"web"})"},
+    {"putHandler", "/v1/overlays/a/sessions/ID/handlers/1", R"({"name":"disk"})"},
+    {"erasePart", "/v1/overlays/a/sessions/ID/parts/1", ""},
     {"runSql", "/v1/overlays/a/sql", R"({"sql":"select 1"})"},
     {"listAggregates", "/v1/overlays/a/aggregates", ""},
     {"getAggregate", "/v1/overlays/a/aggregates/load", ""},
@@ -147,6 +153,12 @@ std::shared_ptr<FakeExchange> ask_as(Bench& bench, std::string token, const Rout
         request.body = R"({"code":")" + code + R"("})";
     }
     if (route.operation == "endLogin" && !token.empty()) token = log_in(bench, token);
+    if (const std::size_t at = request.target.find("/ID/"); at != std::string::npos) {
+        if (const auto stream = bench.ask_as(token, "POST", "/v1/overlays/a/sessions")->stream) {
+            request.target.replace(
+                at + 1, 2, json::parse(stream->text.substr(6)).at("id").as_string().c_str());
+        }
+    }
     // Over the net, so that /metrics is not open.
     request.peer_is_loopback = false;
     if (!token.empty()) request.headers.emplace_back("authorization", "Bearer " + token);

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "api/limits.hpp"
+#include "api/session.hpp"
 #include "api/text.hpp"
 #include "base/limits.hpp"
 
@@ -149,6 +150,34 @@ Instant Service::deadline() const {
 std::size_t Service::stream_count() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(streams_, [](const auto& stream) { return !stream->is_closed(); }));
+}
+
+std::string Service::add_session(Instant now, const std::shared_ptr<Session>& session) {
+    std::erase_if(sessions_, [](const auto& entry) { return entry.second.expired(); });
+    // Random, so that no id of before a restart names the session of another application.
+    std::string id = to_hex(tokens_.environment().random(16));
+    sessions_[id] = session;
+    add_stream(now, session);
+    return id;
+}
+
+Outcome<std::shared_ptr<Session>> Service::session_of(const Call& call) const {
+    const auto found = sessions_.find(call.path_value("session"));
+    auto session = found == sessions_.end() ? nullptr : found->second.lock();
+    if (session && session->is_open() && session->overlay() == call.path_value("overlay") &&
+        session->token_id() == call.caller.token_id()) {
+        return session;
+    }
+    return std::unexpected(Refusal{Refusal::Code::not_found,
+                                   "this session has ended, or belongs to another token",
+                                   "open a new one, and put its parts again", "session"});
+}
+
+bool Service::is_held(std::string_view overlay, std::string_view instance) const {
+    return std::ranges::any_of(sessions_, [&](const auto& entry) {
+        const auto session = entry.second.lock();
+        return session && session->overlay() == overlay && session->holds(instance);
+    });
 }
 
 }  // namespace grapevine::api

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,6 +20,8 @@
 #include "control/control.hpp"
 
 namespace grapevine::api {
+
+class Session;
 
 /// One request on its way through a handler, which must answer its exchange once.
 struct Call {
@@ -77,12 +80,22 @@ public:
     [[nodiscard]] Instant deadline() const;
     [[nodiscard]] std::size_t stream_count() const;
 
+    // -- Sessions --
+
+    /// Adds it as a stream, and returns its id.
+    [[nodiscard]] std::string add_session(Instant now, const std::shared_ptr<Session>& session);
+    /// The open session that the path names, if the caller's token has opened it.
+    [[nodiscard]] Outcome<std::shared_ptr<Session>> session_of(const Call& call) const;
+    /// Whether a session holds the instance with this id.
+    [[nodiscard]] bool is_held(std::string_view overlay, std::string_view instance) const;
+
 private:
     control::Control& control_;
     TokenBook& tokens_;
     Options options_;
     Logins logins_;
     std::vector<std::shared_ptr<Stream>> streams_;
+    std::map<std::string, std::weak_ptr<Session>> sessions_;
     Instant now_{};
     bool is_closing_ = false;
 };

@@ -129,7 +129,7 @@ void add_fields(AnswerFields& to, const EndedItem& item) {
     to.name("EndedItem", "The last item of a stream that the daemon ends.");
     to.add_constant("type", "ended");
     to.add("reason", item.reason,
-           {.one_of = {"overlay_removed", "token_deleted", "shutting_down"}});
+           {.one_of = {"overlay_removed", "token_deleted", "shutting_down", "not_reading"}});
 }
 
 /// For the schema. `encode_page` puts complete items together.
@@ -155,8 +155,12 @@ void add_fields(AnswerFields& to,
 
 StreamItem encode_item(const LogItem& item, const std::string& life,
                        std::optional<std::string_view> subscription) {
-    const ItemHead head{to_string(Cursor{life, item.offset + 1}), subscription,
-                        item.seen_at.unix_ms};
+    return encode_item_at(item, to_string(Cursor{life, item.offset + 1}), subscription);
+}
+
+StreamItem encode_item_at(const LogItem& item, std::string cursor,
+                          std::optional<std::string_view> subscription) {
+    const ItemHead head{std::move(cursor), subscription, item.seen_at.unix_ms};
     AnswerFields fields;
     std::visit([&](const auto& what) { add_fields(fields, head, what); }, item.what);
     const json::object object = fields.take();

@@ -47,6 +47,7 @@ public:
     control::ServiceView find(const std::string& name) const override {
         return name == view.name ? view : control::ServiceView{name, 3, {}};
     }
+    std::uint64_t index_of(const std::string& name) const override { return find(name).index; }
     std::shared_ptr<void> on_change(const std::string&, std::function<void()> wake) override {
         auto handle = std::make_shared<std::function<void()>>(std::move(wake));
         wakes.push_back(handle);

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "api/text.hpp"
+#include "control/event_id.hpp"
+
+namespace grapevine::api {
+
+/// A position that is valid at every daemon of an overlay, also after restarts: a position in one
+/// log, and the last sequence that the reader has passed in each publisher's stream.
+///
+///     at:LIFE-OFFSET,PUBLISHER-EPOCH-CHANNEL:SEQUENCE,...
+///
+/// The entries have no order. Bounds: `kCursorStreamsMax`.
+class SessionCursor {
+public:
+    [[nodiscard]] static Outcome<SessionCursor> parse(std::string_view text);
+
+    /// Notes that the reader has passed `id`. Returns the last sequence of its stream before this
+    /// call, or 0 if the stream was not known.
+    std::uint64_t pass(const control::EventId& id);
+
+    [[nodiscard]] std::string text() const;
+    /// Only the entries that an item changes: `at`, and the stream of `id`.
+    [[nodiscard]] std::string change() const;
+    [[nodiscard]] std::string change(const control::EventId& id) const;
+
+    Cursor at;
+
+private:
+    struct Passed {
+        std::uint64_t sequence = 0;
+        std::uint64_t offset = 0;  ///< `at` when it last changed.
+    };
+    /// Epoch, publisher, channel: the oldest streams come first.
+    using StreamName = std::tuple<std::uint32_t, std::string, std::uint32_t>;
+
+    void forget_idle_streams();
+
+    std::map<StreamName, Passed> streams_;
+};
+
+}  // namespace grapevine::api
