@@ -1,0 +1,164 @@
+"""Obeys the lines of the conformance suite. With --asyncio it uses grapevine.aio."""
+
+import asyncio
+import inspect
+import json
+import sys
+from typing import Any
+
+import grapevine
+import grapevine.aio
+import grapevine.testing
+
+IS_ASYNC = "--asyncio" in sys.argv
+Client: Any = grapevine.aio.Client if IS_ASYNC else grapevine.Client
+
+
+async def done(result: Any) -> Any:
+    return await result if inspect.isawaitable(result) else result
+
+
+def describe(value: object) -> str:
+    match value:
+        case bytes():
+            return value.decode("latin-1")
+        case grapevine.Event(topic=topic, payload=payload):
+            return f"event {topic} {describe(payload)}"
+        case grapevine.Gap(first=first, last=last):
+            return f"gap {first} {last}"
+        case grapevine.Missed(reason):
+            return f"missed {reason}"
+        case grapevine.MemberChange(kind, member):
+            return f"member {kind} {member.name}"
+        case grapevine.RecordChange(changes=changes):
+            return "record " + ",".join(
+                f"{key}={describe(changes[key])}" for key in sorted(changes)
+            )
+        case grapevine.KeyChange(key, entry):
+            return f"key {key} {describe(entry)}"
+        case grapevine.ServiceChange(kind, instance):
+            return f"service {kind} {describe(instance)}"
+        case grapevine.Instance():
+            return f"{value.id}@{value.host}:{value.port}"
+        case grapevine.Entry(type="set", elements=elements):
+            return ",".join(elements or [])
+        case grapevine.Entry():
+            return describe(value.count if value.type == "counter" else value.value)
+    return "none" if value is None else str(value)
+
+
+def echo(query: grapevine.Query) -> bytes:
+    if query.text == "fail":
+        raise RuntimeError("asked to fail")
+    return f"{query.sender} asks ".encode() + query.payload
+
+
+async def echo_later(query: grapevine.Query) -> bytes:
+    return echo(query)
+
+
+async def next_item(subscription: Any) -> Any:
+    return await anext(subscription, None) if IS_ASYNC else next(subscription, None)
+
+
+async def tally(subscription: Any, first: int, last: int, size: int) -> list[str]:
+    kinds: list[str] = []
+    while first <= last:
+        item = await next_item(subscription)
+        if isinstance(item, grapevine.Event) and item.text == str(first).zfill(size):
+            first += 1
+        elif isinstance(item, grapevine.Gap) and item.first == first:
+            first = item.last + 1
+        elif not isinstance(item, grapevine.Missed):
+            return [*kinds, f"wrong at {first}"]
+        if [kind := type(item).__name__.lower()] != kinds[-1:]:
+            kinds.append(kind)
+    return kinds
+
+
+class Driver:
+    client: Any = None
+    group: grapevine.testing.Group
+    parts: dict[str, Any] = {}
+
+    async def obey(self, do: str, **given: Any) -> Any:
+        for key in {"timeout_ms", "ttl_ms"} & set(given):
+            given[key.removesuffix("_ms")] = given.pop(key) / 1000
+        if "payload" in given:
+            given["payload"] = given["payload"].encode("latin-1") * given.pop("repeat", 1)
+        if "part" in given:
+            return await self.on_part(do, given.pop("part"), given)
+        match do:
+            case "connect":
+                self.client = Client(**given)
+            case "disconnect":
+                await done(self.client and self.client.close())
+            case "group_start":
+                self.group = grapevine.testing.Group(**given)
+                self.client = (
+                    Client(state=self.group.states[0]) if IS_ASYNC else self.group.client()
+                )
+                return str(self.group.states[0])
+            case "group_kill":
+                self.group.kill(**given)
+            case "group_close":
+                self.group.close()
+            case "members":
+                return [f"{each.name} {each.status}" for each in await done(self.client.members())]
+            case "entries":
+                return len(await done(self.client.entries(**given)))
+            case "ask":
+                result = await done(self.client.ask(**given))
+                answers = [f"{each.member}: {describe(each.payload)}" for each in result.answers]
+                return sorted(answers + [f"{name} is missing" for name in result.missing])
+            case "put":
+                return describe(await done(self.client.put(value=given.pop("payload"), **given)))
+            case "get" | "add" | "change_set":
+                return describe(await done(getattr(self.client, do)(**given)))
+            case _:
+                return await done(getattr(self.client, do)(**given))
+
+    async def on_part(self, do: str, name: str, given: dict[str, Any]) -> Any:
+        part: Any = self.parts.get(name)
+        match do:
+            case "subscribe" | "register" | "lookup" | "serve":
+                if do == "serve":
+                    given["answer"] = echo_later if IS_ASYNC else echo
+                topics = given.pop("topics", [])
+                self.parts[name] = await done(getattr(self.client, do)(*topics, **given))
+            case "next":
+                return describe(await next_item(part))
+            case "tally":
+                return await tally(part, **given)
+            case "cursor":
+                return part.cursor
+            case "drain":
+                await done(part.drain(0.01))
+            case "instances":
+                return sorted(map(describe, part.instances))
+            case "random" | "nearest":
+                return sorted({describe(getattr(part, do)()) for _ in range(500)})
+            case "owners":
+                return [part.owner(f"é{key}").id for key in range(given["count"])]
+            case _:
+                await done(getattr(part, do)(**given))
+
+
+async def main() -> None:
+    driver = Driver()
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        try:
+            answer = await driver.obey(**json.loads(line))
+        except grapevine.Refused as refused:
+            answer = f"error: refused {refused.status} {refused.field}".strip()
+        except grapevine.Unavailable as failure:
+            answer = "error: unknown outcome" if failure.was_sent else "error: unavailable"
+        except grapevine.Closed:
+            answer = "error: closed"
+        except ValueError as wrong:
+            print(wrong, file=sys.stderr)
+            answer = "error: invalid"
+        print(json.dumps(answer), flush=True)
+
+
+asyncio.run(main())

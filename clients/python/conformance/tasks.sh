@@ -1,0 +1,46 @@
+# shellcheck shell=bash
+# For clients/conformance/tool.sh.
+export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_ROOT_USER_ACTION=ignore
+
+tool() {
+    local wanted=$LIBRARY/conformance/requirements.txt
+    if ! cmp -s "$wanted" "$TOOLS/requirements.txt"; then
+        python3 -m pip install --quiet --no-deps --no-compile -U --target "$TOOLS" -r "$wanted"
+        cp "$wanted" "$TOOLS"
+    fi
+    PYTHONPATH=$TOOLS python3 -m "$@"
+}
+
+task_missing() { absent pip3 git; }
+
+task_format() { tool black --line-length 100 "$@" . ../conformance; }
+
+task_lint() {
+    task_format --check
+    flake8 --config ../../.flake8 . ../conformance
+    mypy --strict --cache-dir "$TOOLS/mypy" grapevine examples/*.py conformance/*.py \
+        ../conformance/*.py
+}
+
+# The suite runs on the wheel, the examples on what pip installs from a git URL.
+task_install() {
+    cp conformance/driver.py examples/chat.py "$OUT"
+    cd "$OUTSIDE" || exit
+    mkdir clients
+    cp -r "$LIBRARY" clients/python
+    git init --quiet
+    git add .
+    git -c user.name=test -c user.email=test@example.com commit --quiet --no-gpg-sign -m copy
+    local offline=(--quiet --no-index --no-build-isolation)
+    tool pip wheel "${offline[@]}" ./clients/python
+    tool pip install "${offline[@]}" --target "$OUT/wheel" ./*.whl
+    tool pip install "${offline[@]}" --target "$OUT" "git+file://$PWD#subdirectory=clients/python"
+    mv "$OUT/driver.py" "$OUT/wheel"
+    readme_block python 1 >"$OUT/hello.py"
+    readme_block python 2 >"$OUT/hello_asyncio.py"
+    program driver-python python3 "$OUT/wheel/driver.py"
+    program driver-asyncio python3 "$OUT/wheel/driver.py" --asyncio
+    program readme-python python3 "$OUT/hello.py"
+    program readme-asyncio python3 "$OUT/hello_asyncio.py"
+    program chat python3 "$OUT/chat.py"
+}

@@ -1,0 +1,51 @@
+"""Client of the Grapevine gossip daemon. `grapevine.aio` has the same for asyncio."""
+
+from ._client import Client
+from ._errors import Closed, Error, Refused, Unavailable
+from ._queries import Handler
+from ._services import Lookup, Registration
+from ._subscription import Subscription
+from ._values import (
+    Answer,
+    Entry,
+    Event,
+    Gap,
+    Health,
+    Instance,
+    Item,
+    KeyChange,
+    Member,
+    MemberChange,
+    Missed,
+    Query,
+    QueryResult,
+    RecordChange,
+    ServiceChange,
+)
+
+__all__ = [
+    "Answer",
+    "Client",
+    "Closed",
+    "Entry",
+    "Error",
+    "Event",
+    "Gap",
+    "Handler",
+    "Health",
+    "Instance",
+    "Item",
+    "KeyChange",
+    "Lookup",
+    "Member",
+    "MemberChange",
+    "Missed",
+    "Query",
+    "QueryResult",
+    "RecordChange",
+    "Refused",
+    "Registration",
+    "ServiceChange",
+    "Subscription",
+    "Unavailable",
+]

@@ -1,0 +1,225 @@
+"""The client."""
+
+import math
+import os
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Self
+
+from ._discovery import Settings
+from ._errors import Refused
+from ._http import Http, escape
+from ._queries import Handler
+from ._services import Lookup, Registration
+from ._session import Session
+from ._subscription import Subscription
+from ._values import (
+    Answer,
+    Entry,
+    Health,
+    Json,
+    Member,
+    Query,
+    QueryResult,
+    bytes_at,
+    read,
+    read_entry,
+    read_record,
+    to_base64,
+)
+
+
+class Client:
+    """One overlay of the daemon of this host, which need not run yet. Threads can share it.
+
+    What is not given comes from GRAPEVINE_URL, GRAPEVINE_TOKEN and so on, or from the daemon's
+    files. A request waits up to `timeout` seconds for a daemon that is away or busy.
+    """
+
+    def __init__(
+        self,
+        overlay: str | None = None,
+        *,
+        url: str | None = None,
+        token: str | None = None,
+        token_file: str | os.PathLike[str] | None = None,
+        state: str | os.PathLike[str] | None = None,
+        ca: str | os.PathLike[str] | None = None,
+        timeout: float = 30,
+    ) -> None:
+        settings = Settings(
+            overlay=overlay, url=url, token=token, token_file=token_file, state=state, ca=ca
+        )
+        self._http = Http(settings, timeout)
+        self._session = Session(self._http)
+
+    def close(self) -> None:
+        """Deregisters its instances, and ends its subscriptions, lookups and handlers."""
+        self._session.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def ready(self) -> None:
+        """Waits until the daemon has all registrations and subscriptions of this client."""
+        self._session.wait_until_ready(self._http.timeout)
+
+    def request(self, method: str, path: str, body: object = None) -> Any:
+        """Any route, with JSON both ways. A path without a leading / is below the overlay."""
+        return self._http.request(method, path, body)
+
+    def publish(self, topic: str, payload: str | bytes = b"", after: Sequence[str] = ()) -> str:
+        """Returns the id of the event. Waits while a member cannot keep up."""
+        if self._session.has_waiting_parts:
+            self.ready()  # An earlier subscription must get this event.
+        body = {"topic": topic, "payload_base64": to_base64(payload), "after": _texts(after)}
+        return str(self.request("POST", "events", body)["id"])
+
+    def subscribe(
+        self,
+        *topics: str,
+        members: bool = False,
+        records: bool = False,
+        keys: Sequence[str] = (),
+        services: Sequence[str] = (),
+        cursor: str | None = None,
+        from_oldest: bool = False,
+    ) -> Subscription:
+        """Follows patterns of topics, prefixes of keys, and so on. With none: all events."""
+        wanted: Json = {
+            "topics": topics,
+            "members": members,
+            "records": records,
+            "state": _texts(keys),
+            "services": _texts(services),
+            "events": bool(topics) or not (members or records or _texts(keys) or services),
+            "from": "oldest" if from_oldest else "now",
+        }
+        if cursor:
+            wanted["cursor"] = cursor
+        self._session.add(subscription := Subscription(self._session, wanted))
+        return subscription
+
+    def register(
+        self,
+        name: str,
+        port: int = 0,
+        *,
+        id: str = "",
+        address: str = "",
+        tags: Sequence[str] = (),
+        metadata: Mapping[str, str] | None = None,
+        weight: int = 1,
+        status: Health = "passing",
+    ) -> Registration:
+        """Lists an instance while this process runs. Its id is NAME-PORT unless given."""
+        wanted = {
+            "name": name,
+            "port": port,
+            "id": id,
+            "address": address,
+            "tags": _texts(tags),
+            "metadata": dict(metadata or {}),
+            "weight": weight,
+            "status": status,
+        }
+        self._session.add(registration := Registration(self._session, wanted))
+        return registration
+
+    def lookup(self, name: str, tags: Sequence[str] = ()) -> Lookup:
+        """Keeps a copy of the available instances that have all these tags."""
+        self._session.add(lookup := Lookup(self._session, {"name": name, "tags": _texts(tags)}))
+        if self._session.id:
+            lookup._wait(lambda: lookup._version, self._http.timeout)
+        return lookup
+
+    def members(self) -> list[Member]:
+        return [read(Member, each) for each in self.request("GET", "members")["members"]]
+
+    def record(self, member: str = "") -> dict[str, str]:
+        """The record of the member with this name or id, or of this one."""
+        answer = self.request("GET", f"members/{escape(member)}/record" if member else "record")
+        return {key: value or "" for key, value in read_record(answer["items"]).items()}
+
+    def set_record(self, key: str, value: str) -> None:
+        self.request("PUT", f"record/{escape(key)}", {"value": value})
+
+    def delete_record(self, key: str) -> None:
+        self._on_key("DELETE", f"record/{escape(key)}")
+
+    def get(self, key: str) -> Entry | None:
+        """A key of the shared map."""
+        answer = self._on_key("GET", f"state/{escape(key)}")
+        return read_entry(answer) if answer else None
+
+    def put(self, key: str, value: str | bytes, ttl: float | None = None) -> Entry:
+        """With `ttl` the value expires after so many seconds."""
+        lifetime: Json = {} if ttl is None else {"ttl_ms": math.ceil(ttl * 1000)}
+        return self._change(key, {"value_base64": to_base64(value), **lifetime})
+
+    def add(self, key: str, amount: int = 1) -> Entry:
+        """Changes a counter."""
+        return self._change(key, {"subtract" if amount < 0 else "add": abs(amount)})
+
+    def change_set(self, key: str, add: Sequence[str] = (), remove: Sequence[str] = ()) -> Entry:
+        return self._change(key, {"elements_add": _texts(add), "elements_remove": _texts(remove)})
+
+    def delete(self, key: str) -> None:
+        self._on_key("DELETE", f"state/{escape(key)}")
+
+    def entries(self, prefix: str = "") -> list[Entry]:
+        """All keys of the shared map that begin with `prefix`, sorted."""
+        found: list[Entry] = []
+        after = ""
+        while after is not None:
+            query = f"limit=1000&prefix={escape(prefix)}&after={escape(after)}"
+            page = self.request("GET", f"state?{query}")
+            found += map(read_entry, page["entries"])
+            after = page["next"]
+        return found
+
+    def ask(
+        self,
+        name: str,
+        payload: str | bytes = b"",
+        *,
+        where: Sequence[str] = (),
+        timeout: float = 2,
+    ) -> QueryResult:
+        """Asks all members, or those that match conditions such as "dc=fra"."""
+        body = {
+            "name": name,
+            "payload_base64": to_base64(payload),
+            "filter": _texts(where),
+            "timeout_ms": math.ceil(timeout * 1000),
+        }
+        result = self._http.request("POST", "queries", body, timeout)
+        answers = [
+            Answer(each["member"]["name"], bytes_at(each, "payload") or b"")
+            for each in result["answers"]
+        ]
+        return QueryResult(answers, {each["name"]: each["reason"] for each in result["missing"]})
+
+    def serve(self, name: str, answer: Callable[[Query], str | bytes]) -> Handler:
+        """Answers the queries of this name."""
+        self._session.add(handler := Handler(self._session, name, answer))
+        return handler
+
+    def _change(self, key: str, body: Json) -> Entry:
+        return read_entry(self.request("PUT", f"state/{escape(key)}", body))
+
+    def _on_key(self, method: str, path: str) -> Any:
+        """None if the key does not exist."""
+        try:
+            return self.request(method, path)
+        except Refused as refused:
+            if (refused.status, refused.field) != (404, "key"):
+                raise
+            return None
+
+
+def _texts(given: Sequence[str]) -> list[str]:
+    """A single text is a sequence too, but nobody means its letters."""
+    return [given] if isinstance(given, str) else list(given)

@@ -1,0 +1,66 @@
+"""Finds the daemon and the token."""
+
+import json
+import os
+import re
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from ._errors import Unavailable
+
+_SYSTEM_SOCKET = "/run/grapevine/api.sock"
+
+
+@dataclass(frozen=True)
+class Endpoint:
+    url: str
+    token: str = field(repr=False)
+
+
+class Settings:
+    def __init__(self, **given: str | os.PathLike[str] | None) -> None:
+        def value(name: str) -> str:
+            # Who names a state folder means that daemon, whatever the environment says.
+            inherited = "" if given["state"] else os.environ.get(f"GRAPEVINE_{name.upper()}", "")
+            return os.fspath(given[name] or inherited)
+
+        self.url, self.state, self.ca = value("url"), value("state"), value("ca")
+        self.overlay, self.token_file = value("overlay"), value("token_file")
+        self.token = "" if given["token_file"] and not given["token"] else value("token")
+        if self.url and not re.match(r"(https?://|unix:).", self.url):
+            raise ValueError(
+                f"'{self.url}' is no URL of a daemon; write http://HOST:PORT or unix:PATH"
+            )
+
+    def find(self) -> Endpoint:
+        token = self.token or (self.token_file and _read_token(Path(self.token_file)))
+        if self.url:
+            return Endpoint(self.url.rstrip("/"), token)
+        home = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")
+        folders = [self.state] if self.state else [f"{home}/grapevine", "/var/lib/grapevine"]
+        for folder in folders:
+            try:
+                run = json.loads(Path(folder, "run.json").read_bytes())
+            except (OSError, ValueError):
+                continue  # No daemon of ours runs there.
+            if "socket" in run:
+                return Endpoint(f"unix:{run['socket']}", token)
+            address = re.sub(r"^(0\.0\.0\.0|\[::\]):", "127.0.0.1:", run["http"])
+            scheme = "https" if run["tls"] else "http"
+            return Endpoint(f"{scheme}://{address}", token or _read_token(Path(folder, "token")))
+        if not self.state and os.path.exists(_SYSTEM_SOCKET):
+            return Endpoint(f"unix:{_SYSTEM_SOCKET}", token)
+        raise Unavailable(
+            f"no readable run.json in {' or '.join(folders)}; "
+            "start 'grapevine agent', or set GRAPEVINE_URL"
+        )
+
+
+def _read_token(path: Path) -> str:
+    try:
+        token = path.read_text(encoding="utf-8-sig", errors="replace").strip()
+    except OSError as failure:
+        raise Unavailable(f"cannot read the token: {failure}") from failure
+    if not re.fullmatch(r"[!-~]+", token):
+        raise Unavailable(f"{path} has no token; write the token into it, and nothing else")
+    return token

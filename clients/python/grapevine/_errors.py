@@ -1,0 +1,33 @@
+"""What can go wrong."""
+
+import logging
+
+log = logging.getLogger("grapevine")
+
+
+class Error(Exception):
+    """Base of the errors of this library."""
+
+
+class Refused(Error):
+    """The daemon has refused a request, which has changed nothing."""
+
+    def __init__(self, status: int, detail: str, cure: str = "", field: str = "") -> None:
+        super().__init__(status, detail, cure, field)
+        self.status, self.detail, self.cure, self.field = status, detail, cure, field
+        self.retry_after = 0.0
+
+    def __str__(self) -> str:
+        return f"{self.detail}; {self.cure}" if self.cure else self.detail
+
+
+class Unavailable(Error):
+    """No daemon has answered. If `was_sent`, the request may have had its effect."""
+
+    def __init__(self, message: str, was_sent: bool = False) -> None:
+        super().__init__(message)
+        self.was_sent = was_sent
+
+
+class Closed(Error):
+    """The application has closed the client, or this part of it."""

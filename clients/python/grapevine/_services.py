@@ -1,0 +1,129 @@
+"""Offering and finding services."""
+
+import contextlib
+import math
+import random
+import time
+import typing
+from collections.abc import Iterator
+
+from ._errors import Closed
+from ._session import Part, Session
+from ._values import Health, Instance, Json, read
+
+_MASK = (1 << 64) - 1
+_OWNER_WEIGHT_MAX = 100
+
+
+class Registration(Part):
+    """An instance that is listed until it is closed, or this process ends."""
+
+    _route = "registrations"
+    _is_asked_to_end = False
+    _is_removed = False
+
+    def report(self, status: Health, output: str = "") -> None:
+        """Sets its health until the next report. While it is critical it is in no list."""
+        if status not in typing.get_args(Health):
+            raise ValueError(f"'{status}' is no health; report passing, warning or critical")
+        if self._error:
+            raise self._error
+        self._session.attach(self, {**self._wanted, "status": status, "output": output})
+
+    def wait_for_drain(self, timeout: float | None = None) -> bool:
+        """Waits until an operator drains or deregisters the instance. False after `timeout`."""
+        return self._wait(lambda: self._is_asked_to_end, timeout)
+
+    def drain(self, seconds: float = 1) -> None:
+        """Leaves all lists, then waits for the requests that are on their way."""
+        self.close()
+        time.sleep(seconds)
+
+    def _body(self) -> Json | None:
+        return None if self._is_removed else self._wanted
+
+    def _take(self, item: Json) -> None:
+        self._is_removed |= item["type"] == "removed"
+        self._is_asked_to_end |= item["type"] in ("drain", "removed")
+
+
+class Lookup(Part):
+    """A copy of the available instances of a service. Pickers return None if there are none."""
+
+    _route = "lookups"
+
+    def __init__(self, session: Session, wanted: Json) -> None:
+        super().__init__(session, wanted)
+        self._by_key: dict[str, Instance] = {}  # Replaced, never changed: readers need no lock.
+        self._version = 0
+
+    @property
+    def instances(self) -> list[Instance]:
+        return list(self._by_key.values())
+
+    def random(self) -> Instance | None:
+        """By their weights."""
+        return _by_weight(self.instances)
+
+    def nearest(self) -> Instance | None:
+        """One of those on the host with the shortest round trip."""
+        found = self.instances
+        best = min(map(_distance, found), default=0)
+        return _by_weight([each for each in found if _distance(each) == best])
+
+    def owner(self, key: str) -> Instance | None:
+        """The same as `grapevine owners KEY --service NAME`, in every language."""
+        found, wanted = self._by_key, _hash(key)
+
+        def score(name: str) -> int:
+            own, draws = _hash(name), min(found[name].weight, _OWNER_WEIGHT_MAX)
+            return max(_scatter(wanted ^ _scatter(own + draw)) for draw in range(draws))
+
+        return found[max(found, key=score)] if found else None
+
+    def wait(self, count: int = 1, timeout: float | None = None) -> bool:
+        """Waits for at least `count` instances. False after `timeout`."""
+        return self._wait(lambda: len(self._by_key) >= count, timeout)
+
+    def __iter__(self) -> Iterator[list[Instance]]:
+        """The instances now, and after each change."""
+        seen = 0
+        with contextlib.suppress(Closed):
+            while self._wait(lambda: self._version != seen, None):
+                seen = self._version
+                yield self.instances
+
+    def _take(self, item: Json) -> None:
+        if item["type"] != "instances":
+            return
+        found = {} if item["is_whole"] else dict(self._by_key)
+        for key in item["removed"]:
+            found.pop(key, None)
+        for data in item["changed"]:
+            found[f"{data['host_id']}/{data['id']}"] = read(Instance, data)
+        self._by_key = dict(sorted(found.items()))
+        self._version += 1
+
+
+def _distance(instance: Instance) -> float:
+    return math.inf if instance.rtt_us is None else instance.rtt_us
+
+
+def _by_weight(found: list[Instance]) -> Instance | None:
+    return random.choices(found, [each.weight for each in found])[0] if found else None
+
+
+def _scatter(value: int) -> int:
+    """One step of splitmix64."""
+    value = (value + 0x9E3779B97F4A7C15) & _MASK
+    value = (value ^ value >> 30) * 0xBF58476D1CE4E5B9 & _MASK
+    value = (value ^ value >> 27) * 0x94D049BB133111EB & _MASK
+    return value ^ value >> 31
+
+
+def _hash(text: str) -> int:
+    """FNV-1a, scattered."""
+    value = 0xCBF29CE484222325
+    for byte in text.encode():
+        value = (value ^ byte) * 0x100000001B3 & _MASK
+    return _scatter(value)

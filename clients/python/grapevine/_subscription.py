@@ -1,0 +1,79 @@
+"""Following events and changes."""
+
+import collections
+import time
+from typing import Self
+
+from ._errors import Closed
+from ._session import Part, Session
+from ._values import Item, Json, read_item
+
+
+class Subscription(Part):
+    """An iterator of items, which ends when it is closed."""
+
+    _route = "subscriptions"
+
+    def __init__(self, session: Session, wanted: Json) -> None:
+        super().__init__(session, wanted)
+        self._unread: collections.deque[Json] = collections.deque()  # The daemon limits it.
+        self._position: dict[str, str] = {}
+
+    @property
+    def cursor(self) -> str:
+        """The position after the last item that you have got. Store it to continue there."""
+        with self._changed:
+            return ",".join(self._position.values()) or str(self._wanted.get("cursor", ""))
+
+    def get(self, timeout: float | None = None) -> Item:
+        """The next item. Raises TimeoutError after `timeout` seconds."""
+        begun = time.monotonic()
+        while (item := self._poll()) is None:
+            if self._is_detached():
+                self._session.attach(self)
+            left = None if timeout is None else begun + timeout - time.monotonic()
+            if not self._wait(lambda: self._unread, left):
+                raise TimeoutError(f"no item within {timeout} s")
+        return item
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Item:
+        try:
+            return self.get()
+        except Closed:
+            raise StopIteration from None
+
+    def _is_detached(self) -> bool:
+        return self._attached_to != self._session.id
+
+    def _poll(self) -> Item | None:
+        with self._changed:
+            while self._unread and not self._error:
+                data = self._unread.popleft()
+                self._pass(data)
+                if item := read_item(data):
+                    return item
+        return None
+
+    def _pass(self, data: Json) -> None:
+        if data["type"] in ("position", "paused"):
+            self._position.clear()
+        if data["type"] == "paused":
+            self._attached_to = ""
+        for entry in data["cursor"].split(","):
+            self._position[entry.partition(":")[0]] = entry
+
+    def _body(self) -> Json | None:
+        if self._unread:
+            return None
+        return {**self._wanted, "cursor": self.cursor} if self._position else self._wanted
+
+    def _accepted(self, answer: Json) -> None:
+        with self._changed:
+            if not self._position:
+                self._pass({"type": "position", **answer})
+
+    def _take(self, item: Json) -> None:
+        self._unread.append(item)

@@ -1,0 +1,181 @@
+"""The values that applications get, and how they are read from the daemon's JSON."""
+
+import base64
+import dataclasses
+from dataclasses import dataclass
+from typing import Any, Literal, TypeVar
+
+Json = dict[str, Any]
+Health = Literal["passing", "warning", "critical"]
+T = TypeVar("T")
+
+
+class _WithPayload:
+    payload: bytes
+
+    @property
+    def text(self) -> str:
+        """The payload as UTF-8."""
+        return self.payload.decode(errors="replace")
+
+
+@dataclass(frozen=True)
+class Member:
+    id: str
+    name: str
+    status: str
+    addresses: list[str]
+    labels: dict[str, str]
+    is_self: bool
+
+
+@dataclass(frozen=True)
+class Instance:
+    id: str
+    name: str
+    address: str
+    port: int
+    tags: list[str]
+    metadata: dict[str, str]
+    weight: int
+    status: str
+    is_available: bool
+    host: str
+    host_id: str
+    labels: dict[str, str]
+    rtt_us: int | None
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A key of the shared map. Its type is value, counter or set."""
+
+    key: str
+    type: str
+    version: str
+    value: bytes | None
+    count: int | None
+    elements: list[str] | None
+
+
+@dataclass(frozen=True)
+class Event(_WithPayload):
+    id: str
+    topic: str
+    payload: bytes
+    publisher: str
+    sequence: int
+    published_at_ms: int
+
+
+@dataclass(frozen=True)
+class Gap:
+    """The events `first` to `last` of this publisher are lost. Their topics are unknown."""
+
+    publisher: str
+    first: int
+    last: int
+
+
+@dataclass(frozen=True)
+class Missed:
+    """Items may be missing here: read members, records and keys again if you keep a copy."""
+
+    reason: str
+
+
+@dataclass(frozen=True)
+class MemberChange:
+    kind: str
+    member: Member
+
+
+@dataclass(frozen=True)
+class RecordChange:
+    """Keys of the record of the member with this id. None: deleted."""
+
+    member: str
+    changes: dict[str, str | None]
+
+
+@dataclass(frozen=True)
+class KeyChange:
+    """Without an entry the key was deleted."""
+
+    key: str
+    entry: Entry | None
+
+
+@dataclass(frozen=True)
+class ServiceChange:
+    kind: str
+    instance: Instance
+
+
+@dataclass(frozen=True)
+class Query(_WithPayload):
+    sender: str
+    payload: bytes
+
+
+@dataclass(frozen=True)
+class Answer(_WithPayload):
+    member: str
+    payload: bytes
+
+
+@dataclass(frozen=True)
+class QueryResult:
+    """`missing` has the names of the members that should have answered, each with the reason."""
+
+    answers: list[Answer]
+    missing: dict[str, str]
+
+
+Item = Event | Gap | Missed | MemberChange | RecordChange | KeyChange | ServiceChange
+
+
+def to_base64(data: str | bytes) -> str:
+    return base64.b64encode(data.encode() if isinstance(data, str) else data).decode()
+
+
+def bytes_at(data: Json, key: str) -> bytes | None:
+    if f"{key}_base64" in data:
+        return base64.b64decode(data[f"{key}_base64"])
+    text: str | None = data.get(key)
+    return None if text is None else text.encode()
+
+
+def read(kind: type[T], data: Json, **given: object) -> T:
+    """Ignores unknown fields, which newer daemons may add."""
+    described: Any = kind
+    found = {field.name: data.get(field.name) for field in dataclasses.fields(described)}
+    return kind(**{**found, **given})
+
+
+def read_entry(data: Json) -> Entry:
+    return read(Entry, data, value=bytes_at(data, "value"))
+
+
+def read_record(items: list[Json]) -> dict[str, str | None]:
+    values = ((item["key"], bytes_at(item, "value")) for item in items)
+    return {key: None if raw is None else raw.decode(errors="replace") for key, raw in values}
+
+
+def read_item(data: Json) -> Item | None:
+    match data["type"]:
+        case "event":
+            return read(Event, data, payload=bytes_at(data, "payload"))
+        case "gap":
+            return read(Gap, data)
+        case "missed" | "state_reload":
+            return Missed(data["reason"])
+        case "member":
+            return MemberChange(data["kind"], read(Member, data["member"]))
+        case "record":
+            return RecordChange(data["member"], read_record(data["changes"]))
+        case "state":
+            return KeyChange(data["key"], data["entry"] and read_entry(data["entry"]))
+        case "service":
+            return ServiceChange(data["kind"], read(Instance, data["instance"]))
+    return None
