@@ -1,0 +1,145 @@
+// Obeys the lines of the conformance suite.
+import { createInterface } from "node:readline";
+import { Client, Closed, Refused, Unavailable } from "grapevine-client";
+import type * as gv from "grapevine-client";
+import { Group } from "grapevine-client/testing";
+
+type Line = Required<gv.Options & gv.Filter & gv.Service> &
+  Record<"do" | "part" | "token_file" | "topic" | "payload" | "key" | "value" | "prefix", string> &
+  Record<"member" | "output" | "method" | "path", string> &
+  Record<
+    "timeout_ms" | "ttl_ms" | "size" | "index" | "first" | "last" | "count" | "amount",
+    number
+  > &
+  Record<"add" | "remove" | "where" | "after", string[]> & {
+    from_oldest: boolean;
+    repeat?: number;
+    body: unknown;
+  };
+
+let client: Client;
+let group: Group;
+const parts = new Map<string, { close(): Promise<void> }>();
+
+const keep = (l: Line, part: { close(): Promise<void> }) => void parts.set(l.part, part);
+const subscription = (l: Line) => parts.get(l.part) as gv.Subscription;
+const registration = (l: Line) => parts.get(l.part) as gv.Registration;
+const lookup = (l: Line) => parts.get(l.part) as gv.Lookup;
+const payload = (l: Line) => Buffer.from(l.payload.repeat(l.repeat ?? 1), "latin1");
+const letters = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
+const instance = (one?: gv.Instance) => (one ? `${one.id}@${one.host}:${one.port}` : "none");
+const entry = (one?: gv.Entry | null) =>
+  one?.value ? letters(one.value) : String(one?.count ?? one?.elements ?? "none");
+const picks = (pick: () => gv.Instance | undefined) =>
+  [...new Set(Array.from({ length: 500 }, pick).map(instance))].sort();
+
+function describe(item?: gv.Item): string {
+  switch (item?.type) {
+    case undefined:
+      return "none";
+    case "event":
+      return `event ${item.topic} ${letters(item.payload)}`;
+    case "gap":
+      return `gap ${item.first} ${item.last}`;
+    case "missed":
+      return `missed ${item.reason}`;
+    case "member":
+      return `member ${item.kind} ${item.member.name}`;
+    case "key":
+      return `key ${item.key} ${entry(item.entry)}`;
+    case "service":
+      return `service ${item.kind} ${instance(item.instance)}`;
+    case "record": {
+      const changes = Object.entries(item.changes).map(([key, to]) => `${key}=${to ?? "none"}`);
+      return `record ${changes.sort().join()}`;
+    }
+  }
+}
+
+async function tally(l: Line): Promise<string[]> {
+  const kinds: string[] = [];
+  for (let next = l.first; next <= l.last; ) {
+    const item = (await subscription(l).next()).value;
+    if (item?.type === "event" && item.text === String(next).padStart(l.size, "0")) next++;
+    else if (item?.type === "gap" && item.first === next) next = item.last + 1;
+    else if (item?.type !== "missed") return [...kinds, `wrong at ${next}`];
+    if (kinds.at(-1) !== item.type) kinds.push(item.type);
+  }
+  return kinds;
+}
+
+function echo(query: gv.Query): Uint8Array {
+  if (query.text === "fail") throw new Error("asked to fail");
+  return Buffer.concat([Buffer.from(`${query.sender} asks `), query.payload]);
+}
+
+const commands: Record<string, (l: Line) => unknown> = {
+  connect(l) {
+    client = new Client({ ...l, tokenFile: l.token_file, timeoutMs: l.timeout_ms });
+  },
+  disconnect: () => client?.close(),
+  ready: () => client.ready(),
+  async group_start(l) {
+    group = await Group.start(l.size);
+    client = group.client();
+    return group.states[0];
+  },
+  group_kill: (l) => group.kill(l.index),
+  group_close: () => group.close(),
+  request: (l) => client.request(l.method, l.path, l.body),
+  publish: (l) => client.publish(l.topic, payload(l), l.after),
+  members: async () => (await client.members()).map((each) => `${each.name} ${each.status}`),
+  record: (l) => client.record(l.member),
+  set_record: (l) => client.setRecord(l.key, l.value),
+  delete_record: (l) => client.deleteRecord(l.key),
+  get: (l) => client.get(l.key).then(entry),
+  put: (l) => client.put(l.key, payload(l), l.ttl_ms).then(entry),
+  add: (l) => client.add(l.key, l.amount).then(entry),
+  change_set: (l) => client.changeSet(l.key, l.add, l.remove).then(entry),
+  delete: (l) => client.delete(l.key),
+  entries: async (l) => (await client.entries(l.prefix)).length,
+  async ask(l) {
+    const result = await client.ask(l.name, payload(l), {
+      where: l.where,
+      timeoutMs: l.timeout_ms,
+    });
+    const answers = result.answers.map((each) => `${each.member}: ${letters(each.payload)}`);
+    return [...answers, ...Object.keys(result.missing).map((name) => `${name} is missing`)].sort();
+  },
+  serve: async (l) => keep(l, await client.serve(l.name, echo)),
+  subscribe: async (l) => keep(l, await client.subscribe({ ...l, fromOldest: l.from_oldest })),
+  next: async (l) => describe((await subscription(l).next()).value),
+  tally,
+  cursor: (l) => subscription(l).cursor,
+  async register(l) {
+    const { name, id, port, tags, metadata, weight, status } = l;
+    keep(l, await client.register({ name, id, port, tags, metadata, weight, status }));
+  },
+  report: (l) => registration(l).report(l.status, l.output),
+  wait_for_drain: (l) => registration(l).waitForDrain(),
+  drain: (l) => registration(l).drain(10),
+  lookup: async (l) => keep(l, await client.lookup(l.name, l.tags)),
+  wait: (l) => lookup(l).wait(l.count),
+  instances: (l) => lookup(l).instances.map(instance).sort(),
+  random: (l) => picks(() => lookup(l).random()),
+  nearest: (l) => picks(() => lookup(l).nearest()),
+  owners: (l) => Array.from({ length: l.count }, (_, key) => lookup(l).owner(`é${key}`)?.id),
+  close: (l) => parts.get(l.part)!.close(),
+};
+
+async function obey(l: Line): Promise<unknown> {
+  try {
+    return await commands[l.do]!(l);
+  } catch (error) {
+    if (error instanceof Refused) return `error: refused ${error.status} ${error.field}`.trim();
+    if (error instanceof Closed) return "error: closed";
+    console.error(error);
+    if (!(error instanceof Unavailable)) return "error: invalid";
+    return error.wasSent ? "error: unknown outcome" : "error: unavailable";
+  }
+}
+
+for await (const line of createInterface(process.stdin)) {
+  console.log(JSON.stringify((await obey(JSON.parse(line) as Line)) ?? null));
+}
+process.exit();

@@ -1,0 +1,113 @@
+// Requests to the daemon, and the rules for repeating them.
+import { Closed, Refused, toError, Unavailable } from "./errors.js";
+import { checkUrl, type Endpoint, type Incoming, loadPlatform, type Platform } from "./platform.js";
+import type { Options } from "./values.js";
+import { pauseMs, sleep } from "./waiting.js";
+
+export class Http {
+  readonly timeoutMs: number;
+  isClosed = false;
+  #loading?: Promise<Platform>;
+  #platform?: Platform;
+  #endpoint?: Endpoint;
+  #overlay?: string;
+
+  constructor(private readonly options: Options) {
+    checkUrl(options.url);
+    this.timeoutMs = options.timeoutMs ?? 30_000;
+  }
+
+  /** Repeats the request until the timeout, while that cannot repeat its effect. */
+  async request<T>(method: string, path: string, body?: unknown, extraMs = 0): Promise<T> {
+    const deadline = performance.now() + this.timeoutMs;
+    let hasNewToken = false;
+    for (let failures = 0; ; failures++) {
+      try {
+        return await this.requestOnce<T>(method, path, body, extraMs);
+      } catch (error) {
+        let pause = pauseMs(failures);
+        if (error instanceof Unavailable) {
+          this.reset();
+          if (error.wasSent && method !== "GET") throw error;
+        } else if (error instanceof Refused && error.status === 401 && !hasNewToken) {
+          hasNewToken = true;
+          this.reset();
+        } else if (error instanceof Refused && [429, 503].includes(error.status)) {
+          pause = Math.max(pause, error.retryAfterMs);
+        } else {
+          throw error;
+        }
+        if (performance.now() + pause > deadline) throw error;
+        await sleep(pause);
+      }
+    }
+  }
+
+  async requestOnce<T>(method: string, path: string, body?: unknown, extraMs = 0): Promise<T> {
+    const abort = new AbortController();
+    const timer = setTimeout(() => abort.abort(new Error("timed out")), this.timeoutMs + extraMs);
+    try {
+      return (await contentOf(await this.open(method, path, body, abort.signal))) as T;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  async open(method: string, path: string, json: unknown, signal: AbortSignal): Promise<Incoming> {
+    if (this.isClosed) throw new Closed("the client is closed");
+    this.#platform = await (this.#loading ??= loadPlatform(this.options));
+    const given = this.options.token;
+    this.#endpoint ??= await this.#platform.find(
+      typeof given === "function" ? await given() : given,
+    );
+    const { url, token, overlay } = this.#endpoint;
+    if (!path.startsWith("/")) {
+      this.#overlay ??= overlay || (await this.#onlyOverlay());
+      path = `/v1/overlays/${encodeURIComponent(this.#overlay)}/${path}`;
+    }
+    const headers: Record<string, string> = { accept: "application/json" };
+    if (json !== undefined) headers["content-type"] = "application/json";
+    if (token) headers.authorization = `Bearer ${token}`;
+    const request = { method, headers, body: JSON.stringify(json), signal };
+    const response = await this.#platform.send(url, path, request).catch(noAnswer);
+    const { status } = response;
+    if (status < 300) return response;
+    const { detail, cure, field } = ((await contentOf(response)) ?? {}) as Partial<Refused>;
+    const seconds = (status === 429 && Number(response.header("retry-after"))) || 0;
+    throw new Refused(status, detail ?? `HTTP ${status}`, cure, field, seconds * 1000);
+  }
+
+  /** The next request looks for the daemon and the token again. */
+  reset(): void {
+    this.#endpoint = undefined;
+    this.#platform?.closeIdle();
+  }
+
+  async #onlyOverlay(): Promise<string> {
+    type List = { overlays: { name: string }[] };
+    const { overlays } = await this.requestOnce<List>("GET", "/v1/overlays").catch((error) => {
+      // The caller's own request was not sent.
+      throw error instanceof Unavailable ? new Unavailable(error.message) : error;
+    });
+    const names = overlays.map(({ name }) => name);
+    if (!names[0]) throw new Unavailable("the daemon has no overlay; create or join one");
+    if (names.length === 1) return names[0];
+    const cure = "name one in the option overlay, or in GRAPEVINE_OVERLAY";
+    throw new Refused(400, `the daemon has the overlays ${names.join(", ")}`, cure, "overlay");
+  }
+}
+
+export function noAnswer(error: unknown): never {
+  if (error instanceof Unavailable) throw error;
+  throw new Unavailable(`the connection to the daemon was lost: ${toError(error).message}`, true);
+}
+
+async function contentOf(response: Incoming): Promise<unknown> {
+  try {
+    let text = "";
+    for await (const piece of response.body) text += piece;
+    return response.header("content-type").includes("json") ? JSON.parse(text) : text || undefined;
+  } catch (error) {
+    noAnswer(error);
+  }
+}

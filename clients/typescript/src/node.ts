@@ -1,0 +1,109 @@
+// The platform Node. Browsers never load this file.
+import { existsSync, readFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import http from "node:http";
+import https from "node:https";
+import { homedir } from "node:os";
+import { urlToHttpOptions } from "node:url";
+import { toError, Unavailable } from "./errors.js";
+import {
+  checkUrl,
+  type Endpoint,
+  type Incoming,
+  type Outgoing,
+  type Platform,
+} from "./platform.js";
+import type { Options } from "./values.js";
+
+const SYSTEM_SOCKET = "/run/grapevine/api.sock";
+// The daemon closes an idle connection after 60 seconds.
+const KEEP = { keepAlive: true, maxFreeSockets: 8, timeout: 30_000 };
+
+export function nodePlatform(options: Options): Platform {
+  // Who names a state folder means that daemon, whatever the environment says.
+  const env = options.state ? {} : process.env;
+  const ca = options.ca || env.GRAPEVINE_CA;
+  const plain = new http.Agent(KEEP);
+  const secure = new https.Agent({ ...KEEP, ca: ca ? readFileSync(ca) : undefined });
+  const url = options.url || env.GRAPEVINE_URL;
+  checkUrl(url);
+  return {
+    async find(token) {
+      const file = options.tokenFile || env.GRAPEVINE_TOKEN_FILE;
+      if (!options.tokenFile) token ||= env.GRAPEVINE_TOKEN;
+      if (file) token ||= await readToken(file);
+      const overlay = options.overlay || env.GRAPEVINE_OVERLAY;
+      if (url) return { url: url.replace(/\/+$/, ""), token, overlay };
+      return { ...(await findLocal(options.state || env.GRAPEVINE_STATE, token)), overlay };
+    },
+    send: (to, path, request) => send(to.startsWith("https:") ? secure : plain, to, path, request),
+    closeIdle() {
+      for (const agent of [plain, secure]) {
+        for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
+      }
+    },
+  };
+}
+
+async function findLocal(state?: string, token?: string): Promise<Endpoint> {
+  const home = process.env.XDG_STATE_HOME || `${homedir()}/.local/state`;
+  const folders = state ? [state] : [`${home}/grapevine`, "/var/lib/grapevine"];
+  for (const folder of folders) {
+    const run = await readFile(`${folder}/run.json`, "utf8")
+      .then((text) => JSON.parse(text) as { http: string; tls: boolean; socket?: string })
+      .catch(() => undefined); // No daemon of ours runs there.
+    if (!run) continue;
+    if (run.socket) return { url: `unix:${run.socket}`, token };
+    const address = run.http.replace(/^(0\.0\.0\.0|\[::\]):/, "127.0.0.1:");
+    token ||= await readToken(`${folder}/token`);
+    return { url: `${run.tls ? "https" : "http"}://${address}`, token };
+  }
+  if (!state && existsSync(SYSTEM_SOCKET)) return { url: `unix:${SYSTEM_SOCKET}`, token };
+  const cure = "start 'grapevine agent', or set GRAPEVINE_URL";
+  throw new Unavailable(`no readable run.json in ${folders.join(" or ")}; ${cure}`);
+}
+
+async function readToken(path: string): Promise<string> {
+  const text = await readFile(path, "utf8").catch((failure) => {
+    throw new Unavailable(`cannot read the token: ${toError(failure).message}`);
+  });
+  if (/^[!-~]+$/.test(text.trim())) return text.trim();
+  throw new Unavailable(`${path} has no token; write the token into it, and nothing else`);
+}
+
+function send(agent: http.Agent, url: string, path: string, request: Outgoing): Promise<Incoming> {
+  const socketPath = url.startsWith("unix:") ? url.slice(5) : undefined;
+  const base = new URL(socketPath ? "http://localhost" : url);
+  // Given the URL itself, https of Node 18 ignores the path beside it.
+  const { hostname, port } = urlToHttpOptions(base);
+  const isSecure = base.protocol === "https:";
+  const { method, body = "", signal } = request;
+  const headers = { ...request.headers, "content-length": Buffer.byteLength(body) };
+  path = base.pathname.replace(/\/$/, "") + path;
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const sent = (isSecure ? https : http).request({
+      hostname,
+      port,
+      method,
+      headers,
+      agent,
+      socketPath,
+      path,
+    });
+    signal.onabort = () => sent.destroy(toError(signal.reason));
+    let isConnected = false;
+    sent.on("socket", (socket) => {
+      if (sent.reusedSocket) isConnected = true;
+      else socket.once(isSecure ? "secureConnect" : "connect", () => (isConnected = true));
+    });
+    sent.on("error", ({ message }) => {
+      reject(new Unavailable(`no answer from the daemon at ${url}: ${message}`, isConnected));
+    });
+    sent.on("response", (response) => {
+      const header = (name: string) => String(response.headers[name] ?? "");
+      resolve({ status: response.statusCode ?? 0, header, body: response.setEncoding("utf8") });
+    });
+    sent.end(body);
+  });
+}

@@ -1,0 +1,129 @@
+import { Part } from "./session.js";
+import type { Health, Instance } from "./values.js";
+import { sleep } from "./waiting.js";
+import { encoder, type WireItem } from "./wire.js";
+
+const OWNER_WEIGHT_MAX = 100;
+
+/** An instance that is listed until it is closed, or this process ends. */
+export class Registration extends Part {
+  #isAskedToEnd = false;
+  #isRemoved = false;
+
+  /** Sets its health until the next report. While it is critical it is in no list. */
+  async report(status: Health, output = ""): Promise<void> {
+    if (!["passing", "warning", "critical"].includes(status)) {
+      throw new TypeError(`'${status}' is no health; report passing, warning or critical`);
+    }
+    if (this.error) throw this.error;
+    this.wanted = { ...this.wanted, status, output };
+    this.attachedTo = "";
+    await this.session.attach(this);
+  }
+
+  /** True when an operator drains or deregisters the instance; false when it is closed. */
+  waitForDrain(): Promise<boolean> {
+    return this.until(() => this.#isAskedToEnd);
+  }
+
+  /** Leaves all lists, then waits for the requests that are on their way. */
+  async drain(ms = 1000): Promise<void> {
+    await this.close();
+    await sleep(ms);
+  }
+
+  /** @internal */
+  override body(): object | undefined {
+    return this.#isRemoved ? undefined : this.wanted;
+  }
+
+  /** @internal */
+  take({ type }: WireItem): void {
+    this.#isRemoved ||= type === "removed";
+    this.#isAskedToEnd ||= type === "drain" || type === "removed";
+  }
+}
+
+/** A copy of the available instances of a service. Pickers return undefined if there are none. */
+export class Lookup extends Part implements AsyncIterable<Instance[]> {
+  /** @internal */
+  version = 0;
+  #byKey = new Map<string, Instance>();
+
+  get instances(): Instance[] {
+    return [...this.#byKey.values()];
+  }
+
+  /** By their weights. */
+  random(): Instance | undefined {
+    return byWeight(this.instances);
+  }
+
+  /** One of those on the host with the shortest round trip. */
+  nearest(): Instance | undefined {
+    const distance = (instance: Instance) => instance.rtt_us ?? Infinity;
+    const best = this.instances.reduce((least, each) => Math.min(least, distance(each)), Infinity);
+    return byWeight(this.instances.filter((each) => distance(each) === best));
+  }
+
+  /** The same as `grapevine owners KEY --service NAME`, in every language. */
+  owner(key: string): Instance | undefined {
+    const wanted = hash(key);
+    let best = -1n;
+    let owner: Instance | undefined;
+    for (const [name, instance] of this.#byKey) {
+      const own = hash(name);
+      for (let draw = 0n; draw < Math.min(instance.weight, OWNER_WEIGHT_MAX); draw++) {
+        const score = scatter(wanted ^ scatter(own + draw));
+        if (score > best) [best, owner] = [score, instance];
+      }
+    }
+    return owner;
+  }
+
+  /** Waits for at least `count` instances. False after the timeout, or when it is closed. */
+  wait(count = 1, timeoutMs?: number): Promise<boolean> {
+    return this.until(() => this.#byKey.size >= count, timeoutMs);
+  }
+
+  /** The instances now, and after each change. */
+  async *[Symbol.asyncIterator](): AsyncIterator<Instance[]> {
+    let seen = 0;
+    while (await this.until(() => this.version !== seen)) {
+      seen = this.version;
+      yield this.instances;
+    }
+  }
+
+  /** @internal */
+  take(item: WireItem): void {
+    if (item.type !== "instances") return;
+    if (item.is_whole) this.#byKey.clear();
+    for (const key of item.removed) this.#byKey.delete(key);
+    for (const each of item.changed) this.#byKey.set(`${each.host_id}/${each.id}`, each);
+    this.#byKey = new Map([...this.#byKey].sort(([one], [other]) => (one < other ? -1 : 1)));
+    this.version++;
+  }
+}
+
+function byWeight(instances: Instance[]): Instance | undefined {
+  let left = Math.random() * instances.reduce((sum, { weight }) => sum + weight, 0);
+  return instances.find(({ weight }) => (left -= weight) < 0);
+}
+
+/** One step of splitmix64. */
+function scatter(value: bigint): bigint {
+  value = BigInt.asUintN(64, value + 0x9e3779b97f4a7c15n);
+  value = BigInt.asUintN(64, (value ^ (value >> 30n)) * 0xbf58476d1ce4e5b9n);
+  value = BigInt.asUintN(64, (value ^ (value >> 27n)) * 0x94d049bb133111ebn);
+  return value ^ (value >> 31n);
+}
+
+/** FNV-1a, scattered. */
+function hash(text: string): bigint {
+  let value = 0xcbf29ce484222325n;
+  for (const byte of encoder.encode(text)) {
+    value = BigInt.asUintN(64, (value ^ BigInt(byte)) * 0x100000001b3n);
+  }
+  return scatter(value);
+}

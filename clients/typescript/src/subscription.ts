@@ -1,0 +1,77 @@
+import { Part, type Session } from "./session.js";
+import type { Filter, Item } from "./values.js";
+import { readItem, type WireItem } from "./wire.js";
+
+/** Items in order. Leaving a `for await` loop closes it. */
+export class Subscription extends Part implements AsyncIterableIterator<Item> {
+  readonly #unread: WireItem[] = []; // The daemon limits it.
+  readonly #position = new Map<string, string>();
+
+  constructor(session: Session, filter: Filter) {
+    const { topics, members, records, keys, services } = filter;
+    const events = !!topics?.length || !(members || records || keys?.length || services?.length);
+    const from = filter.fromOldest ? "oldest" : "now";
+    super(session, "subscriptions", {
+      topics,
+      members,
+      records,
+      state: keys,
+      services,
+      events,
+      from,
+    });
+    if (filter.cursor) this.#pass(filter.cursor);
+  }
+
+  /** The position after the last item that you have got. Store it to continue there. */
+  get cursor(): string {
+    return [...this.#position.values()].join(",");
+  }
+
+  async next(): Promise<IteratorResult<Item, undefined>> {
+    for (;;) {
+      const item = this.error ? undefined : this.#unread.shift();
+      if (item) {
+        if (item.type === "position" || item.type === "paused") this.#position.clear();
+        if (item.type === "paused") this.attachedTo = "";
+        if (item.cursor) this.#pass(item.cursor);
+        item.cursor = undefined; // It is only a part of the cursor: nobody should store it.
+        const value = readItem(item);
+        if (value) return { done: false, value };
+        continue;
+      }
+      if (this.attachedTo !== this.session.id) await this.session.attach(this);
+      if (!(await this.until(() => this.#unread.length))) return { done: true, value: undefined };
+    }
+  }
+
+  async return(): Promise<IteratorResult<Item, undefined>> {
+    await this.close();
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  /** @internal */
+  override body(): object | undefined {
+    return this.#unread.length ? undefined : { ...this.wanted, cursor: this.cursor || undefined };
+  }
+
+  /** @internal */
+  override accepted({ cursor }: { cursor: string }): void {
+    if (this.#position.size === 0) this.#pass(cursor);
+  }
+
+  /** @internal */
+  take(item: WireItem): void {
+    this.#unread.push(item);
+  }
+
+  #pass(cursor: string): void {
+    for (const entry of cursor.split(",")) {
+      this.#position.set(entry.slice(0, entry.indexOf(":")), entry);
+    }
+  }
+}

@@ -1,0 +1,114 @@
+// What applications give and get. Fields of answers have the names of the HTTP API.
+
+/** In Node, what is not given comes from GRAPEVINE_URL and so on, or from the daemon's files. */
+export interface Options {
+  overlay?: string;
+  /** http://, https://, or in Node unix:PATH. In browsers the default is the page's origin. */
+  url?: string;
+  /** A function is called again when the daemon refuses its token. */
+  token?: string | (() => string | Promise<string>);
+  /** Node only. */
+  tokenFile?: string;
+  /** Node only: the daemon's state folder. With it, the environment is not read. */
+  state?: string;
+  /** Node only: a PEM file with the certificate authorities to trust. */
+  ca?: string;
+  /** How long a request waits for a daemon that is away or busy. Default: 30 seconds. */
+  timeoutMs?: number;
+  /** Gets the failures that happen in the background. Default: console.warn. */
+  onError?: (error: Error) => void;
+}
+
+/** What to follow. With nothing: all events. */
+export interface Filter {
+  topics?: string[];
+  members?: boolean;
+  records?: boolean;
+  /** Prefixes of keys of the shared map. */
+  keys?: string[];
+  services?: string[];
+  /** Of an earlier subscription. */
+  cursor?: string;
+  fromOldest?: boolean;
+}
+
+export type Health = "passing" | "warning" | "critical";
+export type Data = string | Uint8Array;
+
+export interface Service {
+  name: string;
+  port?: number;
+  /** Unique on the host. Default: NAME-PORT. */
+  id?: string;
+  address?: string;
+  tags?: string[];
+  metadata?: Record<string, string>;
+  weight?: number;
+  status?: Health;
+}
+
+export interface Instance extends Required<Omit<Service, "status">> {
+  status: string;
+  is_available: boolean;
+  host: string;
+  host_id: string;
+  labels: Record<string, string>;
+  rtt_us?: number;
+}
+
+export interface Member {
+  id: string;
+  name: string;
+  status: "alive" | "suspect" | "dead" | "left";
+  addresses: string[];
+  labels: Record<string, string>;
+  is_self: boolean;
+}
+
+export interface Payload {
+  payload: Uint8Array;
+  /** The payload as UTF-8. */
+  text: string;
+}
+
+/** A key of the shared map. */
+export interface Entry {
+  key: string;
+  type: "value" | "counter" | "set";
+  version: string;
+  value?: Uint8Array;
+  /** The value as UTF-8. */
+  text?: string;
+  count?: number;
+  elements?: string[];
+}
+
+export interface Event extends Payload {
+  type: "event";
+  id: string;
+  topic: string;
+  publisher: string;
+  sequence: number;
+  published_at_ms: number;
+}
+
+export type Item =
+  | Event
+  /** These events of this publisher are lost. Their topics are unknown. */
+  | { type: "gap"; publisher: string; first: number; last: number }
+  /** Items may be missing here: read members, records and keys again if you keep a copy. */
+  | { type: "missed"; reason: string }
+  | { type: "member"; kind: string; member: Member }
+  | { type: "record"; member: string; changes: Record<string, string | null> }
+  | { type: "key"; key: string; entry: Entry | null }
+  | { type: "service"; kind: "changed" | "removed"; instance: Instance };
+
+export interface Query extends Payload {
+  sender: string;
+}
+
+export interface QueryResult {
+  answers: (Payload & { member: string })[];
+  /** The names of the members that should have answered, each with the reason. */
+  missing: Record<string, string>;
+}

@@ -1,0 +1,70 @@
+// The daemon's JSON, where it differs from what applications get.
+import type { Data, Entry, Event, Instance, Item, Payload } from "./values.js";
+
+export type WirePayload = { payload?: string; payload_base64?: string };
+export type WireValue = { key: string; value?: string | null; value_base64?: string };
+export type WireEntry = Omit<Entry, "value"> & WireValue;
+export type WireQuery = WirePayload & { id: string; name: string; from: { name: string } };
+export type WireItem = { subscription?: string; cursor?: string } & (
+  | Extract<Item, { type: "gap" | "missed" | "member" | "service" }>
+  | (Omit<Event, keyof Payload> & WirePayload)
+  | { type: "record"; member: string; changes: WireValue[] }
+  | { type: "state"; key: string; entry: WireEntry | null }
+  | { type: "state_reload" | "ended"; reason: string }
+  | { type: "session"; id: string }
+  | { type: "instances"; is_whole: boolean; changed: Instance[]; removed: string[] }
+  | { type: "query"; query: WireQuery }
+  | { type: "position" | "paused" | "drain" | "removed" }
+);
+
+export const encoder = new TextEncoder();
+
+export function toBase64(data: Data): string {
+  const bytes = typeof data === "string" ? encoder.encode(data) : data;
+  let letters = "";
+  // In pieces, because a call takes a limited number of arguments.
+  for (let at = 0; at < bytes.length; at += 8192) {
+    letters += String.fromCharCode(...bytes.subarray(at, at + 8192));
+  }
+  return btoa(letters);
+}
+
+export function readPayload({ payload: text = "", payload_base64 }: WirePayload): Payload {
+  if (payload_base64 === undefined) return { payload: encoder.encode(text), text };
+  const payload = Uint8Array.from(atob(payload_base64), (letter) => letter.charCodeAt(0));
+  return { payload, text: new TextDecoder().decode(payload) };
+}
+
+function readValue({ value, value_base64 }: WireValue): Payload | undefined {
+  if ((value ?? value_base64) === undefined) return undefined;
+  return readPayload({ payload: value ?? "", payload_base64: value_base64 });
+}
+
+export function readEntry(entry: WireEntry): Entry {
+  const value = readValue(entry);
+  return { ...entry, value: value?.payload, text: value?.text };
+}
+
+export function readRecord<T>(items: WireValue[], deleted: T): Record<string, string | T> {
+  return Object.fromEntries(items.map((item) => [item.key, readValue(item)?.text ?? deleted]));
+}
+
+export function readItem(item: WireItem): Item | undefined {
+  switch (item.type) {
+    case "event":
+      return { ...item, ...readPayload(item) };
+    case "gap":
+    case "missed":
+    case "member":
+    case "service":
+      return item;
+    case "state_reload":
+      return { type: "missed", reason: item.reason };
+    case "record":
+      return { type: "record", member: item.member, changes: readRecord(item.changes, null) };
+    case "state":
+      return { type: "key", key: item.key, entry: item.entry && readEntry(item.entry) };
+    default:
+      return undefined;
+  }
+}
