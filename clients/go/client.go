@@ -1,0 +1,149 @@
+// Package grapevine is the client of the Grapevine gossip daemon.
+package grapevine
+
+import (
+	"context"
+	"time"
+)
+
+// Client uses one overlay of the daemon of this host. Goroutines can share it.
+type Client struct {
+	http    *requester
+	session *session
+}
+
+// New fails only for wrong options: the daemon need not run yet.
+func New(options Options) (*Client, error) {
+	life, stop := context.WithCancel(context.Background())
+	http, err := newRequester(life, options)
+	if err != nil {
+		stop()
+		return nil, err
+	}
+	return &Client{http, &session{http: http, stop: stop}}, nil
+}
+
+// Close deregisters its instances, and ends its subscriptions, lookups and handlers.
+func (c *Client) Close() { c.session.close() }
+
+// Ready waits until the daemon has all registrations and subscriptions of this client.
+func (c *Client) Ready(ctx context.Context) error { return c.session.ready(ctx) }
+
+// Request calls any route, with JSON both ways; a string gets the answer as it is. A path without a
+// leading / is below the overlay.
+func Request[T any](ctx context.Context, c *Client, method, path string, body any) (T, error) {
+	var answer T
+	err := c.http.do(ctx, call{method: method, path: path, body: body, answer: &answer})
+	return answer, err
+}
+
+// Publish returns the id of the event. It waits while a member cannot keep up. Subscribers get the
+// events with the ids in after first.
+func (c *Client) Publish(
+	ctx context.Context, topic string, payload []byte, after ...string,
+) (string, error) {
+	if c.session.hasWaitingParts.Load() {
+		// An earlier subscription must get this event.
+		if err := c.Ready(ctx); err != nil {
+			return "", err
+		}
+	}
+	body := object{"topic": topic, "payload_base64": toBase64(payload), "after": orEmpty(after)}
+	receipt, err := Request[struct{ ID string }](ctx, c, "POST", "events", body)
+	return receipt.ID, err
+}
+
+// Members lists all members, also the dead.
+func (c *Client) Members(ctx context.Context) ([]Member, error) {
+	list, err := Request[struct{ Members []Member }](ctx, c, "GET", "members", nil)
+	return list.Members, err
+}
+
+// Record returns the record of the member with this name or id; with "", of this one.
+func (c *Client) Record(ctx context.Context, member string) (map[string]string, error) {
+	path := "record"
+	if member != "" {
+		path = "members/" + escape(member) + "/record"
+	}
+	wire, err := Request[struct{ Items []wireValue }](ctx, c, "GET", path, nil)
+	record := map[string]string{}
+	for key, value := range readRecord(wire.Items) {
+		record[key] = *value
+	}
+	return record, err
+}
+
+// SetRecord sets a key of this member's record.
+func (c *Client) SetRecord(ctx context.Context, key, value string) error {
+	_, err := Request[any](ctx, c, "PUT", "record/"+escape(key), object{"value": value})
+	return err
+}
+
+// DeleteRecord deletes a key of this member's record.
+func (c *Client) DeleteRecord(ctx context.Context, key string) error {
+	return allowMissingKey(c.http.do(ctx, call{method: "DELETE", path: "record/" + escape(key)}))
+}
+
+// Get returns a key of the shared map, or nil.
+func (c *Client) Get(ctx context.Context, key string) (*Entry, error) {
+	entry, err := Request[*Entry](ctx, c, "GET", "state/"+escape(key), nil)
+	return entry, allowMissingKey(err)
+}
+
+// Put sets a value, which expires after ttl unless that is 0.
+func (c *Client) Put(
+	ctx context.Context, key string, value []byte, ttl time.Duration,
+) (Entry, error) {
+	body := object{"value_base64": toBase64(value)}
+	if ttl != 0 {
+		body["ttl_ms"] = ttl.Milliseconds()
+	}
+	return c.change(ctx, key, body)
+}
+
+// Add changes a counter.
+func (c *Client) Add(ctx context.Context, key string, amount int64) (Entry, error) {
+	if amount < 0 {
+		return c.change(ctx, key, object{"subtract": -amount})
+	}
+	return c.change(ctx, key, object{"add": amount})
+}
+
+// ChangeSet adds and removes elements of a set.
+func (c *Client) ChangeSet(ctx context.Context, key string, add, remove []string) (Entry, error) {
+	body := object{"elements_add": orEmpty(add), "elements_remove": orEmpty(remove)}
+	return c.change(ctx, key, body)
+}
+
+// Delete deletes a key of the shared map.
+func (c *Client) Delete(ctx context.Context, key string) error {
+	return allowMissingKey(c.http.do(ctx, call{method: "DELETE", path: "state/" + escape(key)}))
+}
+
+// Entries returns all keys of the shared map that begin with prefix, sorted.
+func (c *Client) Entries(ctx context.Context, prefix string) ([]Entry, error) {
+	var found []Entry
+	for after := ""; ; {
+		page, err := Request[struct {
+			Entries []Entry
+			Next    string
+		}](ctx, c, "GET", "state?limit=1000&prefix="+escape(prefix)+"&after="+escape(after), nil)
+		if err != nil {
+			return nil, err
+		}
+		if found, after = append(found, page.Entries...), page.Next; after == "" {
+			return found, nil
+		}
+	}
+}
+
+func (c *Client) change(ctx context.Context, key string, body object) (Entry, error) {
+	return Request[Entry](ctx, c, "PUT", "state/"+escape(key), body)
+}
+
+func allowMissingKey(err error) error {
+	if refused := refusal(err); refused.Status == 404 && refused.Field == "key" {
+		return nil
+	}
+	return err
+}

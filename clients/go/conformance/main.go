@@ -1,0 +1,310 @@
+// Obeys the lines of the conformance suite.
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"sort"
+	"strconv"
+	"strings"
+	"time"
+
+	gv "grapevine.example/grapevine"
+	"grapevine.example/grapevine/grapevinetest"
+)
+
+type line struct {
+	gv.Options
+	gv.Filter
+	gv.Service
+	Do, Part, Topic, Payload, Key, Value string
+	Prefix, Member, Output, Method, Path string
+	Size, Index, Count, Repeat, Amount   int
+	First, Last                          uint64
+	Add, Remove, Where, After            []string
+	Body                                 any
+
+	File     string        `json:"token_file"`
+	Oldest   bool          `json:"from_oldest"`
+	Patience time.Duration `json:"timeout_ms"`
+	TTL      time.Duration `json:"ttl_ms"`
+}
+
+// test stands for *testing.T.
+type test struct{ end func() }
+
+func (t *test) Fatal(what ...any) { log.Fatal(what...) }
+func (t *test) Cleanup(first func()) {
+	rest := t.end
+	t.end = func() { first(); rest() }
+}
+
+var (
+	ctx    = context.Background()
+	client *gv.Client
+	group  *grapevinetest.Group
+	owner  *test
+	parts  = map[string]interface{ Close() }{}
+)
+
+func main() {
+	for input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout); input.More(); {
+		l := line{Repeat: 1}
+		if err := input.Decode(&l); err != nil {
+			log.Fatal(err)
+		}
+		l.TokenFile, l.FromOldest, l.Timeout = l.File, l.Oldest, l.Patience*time.Millisecond
+		answer, err := obey(l)
+		if err != nil {
+			log.Print(err)
+			answer = "error: " + describe(err)
+		}
+		if err := output.Encode(answer); err != nil {
+			log.Fatal(err)
+		}
+	}
+}
+
+func obey(l line) (answer any, err error) {
+	switch l.Do {
+	case "connect":
+		client, err = gv.New(l.Options)
+	case "disconnect":
+		if client != nil {
+			client.Close()
+		}
+	case "ready":
+		err = client.Ready(ctx)
+	case "group_start":
+		owner = &test{func() {}}
+		group = grapevinetest.Start(owner, l.Size)
+		client, answer = group.Client(0), group.States[0]
+	case "group_kill":
+		group.Kill(l.Index)
+	case "group_close":
+		owner.end()
+	case "subscribe":
+		parts[l.Part], err = client.Subscribe(ctx, l.Filter)
+	case "register":
+		parts[l.Part], err = client.Register(ctx, l.Service)
+	case "lookup":
+		parts[l.Part], err = client.Lookup(ctx, l.Name, l.Tags...)
+	case "serve":
+		parts[l.Part], err = client.Serve(ctx, l.Name, echo)
+	case "close":
+		parts[l.Part].Close()
+	default:
+		if l.Part != "" {
+			return onPart(l)
+		}
+		return request(l)
+	}
+	return answer, err
+}
+
+func request(l line) (any, error) {
+	var payload []byte
+	for _, letter := range strings.Repeat(l.Payload, l.Repeat) {
+		payload = append(payload, byte(letter))
+	}
+	switch l.Do {
+	case "request":
+		return gv.Request[any](ctx, client, l.Method, l.Path, l.Body)
+	case "publish":
+		return client.Publish(ctx, l.Topic, payload, l.After...)
+	case "members":
+		members, err := client.Members(ctx)
+		return distinct(members), err
+	case "record":
+		return client.Record(ctx, l.Member)
+	case "set_record":
+		return nil, client.SetRecord(ctx, l.Key, l.Value)
+	case "delete_record":
+		return nil, client.DeleteRecord(ctx, l.Key)
+	case "get":
+		return described(client.Get(ctx, l.Key))
+	case "put":
+		return described(client.Put(ctx, l.Key, payload, l.TTL*time.Millisecond))
+	case "add":
+		return described(client.Add(ctx, l.Key, int64(l.Amount)))
+	case "change_set":
+		return described(client.ChangeSet(ctx, l.Key, l.Add, l.Remove))
+	case "delete":
+		return nil, client.Delete(ctx, l.Key)
+	case "entries":
+		entries, err := client.Entries(ctx, l.Prefix)
+		return len(entries), err
+	case "ask":
+		query := gv.Query{Name: l.Name, Payload: payload, Where: l.Where, Timeout: l.Timeout}
+		result, err := client.Ask(ctx, query)
+		all := distinct(result.Answers)
+		for name := range result.Missing {
+			all = append(all, name+" is missing")
+		}
+		return distinct(all), err
+	}
+	panic(l.Do)
+}
+
+func onPart(l line) (any, error) {
+	subscription, _ := parts[l.Part].(*gv.Subscription)
+	registration, _ := parts[l.Part].(*gv.Registration)
+	lookup, _ := parts[l.Part].(*gv.Lookup)
+	switch l.Do {
+	case "next":
+		if item, ok := <-subscription.Items(); ok || subscription.Err() == gv.ErrClosed {
+			return describe(item), nil
+		}
+		return nil, subscription.Err()
+	case "tally":
+		return tally(subscription, l), nil
+	case "cursor":
+		return subscription.Cursor(), nil
+	case "report":
+		return nil, registration.Report(l.Status, l.Output)
+	case "wait_for_drain":
+		return nil, registration.WaitForDrain(ctx)
+	case "drain":
+		return nil, registration.Drain(ctx, 10*time.Millisecond)
+	case "wait":
+		return nil, lookup.Wait(ctx, l.Count)
+	case "instances":
+		return distinct(lookup.Instances()), nil
+	case "random":
+		return picks(lookup.Random), nil
+	case "nearest":
+		return picks(lookup.Nearest), nil
+	case "owners":
+		var ids []string
+		for key := 0; key < l.Count; key++ {
+			ids = append(ids, lookup.Owner(fmt.Sprint("é", key)).ID)
+		}
+		return ids, nil
+	}
+	panic(l.Do)
+}
+
+func echo(_ context.Context, query gv.Query) ([]byte, error) {
+	if string(query.Payload) == "fail" {
+		return nil, errors.New("asked to fail")
+	}
+	return append([]byte(query.Sender+" asks "), query.Payload...), nil
+}
+
+func tally(subscription *gv.Subscription, l line) (kinds []string) {
+	for next := l.First; next <= l.Last; {
+		kind := ""
+		switch item := (<-subscription.Items()).(type) {
+		case gv.Event:
+			number := bytes.TrimLeft(item.Payload, "0")
+			if len(item.Payload) == l.Size && string(number) == strconv.FormatUint(next, 10) {
+				kind, next = "event", next+1
+			}
+		case gv.Gap:
+			if item.First == next {
+				kind, next = "gap", item.Last+1
+			}
+		case gv.Missed:
+			kind = "missed"
+		}
+		if kind == "" {
+			return append(kinds, fmt.Sprint("wrong at ", next))
+		}
+		if len(kinds) == 0 || kinds[len(kinds)-1] != kind {
+			kinds = append(kinds, kind)
+		}
+	}
+	return kinds
+}
+
+func picks(pick func() *gv.Instance) []string {
+	all := make([]*gv.Instance, 500)
+	for at := range all {
+		all[at] = pick()
+	}
+	return distinct(all)
+}
+
+func distinct[T any](values []T) []string {
+	texts, seen := []string{}, map[string]bool{}
+	for _, value := range values {
+		if text := describe(value); !seen[text] {
+			texts, seen[text] = append(texts, text), true
+		}
+	}
+	sort.Strings(texts)
+	return texts
+}
+
+func described(value any, err error) (any, error) { return describe(value), err }
+
+func orNone[T any](value *T) string {
+	if value == nil {
+		return "none"
+	}
+	return describe(*value)
+}
+
+func describe(value any) string {
+	switch v := value.(type) {
+	case string:
+		return v
+	case []byte:
+		var letters []rune
+		for _, each := range v {
+			letters = append(letters, rune(each))
+		}
+		return string(letters)
+	case gv.Event:
+		return "event " + v.Topic + " " + describe(v.Payload)
+	case gv.Gap:
+		return fmt.Sprint("gap ", v.First, v.Last)
+	case gv.Missed:
+		return "missed " + v.Reason
+	case gv.MemberChange:
+		return "member " + v.Kind + " " + v.Member.Name
+	case gv.RecordChange:
+		var changes []string
+		for key, to := range v.Changes {
+			changes = append(changes, key+"="+orNone(to))
+		}
+		return "record " + strings.Join(distinct(changes), ",")
+	case gv.KeyChange:
+		return "key " + v.Key + " " + orNone(v.Entry)
+	case gv.ServiceChange:
+		return "service " + v.Kind + " " + describe(v.Instance)
+	case gv.Member:
+		return v.Name + " " + v.Status
+	case gv.Answer:
+		return v.Member + ": " + describe(v.Payload)
+	case *gv.Instance:
+		return orNone(v)
+	case gv.Instance:
+		return fmt.Sprint(v.ID, "@", v.Host, ":", v.Port)
+	case *gv.Entry:
+		return orNone(v)
+	case gv.Entry:
+		if v.Type == "counter" {
+			return fmt.Sprint(v.Count)
+		}
+		return describe(v.Value) + strings.Join(v.Elements, ",")
+	case *gv.RefusedError:
+		return strings.TrimSpace(fmt.Sprint("refused ", v.Status, " ", v.Field))
+	case *gv.UnavailableError:
+		if v.WasSent {
+			return "unknown outcome"
+		}
+		return "unavailable"
+	case error:
+		if v == gv.ErrClosed {
+			return "closed"
+		}
+		return "invalid"
+	}
+	return "none"
+}

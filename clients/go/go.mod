@@ -1,0 +1,3 @@
+module grapevine.example/grapevine
+
+go 1.19

@@ -1,0 +1,262 @@
+package grapevine
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+type endpoint struct {
+	url, token string
+	transport  *http.Transport
+}
+
+// requester sends requests to the daemon, and has the rules for repeating them.
+type requester struct {
+	Options
+	life     context.Context
+	trust    *x509.CertPool
+	overlay  atomic.Value
+	mutex    sync.Mutex
+	endpoint *endpoint
+}
+
+type call struct {
+	method, path string
+	body, answer any
+	extraTime    time.Duration
+}
+
+func newRequester(life context.Context, options Options) (*requester, error) {
+	if err := options.complete(); err != nil {
+		return nil, err
+	}
+	r := &requester{Options: options, life: life}
+	r.overlay.Store(options.Overlay)
+	if options.CA != "" {
+		content, err := os.ReadFile(options.CA)
+		if err != nil {
+			return nil, err
+		}
+		if r.trust = x509.NewCertPool(); !r.trust.AppendCertsFromPEM(content) {
+			return nil, fmt.Errorf("%s has no certificate; name a PEM file", options.CA)
+		}
+	}
+	return r, nil
+}
+
+// do repeats the request until the timeout, while that cannot repeat its effect.
+func (r *requester) do(ctx context.Context, c call) error {
+	deadline := time.Now().Add(r.Timeout)
+	hasNewToken := false
+	for failures := 0; ; failures++ {
+		err := r.once(ctx, c)
+		refused, pause := refusal(err), pauseAfter(failures)
+		var unavailable *UnavailableError
+		switch {
+		case errors.As(err, &unavailable) && ctx.Err() == nil:
+			r.reset()
+			if unavailable.WasSent && c.method != "GET" {
+				return err
+			}
+		case refused.Status == 401 && !hasNewToken:
+			hasNewToken = true
+			r.reset()
+		case refused.Status == 429 && refused.retryAfter > pause:
+			pause = refused.retryAfter
+		case refused.Status != 429 && refused.Status != 503:
+			return err
+		}
+		if time.Until(deadline) < pause {
+			return err
+		}
+		if ended := sleep(ctx, pause); ended != nil {
+			return fmt.Errorf("%w: %v", ended, err)
+		}
+	}
+}
+
+func (r *requester) once(ctx context.Context, c call) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout+c.extraTime)
+	defer cancel()
+	body, err := r.open(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	content, err := io.ReadAll(body)
+	if err != nil {
+		return &UnavailableError{err, true}
+	}
+	if text, ok := c.answer.(*string); ok {
+		*text = string(content)
+	} else if c.answer != nil && len(content) > 0 {
+		return json.Unmarshal(content, c.answer)
+	}
+	return nil
+}
+
+func (r *requester) open(ctx context.Context, c call) (io.ReadCloser, error) {
+	path, err := r.absolute(ctx, c.path)
+	if err != nil {
+		return nil, err
+	}
+	to, err := r.current()
+	if err != nil {
+		return nil, err
+	}
+	var content []byte
+	if c.body != nil {
+		if content, err = json.Marshal(c.body); err != nil {
+			return nil, err
+		}
+	}
+	var isConnected atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { isConnected.Store(false) },
+		GotConn: func(httptrace.GotConnInfo) { isConnected.Store(true) },
+	})
+	request, err := http.NewRequestWithContext(ctx, c.method, to.url+path, bytes.NewReader(content))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Accept", "application/json")
+	request.Header.Set("Content-Type", "application/json")
+	if to.token != "" {
+		request.Header.Set("Authorization", "Bearer "+to.token)
+	}
+	response, err := to.transport.RoundTrip(request)
+	if err != nil {
+		return nil, &UnavailableError{err, isConnected.Load()}
+	}
+	if response.StatusCode >= 300 {
+		return nil, readRefusal(response)
+	}
+	return response.Body, nil
+}
+
+func readRefusal(response *http.Response) error {
+	defer response.Body.Close()
+	refused := &RefusedError{}
+	content, err := io.ReadAll(response.Body)
+	if err != nil || json.Unmarshal(content, refused) != nil {
+		refused.Detail = "HTTP " + response.Status
+	}
+	refused.Status = response.StatusCode
+	if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil {
+		refused.retryAfter = time.Duration(seconds) * time.Second
+	}
+	return refused
+}
+
+func (r *requester) current() (*endpoint, error) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.life.Err() != nil {
+		return nil, ErrClosed
+	}
+	if r.endpoint != nil {
+		return r.endpoint, nil
+	}
+	address, token, err := r.find()
+	if err != nil {
+		return nil, &UnavailableError{Err: err}
+	}
+	transport := &http.Transport{
+		MaxIdleConnsPerHost: 8,
+		IdleConnTimeout:     30 * time.Second, // The daemon closes a connection after 60.
+		TLSClientConfig:     &tls.Config{RootCAs: r.trust},
+	}
+	if socket := strings.TrimPrefix(address, "unix:"); socket != address {
+		address = "http://localhost"
+		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", socket)
+		}
+	}
+	r.endpoint = &endpoint{address, token, transport}
+	return r.endpoint, nil
+}
+
+// reset makes the next request look for the daemon and the token again.
+func (r *requester) reset() {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.endpoint != nil {
+		r.endpoint.transport.CloseIdleConnections()
+	}
+	r.endpoint = nil
+}
+
+func (r *requester) absolute(ctx context.Context, path string) (string, error) {
+	if strings.HasPrefix(path, "/") {
+		return path, nil
+	}
+	if r.overlay.Load() == "" {
+		if err := r.findOverlay(ctx); err != nil {
+			return "", err
+		}
+	}
+	return "/v1/overlays/" + escape(r.overlay.Load().(string)) + "/" + path, nil
+}
+
+func (r *requester) findOverlay(ctx context.Context) error {
+	var list struct{ Overlays []struct{ Name string } }
+	if err := r.once(ctx, call{method: "GET", path: "/v1/overlays", answer: &list}); err != nil {
+		if unavailable, ok := err.(*UnavailableError); ok {
+			unavailable.WasSent = false // The caller's own request was not.
+		}
+		return err
+	}
+	var names []string
+	for _, each := range list.Overlays {
+		names = append(names, each.Name)
+	}
+	if len(names) == 0 {
+		return &UnavailableError{Err: errors.New("it has no overlay; create or join one")}
+	}
+	if len(names) > 1 {
+		return &RefusedError{
+			Status: 400,
+			Detail: "the daemon has the overlays " + strings.Join(names, ", "),
+			Cure:   "name one in the option Overlay, or in GRAPEVINE_OVERLAY",
+			Field:  "overlay",
+		}
+	}
+	r.overlay.Store(names[0])
+	return nil
+}
+
+func escape(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
+
+func pauseAfter(failures int) time.Duration {
+	if failures > 4 {
+		return 500 * time.Millisecond
+	}
+	return 20 * time.Millisecond << failures
+}
+
+func sleep(ctx context.Context, pause time.Duration) error {
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

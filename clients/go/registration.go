@@ -1,0 +1,85 @@
+package grapevine
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// Health is what an application says of itself.
+type Health string
+
+// An instance that is Critical is in no list.
+const (
+	Passing  Health = "passing"
+	Warning  Health = "warning"
+	Critical Health = "critical"
+)
+
+// Service describes an instance. Only the name is required.
+type Service struct {
+	Name     string            `json:"name"`
+	Port     int               `json:"port"`
+	ID       string            `json:"id"` // Unique on the host. Default: NAME-PORT.
+	Address  string            `json:"address"`
+	Tags     []string          `json:"tags,omitempty"`
+	Metadata map[string]string `json:"metadata,omitempty"`
+	Weight   int               `json:"weight,omitempty"`
+	Status   Health            `json:"status,omitempty"`
+}
+
+// Registration is an instance that is listed until it is closed, or this process ends.
+type Registration struct {
+	part
+	wanted struct {
+		Service
+		Output string `json:"output"`
+	}
+	isAskedToEnd, isRemoved bool
+}
+
+// Register lists an instance until ctx ends.
+func (c *Client) Register(ctx context.Context, service Service) (*Registration, error) {
+	r := &Registration{}
+	r.wanted.Service = service
+	if err := c.session.add(ctx, "registrations", &r.part, r); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// Report sets its health until the next report.
+func (r *Registration) Report(status Health, output string) error {
+	if status != Passing && status != Warning && status != Critical {
+		return fmt.Errorf("'%s' is no health; report passing, warning or critical", status)
+	}
+	if err := r.Err(); err != nil {
+		return err
+	}
+	r.update(func() { r.wanted.Status, r.wanted.Output, r.attachedTo = status, output, "" })
+	return r.session.attach(&r.part)
+}
+
+// WaitForDrain returns nil when an operator drains or deregisters the instance.
+func (r *Registration) WaitForDrain(ctx context.Context) error {
+	return r.wait(ctx, func() bool { return r.isAskedToEnd })
+}
+
+// Drain leaves all lists, then waits for the requests that are on their way.
+func (r *Registration) Drain(ctx context.Context, wait time.Duration) error {
+	r.Close()
+	return sleep(ctx, wait)
+}
+
+func (r *Registration) body() any {
+	if r.isRemoved {
+		return nil
+	}
+	return r.wanted
+}
+
+func (r *Registration) take(item *wireItem, _ []byte) error {
+	r.isRemoved = r.isRemoved || item.Type == "removed"
+	r.isAskedToEnd = r.isAskedToEnd || r.isRemoved || item.Type == "drain"
+	return nil
+}
