@@ -1,0 +1,236 @@
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import grapevine.Client;
+import grapevine.Entry;
+import grapevine.Filter;
+import grapevine.GrapevineException.Closed;
+import grapevine.GrapevineException.Refused;
+import grapevine.GrapevineException.Unavailable;
+import grapevine.Health;
+import grapevine.Instance;
+import grapevine.Item;
+import grapevine.Json;
+import grapevine.Lookup;
+import grapevine.Options;
+import grapevine.Part;
+import grapevine.Query;
+import grapevine.Registration;
+import grapevine.Service;
+import grapevine.Subscription;
+import grapevine.testing.Group;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Obeys the lines of the conformance suite. */
+public final class Driver {
+  private static final Duration LONG = Duration.ofHours(1);
+  private final Map<String, Part> parts = new HashMap<>();
+  private Client client;
+  private Group group;
+  private Json line;
+
+  public static void main(String[] arguments) throws Exception {
+    var driver = new Driver();
+    var input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+    var output = new PrintStream(System.out, true, UTF_8);
+    for (String text; (text = input.readLine()) != null; ) {
+      driver.line = Json.parse(text);
+      output.println(new Json(driver.answer()));
+    }
+  }
+
+  private Object answer() throws Exception {
+    try {
+      return obey();
+    } catch (Refused refused) {
+      return ("error: refused " + refused.status + " " + refused.field).strip();
+    } catch (Unavailable failure) {
+      System.err.println(failure);
+      return failure.wasSent ? "error: unknown outcome" : "error: unavailable";
+    } catch (Closed closed) {
+      return "error: closed";
+    } catch (IllegalArgumentException wrong) {
+      wrong.printStackTrace();
+      return "error: invalid";
+    }
+  }
+
+  private Object obey() throws Exception {
+    String name = line.text("part");
+    switch (line.text("do")) {
+      case "connect" -> client = new Client(options());
+      case "disconnect" -> Optional.ofNullable(client).ifPresent(Client::close);
+      case "ready" -> client.ready();
+      case "group_start" -> {
+        group = new Group(number("size"));
+        client = group.client(0);
+        return group.state(0).toString();
+      }
+      case "group_kill" -> group.kill(number("index"));
+      case "group_close" -> group.close();
+      case "set_record" -> client.setRecord(line.text("key"), line.text("value"));
+      case "delete_record" -> client.deleteRecord(line.text("key"));
+      case "delete" -> client.delete(line.text("key"));
+      case "subscribe" -> parts.put(name, client.subscribe(filter()));
+      case "register" -> parts.put(name, client.register(service()));
+      case "lookup" -> parts.put(name, client.lookup(line.text("name"), texts("tags")));
+      case "serve" -> parts.put(name, client.serve(line.text("name"), Driver::echo));
+      case "close" -> parts.get(name).close();
+      case "report" -> ((Registration) parts.get(name)).report(health(), line.text("output"));
+      case "drain" -> ((Registration) parts.get(name)).drain(Duration.ofMillis(10));
+      default -> {
+        return name.isEmpty() ? request() : onPart(parts.get(name));
+      }
+    }
+    return null;
+  }
+
+  private Object request() {
+    String key = line.text("key");
+    byte[] payload =
+        line.text("payload").repeat(Math.max(1, number("repeat"))).getBytes(ISO_8859_1);
+    return switch (line.text("do")) {
+      case "request" ->
+          client.request(line.text("method"), line.text("path"), line.get("body").value());
+      case "publish" -> client.publish(line.text("topic"), payload, texts("after"));
+      case "members" -> distinct(client.members().stream().map(m -> m.name() + " " + m.status()));
+      case "record" -> client.record(line.text("member"));
+      case "get" -> describe(client.get(key));
+      case "put" -> describe(client.put(key, payload, duration("ttl_ms")));
+      case "add" -> describe(client.add(key, number("amount")));
+      case "change_set" ->
+          describe(client.changeSet(key, List.of(texts("add")), List.of(texts("remove"))));
+      case "entries" -> client.entries(line.text("prefix")).size();
+      case "ask" -> {
+        var result = client.ask(line.text("name"), payload, duration("timeout_ms"), texts("where"));
+        var missing = result.missing().keySet().stream().map(name -> name + " is missing");
+        yield distinct(Stream.concat(result.answers().stream(), missing));
+      }
+      default -> throw new IllegalStateException(line.text("do"));
+    };
+  }
+
+  private Object onPart(Part part) {
+    return switch (line.text("do")) {
+      case "next" -> describe(((Subscription) part).stream().findFirst());
+      case "tally" -> tally((Subscription) part, number("first"), number("last"), number("size"));
+      case "cursor" -> ((Subscription) part).cursor();
+      case "wait_for_drain" -> ((Registration) part).awaitDrain();
+      case "wait" -> ((Lookup) part).await(number("count"), LONG);
+      case "instances" -> distinct(((Lookup) part).instances().stream());
+      case "random" -> distinct(Stream.generate(((Lookup) part)::random).limit(500));
+      case "nearest" -> distinct(Stream.generate(((Lookup) part)::nearest).limit(500));
+      case "owners" ->
+          Stream.iterate(0, key -> key + 1)
+              .limit(number("count"))
+              .map(key -> ((Lookup) part).owner("\u00e9" + key).orElseThrow().id())
+              .toList();
+      default -> throw new IllegalStateException(line.text("do"));
+    };
+  }
+
+  private static List<String> tally(Subscription subscription, long next, long last, int size) {
+    var kinds = new ArrayList<String>();
+    while (next <= last) {
+      Item item = subscription.next(LONG).orElseThrow();
+      String number = Long.toString(next);
+      String expected = "0".repeat(size - number.length()).concat(number);
+      String kind = "missed";
+      if (item instanceof Item.Event event && event.text().equals(expected)) {
+        kind = "event";
+        next++;
+      } else if (item instanceof Item.Gap gap && gap.first() == next) {
+        kind = "gap";
+        next = gap.last() + 1;
+      } else if (!(item instanceof Item.Missed)) {
+        kinds.add("wrong at " + next);
+        break;
+      }
+      if (kinds.isEmpty() || !kinds.get(kinds.size() - 1).equals(kind)) kinds.add(kind);
+    }
+    return kinds;
+  }
+
+  private static byte[] echo(Query query) {
+    if (query.text().equals("fail")) throw new IllegalStateException("asked to fail");
+    return (query.sender() + " asks " + describe(query.payload())).getBytes(ISO_8859_1);
+  }
+
+  private static List<String> distinct(Stream<?> values) {
+    return values.map(Driver::describe).distinct().sorted().toList();
+  }
+
+  private static String describe(Object value) {
+    if (value instanceof Optional<?> v) return describe(v.orElse(null));
+    if (value instanceof byte[] v) return new String(v, ISO_8859_1);
+    if (value instanceof Item.Event v) return "event " + v.topic() + " " + describe(v.payload());
+    if (value instanceof Item.Gap v) return "gap " + v.first() + " " + v.last();
+    if (value instanceof Item.Missed v) return "missed " + v.reason();
+    if (value instanceof Item.MemberChange v) return "member " + v.kind() + " " + v.member().name();
+    if (value instanceof Item.RecordChange v) {
+      return "record " + String.join(",", distinct(v.changes().entrySet().stream()));
+    }
+    if (value instanceof Map.Entry<?, ?> v) return v.getKey() + "=" + describe(v.getValue());
+    if (value instanceof Item.KeyChange v) return "key " + v.key() + " " + describe(v.entry());
+    if (value instanceof Item.ServiceChange v) {
+      return "service " + v.kind() + " " + describe(v.instance());
+    }
+    if (value instanceof Instance v) return v.id() + "@" + v.host() + ":" + v.port();
+    if (value instanceof Query.Answer v) return v.member() + ": " + describe(v.payload());
+    if (value instanceof Entry v && v.type().equals("set")) return String.join(",", v.elements());
+    if (value instanceof Entry v) return describe(v.type().equals("value") ? v.value() : v.count());
+    return value == null ? "none" : value.toString();
+  }
+
+  private Options options() {
+    var options = new Options().url(line.text("url")).overlay(line.text("overlay"));
+    options.token(line.text("token")).tokenFile(Path.of(line.text("token_file")));
+    options.state(Path.of(line.text("state"))).ca(Path.of(line.text("ca")));
+    return number("timeout_ms") == 0 ? options : options.timeout(duration("timeout_ms"));
+  }
+
+  private Filter filter() {
+    var filter = new Filter().topics(texts("topics")).keys(texts("keys"));
+    if (line.is("members")) filter.members();
+    if (line.is("records")) filter.records();
+    if (line.is("from_oldest")) filter.fromOldest();
+    return filter.services(texts("services")).cursor(line.text("cursor"));
+  }
+
+  private Service service() {
+    record More(Map<String, String> metadata, Integer weight, String status) {}
+    More more = line.as(More.class);
+    var service = new Service(line.text("name")).id(line.text("id")).port(number("port"));
+    if (more.metadata != null) service.metadata(more.metadata);
+    if (more.weight != null) service.weight(more.weight);
+    if (more.status != null) service.status(health());
+    return service.tags(texts("tags"));
+  }
+
+  private Health health() {
+    return Health.valueOf(line.text("status").toUpperCase(Locale.ROOT));
+  }
+
+  private int number(String key) {
+    return (int) line.number(key);
+  }
+
+  private Duration duration(String key) {
+    return Duration.ofMillis(line.number(key));
+  }
+
+  private String[] texts(String key) {
+    return line.each(key).map(Json::text).toArray(String[]::new);
+  }
+}

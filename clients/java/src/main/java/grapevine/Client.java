@@ -1,0 +1,175 @@
+package grapevine;
+
+import static grapevine.Http.escape;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import grapevine.GrapevineException.Refused;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Function;
+
+/** One overlay of the daemon of this host, which need not run yet. Threads can share it. */
+public final class Client implements AutoCloseable {
+  private final Http http;
+  private final Session session;
+
+  public Client() {
+    this(new Options());
+  }
+
+  public Client(Options options) {
+    http = new Http(options);
+    session = new Session(http);
+  }
+
+  /** Deregisters its instances, and ends its subscriptions, lookups and handlers. */
+  @Override
+  public void close() {
+    session.close();
+  }
+
+  /** Waits until the daemon has all registrations and subscriptions of this client. */
+  public void ready() {
+    session.ready();
+  }
+
+  /**
+   * Any route. A path without a leading / is below the overlay. The body is made of maps and lists,
+   * or is null. {@link Json#as} turns the answer into a record.
+   */
+  public Json request(String method, String path, Object body) {
+    return http.request(method, path, body, Duration.ZERO);
+  }
+
+  /** Returns the id of the event. Waits while a member cannot keep up. */
+  public String publish(String topic, byte[] payload, String... after) {
+    if (session.hasWaitingParts) ready(); // An earlier subscription must get this event.
+    var body = Map.of("topic", topic, "payload_base64", payload, "after", List.of(after));
+    return request("POST", "events", body).text("id");
+  }
+
+  public String publish(String topic, String text, String... after) {
+    return publish(topic, text.getBytes(UTF_8), after);
+  }
+
+  public Subscription subscribe(String... topics) {
+    return subscribe(new Filter().topics(topics));
+  }
+
+  public Subscription subscribe(Filter filter) {
+    return session.add(new Subscription(session, filter));
+  }
+
+  /** Lists an instance while this process runs. */
+  public Registration register(Service service) {
+    return session.add(new Registration(session, service));
+  }
+
+  /** Keeps a copy of the available instances that have all these tags. */
+  public Lookup lookup(String name, String... tags) {
+    Lookup lookup = session.add(new Lookup(session, name, List.of(tags)));
+    if (!session.id.isEmpty()) lookup.until(() -> lookup.version > 0, http.timeout);
+    return lookup;
+  }
+
+  public List<Member> members() {
+    return request("GET", "members", null)
+        .each("members")
+        .map(each -> each.as(Member.class))
+        .toList();
+  }
+
+  /** The record of the member with this name or id; with "", of this one. */
+  public Map<String, String> record(String member) {
+    String path = member.isEmpty() ? "record" : "members/" + escape(member) + "/record";
+    return Subscription.readRecord(request("GET", path, null).each("items"));
+  }
+
+  public void setRecord(String key, String value) {
+    request("PUT", "record/" + escape(key), Map.of("value", value));
+  }
+
+  public void deleteRecord(String key) {
+    onKey("DELETE", "record/" + escape(key));
+  }
+
+  /** A key of the shared map. */
+  public Optional<Entry> get(String key) {
+    return onKey("GET", "state/" + escape(key)).map(found -> found.as(Entry.class));
+  }
+
+  public Entry put(String key, String text) {
+    return put(key, text.getBytes(UTF_8), Duration.ZERO);
+  }
+
+  /** The value expires after {@code ttl}, unless that is zero. */
+  public Entry put(String key, byte[] value, Duration ttl) {
+    if (ttl.isZero()) return change(key, Map.of("value_base64", value));
+    return change(key, Map.of("value_base64", value, "ttl_ms", ttl.toMillis()));
+  }
+
+  /** Changes a counter. */
+  public Entry add(String key, long amount) {
+    return change(key, Map.of(amount < 0 ? "subtract" : "add", Math.abs(amount)));
+  }
+
+  public Entry changeSet(String key, Collection<String> add, Collection<String> remove) {
+    return change(key, Map.of("elements_add", add, "elements_remove", remove));
+  }
+
+  public void delete(String key) {
+    onKey("DELETE", "state/" + escape(key));
+  }
+
+  /** All keys of the shared map that begin with the prefix, sorted. */
+  public List<Entry> entries(String prefix) {
+    var found = new ArrayList<Entry>();
+    String after = "";
+    do {
+      String query = "limit=1000&prefix=" + escape(prefix) + "&after=" + escape(after);
+      Json page = request("GET", "state?" + query, null);
+      page.each("entries").forEach(each -> found.add(each.as(Entry.class)));
+      after = page.text("next");
+    } while (!after.isEmpty());
+    return found;
+  }
+
+  /** Asks all members, or those that match conditions such as "dc=fra". */
+  public Query.Result ask(String name, byte[] payload, Duration timeout, String... where) {
+    var body = new HashMap<String, Object>(Map.of("name", name, "payload_base64", payload));
+    body.putAll(Map.of("filter", List.of(where), "timeout_ms", timeout.toMillis()));
+    Json result = http.request("POST", "queries", body, timeout);
+    var missing = new TreeMap<String, String>();
+    result.each("missing").forEach(each -> missing.put(each.text("name"), each.text("reason")));
+    var answers =
+        result
+            .each("answers")
+            .map(each -> new Query.Answer(each.get("member").text("name"), each.bytes("payload")));
+    return new Query.Result(answers.toList(), missing);
+  }
+
+  /** Answers the queries of this name. */
+  public Handler serve(String name, Function<Query, byte[]> answer) {
+    return session.add(new Handler(session, name, answer));
+  }
+
+  private Entry change(String key, Object body) {
+    return request("PUT", "state/" + escape(key), body).as(Entry.class);
+  }
+
+  /** Empty if the key does not exist. */
+  private Optional<Json> onKey(String method, String path) {
+    try {
+      return Optional.of(request(method, path, null));
+    } catch (Refused refused) {
+      if (refused.status == 404 && refused.field.equals("key")) return Optional.empty();
+      throw refused;
+    }
+  }
+}

@@ -1,0 +1,75 @@
+package grapevine;
+
+import grapevine.GrapevineException.Unavailable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Finds the daemon and the token. */
+final class Discovery {
+  private static final Path SYSTEM_SOCKET = Path.of("/run/grapevine/api.sock");
+  private final Map<String, String> given;
+
+  record Endpoint(String url, String token) {}
+
+  Discovery(Options options) {
+    given = new HashMap<>(options.given);
+    if (given.containsKey("TOKEN_FILE")) given.putIfAbsent("TOKEN", "");
+    if (!setting("URL").matches("|(https?://|unix:).+")) {
+      throw new IllegalArgumentException(
+          "'" + setting("URL") + "' is no URL of a daemon; write http://HOST:PORT or unix:PATH");
+    }
+  }
+
+  String setting(String name) {
+    // Who names a state folder means that daemon, whatever the environment says.
+    return given.getOrDefault(
+        name, given.containsKey("STATE") ? "" : variable("GRAPEVINE_" + name));
+  }
+
+  Endpoint find() {
+    String token = setting("TOKEN");
+    String file = setting("TOKEN_FILE");
+    if (token.isEmpty() && !file.isEmpty()) token = readToken(Path.of(file));
+    if (!setting("URL").isEmpty()) return new Endpoint(setting("URL").replaceAll("/+$", ""), token);
+    String state = setting("STATE");
+    String home = variable("XDG_STATE_HOME");
+    if (home.isEmpty()) home = variable("HOME") + "/.local/state";
+    var folders =
+        state.isEmpty() ? List.of(home + "/grapevine", "/var/lib/grapevine") : List.of(state);
+    for (String folder : folders) {
+      Json run;
+      try {
+        run = Json.parse(Files.readString(Path.of(folder, "run.json")));
+      } catch (IOException | IllegalArgumentException unreadable) {
+        continue; // No daemon of ours runs there.
+      }
+      if (!run.text("socket").isEmpty()) return new Endpoint("unix:" + run.text("socket"), token);
+      if (token.isEmpty()) token = readToken(Path.of(folder, "token"));
+      String address = run.text("http").replaceAll("^(0\\.0\\.0\\.0|\\[::]):", "127.0.0.1:");
+      return new Endpoint((run.is("tls") ? "https://" : "http://") + address, token);
+    }
+    if (state.isEmpty() && Files.exists(SYSTEM_SOCKET)) {
+      return new Endpoint("unix:" + SYSTEM_SOCKET, token);
+    }
+    String cure = "; start 'grapevine agent', or set GRAPEVINE_URL";
+    throw new Unavailable("no readable run.json in " + String.join(" or ", folders) + cure);
+  }
+
+  private static String variable(String name) {
+    return System.getenv().getOrDefault(name, "");
+  }
+
+  private static String readToken(Path file) {
+    try {
+      String token = Files.readString(file).replace("\ufeff", "").strip();
+      if (token.matches("[!-~]+")) return token;
+      throw new Unavailable(file + " has no token; write the token into it, and nothing else");
+    } catch (IOException failure) {
+      throw new Unavailable("cannot read the token", failure, false);
+    }
+  }
+}

@@ -1,0 +1,150 @@
+package grapevine;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import grapevine.GrapevineException.Closed;
+import grapevine.GrapevineException.Refused;
+import grapevine.GrapevineException.Unavailable;
+import java.io.IOException;
+import java.net.URLEncoder;
+import java.time.Duration;
+import java.util.HashMap;
+
+/** Requests to the daemon, and the rules for repeating them. */
+final class Http {
+  final Duration timeout;
+  volatile boolean isClosed;
+  private final Discovery discovery;
+  private final TcpTransport tcp;
+  private final UnixTransport unix = new UnixTransport();
+  private volatile Discovery.Endpoint endpoint;
+  private volatile String overlay;
+
+  Http(Options options) {
+    timeout = options.timeout;
+    discovery = new Discovery(options);
+    tcp = new TcpTransport(discovery.setting("CA"));
+    overlay = discovery.setting("OVERLAY");
+  }
+
+  /** Repeats the request until the timeout, while that cannot repeat its effect. */
+  Json request(String method, String path, Object body, Duration extraTime) {
+    long deadline = System.nanoTime() + timeout.toNanos();
+    boolean hasNewToken = false;
+    for (int failures = 0; ; failures++) {
+      long pause = pauseMs(failures);
+      GrapevineException failure;
+      try {
+        return once(method, path, body, extraTime);
+      } catch (Refused refused) {
+        failure = refused;
+        pause = Math.max(pause, refused.retryAfterMs);
+        if (refused.status == 401 && !hasNewToken) {
+          hasNewToken = true;
+          reset();
+        } else if (refused.status != 429 && refused.status != 503) {
+          throw refused;
+        }
+      } catch (Unavailable unavailable) {
+        failure = unavailable;
+        reset();
+        if (unavailable.wasSent && !method.equals("GET")) throw unavailable;
+      }
+      if (deadline - System.nanoTime() < pause * 1_000_000) throw failure;
+      sleep(pause);
+    }
+  }
+
+  Json once(String method, String path, Object body, Duration extraTime) {
+    try {
+      return content(open(method, path, body, extraTime));
+    } catch (IOException failure) {
+      throw new Unavailable("no answer to " + method + " " + path, failure, true);
+    }
+  }
+
+  Transport.Response open(String method, String path, Object body, Duration extraTime)
+      throws IOException {
+    if (isClosed) throw new Closed();
+    if (!path.startsWith("/")) path = "/v1/overlays/" + escape(overlay()) + "/" + path;
+    var to = endpoint;
+    if (to == null) endpoint = to = discovery.find();
+    var headers = new HashMap<String, String>();
+    headers.put("accept", "application/json");
+    headers.put("content-type", "application/json");
+    if (!to.token().isEmpty()) headers.put("authorization", "Bearer " + to.token().strip());
+    byte[] content = body == null ? new byte[0] : new Json(body).toString().getBytes(UTF_8);
+    var request =
+        new Transport.Request(method, to.url(), path, headers, content, timeout.plus(extraTime));
+    try {
+      var response = (to.url().startsWith("unix:") ? unix : tcp).send(request);
+      if (response.status() >= 300) throw refusal(response);
+      return response;
+    } catch (InterruptedException interruption) {
+      throw GrapevineException.interrupted(interruption);
+    }
+  }
+
+  /** The next request looks for the daemon and the token again. */
+  void reset() {
+    endpoint = null;
+    unix.closeIdle();
+    if (isClosed) tcp.release();
+  }
+
+  private Refused refusal(Transport.Response response) throws IOException {
+    Json problem = content(response);
+    String detail = problem.text("detail");
+    if (detail.isEmpty()) detail = "HTTP " + response.status();
+    var refused =
+        new Refused(response.status(), detail, problem.text("cure"), problem.text("field"));
+    String seconds = response.header().apply("retry-after");
+    if (refused.status == 429 && seconds.matches("\\d{1,6}")) {
+      refused.retryAfterMs = 1000 * Long.parseLong(seconds);
+    }
+    return refused;
+  }
+
+  private Json content(Transport.Response response) throws IOException {
+    try (var body = response.body()) {
+      String text = new String(Deadline.within(timeout, body, body::readAllBytes), UTF_8);
+      if (text.isEmpty()) return new Json(null);
+      boolean isJson = response.header().apply("content-type").contains("json");
+      return isJson ? Json.parse(text) : new Json(text);
+    }
+  }
+
+  private String overlay() {
+    if (!overlay.isEmpty()) return overlay;
+    Json list;
+    try {
+      list = once("GET", "/v1/overlays", null, Duration.ZERO);
+    } catch (Unavailable failure) {
+      throw new Unavailable(failure.getMessage()); // The caller's own request was not sent.
+    }
+    var names = list.each("overlays").map(each -> each.text("name")).toList();
+    if (names.isEmpty()) throw new Unavailable("the daemon has no overlay; create or join one");
+    if (names.size() > 1) {
+      String cure = "name one in the option overlay, or in GRAPEVINE_OVERLAY";
+      throw new Refused(400, "the daemon has the overlays " + names, cure, "overlay");
+    }
+    overlay = names.get(0);
+    return overlay;
+  }
+
+  static String escape(String text) {
+    return URLEncoder.encode(text, UTF_8).replace("+", "%20");
+  }
+
+  static long pauseMs(int failures) {
+    return failures > 4 ? 500 : 20L << failures;
+  }
+
+  static void sleep(long ms) {
+    try {
+      Thread.sleep(ms);
+    } catch (InterruptedException interruption) {
+      throw GrapevineException.interrupted(interruption);
+    }
+  }
+}

@@ -1,0 +1,48 @@
+package grapevine;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Describes an instance to register. */
+public final class Service {
+  final Map<String, Object> fields = new HashMap<>();
+
+  public Service(String name) {
+    with("name", name);
+  }
+
+  public Service port(int port) {
+    return with("port", port);
+  }
+
+  /** Unique on the host. Default: NAME-PORT. */
+  public Service id(String id) {
+    return with("id", id);
+  }
+
+  public Service address(String address) {
+    return with("address", address);
+  }
+
+  public Service tags(String... tags) {
+    return with("tags", List.of(tags));
+  }
+
+  public Service metadata(Map<String, String> metadata) {
+    return with("metadata", Map.copyOf(metadata));
+  }
+
+  public Service weight(int weight) {
+    return with("weight", weight);
+  }
+
+  public Service status(Health status) {
+    return with("status", status.text());
+  }
+
+  private Service with(String key, Object value) {
+    fields.put(key, value);
+    return this;
+  }
+}

@@ -1,0 +1,122 @@
+package grapevine;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** Items in order. */
+public final class Subscription extends Part {
+  private final Queue<Json> unread = new ArrayDeque<>(); // The daemon limits it.
+  private final Map<String, String> position = new HashMap<>();
+
+  Subscription(Session session, Filter filter) {
+    super(session, "subscriptions", filter.body());
+    pass(filter.cursor);
+  }
+
+  /** The position after the last item that you have got. Store it to continue there. */
+  public String cursor() {
+    synchronized (lock) {
+      return String.join(",", position.values());
+    }
+  }
+
+  /** The next item; empty after the timeout, or when the subscription is closed. */
+  public Optional<Item> next(Duration timeout) {
+    long begun = System.nanoTime();
+    do {
+      Item item = poll();
+      if (item != null) return Optional.of(item);
+      if (!attachedTo.equals(session.id)) session.attach(this);
+    } while (until(() -> !unread.isEmpty(), timeout.minusNanos(System.nanoTime() - begun)));
+    return Optional.empty();
+  }
+
+  /** All items, until the subscription is closed. */
+  public Stream<Item> stream() {
+    return Stream.generate(() -> next(FOREVER).orElse(null))
+        .takeWhile(Objects::nonNull)
+        .onClose(this::close);
+  }
+
+  private Item poll() {
+    synchronized (lock) {
+      while (error == null && !unread.isEmpty()) {
+        Json data = unread.remove();
+        String type = data.text("type");
+        if (type.equals("position") || type.equals("paused")) position.clear();
+        if (type.equals("paused")) attachedTo = "";
+        pass(data.text("cursor"));
+        Item item = read(type, data);
+        if (item != null) return item;
+      }
+      return null;
+    }
+  }
+
+  private void pass(String cursor) {
+    if (cursor.isEmpty()) return;
+    for (String entry : cursor.split(",")) {
+      position.put(entry.substring(0, entry.indexOf(':') + 1), entry);
+    }
+  }
+
+  private static Item read(String type, Json data) {
+    return switch (type) {
+      case "event" -> readEvent(data);
+      case "gap" -> data.as(Item.Gap.class);
+      case "missed", "state_reload" -> data.as(Item.Missed.class);
+      case "member" -> data.as(Item.MemberChange.class);
+      case "record" -> new Item.RecordChange(data.text("member"), readRecord(data.each("changes")));
+      case "state" -> data.as(Item.KeyChange.class);
+      case "service" -> data.as(Item.ServiceChange.class);
+      default -> null;
+    };
+  }
+
+  /** Without reflection, because events are frequent. */
+  private static Item readEvent(Json data) {
+    return new Item.Event(
+        data.text("id"),
+        data.text("topic"),
+        data.bytes("payload"),
+        data.text("publisher"),
+        data.number("sequence"),
+        data.number("published_at_ms"));
+  }
+
+  static Map<String, String> readRecord(Stream<Json> values) {
+    var record = new TreeMap<String, String>();
+    for (Json each : values.toList()) {
+      byte[] value = each.bytes("value");
+      record.put(each.text("key"), value == null ? null : new String(value, UTF_8));
+    }
+    return record;
+  }
+
+  @Override
+  Map<String, Object> body() {
+    if (!position.isEmpty()) wanted.put("cursor", cursor());
+    return unread.isEmpty() ? super.body() : null;
+  }
+
+  @Override
+  void accepted(Json answer) {
+    synchronized (lock) {
+      if (position.isEmpty()) pass(answer.text("cursor"));
+    }
+  }
+
+  @Override
+  void take(Json item) {
+    unread.add(item);
+  }
+}
