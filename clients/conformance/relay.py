@@ -1,0 +1,69 @@
+"""A proxy between one driver and its daemon, which counts connections and makes faults."""
+
+import contextlib
+import select
+import socket
+import socketserver
+import threading
+import time
+
+_BUSY = b"HTTP/1.1 429 Busy\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n"
+
+
+class Relay(socketserver.ThreadingTCPServer):
+    daemon_threads = True
+
+    def __init__(self, port: int) -> None:
+        super().__init__(("127.0.0.1", 0), _Connection)
+        self.port = port
+        self.counts = {"streams": 0, "open_streams": 0, "open_others": 0, "too_early": 0}
+        self.cut_after = b""  # Once: ends the connection after these bytes of the daemon.
+        self.is_busy = False  # Once: answers a publish with 429.
+        self.busy_until = 0.0
+        threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
+
+
+class _Connection(socketserver.BaseRequestHandler):
+    server: Relay
+    kind = "open_others"
+
+    def handle(self) -> None:
+        self.server.counts[self.kind] += 1
+        address = ("127.0.0.1", self.server.port)
+        with contextlib.suppress(OSError), socket.create_connection(address) as daemon:
+            for each in (daemon, self.request):
+                each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while True:
+                source = select.select([daemon, self.request], [], [])[0][0]
+                data = source.recv(1 << 16)
+                if not data or (source is daemon and not self._answer(data)):
+                    break
+                if source is not daemon:
+                    self._ask(daemon, data)
+        self.server.counts[self.kind] -= 1
+
+    def _ask(self, daemon: socket.socket, data: bytes) -> None:
+        relay = self.server
+        if data.startswith(b"POST") and b"/sessions HTTP" in data:
+            relay.counts[self.kind] -= 1
+            self.kind = "open_streams"
+            relay.counts[self.kind] += 1
+            relay.counts["streams"] += 1
+        if b"/events HTTP" in data:
+            relay.counts["too_early"] += time.monotonic() < relay.busy_until
+            if relay.is_busy:
+                while data and not data.endswith(b"}"):
+                    data = self.request.recv(1 << 16)
+                relay.is_busy, relay.busy_until = False, time.monotonic() + 0.9
+                self.request.sendall(_BUSY)
+                return
+        daemon.sendall(data)
+
+    def _answer(self, data: bytes) -> bool:
+        mark = self.server.cut_after
+        is_cut = bool(mark) and mark in data
+        if is_cut:
+            self.server.cut_after = b""
+            data = data.partition(mark)[0] + mark
+        self.request.sendall(data)
+        return not is_cut

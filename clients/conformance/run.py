@@ -1,0 +1,90 @@
+#!/usr/bin/env python3
+"""Installs and lints the client libraries, and judges them against real daemons."""
+
+import argparse
+import re
+import shutil
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+from browser import check_browser
+from languages import BINARY, CLIENTS, LANGUAGES, drivers_of, install
+from scenario import ERRORS, Driver, play
+
+SCENARIOS = {path.stem: path for path in sorted(CLIENTS.glob("conformance/scenarios/*.txt"))}
+PAGE = CLIENTS / "README.md"
+_TABLE = re.compile(r"^\| scenario .*\n(\|.*\n)*", re.M)
+
+
+def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, str]:
+    """Returns what went wrong, by driver."""
+    if name in SCENARIOS:
+        return play(SCENARIOS[name], drivers)
+    try:
+        if name == "browser":
+            check_browser()
+        else:
+            demo = CLIENTS.parent / "examples/chat/demo.py"
+            subprocess.run(
+                [sys.executable, "-B", demo, *languages], stdout=subprocess.DEVNULL, check=True
+            )
+    except ERRORS as failure:
+        return {name: str(failure)}
+    return {}
+
+
+def title_of(path: Path) -> str:
+    return path.read_text(encoding="utf-8-sig").partition("\n")[0].removeprefix("# ")
+
+
+def table_of(columns: list[str], results: dict[str, dict[str, str]]) -> str:
+    rows = [["scenario", *columns], ["---"] * (len(columns) + 1)]
+    for name in (name for name in results if name in SCENARIOS):
+        link = f"[{title_of(SCENARIOS[name])}](conformance/scenarios/{name}.txt)"
+        rows.append([link, *("NO" if each in results[name] else "yes" for each in columns)])
+    return "".join(f"| {' | '.join(row)} |\n" for row in rows)
+
+
+def main() -> int:
+    everything = [*SCENARIOS, "chat", "browser"]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("languages", nargs="*", default=LANGUAGES)
+    parser.add_argument("--only", nargs="+", choices=everything, help="these, and no linters")
+    parser.add_argument("--write", action="store_true", help=f"update the table in {PAGE.name}")
+    arguments = parser.parse_args()
+    languages = install(arguments.languages, lint=not arguments.only)
+    drivers = [Driver(*each) for each in drivers_of(languages).items()]
+    results = {}
+    try:
+        for name in arguments.only or everything:
+            if name == "browser" and not ("typescript" in languages and shutil.which("chromium")):
+                print("LEFT OUT: browser, which needs typescript and chromium")
+                continue
+            begun = time.monotonic()
+            failures = results[name] = check(name, languages, drivers)
+            print(
+                f"{'WRONG' if failures else 'ok   '} {name}: {time.monotonic() - begun:.1f} s",
+                flush=True,
+            )
+            for column, failure in failures.items():
+                print(f"error: {column}: {failure}")
+                print(f"  replay: GRAPEVINE_BINARY={BINARY} {sys.argv[0]} --only {name}")
+    finally:
+        for driver in drivers:
+            driver.program.kill()
+    print(table := table_of([driver.name for driver in drivers], results))
+    if any(results.values()):
+        return 1
+    if languages == LANGUAGES and not arguments.only:
+        page = _TABLE.sub(table, PAGE.read_text())
+        if arguments.write:
+            PAGE.write_text(page)
+        if page != PAGE.read_text():
+            sys.exit(f"error: {PAGE} shows another table: run {sys.argv[0]} --write")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,97 @@
+"""Reads a scenario, and lets all drivers obey each of its lines at the same time."""
+
+import concurrent.futures
+import json
+import re
+import string
+import subprocess
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from languages import Failure, Program
+from world import World, expect
+
+_STEP = re.compile(r"(! )?(\w+)(?: (\{.*?\}))?(?: (=>|~>|->) (.+))?")
+ERRORS = (Failure, OSError, ValueError, subprocess.SubprocessError)
+
+
+@dataclass(frozen=True)
+class Step:
+    place: str
+    is_of_world: bool
+    verb: str
+    given: str
+    arrow: str
+    result: str
+
+
+def steps_of(path: Path) -> Iterator[Step]:
+    text = path.read_text(encoding="utf-8-sig")
+    for found in re.finditer(r"^[^#\s].*(\n +.*)*", text, re.M):
+        line = text.count("\n", 0, found.start()) + 1
+        step = _STEP.fullmatch(re.sub(r"\n +", " ", found[0]).strip())
+        if not step:
+            raise Failure(f"{path}:{line}: write [!] VERB [{{JSON}}] [=> JSON | ~> JSON | -> NAME]")
+        yield Step(f"{path.name}:{line}", bool(step[1]), step[2], step[3] or "{}", step[4], step[5])
+
+
+class Driver:
+    """One process for all scenarios, unless one of them kills it."""
+
+    def __init__(self, name: str, path: Path) -> None:
+        self.name, self._path = name, path
+        self.program = Program(path)
+        self.values: dict[str, str] = {}
+
+    def obey(self, verb: str, given: dict[str, Any]) -> Any:
+        if verb != "crash":
+            return self.program.obey(verb, **given)
+        self.program.kill()
+        self.program = Program(self._path, **given)
+
+
+def play(path: Path, drivers: list[Driver]) -> dict[str, str]:
+    """Returns what went wrong, by driver."""
+    failures: dict[str, str] = {}
+
+    def attempt(step: Step, concerned: list[Driver]) -> None:
+        try:
+            _perform(step, concerned, world)
+        except ERRORS as failure:
+            for driver in concerned:
+                failures[driver.name] = f"{step.place}: {failure}\n{driver.program.errors()}"
+                driver.obey("crash", {})
+
+    with World() as world, concurrent.futures.ThreadPoolExecutor(len(drivers)) as pool:
+        for driver in drivers:
+            driver.values = {"me": driver.name, "root": str(world.root)}
+        for step in (*steps_of(path), Step(path.name, False, "disconnect", "{}", "", "")):
+            # A step of the world is done once for all drivers for which it is the same.
+            groups: dict[str, list[Driver]] = {}
+            for driver in (each for each in drivers if each.name not in failures):
+                text = string.Template(f"{step.given} {step.result}").substitute(driver.values)
+                groups.setdefault(text if step.is_of_world else driver.name, []).append(driver)
+            list(pool.map(lambda group: attempt(step, group), groups.values()))
+    return failures
+
+
+def _perform(step: Step, drivers: list[Driver], world: World) -> None:
+    def filled(text: str) -> Any:
+        return json.loads(string.Template(text).substitute(drivers[0].values))
+
+    def act() -> Any:
+        if step.is_of_world:
+            return getattr(world, step.verb)(**filled(step.given))
+        return drivers[0].obey(step.verb, filled(step.given))
+
+    if step.arrow == "~>":
+        return expect(act, filled(step.result))
+    if step.arrow == "=>":
+        return expect(act, filled(step.result), 0)
+    answer = act()
+    if str(answer).startswith("error: "):
+        raise Failure(answer)
+    for driver in drivers if step.arrow else ():
+        driver.values[step.result] = answer if isinstance(answer, str) else json.dumps(answer)

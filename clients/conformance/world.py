@@ -1,0 +1,150 @@
+"""Real daemons on loopback. Each public method is a step `! NAME` of scenarios."""
+
+import contextlib
+import json
+import secrets
+import signal
+import subprocess
+import tempfile
+import time
+import urllib.parse
+from collections.abc import Callable, Sequence
+from http.client import HTTPConnection
+from pathlib import Path
+from typing import Any
+
+from languages import BINARY, BUILT, PATIENCE_SECONDS, Failure, Program
+from relay import Relay
+
+
+def matches(found: Any, expected: Any) -> bool:
+    """Equal, but an object may have more fields. An expected null matches a missing field."""
+    if isinstance(expected, dict) and isinstance(found, dict):
+        return all(matches(found.get(key), value) for key, value in expected.items())
+    if isinstance(expected, list) and isinstance(found, list):
+        return len(found) == len(expected) and all(map(matches, found, expected))
+    return bool(found == expected)
+
+
+def expect(look: Callable[[], Any], expected: Any, seconds: float = PATIENCE_SECONDS) -> None:
+    deadline = time.monotonic() + seconds
+    while not matches(found := look(), expected):
+        if time.monotonic() >= deadline:
+            raise Failure(f"expected {expected!r}, got {found!r:.1000}")
+        time.sleep(0.03)
+
+
+class World(contextlib.ExitStack):
+    def __init__(self) -> None:
+        super().__init__()
+        self.root = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="gv")))
+        self._key = f"1:{secrets.token_urlsafe(32)}"
+        self._daemons: dict[str, Program] = {}
+        self._runs: dict[str, Any] = {}
+        self._relays: dict[str, Relay] = {}
+
+    def start(self, name: str, flags: Sequence[str] = ()) -> str:
+        """With the state folder $root/NAME and new ports. Returns its URL when it has joined."""
+        state = self.root / name
+        (state / "run.json").unlink(missing_ok=True)
+        self.write(f"{name}.toml", f"name = '{name}'\n")
+        seeds = [f"--seed={run['overlays']['test']}" for run in self._runs.values()]
+        command = [BINARY, "agent", f"--state={state}", f"--config={state}.toml", *seeds]
+        command += [f"--services={state}/services.d", "--overlay=test", f"--key={self._key}"]
+        command += ["--bind=127.0.0.1:0", "--http-bind=127.0.0.1:0", *flags]
+        daemon = self._daemons[name] = Program(*command)
+        self.callback(daemon.kill)
+        expect(lambda: (state / "run.json").exists() or daemon.errors(), True)
+        run = self._runs[name] = json.loads((state / "run.json").read_text())
+        for each in self._runs if seeds else ():
+            expect(lambda: self.http(each, "members?status=alive"), {"matched": len(self._runs)})
+        return f"{'https' if run['tls'] else 'http'}://{run['http']}"
+
+    def kill(self, name: str, how: str = "KILL") -> None:
+        """STOP looks like the death of the host."""
+        del self._runs[name]
+        self._daemons[name].process.send_signal(signal.Signals[f"SIG{how}"])
+        if how != "STOP":
+            self._daemons[name].process.wait(PATIENCE_SECONDS)
+
+    def http(self, on: str, path: str, method: str = "GET", body: Any = None) -> Any:
+        with self._connect(on) as connection:
+            return self._ask(connection, self.token(on), method, path, body)
+
+    def token(self, on: str) -> str:
+        return (self.root / on / "token").read_text().strip()
+
+    def publish(self, on: str, topic: str, payload: str) -> None:
+        self.http(on, "events", "POST", {"topic": topic, "payload": payload})
+
+    def numbers(self, on: str, first: int, last: int, size: int) -> None:
+        """Publishes them to the topic n, with zeros in front."""
+        token = self.token(on)
+        with self._connect(on) as connection:
+            for number in range(first, last + 1):
+                body = {"topic": "n", "payload": str(number).zfill(size)}
+                self._ask(connection, token, "POST", "events", body)
+
+    def load(self, on: str, prefix: str, count: int) -> None:
+        self.http(on, "state", "POST", {"values": {f"{prefix}{at}": "" for at in range(count)}})
+
+    def owners(self, on: str, service: str, count: int) -> list[str]:
+        keys = (urllib.parse.quote(f"é{key}") for key in range(count))
+        answers = (self.http(on, f"owners?service={service}&key={key}") for key in keys)
+        return [answer["owners"][0]["name"] for answer in answers]
+
+    def new_token(self, on: str, file: str, scopes: list[str]) -> str:
+        """Saves it as an editor of Windows would, and returns its id."""
+        made = self.http(on, "/v1/tokens", "POST", {"scopes": scopes})
+        self.write(file, f"\ufeff{made['token']}\r\n")
+        return str(made["id"])
+
+    def certificate(self) -> None:
+        """Makes $root/tls.pem and $root/tls.key."""
+        command = "openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem"
+        command += " -subj /CN=test -addext subjectAltName=IP:127.0.0.1"
+        subprocess.run(command.split(), cwd=self.root, capture_output=True, check=True)
+
+    def write(self, file: str, text: str) -> None:
+        (self.root / file).write_text(text, encoding="utf-8")
+
+    def exists(self, path: str) -> bool:
+        return Path(path).exists()
+
+    def relay(self, name: str, to: str) -> str:
+        """Starts a proxy before a daemon, and returns its URL."""
+        port = int(self._runs[to]["http"].rpartition(":")[2])
+        relay = self._relays[name] = self.enter_context(Relay(port))
+        self.callback(relay.shutdown)
+        return f"http://127.0.0.1:{relay.server_address[1]}"
+
+    def cut(self, relay: str, after: str) -> None:
+        self._relays[relay].cut_after = after.encode("latin-1")
+
+    def busy(self, relay: str) -> None:
+        self._relays[relay].is_busy = True
+
+    def counts(self, relay: str) -> dict[str, int]:
+        return self._relays[relay].counts
+
+    def readme(self, driver: str, on: str) -> list[str | int]:
+        """The first line and the exit code of the example in the README."""
+        path = next(BUILT.glob(f"*/readme-{driver}"))
+        program = Program(path, GRAPEVINE_STATE=str(self.root / on))
+        self.callback(program.kill)
+        return [program.read(), program.process.wait(PATIENCE_SECONDS)]
+
+    def _connect(self, on: str) -> "contextlib.closing[HTTPConnection]":
+        return contextlib.closing(HTTPConnection(self._runs[on]["http"], timeout=PATIENCE_SECONDS))
+
+    def _ask(
+        self, connection: HTTPConnection, token: str, method: str, path: str, body: Any
+    ) -> Any:
+        path = path if path.startswith("/") else f"/v1/overlays/test/{path}"
+        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        connection.request(method, path, body and json.dumps(body).encode(), headers)
+        response = connection.getresponse()
+        answer = json.loads(response.read() or "null")
+        if response.status >= 300 and method != "GET":
+            raise Failure(f"{method} {path}: {answer}")
+        return answer
