@@ -1,7 +1,7 @@
 """Programs that know Consul or DNS follow a service, unmodified and without a restart.
 
 They use the usual ports, in a network namespace of this test. Those of Debian and py-consul always
-run. `./dev test clients` adds those for Go and Java, and the Prometheus in GRAPEVINE_PROMETHEUS,
+run. `./dev test consul-clients` adds those for Go and Java, and GRAPEVINE_PROMETHEUS,
 because Debian builds its own without consul_sd. Only there Prometheus keeps its default of 30 s
 between two questions.
 """
