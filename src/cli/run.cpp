@@ -8,6 +8,7 @@
 
 #include "base/nearest.hpp"
 #include "cli/command.hpp"
+#include "cli/manual.hpp"
 
 namespace grapevine::cli {
 
@@ -37,11 +38,8 @@ constexpr std::string_view kEnvironment = R"(Variables that the commands read (f
 The variables of `grapevine agent` are in docs/reference/configuration.md.
 )";
 
-/// "grapevine record set"
-std::string path_of(const CLI::App& app) {
-    const CLI::App* parent = app.get_parent();
-    return parent == nullptr ? app.get_name() : path_of(*parent) + " " + app.get_name();
-}
+constexpr ManualSection kManualSections[] = {{"ENVIRONMENT", kEnvironment},
+                                             {"EXIT STATUS", kExitCodes}};
 
 std::string see_help(const CLI::App& app) {
     return fmt::format("see: {} --help", path_of(app));
@@ -145,10 +143,11 @@ public:
         root_.footer("`grapevine COMMAND --help` shows more, with examples.");
         Commands commands({root_, console}, all_);
         add_all(commands);
-        commands.add_word("help", "Show help for a command, or: exit-codes, environment.",
+        commands.add_word("help", "Show help for a command, or: exit-codes, environment, manual.",
                           R"(Examples:
   grapevine help record set
-  grapevine help exit-codes)");
+  grapevine help exit-codes
+  grapevine help manual state | man -l -)");
     }
 
     [[nodiscard]] CLI::App& root() { return root_; }
@@ -185,14 +184,15 @@ private:
         if (words == Texts{"exit-codes"}) return show(kExitCodes);
         if (words == Texts{"environment"}) return show(kEnvironment);
         CLI::App* app = &root_;
-        for (const std::string& word : words) {
+        const bool is_manual = !words.empty() && words.front() == "manual";
+        for (const std::string& word : std::span(words).subspan(is_manual ? 1 : 0)) {
             if (word == "-h" || word == "--help") {
                 if (app == &root_) app = GV_TRY(find_command(root_, "help"));
                 break;
             }
             app = GV_TRY(find_command(*app, word));
         }
-        return show(help_of(*app));
+        return show(is_manual ? manual_of(*app, kManualSections) : help_of(*app));
     }
 
     Console& console_;
