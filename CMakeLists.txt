@@ -33,7 +33,6 @@ find_package(PkgConfig REQUIRED)
 find_package(Boost 1.81 REQUIRED COMPONENTS json url)
 find_package(OpenSSL 3 REQUIRED)
 find_package(fmt REQUIRED)
-find_package(prometheus-cpp REQUIRED COMPONENTS core)
 pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3)
 # 0.14 has TConfiguration, which bounds what a reader follows.
 pkg_check_modules(THRIFT REQUIRED IMPORTED_TARGET thrift>=0.14)
@@ -82,7 +81,7 @@ grapevine_module(runtime UNOPTIMIZED LABELS threads LINKS gv_base Boost::headers
                  OpenSSL::Crypto PkgConfig::SQLITE Threads::Threads)
 grapevine_module(sim LABELS soak LINKS gv_overlay gv_client gv_service PkgConfig::TOMLPLUSPLUS)
 grapevine_module(daemon FUZZED UNOPTIMIZED LINKS gv_overlay gv_api gv_client gv_runtime gv_sql
-                 gv_dns gv_service gv_sim prometheus-cpp::core PkgConfig::TOMLPLUSPLUS)
+                 gv_dns gv_service gv_sim PkgConfig::TOMLPLUSPLUS)
 # For the programs only, so that no C++ waits for npm.
 target_link_libraries(gv_daemon INTERFACE gv_page)
 grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json)

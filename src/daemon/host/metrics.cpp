@@ -1,9 +1,5 @@
+#include <fmt/core.h>
 #include <map>
-#include <prometheus/counter.h>
-#include <prometheus/family.h>
-#include <prometheus/gauge.h>
-#include <prometheus/registry.h>
-#include <prometheus/text_serializer.h>
 #include <string>
 #include <vector>
 
@@ -17,15 +13,44 @@ namespace {
 
 using Labels = std::map<std::string, std::string>;
 
-/// Names of counters end in "_total", as Prometheus recommends.
-void add(prometheus::Registry& registry, const std::string& name, const std::string& help,
+struct MetricFamily {
+    std::string help;
+    std::map<Labels, double> values;
+};
+using MetricRegistry = std::map<std::string, MetricFamily>;
+
+void add(MetricRegistry& registry, const std::string& name, const std::string& help,
          const Labels& labels, double value) {
-    if (name.ends_with("_total")) {
-        prometheus::BuildCounter().Name(name).Help(help).Register(registry).Add(labels).Increment(
-            value);
-    } else {
-        prometheus::BuildGauge().Name(name).Help(help).Register(registry).Add(labels).Set(value);
+    MetricFamily& family = registry[name];
+    family.help = help;
+    double& kept = family.values[labels];
+    kept = name.ends_with("_total") ? kept + value : value;
+}
+
+std::string exposition_of(const Labels& labels) {
+    std::string text;
+    for (const auto& [name, value] : labels) {
+        text += (text.empty() ? "{" : ",") + name + "=\"";
+        for (const char letter : value) {
+            if (letter == '\\' || letter == '"' || letter == '\n') text += '\\';
+            text += letter == '\n' ? 'n' : letter;
+        }
+        text += '"';
     }
+    return text.empty() ? text : text + "}";
+}
+
+/// The text format 0.0.4. Names of counters end in "_total", as Prometheus recommends.
+std::string exposition_of(const MetricRegistry& registry) {
+    std::string text;
+    for (const auto& [name, family] : registry) {
+        text += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, family.help,
+                            name.ends_with("_total") ? "counter" : "gauge");
+        for (const auto& [labels, value] : family.values) {
+            text += fmt::format("{}{} {}\n", name, exposition_of(labels), value);
+        }
+    }
+    return text;
 }
 
 /// "dropped_replayed_total" -> "Dropped replayed, see ..."
@@ -38,7 +63,7 @@ std::string help_of(std::string name) {
     return name + ", see docs/reference/metrics.md";
 }
 
-void add_overlay(prometheus::Registry& registry, const control::OverlayView& view) {
+void add_overlay(MetricRegistry& registry, const control::OverlayView& view) {
     const Labels overlay{{"overlay", view.name}};
     const std::vector<std::pair<std::string, std::uint64_t>> members = {
         {"alive", view.members_alive},
@@ -60,7 +85,7 @@ void add_overlay(prometheus::Registry& registry, const control::OverlayView& vie
 std::string render_metrics(const std::vector<control::OverlayView>& views,
                            const control::InfoView& info,
                            const std::vector<std::pair<std::string, std::uint64_t>>& counters) {
-    prometheus::Registry registry;
+    MetricRegistry registry;
     add(registry, "grapevine_info", "Always 1; the version is a label", {{"version", info.version}},
         1);
     add(registry, "grapevine_ready", "1 if the daemon is ready", {}, info.is_ready ? 1 : 0);
@@ -83,7 +108,7 @@ std::string render_metrics(const std::vector<control::OverlayView>& views,
             1);
     }
     for (const control::OverlayView& view : views) add_overlay(registry, view);
-    return prometheus::TextSerializer().Serialize(registry.Collect());
+    return exposition_of(registry);
 }
 
 }  // namespace grapevine::daemon
