@@ -1,0 +1,41 @@
+#!/bin/sh
+# Makes an installed Grapevine a system service: user, folders, configuration, start. After an
+# upgrade it restarts the service. An existing configuration is kept.
+set -eu
+umask 022
+prefix=$(cd "$(dirname "$0")/../.." && pwd)
+
+fail() {
+    echo "error: $1" >&2
+    exit 1
+}
+[ $# = 0 ] || fail "setup.sh takes no arguments"
+[ "$(id -u)" = 0 ] || fail "only root can set up a service: run it with sudo"
+[ -f "$prefix/share/grapevine/files" ] || fail "run the installed PREFIX/share/grapevine/setup.sh"
+
+if command -v systemd-sysusers >/dev/null; then
+    systemd-sysusers "$prefix/lib/sysusers.d/grapevine.conf"
+elif ! id grapevine >/dev/null 2>&1; then
+    useradd --system --user-group --home-dir /var/lib/grapevine --shell /bin/false grapevine
+fi
+mkdir -p /etc/grapevine/services.d /etc/grapevine/render.d
+[ -e /var/lib/grapevine ] || install -d -m 0700 -o grapevine -g grapevine /var/lib/grapevine
+[ -e /etc/grapevine/grapevine.toml ] ||
+    install -m 0600 -o grapevine "$prefix/share/grapevine/grapevine.toml" /etc/grapevine
+"$prefix/bin/grapevine" agent --check >/dev/null ||
+    fail "the daemon was not started or restarted: correct the configuration, then run $0"
+
+if command -v systemctl >/dev/null; then
+    # By path, because systemd does not search every prefix.
+    systemctl enable "$prefix/lib/systemd/system/grapevine.service"
+    systemctl link "$prefix/lib/systemd/system/grapevine-render.service"
+fi
+if [ -d /run/systemd/system ]; then
+    systemctl daemon-reload
+    systemctl restart grapevine
+    systemctl try-restart grapevine-render
+    echo "Grapevine is running. Next: sudo $prefix/bin/grapevine info"
+else
+    echo "systemd is not running. Let your service manager run this as the user grapevine:"
+    echo "  env XDG_CONFIG_HOME=/etc XDG_STATE_HOME=/var/lib $prefix/bin/grapevine agent"
+fi
