@@ -1,0 +1,33 @@
+#!/bin/sh
+set -e
+case $1 in configure | abort-upgrade | abort-deconfigure | abort-remove) ;; *) exit 0 ;; esac
+config=/etc/grapevine/grapevine.toml
+
+systemd-sysusers grapevine.conf
+# Not for the group: its members may read and publish, and with the keys they could do everything.
+if ! dpkg-statoverride --list $config >/dev/null; then
+    dpkg-statoverride --update --add grapevine root 0600 $config
+fi
+[ -e /var/lib/grapevine ] || install -d -m 0700 -o grapevine -g grapevine /var/lib/grapevine
+
+# True at the first installation, and false once the administrator has disabled the unit.
+if deb-systemd-helper --quiet was-enabled grapevine.service; then
+    deb-systemd-helper enable grapevine.service >/dev/null
+fi
+deb-systemd-helper update-state grapevine.service grapevine-render.service >/dev/null
+
+[ -d /run/systemd/system ] || exit 0
+systemctl --system daemon-reload
+# A daemon that runs is better than one that cannot start. Neither must stop apt.
+if ! grapevine agent --check >/dev/null; then
+    echo "grapevine: not restarted. Correct $config, then run: systemctl restart grapevine" >&2
+    exit 0
+fi
+for unit in grapevine.service grapevine-render.service; do
+    if systemctl --quiet is-enabled $unit || systemctl --quiet is-active $unit; then
+        deb-systemd-invoke restart $unit || echo "$unit has failed: see journalctl -u $unit" >&2
+    fi
+done
+if [ "$1" = configure ] && [ -z "$2" ]; then
+    echo "Next: 'sudo grapevine overlay create NAME', or 'sudo grapevine join INVITATION'."
+fi

@@ -1,0 +1,6 @@
+#!/bin/sh
+set -e
+# During an upgrade the old daemon runs on, until postinst restarts it.
+if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
+    deb-systemd-invoke stop grapevine-render.service grapevine.service
+fi

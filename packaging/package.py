@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+"""Makes the Debian package and the tarball from a build folder, and prints their paths."""
+
+import argparse
+import dataclasses
+import email.utils
+import gzip
+import hashlib
+import json
+import os
+import re
+import shutil
+import string
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+CHECKOUT = HERE.parent
+OUTPUT = CHECKOUT / "build/packages"
+# As `readelf` and Debian name them.
+ARCHITECTURES = {"X86-64": "amd64", "AArch64": "arm64", "ARM": "armhf"}
+# What Depends of debian/control provides.
+SYSTEM_LIBRARY = re.compile(r"(lib(c|m|gcc_s|ssl|crypto|sqlite3)|ld-linux.*)\.so\.\d")
+# Boost and libstdc++ are linked in too; their licences ask for no notice with a program.
+LINKED_IN = ("libcli11-dev", "libfmt-dev", "libthrift-dev", "libtomlplusplus-dev")
+
+
+def output_of(*command: str | Path, **variables: str) -> str:
+    done = subprocess.run(command, env={**os.environ, "LC_ALL": "C", **variables}, text=True,
+                          stdout=subprocess.PIPE, check=False)
+    if done.returncode != 0:
+        sys.exit(f"{done.stdout}error: this has failed: {' '.join(map(str, command))}")
+    return done.stdout.strip()
+
+
+def setting(variable: str, field_of_commit: str) -> str:
+    if value := os.environ.get(variable):
+        return value
+    if not (CHECKOUT / ".git").exists():
+        sys.exit(f"error: this is no git checkout, so set {variable} for the package")
+    return output_of("git", "-C", CHECKOUT, "log", "-1", f"--format={field_of_commit}")
+
+
+@dataclasses.dataclass(frozen=True)
+class Build:
+    folder: Path
+    version: str
+    architecture: str
+    glibc: str  # The oldest version with which the program runs.
+    maintainer: str
+    unix_seconds: int  # The date of all files, so that the same program gives the same package.
+
+
+def read_build(folder: Path) -> Build:
+    program = folder / "grapevine-portable"
+    if not program.is_file():
+        sys.exit(f"error: there is no {program}: ./dev package builds it")
+    elf = output_of("readelf", "--file-header", "--dynamic", "--version-info", program)
+    for library in re.findall(r"Shared library: \[(.*)\]", elf):
+        if not SYSTEM_LIBRARY.fullmatch(library):
+            sys.exit(f"error: the program needs {library}: link it in (GrapevineInstall.cmake)")
+    machine = re.findall(r"Machine:.* (\S+)", elf)[0]
+    if machine not in ARCHITECTURES:
+        sys.exit(f"error: there is no package for {machine}: use cmake --install")
+    cache = (folder / "CMakeCache.txt").read_text()
+    glibc_minor = max(map(int, re.findall(r"GLIBC_2\.(\d+)", elf)))
+    return Build(folder, re.findall(r"CMAKE_PROJECT_VERSION:STATIC=(.*)", cache)[0],
+                 ARCHITECTURES[machine], f"2.{glibc_minor}",
+                 f"{setting('DEBFULLNAME', '%an')} <{setting('DEBEMAIL', '%ae')}>",
+                 int(setting("SOURCE_DATE_EPOCH", "%ct")))
+
+
+def notices() -> str:
+    """The licences of what the program and its page contain."""
+    files = {name: Path("/usr/share/doc", name, "copyright") for name in LINKED_IN}
+    locked = json.loads((CHECKOUT / "web/package-lock.json").read_text())["packages"]
+    for path, entry in locked.items():
+        if path and not entry.get("dev"):
+            for file in sorted((CHECKOUT / "web" / path).glob("LICEN*")):
+                files[path.removeprefix("node_modules/")] = file
+    return "\n".join(f"==== {name} ====\n\n{file.read_text()}" for name, file in files.items())
+
+
+def install(build: Build, root: Path, prefix: str) -> Path:
+    output_of("cmake", "--install", build.folder, "--prefix", f"/{prefix}", DESTDIR=str(root))
+    shutil.copyfile(build.folder / "grapevine-portable", root / prefix / "bin/grapevine")
+    (root / prefix / "share/doc/grapevine/THIRD-PARTY").write_text(notices())
+    return root / prefix
+
+
+def compress(file: Path) -> None:
+    Path(f"{file}.gz").write_bytes(gzip.compress(file.read_bytes(), mtime=0))
+    file.unlink()
+
+
+def arrange_for_debian(build: Build, root: Path) -> None:
+    share, config = root / "usr/share", root / "etc/grapevine"
+    for folder in ("services.d", "render.d"):
+        (config / folder).mkdir(parents=True)
+    (share / "grapevine/grapevine.toml").rename(config / "grapevine.toml")
+    shutil.rmtree(share / "grapevine")  # dpkg does the work of these scripts.
+    (share / "zsh/site-functions").rename(share / "zsh/vendor-completions")
+    documents = share / "doc/grapevine"
+    (documents / "LICENSE").unlink()
+    (documents / "copyright").write_text(
+        "Grapevine is licensed under the Apache License, version 2.0:\n"
+        "see /usr/share/common-licenses/Apache-2.0.\n\n"
+        "The file THIRD-PARTY has the notices of the libraries that it contains.\n")
+    (documents / "changelog").write_text(
+        f"grapevine ({build.version}) unstable; urgency=medium\n\n  * See CHANGELOG.md.\n\n"
+        f" -- {build.maintainer}  {email.utils.formatdate(build.unix_seconds)}\n")
+    for file in (documents / "changelog", *share.glob("man/man1/*")):
+        compress(file)
+
+
+def make_deb(build: Build, root: Path, output: Path) -> Path:
+    install(build, root, "usr")
+    arrange_for_debian(build, root)
+    paths = sorted(root.rglob("*"))
+    kibibytes = sum((path.stat().st_size + 1023) // 1024 if path.is_file() else 1 for path in paths)
+    control = root / "DEBIAN"
+    control.mkdir()
+    template = string.Template((HERE / "debian/control").read_text())
+    (control / "control").write_text(template.substitute(vars(build), kibibytes=kibibytes))
+    (control / "conffiles").write_text("/etc/grapevine/grapevine.toml\n")
+    (control / "md5sums").write_text("".join(
+        f"{hashlib.md5(path.read_bytes()).hexdigest()}  {path.relative_to(root)}\n"
+        for path in paths if path.is_file() and path.is_relative_to(root / "usr")))
+    for script in HERE.glob("debian/*.sh"):
+        shutil.copyfile(script, control / script.stem).chmod(0o755)
+    deb = output / f"grapevine_{build.version}_{build.architecture}.deb"
+    output_of("dpkg-deb", "--root-owner-group", "-Zxz", "-z1", "--build", root, deb,
+              SOURCE_DATE_EPOCH=str(build.unix_seconds))
+    return deb
+
+
+def make_tarball(build: Build, root: Path, output: Path) -> Path:
+    name = f"grapevine-{build.version}-linux-{build.architecture}"
+    install(build, root, "usr/local").rename(root / name)
+    shutil.copyfile(HERE / "install.sh", root / name / "install.sh").chmod(0o755)
+    tarball = output / f"{name}.tar.gz"
+    output_of("tar", "--sort=name", "--owner=0", "--group=0", f"--mtime=@{build.unix_seconds}",
+              "-czf", tarball, "-C", root, name)
+    return tarball
+
+
+def make(folder: Path, output: Path) -> tuple[Path, Path]:
+    """Returns the package and the tarball."""
+    os.umask(0o022)
+    build = read_build(folder)
+    output.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="gv-package-") as work:
+        return (make_deb(build, Path(work, "deb"), output),
+                make_tarball(build, Path(work, "tarball"), output))
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=Path, help="such as build/dev")
+    print(*make(parser.parse_args().build, OUTPUT), sep="\n")

@@ -1,0 +1,78 @@
+"""What the package and the tarball contain. tests/packaging/test_install.py installs them."""
+
+import gzip
+import re
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "packaging"))
+
+import package
+from daemons import BINARY, run
+from harness import KEY
+from package import output_of
+
+
+class Packages(unittest.TestCase):
+    work: Path
+    deb: Path
+    unpacked: Path
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.work = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="gv-system-")))
+        cls.deb, tarball = package.make(Path(BINARY).parent, cls.work)
+        output_of("dpkg-deb", "--extract", cls.deb, cls.work)
+        output_of("tar", "-xf", tarball, "-C", cls.work)
+        cls.unpacked = Path(str(tarball).removesuffix(".tar.gz"))
+
+    def test_the_installed_size_is_below_15_mb(self) -> None:
+        self.assertLess(int(output_of("dpkg-deb", "-f", self.deb, "Installed-Size")) * 1024, 15e6)
+
+    def test_the_packaged_program_gives_the_trace_of_the_tested_one(self) -> None:
+        words = ("sim", "first_light", "--members", "4", "--seed", "1", "--json")
+        trace, = re.findall(r'"trace_hash": ?"\w+"', run(*words)[1])
+        self.assertIn(trace, output_of(self.unpacked / "bin/grapevine", *words))
+
+    def test_the_oldest_c_library_is_the_documented_one(self) -> None:
+        symbols = output_of("objdump", "-T", self.unpacked / "bin/grapevine")
+        minor = max(map(int, re.findall(r"GLIBC_2\.(\d+)", symbols)))
+        self.assertIn(f"libc6 (>= 2.{minor})", output_of("dpkg-deb", "-f", self.deb, "Depends"))
+        if "bookworm" not in Path("/etc/os-release").read_text():
+            self.skipTest("the documents describe a build on Debian 12")
+        self.assertIn(f"glibc 2.{minor} or later", (package.HERE / "README.md").read_text())
+
+    def test_the_units_name_the_installed_program(self) -> None:
+        for tree, prefix in ((self.work / "usr", "/usr"), (self.unpacked, "/usr/local")):
+            for unit in ("grapevine", "grapevine-render"):
+                text = (tree / f"lib/systemd/system/{unit}.service").read_text()
+                self.assertEqual(set(re.findall(r"=(\S*)/bin/grapevine", text)), {prefix})
+
+    def test_every_command_has_a_manual_page_with_its_flags(self) -> None:
+        commands = re.findall(r"^  ([a-z-]+\w)  ", run("help")[1].partition("ommands:")[2], re.M)
+        self.assertIn("members", commands)
+        for words in [*([command] for command in commands), ["state", "put"]]:
+            file = self.work / f"usr/share/man/man1/grapevine-{words[0]}.1.gz"
+            page = gzip.decompress(file.read_bytes()).decode()
+            for flag in re.findall(r"--[a-z-]+", run("help", *words)[1]):
+                self.assertIn(flag.replace("-", r"\-"), page)
+
+    def test_the_settings_in_comments_are_valid(self) -> None:
+        file = self.work / "etc/grapevine/grapevine.toml"
+        text = re.sub(r"^#(?=\S)|^socket_group.*", "", file.read_text(), flags=re.M)
+        file.write_text(text.replace("1:...", KEY))
+        code, out, err = run("agent", "--check", "--config", file)
+        self.assertEqual(code, 0, err)
+        self.assertIn("prod", out)
+
+    def test_changelog_and_container_files_name_this_version(self) -> None:
+        version = output_of("dpkg-deb", "-f", self.deb, "Version")
+        self.assertIn(f"\n## {version}\n", (package.CHECKOUT / "CHANGELOG.md").read_text())
+        for file in (package.HERE / "README.md", *package.HERE.glob("container/*")):
+            self.assertEqual(set(re.findall(r"/grapevine:([\d.]+)", file.read_text())), {version})
+
+
+if __name__ == "__main__":
+    unittest.main()
