@@ -1,0 +1,43 @@
+"""Root file systems made of Debian's packages. They stay in build/roots, for use offline."""
+
+import hashlib
+import platform
+import shutil
+import sys
+from pathlib import Path
+
+from package import CHECKOUT, output_of
+
+
+def own_suite() -> str:
+    """The release whose libraries match this machine's compilers."""
+    release = platform.freedesktop_os_release()
+    if release["ID"] != "debian":
+        sys.exit("error: this takes its libraries from the Debian that it runs on: use Debian")
+    return release["VERSION_CODENAME"]
+
+
+def bootstrap(suite: str, *options: str) -> Path:
+    digest = hashlib.sha256(repr(options).encode()).hexdigest()[:8]
+    root = CHECKOUT / f"build/roots/{suite}-{digest}"
+    if not root.exists():
+        partial = root.with_suffix(".partial")
+        if partial.exists():
+            shutil.rmtree(partial)
+        root.parent.mkdir(parents=True, exist_ok=True)
+        output_of("mmdebstrap", "--quiet", *options, suite, partial)
+        partial.rename(root)
+    return root
+
+
+def unpacked(architecture: str, packages: list[str], *options: str) -> Path:
+    """These packages and their dependencies. Runs none of their code, and needs no root."""
+    return bootstrap(own_suite(), "--variant=extract", "--mode=chrootless",
+                     f"--architectures={architecture}", f"--include={','.join(packages)}", *options)
+
+
+def bootable(suite: str, *more: str) -> Path:
+    """The essential packages, apt, systemd, and what our package depends on."""
+    # In a mount namespace, so that an interruption leaves nothing mounted below build/.
+    return bootstrap(suite, "--variant=apt", "--mode=unshare",
+                     "--include=" + ",".join(("systemd", "libsqlite3-0", *more)))
