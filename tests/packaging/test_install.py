@@ -1,0 +1,152 @@
+"""Package, tarball and `cmake --install` on fresh systems: `./dev test install`."""
+
+import functools
+import time
+from pathlib import Path
+
+import package
+import roots
+from harness import BINARY, check, main, tell
+from machines import Machine, booted, copy_of
+from package import output_of
+
+BUILD = Path(BINARY).parent
+CONFIG = "/etc/grapevine/grapevine.toml"
+INSTALL = "apt install -y /srv/grapevine_*.deb"
+PID = "systemctl show --value -p MainPID grapevine"
+IDENTITY = "grapevine members | awk '/here/ {print $NF}'"
+LEFTOVERS = "find /etc /usr /var/lib /opt -name '*grapevine*' | sort"
+PEER = "--url unix:/srv/peer/api.sock"
+TEMPLATE = """[template.names]
+target = "/srv/names"
+format = "words"
+read.all = { members = true }
+text = "{{#all}}{{name}} {{/all}}"
+"""
+
+
+@functools.cache
+def packages() -> tuple[Path, Path]:
+    return package.make(BUILD, package.OUTPUT)
+
+
+def check_first_use(machine: Machine, install: str) -> None:
+    begun = time.monotonic()
+    members = machine.run(f"{install}; grapevine overlay create prod; grapevine members")
+    seconds = time.monotonic() - begun
+    check("(here)" in members and seconds < 60, f"members are listed after {seconds:.1f} s")
+    machine.shows("keys are private", f"stat -c '%U %a' {CONFIG} /var/lib/grapevine",
+                  "grapevine 600 grapevine 700")
+    machine.run("systemd-sysusers --inline 'u member -' 'm member grapevine' 'u other -'")
+    machine.shows("the group needs no sudo",
+                  "runuser -u member grapevine members | grep -c alive", "1")
+    machine.refuses("others learn how to get access", "runuser -u other grapevine members",
+                    "usermod -aG grapevine")
+    (machine.root / "etc/grapevine/render.d/names.toml").write_text(TEMPLATE)
+    machine.run("systemctl enable --now grapevine-render; systemctl reload grapevine{,-render}")
+    machine.shows("the renderer writes its file", "cat /srv/names", machine.run("hostname"))
+
+
+def check_upgrade(machine: Machine, upgrade: str) -> None:
+    """A second daemon publishes meanwhile, and records what it sees."""
+    pid, identity = machine.run(PID), machine.run(IDENTITY)
+    machine.run(f"""echo '# edited' >> {CONFIG}; cd /srv; touch peer.toml; cp $(type -p grapevine) .
+        ./grapevine agent --config peer.toml --state peer --name peer --http-bind 127.0.0.1:0 \
+            --bind 127.0.0.1:0 --join $(grapevine invite) &> peer.log &""")
+    machine.shows("a peer joins", "grapevine members | grep -c alive", "2")
+    count = machine.run(f"""cd /srv
+        ./grapevine members --watch {PEER} &> seen &
+        ./grapevine subscribe --from oldest &> events &
+        (until [ -e over ]; do
+            ./grapevine publish {PEER} load number-$((++count)) > /dev/null; sleep 0.02
+        done; echo $count) &
+        until grep -qs number- events && grep -qs alive seen; do sleep 0.1; done
+        trap 'touch over' EXIT
+        {upgrade} &> upgrade.log || {{ cat upgrade.log; exit 1; }}
+        touch over; wait $!""")
+    check(machine.run(PID) not in (pid, "0") and machine.run(IDENTITY) == identity,
+          "an upgrade restarts the same member")
+    machine.shows(f"its subscriber has all {count} events",
+                  "grep -o 'number-.*' /srv/events | sort -u | wc -l", count)
+    seen = machine.run("cat /srv/seen")
+    check("left" in seen and not {"dead", "died"} & set(seen.split()),
+          "the peer has reported no death", seen)
+    machine.shows("the configuration is kept", f"tail -n 1 {CONFIG}", "# edited")
+    pid = machine.run(PID)
+    said = machine.attempt(f"echo 'misspelled = 1' >> {CONFIG}; {upgrade}").stdout
+    check("misspelled" in said and machine.run(PID) == pid,
+          "with an invalid configuration the old daemon runs on", said)
+    machine.run(f"sed -i /misspelled/d {CONFIG}")
+
+
+def check_removal(machine: Machine, install: str, remove: str, purge: str) -> None:
+    machine.shows("both units start at boot", "systemctl is-active grapevine{,-render}",
+                  "active active")
+    identity = machine.run(IDENTITY)
+    machine.run(remove)
+    machine.shows("a removal stops it, and leaves nothing in /usr",
+                  f"{PID}; find /usr -name '*grapevine*'; tail -n 1 {CONFIG}", "0 # edited")
+    machine.run(install)
+    machine.shows("installed again, it is the same member", IDENTITY, identity)
+    machine.run(purge)
+    machine.shows("a purge leaves only the administrator's own file",
+                  f"{LEFTOVERS}; find /etc/grapevine -type f",
+                  "/etc/grapevine /etc/grapevine/render.d/names.toml")
+
+
+def check_package(suite: str) -> None:
+    with copy_of(roots.bootable(suite), packages()[0]) as root:
+        with booted(root) as machine:
+            tell(machine.run("systemctl --version").splitlines()[0])
+            check_first_use(machine, INSTALL)
+            machine.run("""cd /srv; dpkg-deb -R grapevine_*.deb next
+                sed -i 's/^Version:.*/&+1/' next/DEBIAN/control; dpkg-deb -Znone -b next""")
+            check_upgrade(machine, "apt install -y --reinstall /srv/next.deb")
+        with booted(root) as machine:
+            check_removal(machine, INSTALL, "apt remove -y grapevine", "apt purge -y grapevine")
+            machine.run(f"{INSTALL}; systemctl disable --now grapevine; dpkg -i /srv/next.deb")
+            machine.shows("an upgrade does not start a disabled daemon", PID, "0")
+
+
+def test_the_package_on_debian_12() -> None:
+    if roots.own_suite() != "bookworm":
+        return tell("skipped: a program does not run on a release older than that of its build")
+    check_package("bookworm")
+
+
+def test_the_package_on_debian_13() -> None:
+    check_package("trixie")
+
+
+def test_the_tarball() -> None:
+    install, uninstall = "/srv/grapevine-*/install.sh", "/usr/local/share/grapevine/uninstall.sh"
+    with copy_of(roots.bootable("trixie"), packages()[1]) as root:
+        with booted(root) as machine:
+            machine.run("cd /srv; tar -xf grapevine-*.tar.gz")
+            machine.refuses("it needs root", f"runuser -u nobody {install}", "sudo")
+            check_first_use(machine, install)
+            check_upgrade(machine, install)
+        with booted(root) as machine:
+            check_removal(machine, install, uninstall, f"{uninstall} --purge")
+
+
+def test_cmake_install_with_another_prefix() -> None:
+    with copy_of(roots.bootable(roots.own_suite())) as root, booted(root) as machine:
+        output_of("cmake", "--install", BUILD, "--prefix", "/opt/gv", DESTDIR=str(root))
+        # A machine that has built the program has its libraries.
+        for library in output_of("ldd", BINARY).split():
+            if library.startswith("/lib/") and not Path(f"{root}{library}").exists():
+                output_of("cp", library, f"{root}{library}")
+        machine.run("ln -s /opt/gv/bin/grapevine /usr/local/bin")
+        check_first_use(machine, "/opt/gv/share/grapevine/setup.sh")
+        machine.run("""rm /usr/local/bin/grapevine /etc/grapevine/render.d/*
+            /opt/gv/share/grapevine/uninstall.sh --purge""")
+        machine.shows("nothing is left", LEFTOVERS, "")
+
+
+def test_lintian_reports_no_error() -> None:
+    tell(output_of("lintian", "--allow-root", "--fail-on", "error", packages()[0]))
+
+
+if __name__ == "__main__":
+    main(globals())

@@ -1,0 +1,96 @@
+"""Five daemons under events are upgraded one by one, and taken back. Runs in `./dev soak`."""
+
+import concurrent.futures
+import contextlib
+import itertools
+import tempfile
+import threading
+from pathlib import Path
+
+from harness import BINARY, KEY, Follower, all_see, check, end, free_port, main, wait_until
+from test_mixture import Member, released_program
+
+
+class Host:
+    """A daemon with an application that publishes and subscribes."""
+
+    def __init__(self, member: Member) -> None:
+        self.member = member
+        self.followers: list[Follower] = []
+        self.accepted: list[str] = []
+        self.is_up = threading.Lock()  # Held during a restart.
+
+    def start(self) -> None:
+        self.member.start()
+        self.followers.append(Follower(self.member, "from=oldest&members=1"))
+
+    def publish_until(self, is_over: threading.Event) -> None:
+        while not is_over.wait(0.03):
+            payload = f"{self.member.name} {len(self.accepted)}"
+            with self.is_up:
+                answer = self.member.publish("load", payload)
+            assert answer.status == 202, answer.text
+            self.accepted.append(payload)
+
+    def change_to(self, program: str) -> None:
+        with self.is_up:
+            self.member.stop()
+            self.member.program = program
+            self.start()
+
+    def received(self) -> set[str]:
+        return {payload for follower in self.followers for payload in follower.payloads()}
+
+
+def change_each(hosts: list[Host], programs: list[str]) -> None:
+    members = {host.member.name: host.member for host in hosts}
+    for step, (program, host) in enumerate(itertools.product(programs, hosts)):
+        member, identity = host.member, host.member.view()["id"]
+        member.ok("state", "put", f"step-{step}", "kept")
+        member.ok("state", "count", "steps", "1")
+        member.ok("record", "set", "step", step)
+        host.change_to(program)
+        check(member.view()["id"] == identity and member.entry(f"step-{step}") and
+              member.ok("record", "get", "step").strip() == str(step),
+              f"{member.name} runs {program}, with its identity, map and record")
+        all_see(members)
+        enough = len(host.accepted) + 40
+        wait_until(lambda: len(host.accepted) > enough, 30, "it publishes again")
+
+
+def test_five_hosts_are_upgraded_one_by_one_and_taken_back() -> None:
+    released = released_program()
+    addresses = [f"127.0.0.1:{free_port()}" for _ in range(5)]
+    with contextlib.ExitStack() as stack:
+        hosts = []
+        for number, address in enumerate(addresses):
+            folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-")))
+            member = Member(released, f"d{number}", folder)
+            member.arguments = ["--name", member.name, "--overlay", "demo", "--key", KEY,
+                                "--bind", address, "--seed", addresses[0], "--seed", addresses[1]]
+            stack.callback(end, member)
+            hosts.append(Host(member))
+            hosts[-1].start()
+        all_see({host.member.name: host.member for host in hosts})
+        is_over = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
+            publishers = [pool.submit(host.publish_until, is_over) for host in hosts]
+            try:
+                change_each(hosts, [BINARY, released])
+            finally:
+                is_over.set()
+                for publisher in publishers:
+                    publisher.result()
+        accepted = {payload for host in hosts for payload in host.accepted}
+        for host in hosts:
+            name, entry = host.member.name, host.member.entry
+            wait_until(lambda: host.received() == accepted, 60, f"{name} has all events")
+            wait_until(lambda: entry("steps")["count"] == 10 and
+                       all(entry(f"step-{step}") for step in range(10)), 30, "the map is whole")
+            kinds = {item.get("kind", item["type"]) for one in host.followers for item in one.items}
+            check("left" in kinds and not kinds & {"died", "gap"},
+                  f"{name} has all {len(accepted)} events, and reported no death and no gap", kinds)
+
+
+if __name__ == "__main__":
+    main(globals())
