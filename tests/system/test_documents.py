@@ -29,6 +29,7 @@ READERS = 6
 
 _BUILDS = "it builds or tests for minutes, and is itself what runs this test"
 _MEASURES = "it measures for minutes"
+_INSTALLS = "./dev test install does it, on a system with an init"
 INSTEAD = (
     Instead("README.md", r"\./dev run$", "it builds, and then starts this", "grapevine demo"),
     Instead(".*", r"\./dev bench (\w+)", _MEASURES,
@@ -62,11 +63,11 @@ INSTEAD = (
             "five runs in three modes are for a release build", r"\1 --seeds 1 --mode gathered\2"),
     Instead("docs/guide/zero-configuration.md", r"nft add rule.*", "this host has no firewall",
             r"nft add table inet filter && nft add chain inet filter input && \g<0>"),
-    Instead("packaging/README.md", r"systemctl daemon-reload", "no init runs here",
-            "systemd-analyze verify /etc/systemd/system/grapevine*.service"),
-    Instead("packaging/README.md", r"systemctl enable --now (grapevine-render)",
-            "no init runs here", r"$(sed -n 's/^ExecStart=//p' /etc/systemd/system/\1.service) "
-            "--check"),
+    Instead("packaging/README.md", r"sudo grapevine (.*)", _INSTALLS, r"grapevine \1 --help"),
+    Instead("packaging/README.md", r"sudo \S+/(\w+\.sh)", _INSTALLS,
+            r"test -x ~/grapevine/packaging/\1"),
+    Instead("packaging/README.md", r"(?:sudo )?(apt install|cmake --install|tar -xf|podman|"
+            r"systemctl)", _INSTALLS, r"grep -r '\1' ~/grapevine/tests/packaging"),
     Instead("docs/guide/templates.md", r"\./examples/haproxy/demo\.py",
             "test_render_examples.py runs it", r"test -x \g<0>"),
 )
@@ -88,6 +89,7 @@ BEFORE = {
     "docs/guide/state.md": Before(),
     "docs/guide/summaries.md": Before("demo", _FOUR, 'summary_path = "region/dc"', True),
     "docs/guide/templates.md": Before(),
+    "docs/guide/upgrading.md": Before(),
     "docs/internals/traces.md": Before("demo", tuple((f"d{i}", "") for i in range(1, 6))),
     "docs/reference/api.md": Before(),
     "docs/reference/metrics.md": Before(),
