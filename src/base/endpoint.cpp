@@ -117,6 +117,8 @@ std::size_t std::hash<grapevine::Endpoint>::operator()(
     std::uint64_t low = 0;
     std::memcpy(&high, endpoint.ip.data(), 8);
     std::memcpy(&low, endpoint.ip.data() + 8, 8);
-    return (high * 0x9e3779b97f4a7c15ULL) ^ (low * 0xc2b2ae3d27d4eb4fULL) ^
-           (static_cast<std::uint64_t>(endpoint.port) << 17) ^ endpoint.scope;
+    const std::uint64_t mixed = (high * 0x9e3779b97f4a7c15ULL) ^ (low * 0xc2b2ae3d27d4eb4fULL) ^
+                                (static_cast<std::uint64_t>(endpoint.port) << 17) ^ endpoint.scope;
+    // The last bytes of an address reach only the high half, which a size of 32 bits would drop.
+    return static_cast<std::size_t>(mixed ^ (mixed >> 32));
 }

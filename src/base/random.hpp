@@ -3,12 +3,15 @@
 #include <array>
 #include <cassert>
 #include <cmath>
+#include <concepts>
 #include <cstdint>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include "base/checksum.hpp"
+#include "base/math.hpp"
+#include "base/wide.hpp"
 
 namespace grapevine {
 
@@ -39,14 +42,16 @@ public:
     /// Uniform in [0, bound). Lemire's multiplication with rejection: no modulo bias.
     [[nodiscard]] std::uint64_t below(std::uint64_t bound) {
         assert(bound > 0);
-        __extension__ using Wide = unsigned __int128;
         const std::uint64_t threshold = (0 - bound) % bound;
         for (;;) {
-            const Wide product = static_cast<Wide>(next()) * bound;
-            if (static_cast<std::uint64_t>(product) >= threshold) {
-                return static_cast<std::uint64_t>(product >> 64);
-            }
+            const Wide product = Wide::product(next(), bound);
+            if (product.low >= threshold) return product.high;
         }
+    }
+
+    /// A number below a size is a size, also where sizes have 32 bits.
+    [[nodiscard]] std::size_t below(std::same_as<std::size_t> auto bound) {
+        return static_cast<std::size_t>(below(std::uint64_t{bound}));
     }
 
     /// Uniform in [0, 1), 53 bits.
@@ -56,7 +61,7 @@ public:
     [[nodiscard]] bool chance(double p) { return unit() < p; }
 
     /// Exponential with the given mean. Never negative, below 40 means.
-    [[nodiscard]] double exponential(double mean) { return -mean * std::log1p(-unit()); }
+    [[nodiscard]] double exponential(double mean) { return -mean * math::log1p(-unit()); }
 
     template <typename T>
     void shuffle(std::span<T> items) {
