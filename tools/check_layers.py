@@ -72,6 +72,8 @@ BANNED_HEADERS = [
 BANNED_CODE = [
     (r"::now\s*\(", "reads a clock: time is told by the driver"),
     (r"\b(system|steady|high_resolution|utc|file)_clock\b", "names a clock: use Instant"),
+    (r"\bstd::(log(2|10|1p)?|exp(2|m1)?|pow|erfc?|a?(sin|cos|tan)h?|atan2|hypot|cbrt)\s*\(",
+     "differs between C libraries: use base/math.hpp"),
     (r"\bgetenv\s*\(", "reads the environment"),
     (r"(\bstd::rand\b|(?<![\w:.>])s?rand\s*\(|\brandom_device\b|\bmt19937)",
      "rolls dice of its own: use base/random.hpp"),

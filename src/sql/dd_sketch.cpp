@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "base/fields.hpp"
+#include "base/math.hpp"
 
 namespace grapevine::sql {
 namespace {
@@ -13,7 +14,7 @@ namespace {
 constexpr double kGamma = (1 + DdSketch::kAccuracy) / (1 - DdSketch::kAccuracy);
 
 double log_gamma() {
-    static const double value = std::log(kGamma);
+    static const double value = math::log(kGamma);
     return value;
 }
 
@@ -73,11 +74,11 @@ void read_buckets(FieldReader& reader, std::map<std::int32_t, std::uint64_t>& bu
 }  // namespace
 
 std::int32_t DdSketch::bucket_of(double magnitude) {
-    return static_cast<std::int32_t>(std::ceil(std::log(magnitude) / log_gamma()));
+    return static_cast<std::int32_t>(std::ceil(math::log(magnitude) / log_gamma()));
 }
 
 double DdSketch::value_of(std::int32_t bucket) {
-    return 2 * std::exp(bucket * log_gamma()) / (kGamma + 1);
+    return 2 * math::exp(bucket * log_gamma()) / (kGamma + 1);
 }
 
 bool DdSketch::add(double value, std::uint64_t times) {

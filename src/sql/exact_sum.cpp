@@ -4,6 +4,8 @@
 #include <cmath>
 #include <limits>
 
+#include "base/wide.hpp"
+
 namespace grapevine::sql {
 namespace {
 
@@ -62,18 +64,17 @@ void ExactSum::change(double number, Sign sign) {
 }
 
 void ExactSum::accumulate(std::uint64_t mantissa, unsigned bit, Sign sign) {
-    __extension__ using Wide = unsigned __int128;
     /// The rest to add or subtract from the current word on, with its carry.
-    Wide rest = Wide{mantissa} << (bit % 64);
-    for (std::size_t index = bit / 64; index < kWords && rest != 0; ++index) {
+    Wide rest = Wide::product(mantissa, std::uint64_t{1} << (bit % 64));
+    for (std::size_t index = bit / 64; index < kWords && rest != Wide{}; ++index) {
         std::uint64_t& word = words_[index];
         if (sign == Sign::plus) {
-            rest += word;
-            word = static_cast<std::uint64_t>(rest);
-            rest >>= 64U;
+            rest = rest + Wide{0, word};
+            word = rest.low;
+            rest = {0, rest.high};
         } else {
-            const auto part = static_cast<std::uint64_t>(rest);
-            rest = (rest >> 64U) + (word < part ? 1 : 0);
+            const std::uint64_t part = rest.low;
+            rest = {0, rest.high + (word < part ? 1 : 0)};
             word -= part;
         }
     }

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "base/checksum.hpp"
+#include "base/math.hpp"
 
 namespace grapevine::sql {
 namespace {
@@ -61,7 +62,7 @@ double HyperLogLog::estimate() const {
     for (std::size_t rank = kRankMax - 1; rank >= 1; --rank) z = (z + counts[rank]) / 2;
     z += kM * sigma(static_cast<double>(counts[0]) / kM);
     // alpha of infinitely many registers: 1 / (2 ln 2).
-    return kM * kM / (2 * std::log(2.0) * z);
+    return kM * kM / (2 * math::log(2.0) * z);
 }
 
 Bytes HyperLogLog::encode() const {

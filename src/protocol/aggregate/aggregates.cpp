@@ -6,6 +6,7 @@
 #include <cmath>
 #include <fmt/core.h>
 
+#include "base/math.hpp"
 #include "base/overloaded.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
@@ -43,7 +44,7 @@ constexpr double kSpread = 0.2;
 /// member; with a tenth of the steps lost, one in 5,000.
 std::uint32_t spread_rounds(std::size_t members) {
     constexpr double kBeyond = 10;
-    const double last = std::log(static_cast<double>(members));
+    const double last = math::log(static_cast<double>(members));
     return static_cast<std::uint32_t>(std::bit_width(members)) +
            static_cast<std::uint32_t>(std::ceil(last + kBeyond));
 }
@@ -359,7 +360,7 @@ void Aggregates::estimate(const Run& run, const Averaging& averaging, Estimate& 
     const double has = averaging.now().values[kHas];
     const double mixed = mixing_rounds(run.about.method);
     // At first one member has 1 and the others 0: the relative variance is the number of members.
-    told.error = std::sqrt(members.value_or(1) * std::pow(kAveragingFactor, mixed));
+    told.error = std::sqrt(members.value_or(1) * math::pow(kAveragingFactor, mixed));
     if (members) told.contributors = *members * has;
     // Below this, fewer than one member in ten thousand has the number, or none.
     constexpr double kHasMin = 1e-4;
@@ -386,7 +387,7 @@ void Aggregates::estimate(const Run& run, const PushSum& sum, Estimate& told) co
     // 2.
     const double lost = std::sqrt(2 * kLoss / static_cast<double>(members) / (1 - kSumFactor)) / 2;
     const double relative = mean == 0 ? 0 : std::sqrt(variance) / std::abs(mean);
-    told.error = relative * (std::sqrt(std::pow(kSumFactor, mixed)) + lost);
+    told.error = relative * (std::sqrt(math::pow(kSumFactor, mixed)) + lost);
 }
 
 void Aggregates::check_invariants() const {

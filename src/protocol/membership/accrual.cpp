@@ -5,13 +5,15 @@
 #include <cmath>
 #include <numbers>
 
+#include "base/math.hpp"
+
 namespace grapevine::protocol {
 
 double phi_normal(double elapsed, double mean, double deviation) {
     assert(deviation > 0);
     // 1 - F, computed with the complementary error function: it stays precise where F is near 1.
-    const double late = 0.5 * std::erfc((elapsed - mean) / deviation / std::numbers::sqrt2);
-    return -std::log10(late);
+    const double late = 0.5 * math::erfc((elapsed - mean) / deviation / std::numbers::sqrt2);
+    return -math::log10(late);
 }
 
 double phi_exponential(double elapsed, double mean) {
@@ -43,12 +45,12 @@ void ArrivalWindow::add(Duration gap) {
     } else {
         const std::uint32_t gone = gaps_[oldest_];
         sum_ -= gone;
-        squares_ -= static_cast<Wide>(gone) * gone;
+        squares_ = squares_ - Wide::product(gone, gone);
         gaps_[oldest_] = microseconds;
         oldest_ = (oldest_ + 1) % capacity_;
     }
     sum_ += microseconds;
-    squares_ += static_cast<Wide>(microseconds) * microseconds;
+    squares_ = squares_ + Wide::product(microseconds, microseconds);
 }
 
 double ArrivalWindow::mean() const {
@@ -58,10 +60,9 @@ double ArrivalWindow::mean() const {
 
 double ArrivalWindow::deviation() const {
     assert(!gaps_.empty());
-    const Wide count = gaps_.size();
     // n sum(x^2) - (sum x)^2 is never negative in integers.
-    const Wide spread = count * squares_ - static_cast<Wide>(sum_) * sum_;
-    return 1000 * std::sqrt(static_cast<double>(spread)) / static_cast<double>(gaps_.size());
+    const Wide spread = squares_ * gaps_.size() - Wide::product(sum_, sum_);
+    return 1000 * std::sqrt(spread.to_double()) / static_cast<double>(gaps_.size());
 }
 
 }  // namespace grapevine::protocol

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "base/wide.hpp"
 
 // Computes a level of suspicion instead of a verdict: how improbable it is that no message has
 // arrived for this long.
@@ -40,13 +41,11 @@ public:
     [[nodiscard]] double deviation() const;
 
 private:
-    __extension__ using Wide = unsigned __int128;
-
     std::size_t capacity_;
     std::vector<std::uint32_t> gaps_;  ///< In microseconds; a ring buffer once it is full.
     std::size_t oldest_ = 0;
     std::uint64_t sum_ = 0;
-    Wide squares_ = 0;
+    Wide squares_;
 };
 
 }  // namespace grapevine::protocol

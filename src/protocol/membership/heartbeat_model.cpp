@@ -4,6 +4,8 @@
 #include <cmath>
 #include <vector>
 
+#include "base/math.hpp"
+
 namespace grapevine::protocol {
 
 namespace {
@@ -72,8 +74,8 @@ double heartbeat_rounds_approximate(const HeartbeatGroup& group, double mistake)
     double infected = 1;
     double rounds = 0;
     // (n - f)(1 - (k / (n - f))^(n - f)), in a form that keeps its small values.
-    while (-live * std::expm1(live * std::log(infected / live)) > mistake) {
-        const double reached = -std::expm1(infected * std::log1p(-group.arrival / others));
+    while (-live * math::expm1(live * math::log(infected / live)) > mistake) {
+        const double reached = -math::expm1(infected * math::log1p(-group.arrival / others));
         infected += (live - infected) * reached;
         ++rounds;
     }

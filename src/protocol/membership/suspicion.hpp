@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/math.hpp"
 #include "base/time.hpp"
 #include "protocol/membership/config.hpp"
 
@@ -35,7 +36,7 @@ struct SuspicionTimes {
     /// `member_count`: alive and suspect members, ourselves and the suspect included.
     static SuspicionTimes make(const ProtocolConfig& config, std::size_t member_count) {
         const double scale =
-            std::log10(std::max(static_cast<double>(member_count), 10.0)) * config.suspicion_alpha;
+            math::log10(std::max(static_cast<double>(member_count), 10.0)) * config.suspicion_alpha;
         const double minimum = scale * static_cast<double>(config.probe_period.count());
         const double maximum = minimum * std::max(config.suspicion_beta, 1.0);
         const std::size_t witnesses = member_count > 2 ? member_count - 2 : 0;
@@ -55,8 +56,8 @@ struct SuspicionTimes {
     /// `confirmations` is C: independent accusers after the first.
     [[nodiscard]] Duration timeout(std::uint32_t confirmations) const {
         if (confirmations_max == 0) return minimum;
-        const double fraction = std::log(static_cast<double>(confirmations) + 1) /
-                                std::log(static_cast<double>(confirmations_max) + 1);
+        const double fraction = math::log(static_cast<double>(confirmations) + 1) /
+                                math::log(static_cast<double>(confirmations_max) + 1);
         const double span = static_cast<double>((maximum - minimum).count());
         const Duration shortened =
             maximum - Duration(static_cast<Duration::rep>(std::llround(span * fraction)));

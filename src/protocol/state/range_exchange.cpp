@@ -3,6 +3,7 @@
 #include <cmath>
 #include <utility>
 
+#include "base/math.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/state/range_cutter.hpp"
@@ -127,7 +128,7 @@ void RangeExchange::learn(const Tally& tally) {
     const bool is_saturated =
         tally.differing == tally.compared && tally.compared >= double{kStateSplitParts};
     const double differing = std::min(tally.differing, tally.compared - 0.5);
-    const double all = -tally.compared * std::log1p(-differing / tally.compared);
+    const double all = -tally.compared * math::log1p(-differing / tally.compared);
     for (const StatePosition& lower : tally.opened) {
         const auto place = todo_.find(lower);
         if (place == todo_.end()) continue;

@@ -3,6 +3,8 @@
 #include <cmath>
 #include <utility>
 
+#include "base/math.hpp"
+
 namespace grapevine::sim::lab {
 namespace {
 
@@ -135,7 +137,7 @@ std::vector<Point> AverageTrial::summary() const {
     // Per interval; in theory 1 / (2 sqrt e) for push-pull.
     const bool is_measured = rounds > 0 && variance_ > 0 && variance_begin_ > 0;
     if (is_measured) {
-        all.push_back({"factor", std::pow(variance_ / variance_begin_, 1 / rounds)});
+        all.push_back({"factor", math::pow(variance_ / variance_begin_, 1 / rounds)});
     }
     return all;
 }

@@ -3,6 +3,8 @@
 #include <cmath>
 #include <string_view>
 
+#include "base/math.hpp"
+
 namespace grapevine::sim::lab {
 namespace {
 
@@ -55,9 +57,9 @@ Theory rumor_theory(const Settings& settings) {
 Theory average_theory(const Settings& settings) {
     Theory theory;
     theory.factor =
-        settings.choice("method") == "push-pull" ? 1 / (2 * std::sqrt(std::exp(1.0))) : 0.525;
+        settings.choice("method") == "push-pull" ? 1 / (2 * std::sqrt(math::exp(1.0))) : 0.525;
     for (int round = 0; round <= 60; ++round) {
-        theory.curve.emplace_back(round, std::pow(*theory.factor, round));
+        theory.curve.emplace_back(round, math::pow(*theory.factor, round));
     }
     return theory;
 }
@@ -131,12 +133,12 @@ void RoundsModel::settle_pulls(double unaware, double told) {
     const double knowing = 1 - unaware - (variant_.pushes ? told : 0);
     copies_ += told * asked * (unaware + knowing);
     if (!variant_.has_feedback) {
-        disappoint(0, 1 - std::exp(-asked * (unaware + knowing)));
+        disappoint(0, 1 - math::exp(-asked * (unaware + knowing)));
         return;
     }
     const double answered = asked * arrives * arrives;
-    const double is_needed = 1 - std::exp(-answered * unaware);
-    disappoint(is_needed, (1 - is_needed) * (1 - std::exp(-answered * knowing)));
+    const double is_needed = 1 - math::exp(-answered * unaware);
+    disappoint(is_needed, (1 - is_needed) * (1 - math::exp(-answered * knowing)));
 }
 
 void RoundsModel::play_round() {
@@ -146,7 +148,7 @@ void RoundsModel::play_round() {
     if (variant_.pushes) {
         const double pushed = push(before);
         copies_ += pushed;
-        missed *= std::exp(-pushed * (1 - variant_.loss));
+        missed *= math::exp(-pushed * (1 - variant_.loss));
     }
     if (variant_.pulls) {
         // Both the question and the copy must arrive.
@@ -154,7 +156,7 @@ void RoundsModel::play_round() {
         // Without feedback a member may have lost interest while it pushed. Then it answers no
         // question.
         const double giving = variant_.has_feedback ? told : telling();
-        missed *= std::pow(1 - giving * arrives, variant_.fanout);
+        missed *= math::pow(1 - giving * arrives, variant_.fanout);
         settle_pulls(before, giving);
     }
     unaware_ = before * missed;
