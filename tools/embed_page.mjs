@@ -52,7 +52,7 @@ for (const [index, file] of filesOf(source).entries()) {
     `    {"${path}", "${mediaType}", "\\"${tag}\\"", ${views.join(", ")}, ${isNamedByContent}},`,
   );
 }
-assembly.push('    .section .note.GNU-stack,"",@progbits', "");
+assembly.push('    .section .note.GNU-stack,"",%progbits', "");
 writeFileSync(join(target, "page_assets.S"), assembly.join("\n"));
 writeFileSync(
   join(target, "page_assets.cpp"),

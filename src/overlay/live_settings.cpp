@@ -6,6 +6,7 @@
 #include <concepts>
 #include <vector>
 
+#include "base/wide.hpp"
 #include "control/settings.hpp"
 #include "protocol/find.hpp"
 
@@ -43,6 +44,8 @@ template <typename Field>
 void assign(Field& field, std::uint64_t value) {
     if constexpr (std::same_as<Field, Duration>) {
         field = std::chrono::milliseconds(value);
+    } else if constexpr (std::is_same_v<Field, std::size_t>) {
+        field = clamped_size(value);
     } else {
         field = static_cast<Field>(value);
     }

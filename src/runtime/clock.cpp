@@ -1,5 +1,7 @@
 #include "runtime/clock.hpp"
 
+#include <ctime>
+
 namespace grapevine::runtime {
 
 Instant SteadyClock::now() const {
@@ -24,8 +26,10 @@ WallTime wall_now() {
 }
 
 std::int64_t wall_microseconds() {
-    const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
-    return std::chrono::duration_cast<std::chrono::microseconds>(since_epoch).count();
+    // Not system_clock: in Debian 12's C++ library for 32-bit processors it ends in 2038.
+    timespec now{};
+    ::clock_gettime(CLOCK_REALTIME, &now);
+    return std::int64_t{now.tv_sec} * 1'000'000 + now.tv_nsec / 1000;
 }
 
 }  // namespace grapevine::runtime

@@ -88,7 +88,7 @@ Outcome<std::optional<ForeignFile>> read_foreign_file(const fs::path& path, std:
     if (!file.is_open() && errno == ENOENT) return std::nullopt;
     struct stat status{};
     if (!file.is_open() || ::fstat(file.value(), &status) != 0) return cannot("read", path);
-    if (!S_ISREG(status.st_mode) || static_cast<std::size_t>(status.st_size) > bytes_max) {
+    if (!S_ISREG(status.st_mode) || static_cast<std::uint64_t>(status.st_size) > bytes_max) {
         return refused(
             Refusal::Code::invalid,
             fmt::format("{} is not a regular file of at most {} bytes", path.string(), bytes_max),

@@ -17,7 +17,7 @@ std::unexpected<Error> failed(std::string_view what) {
 
 timespec to_timespec(Duration duration) {
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(duration);
-    return {static_cast<time_t>(seconds.count()), (duration - seconds).count()};
+    return {static_cast<time_t>(seconds.count()), static_cast<long>((duration - seconds).count())};
 }
 
 }  // namespace

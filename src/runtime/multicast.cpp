@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <fmt/core.h>
 #include <net/if.h>
 #include <netinet/in.h>
@@ -113,13 +114,22 @@ Outcome<std::vector<std::uint32_t>> GroupMembership::wanted() const {
                            "net.ipv6.conf.all.disable_ipv6=0");
 }
 
+// With the options of each family: qemu's user emulation does not know MCAST_JOIN_GROUP.
 int GroupMembership::change(std::uint32_t interface_index, int option) const {
-    const int family = family_of(group_.address);
-    group_req request{};
-    request.gr_interface = interface_index;
-    request.gr_group = to_socket_address(group_.address, family)->storage;
-    const int level = family == AF_INET ? IPPROTO_IP : IPPROTO_IPV6;
-    return ::setsockopt(socket_, level, option, &request, sizeof request) == 0 ? 0 : errno;
+    const bool is_join = option == MCAST_JOIN_GROUP;
+    const auto set = [this](int level, int name, const auto& request) {
+        return ::setsockopt(socket_, level, name, &request, sizeof request) == 0 ? 0 : errno;
+    };
+    if (group_.address.is_v4()) {
+        ip_mreqn request{};
+        std::memcpy(&request.imr_multiaddr, &group_.address.ip[12], sizeof(in_addr));
+        request.imr_ifindex = static_cast<int>(interface_index);
+        return set(IPPROTO_IP, is_join ? IP_ADD_MEMBERSHIP : IP_DROP_MEMBERSHIP, request);
+    }
+    ipv6_mreq request{};
+    std::memcpy(&request.ipv6mr_multiaddr, group_.address.ip.data(), sizeof(in6_addr));
+    request.ipv6mr_interface = interface_index;
+    return set(IPPROTO_IPV6, is_join ? IPV6_JOIN_GROUP : IPV6_LEAVE_GROUP, request);
 }
 
 Outcome<void> GroupMembership::join() {

@@ -117,7 +117,8 @@ public:
 
     /// 0: none came within `patience`.
     [[nodiscard]] int next(std::chrono::milliseconds patience) const {
-        const timespec time{patience.count() / 1000, (patience.count() % 1000) * 1'000'000};
+        const timespec time{patience.count() / 1000,
+                            static_cast<long>(patience.count() % 1000) * 1'000'000};
         return std::max(::sigtimedwait(&set_, nullptr, &time), 0);
     }
 

@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/nearest.hpp"
+#include "base/wide.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "render/limits.hpp"
 
@@ -120,7 +121,7 @@ bool Settings::flag(std::string_view key) {
 std::size_t Settings::number(std::string_view key, std::size_t preset) {
     const toml::node* const node = find(key, toml::node_type::integer, " = 3");
     if (node == nullptr) return preset;
-    const auto value = static_cast<std::size_t>(node->as_integer()->get());
+    const auto value = clamped_size(node->as_integer()->get());
     if (value <= render::kKeysReadMax) return value;
     refuse(key, "is out of range", fmt::format("give 0 to {}", render::kKeysReadMax));
     return preset;

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <utility>
 
+#include "base/wide.hpp"
 #include "daemon/host/host.hpp"
 #include "daemon/pump/pump.hpp"
 #include "daemon/pump/saved_sessions.hpp"
@@ -47,8 +48,7 @@ void warn_without_operators(const control::OverlaySpec& spec) {
 }  // namespace
 
 client::EventLog::Limits retention_of(const control::OverlaySpec& spec) {
-    return {static_cast<std::size_t>(*spec.retention_bytes),
-            std::chrono::milliseconds(*spec.retention_age_ms)};
+    return {clamped_size(*spec.retention_bytes), std::chrono::milliseconds(*spec.retention_age_ms)};
 }
 
 void Host::open(const std::string& name, Shown reply) {
