@@ -1,3 +1,4 @@
+#include <cmath>
 #include <fmt/core.h>
 #include <utility>
 
@@ -10,7 +11,6 @@
 #include "api/service.hpp"
 #include "api/text.hpp"
 #include "base/limits.hpp"
-#include "base/overloaded.hpp"
 
 // The map that all members of an overlay share.
 namespace grapevine::api {
@@ -59,12 +59,66 @@ void add_fields(BodyFields& from, ChangeFields& body) {
     from.add_optional("elements_remove", body.removed, {.max = kStateElementsMax});
 }
 
+/// An entry of a dump.
+struct LoadedEntry {
+    std::string key;
+    Bytes value;
+    bool has_value = false;
+    std::optional<std::uint64_t> expires_at_ms;
+    std::optional<double> count;
+    std::optional<std::vector<std::string>> elements;
+};
+void add_fields(BodyFields& from, LoadedEntry& entry) {
+    constexpr double kTimeMaxMs = (std::uint64_t{1} << 48U) - 1;  // What a cell can hold.
+    from.name("StateLoadEntry", "One of value, value_base64, count and elements.");
+    from.add("key", entry.key, {.example = R"("color")"});
+    entry.has_value = from.add_optional_bytes(
+        "value", entry.value, {.about = "At most 64 KiB.", .max = kStateValueBytesMax});
+    from.add_optional("expires_at_ms", entry.expires_at_ms,
+                      {.about = "Since 1970. A value whose end has passed is left out.",
+                       .min = 1,
+                       .max = kTimeMaxMs});
+    from.add_optional("count", entry.count,
+                      {.about = "The counter is set to this whole number.",
+                       .min = -double{kStepMax},
+                       .max = kStepMax});
+    from.add_optional("elements", entry.elements,
+                      {.about = "They are added to the set.", .max = kStateElementsMax});
+}
+
 struct LoadBody {
     control::Labels values;
+    std::vector<LoadedEntry> entries;
+    bool is_dry_run = false;
 };
 void add_fields(BodyFields& from, LoadBody& body) {
-    from.name("StateLoad");
-    from.add("values", body.values, {.min = 1, .max = kStateSpreadCellsMax});
+    from.name("StateLoad", "Either values or entries.");
+    from.add_optional("values", body.values, {.min = 1, .max = kStateSpreadCellsMax});
+    from.add_objects("entries", body.entries, {.min = 1, .max = kStateSpreadCellsMax});
+    from.add_optional("dry_run", body.is_dry_run,
+                      {.about = "Only check keys, types and elements."});
+}
+
+Outcome<control::StateEntryView> view_of_loaded(LoadedEntry entry) {
+    const std::string field = "entries." + entry.key;
+    const int kinds =
+        int{entry.has_value} + int{entry.count.has_value()} + int{entry.elements.has_value()};
+    if (kinds != 1 || (entry.expires_at_ms && !entry.has_value)) {
+        return invalid(
+            field, kinds == 1 ? "only values have an end" : "is not of one type",
+            "give one of value (with expires_at_ms if wanted), value_base64, count and elements");
+    }
+    if (entry.count && std::trunc(*entry.count) != *entry.count) {
+        return invalid(field, "the count has a fraction", "give a whole number");
+    }
+    control::StateEntryView view;
+    view.key = std::move(entry.key);
+    view.type = entry.has_value ? "value" : entry.count ? "counter" : "set";
+    view.value = as_text(entry.value);
+    view.expires_at_ms = static_cast<std::int64_t>(entry.expires_at_ms.value_or(0));
+    view.count = static_cast<std::int64_t>(entry.count.value_or(0));
+    if (entry.elements) view.elements = *std::move(entry.elements);
+    return view;
 }
 
 }  // namespace
@@ -92,15 +146,25 @@ Outcome<StateChange> decode_state_change(std::string_view json) {
     return StateChange{StateChange::Add{body.add ? step : -step}};
 }
 
-Outcome<std::vector<std::pair<std::string, std::string>>> decode_state_load(std::string_view json) {
-    auto values = GV_TRY(decode<LoadBody>(json)).values;
-    if (values.empty()) {
-        return invalid("values", "is missing or empty", "give {\"values\": {\"key\": \"value\"}}");
+Outcome<control::LoadState> decode_state_load(std::string_view json) {
+    LoadBody body = GV_TRY(decode<LoadBody>(json));
+    if (body.values.empty() == body.entries.empty()) {
+        return invalid(
+            "values",
+            body.values.empty() ? "is missing or empty" : "does not go together with entries",
+            "give either {\"values\": {\"key\": \"value\"}} or entries");
     }
-    for (const auto& [key, value] : values) {
+    control::LoadState load{{}, body.is_dry_run};
+    for (auto& [key, value] : body.values) {
         GV_TRY_VOID(check_size("values." + key, value.size(), kStateValueBytesMax));
+        control::StateEntryView& entry = load.entries.emplace_back();
+        entry.key = std::move(key);
+        entry.type = "value";
+        entry.value = std::move(value);
     }
-    return values;
+    for (LoadedEntry& entry : body.entries)
+        load.entries.push_back(GV_TRY(view_of_loaded(std::move(entry))));
+    return load;
 }
 
 void add_fields(AnswerFields& to, const control::StateEntryView& entry) {
@@ -169,9 +233,8 @@ Outcome<StateChange> read_change(const Call& call) {
 void handle_get_state(Service& service, const CallPointer& call) {
     ask(
         service, call,
-        [key = call->path_value("key")](control::NativeOverlay& overlay) {
-            return overlay.state(key);
-        },
+        [key = call->path_value("key"), after = call->query_value("elements_after").value_or("")](
+            control::NativeOverlay& overlay) { return overlay.state(key, after); },
         reply_entry);
 }
 
@@ -179,46 +242,49 @@ void handle_list_state(Service& service, const CallPointer& call) {
     const auto limit = call->query_number("limit");
     if (!limit) return call->refuse(limit.error());
     ask(service, call,
-        [list = control::ListState{
-             call->query_value("prefix").value_or(""), call->query_value("after").value_or(""),
-             limit->value_or(kLimitDefault)}](control::NativeOverlay& overlay) {
-            return overlay.list_state(list);
+        [list = control::ListState{call->query_value("prefix").value_or(""),
+                                   call->query_value("after").value_or(""),
+                                   limit->value_or(kLimitDefault)}](
+            control::NativeOverlay& overlay, control::Reply<control::StatePage> reply) {
+            overlay.list_state(list, std::move(reply));
         });
 }
 
 void handle_load_state(Service& service, const CallPointer& call) {
-    auto values = decode_state_load(call->request.body);
-    if (!values) return call->refuse(values.error());
-    for (const auto& [key, value] : *values) {
-        if (const auto checked = check_key(key); !checked) return call->refuse(checked.error());
+    auto load = decode_state_load(call->request.body);
+    if (!load) return call->refuse(load.error());
+    for (const control::StateEntryView& entry : load->entries) {
+        if (const auto checked = check_key(entry.key); !checked)
+            return call->refuse(checked.error());
     }
-    ask(service, call, [values = *std::move(values)](control::NativeOverlay& overlay) {
-        return overlay.load_state(values);
-    });
+    ask(service, call,
+        [wanted = *std::move(load)](control::NativeOverlay& overlay,
+                                    control::Reply<void> reply) mutable {
+            overlay.load_state(std::move(wanted), std::move(reply));
+        });
 }
 
 void handle_put_state(Service& service, const CallPointer& call) {
     auto change = read_change(*call);
     if (!change) return call->refuse(change.error());
-    ask(
-        service, call,
-        [key = call->path_value("key"), expected = call->query_value("version"),
-         what = std::move(change->what)](control::NativeOverlay& overlay) {
-            return std::visit(
-                Overloaded{
-                    [&](const StateChange::Value& value) {
-                        return overlay.put_state({key, value.bytes, value.lifetime_ms, expected});
-                    },
-                    [&](const StateChange::Add& add) {
-                        return overlay.count_state(key, add.change);
-                    },
-                    [&](const StateChange::Elements& elements) {
-                        return overlay.change_state_set(key, elements.added, elements.removed);
-                    },
-                },
-                what);
-        },
-        reply_entry);
+    const std::string& key = call->path_value("key");
+    const auto put = [&](auto question) { ask(service, call, std::move(question), reply_entry); };
+    if (const auto* value = std::get_if<StateChange::Value>(&change->what)) {
+        const control::PutState wanted{key, value->bytes, value->lifetime_ms,
+                                       call->query_value("version")};
+        return put([wanted](control::NativeOverlay& map) { return map.put_state(wanted); });
+    }
+    if (const auto* add = std::get_if<StateChange::Add>(&change->what)) {
+        return put([key, by = add->change](control::NativeOverlay& map) {
+            return map.count_state(key, by);
+        });
+    }
+    auto& elements = std::get<StateChange::Elements>(change->what);
+    put([wanted =
+             control::ChangeStateSet{key, std::move(elements.added), std::move(elements.removed)}](
+            control::NativeOverlay& map, control::Reply<control::StateEntryView> reply) mutable {
+        map.change_state_set(std::move(wanted), std::move(reply));
+    });
 }
 
 void handle_erase_state(Service& service, const CallPointer& call) {
@@ -247,11 +313,14 @@ Routes state_routes() {
             .number("limit", 1, kPageItemsMax, "Maximum length of the page; 100 when not given.")
             .answers<control::StatePage>(),
         Route("POST /v1/overlays/{overlay}/state", "loadState", Access::publish, handle_load_state)
-            .about("Write many values of the shared map", "At most 1024 texts at once.")
+            .about("Write many values of the shared map",
+                   "At most 1024 texts, or entries of any type. All are checked before the first "
+                   "is written. Readers can see some before the others.")
             .takes<LoadBody>(),
         Route("GET /v1/overlays/{overlay}/state/{key}", "getState", handle_get_state)
             .about("Show one key of the shared map",
                    "A value, a counter or a set. Write a slash in the key as %2F.")
+            .key("elements_after", "Of a set, list the elements after this one.")
             .answers<control::StateEntryView>(),
         Route("PUT /v1/overlays/{overlay}/state/{key}", "putState", Access::publish,
               handle_put_state)

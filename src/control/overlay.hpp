@@ -97,19 +97,19 @@ public:
     virtual void estimate(const Estimate& wanted, Reply<EstimateView> reply) = 0;
 
     // -- The shared map --
-    [[nodiscard]] virtual Outcome<StateEntryView> state(const std::string& key) = 0;
-    [[nodiscard]] virtual Outcome<StatePage> list_state(const ListState& wanted) = 0;
+    // Large requests take several turns, between which the map can change.
+    /// Of a set it lists the elements above `elements_after`.
+    [[nodiscard]] virtual Outcome<StateEntryView> state(const std::string& key,
+                                                        const std::string& elements_after) = 0;
+    virtual void list_state(const ListState& wanted, Reply<StatePage> reply) = 0;
     virtual Outcome<StateEntryView> put_state(const PutState& wanted) = 0;
-    /// At most kStateSpreadCellsMax values, which are sent together.
-    virtual Outcome<void> load_state(
-        const std::vector<std::pair<std::string, std::string>>& values) = 0;
-    /// `expected`: the version that the key must have here.
+    /// Checks all entries before it writes one. A later refusal says how many are written.
+    virtual void load_state(LoadState wanted, Reply<void> reply) = 0;
+    /// `expected`: the version that the key must have here. `when_written` deletes a large set.
     virtual Outcome<void> erase_state(const std::string& key,
                                       const std::optional<StateVersion>& expected) = 0;
     virtual Outcome<StateEntryView> count_state(const std::string& key, std::int64_t change) = 0;
-    virtual Outcome<StateEntryView> change_state_set(const std::string& key,
-                                                     const std::vector<std::string>& added,
-                                                     const std::vector<std::string>& removed) = 0;
+    virtual void change_state_set(ChangeStateSet wanted, Reply<StateEntryView> reply) = 0;
 
     // -- What is decided for all members --
     [[nodiscard]] virtual KeysView keys() const = 0;

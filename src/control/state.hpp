@@ -40,6 +40,19 @@ struct ListState {
     std::size_t limit = 100;
 };
 
+/// Entries of a dump. Values keep `expires_at_ms`, and are left out if it has passed. Counters are
+/// set to `count`. Elements are added. Versions and writers are new.
+struct LoadState {
+    std::vector<StateEntryView> entries;  ///< At most kStateSpreadCellsMax.
+    bool is_dry_run = false;              ///< Only check them.
+};
+
+struct ChangeStateSet {
+    std::string key;
+    std::vector<std::string> added;
+    std::vector<std::string> removed;  ///< Before the others are added.
+};
+
 struct PutState {
     std::string key;
     std::string value;

@@ -43,6 +43,12 @@ inline constexpr std::size_t kSqlEventsMax = 50'000;
 /// Keys of the shared map that one statement reads.
 /// At the limit: cut, and reported.
 inline constexpr std::size_t kSqlStateMax = 100'000;
+/// Bytes of these keys and their values.
+/// At the limit: cut, and reported.
+inline constexpr std::size_t kSqlStateBytesMax = 32 * 1024 * 1024;
+/// Large requests to one overlay that advance side by side: twice the statements that can wait.
+/// At the limit: further ones wait after their first step.
+inline constexpr std::size_t kLongTasksMax = 64;
 /// Statements of users that wait for their turn; at a second each, half a minute. Full refuses the
 /// newest.
 /// At the limit: 429.

@@ -39,6 +39,11 @@ Refusal too_much() {
             "the disk is too slow for what is written, or does not answer", ""};
 }
 
+runtime::Durability durability_of(storage::Durability wanted) {
+    return wanted == storage::Durability::flush ? runtime::Durability::flush
+                                                : runtime::Durability::lazy;
+}
+
 Job write_job(const storage::Batch& batch, StoreGate::Done done) {
     Job job;
     job.is_write = true;
@@ -50,9 +55,7 @@ Job write_job(const storage::Batch& batch, StoreGate::Done done) {
         job.bytes += write.key.size() + (write.value ? write.value->size() : 0);
     }
     if (!writes.empty()) job.bucket = writes.front().bucket;
-    const auto durability = batch.durability == storage::Durability::flush
-                                ? runtime::Durability::flush
-                                : runtime::Durability::lazy;
+    const auto durability = durability_of(batch.durability);
     job.work = [writes = std::move(writes), durability](runtime::Store& store) {
         return store.apply(writes, durability);
     };
@@ -198,6 +201,22 @@ StoreGate::~StoreGate() {
 
 void StoreGate::write(const storage::Batch& batch, Done done) {
     state_->post(write_job(batch, std::move(done)));
+}
+
+void StoreGate::write(std::shared_ptr<const storage::BucketChanges> changes, Done done) {
+    Job job;
+    job.is_write = true;
+    job.bucket = changes->bucket;
+    job.done = std::move(done);
+    job.work = [changes = std::move(changes)](runtime::Store& store) {
+        std::vector<runtime::StoreWrite> writes;
+        writes.reserve(changes->by_key.size() + 1);
+        if (changes->is_erased) writes.push_back({changes->bucket, "", std::nullopt});
+        for (const auto& [key, value] : changes->by_key)
+            writes.push_back({changes->bucket, key, value});
+        return store.apply(writes, durability_of(changes->durability));
+    };
+    state_->post(std::move(job));
 }
 
 Outcome<void> StoreGate::apply(const storage::Batch& batch) {

@@ -33,6 +33,9 @@ public:
 
     /// Writes later.
     void write(const storage::Batch& batch, Done done);
+    /// The same at a cost for the caller that does not depend on the size. `changes` must stay as
+    /// it is until `done` is called.
+    void write(std::shared_ptr<const storage::BucketChanges> changes, Done done);
 
     // -- These wait, for kPatience at most: not on the thread of an overlay --
     static constexpr Duration kPatience = std::chrono::seconds(3);

@@ -77,6 +77,45 @@ api::TokenBook::Environment environment_of(StoreGate& store) {
     return environment;
 }
 
+/// The token in an existing file; empty if the file is blank.
+Outcome<std::string> read_token_file(const std::string& file) {
+    constexpr std::size_t kSecretBytes = 32;
+    constexpr std::string_view kBlanks = " \t\r\n\xEF\xBB\xBF";  // With the byte order mark.
+    const auto foreign = std::unexpected(
+        Refusal{Refusal::Code::conflict, fmt::format("{} exists and holds no token", file),
+                "the daemon writes this file itself: name another one, or move it away",
+                "http.token_file"});
+    // What is not a regular file has the largest size here.
+    if (std::error_code failure; std::filesystem::file_size(file, failure) > kTextMax)
+        return foreign;
+    std::string text(as_text(GV_TRY(runtime::read_file(file, kTextMax))));
+    text.erase(text.find_last_not_of(kBlanks) + 1);
+    text.erase(0, text.find_first_not_of(kBlanks));
+    if (text.empty()) return text;
+    if (!text.starts_with("gv_")) return foreign;
+    const auto secret = from_base64url(text.substr(3));
+    if (!secret || secret->size() != kSecretBytes) return foreign;
+    return text;
+}
+
+void report_token_file(const api::TokenBook& book, const std::string& file) {
+    using std::filesystem::perms;
+    std::error_code failure;
+    const auto token = read_token_file(file);
+    if (!token) {
+        runtime::log::warn("http", "{}", describe(token.error()));
+    } else if (book.recognise(*token) == nullptr) {
+        runtime::log::warn(
+            "http",
+            "{} holds no token of this daemon; to get a new one, remove the file and restart",
+            file);
+    } else if ((std::filesystem::status(file, failure).permissions() & perms::others_read) !=
+               perms::none) {
+        runtime::log::warn("http", "the token is open to other users; close it with: chmod o-rw {}",
+                           file);
+    }
+}
+
 }  // namespace
 
 Outcome<std::unique_ptr<api::TokenBook>> open_token_book(StoreGate& store,
@@ -97,7 +136,15 @@ Outcome<std::unique_ptr<api::TokenBook>> open_token_book(StoreGate& store,
     }
     auto book = std::make_unique<api::TokenBook>(environment_of(store), std::move(entries));
     std::error_code failure;
-    if (std::filesystem::exists(token_file, failure) && !old_roots.empty()) return book;
+    if (std::filesystem::exists(token_file, failure)) {
+        if (!old_roots.empty()) {
+            report_token_file(*book, token_file);
+            return book;
+        }
+        if (!GV_TRY(read_token_file(token_file)).empty()) {
+            runtime::log::warn("http", "the token in {} is replaced by a new one", token_file);
+        }
+    }
 
     const auto created = GV_TRY(book->create(std::string(kRootName), {api::Scope::admin}, {"*"}));
     GV_TRY_VOID(runtime::write_file_atomic(token_file, as_bytes(created.token + "\n")));

@@ -12,6 +12,9 @@ namespace grapevine::daemon {
 /// The tokens of the API; the store contains their hashes. The first start creates the
 /// administrator's token and writes it to `token_file`, which only its owner can read. If that file
 /// is missing at a later start, a new token replaces the old one; other tokens stay valid.
+///
+/// A file that holds anything but a token is never overwritten: the first start is refused, a later
+/// one logs a warning.
 Outcome<std::unique_ptr<api::TokenBook>> open_token_book(StoreGate& store,
                                                          const std::string& token_file);
 

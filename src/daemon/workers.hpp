@@ -11,6 +11,7 @@
 #include "runtime/clock.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/threads.hpp"
+#include "runtime/turn_meter.hpp"
 
 namespace grapevine::daemon {
 
@@ -22,7 +23,7 @@ public:
     Workers(std::size_t count, const runtime::SteadyClock& clock) {
         for (std::size_t index = 0; index < count; ++index) loops_.emplace_back(clock);
         for (runtime::Loop& loop : loops_) {
-            threads_.push_back(runtime::start_needed_thread([&loop] { loop.run(); }));
+            threads_.push_back(runtime::start_needed_thread([this, &loop] { loop.run(meter_); }));
         }
     }
     ~Workers() {
@@ -32,8 +33,10 @@ public:
     Workers& operator=(const Workers&) = delete;
 
     [[nodiscard]] runtime::Loop& next() { return loops_[next_++ % loops_.size()]; }
+    [[nodiscard]] const runtime::TurnMeter& meter() const { return meter_; }
 
 private:
+    runtime::TurnMeter meter_;
     std::deque<runtime::Loop> loops_;
     std::vector<std::jthread> threads_;
     std::size_t next_ = 0;

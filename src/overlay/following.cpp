@@ -129,18 +129,32 @@ void Overlay::keep_house(Instant now) {
     const auto& membership = node_.membership();
     sessions_.sweep(now - kStrangerPatience,
                     [&](MemberId member) { return membership.find(member) != nullptr; });
+    cache_peers();
+}
+
+/// Writes only if the cache lacks peers, because each write wears an SD card. So a member that is
+/// alone keeps the peers that it had.
+void Overlay::cache_peers() {
+    const auto& membership = node_.membership();
+    const auto address_of = [&](MemberId member) -> std::optional<Endpoint> {
+        const protocol::Member* known = membership.find(member);
+        if (known == nullptr || !known->is_present()) return std::nullopt;
+        const Peer* peer = sessions_.find(member);
+        if (peer != nullptr && peer->endpoint.port != 0) return peer->endpoint;
+        if (known->record->addresses.empty()) return std::nullopt;
+        return routes_of(member).front();
+    };
     std::vector<storage::CachedPeer> peers;
     for (const MemberId member : membership.pick(random_, kPeerCacheMax, kNobody)) {
-        const Peer* peer = sessions_.find(member);
-        const protocol::Member* known = membership.find(member);
-        if (peer != nullptr && peer->endpoint.port != 0) {
-            peers.push_back({member, peer->endpoint});
-        } else if (!known->record->addresses.empty()) {
-            peers.push_back({member, routes_of(member).front()});
-        }
+        if (const auto address = address_of(member)) peers.push_back({member, *address});
     }
-    // Alone, the peers of yesterday are all we have: they stay on disk.
-    if (!peers.empty()) persist(storage::save_peers(settings_.name, peers));
+    const auto valid = std::ranges::count_if(cached_peers_, [&](const storage::CachedPeer& peer) {
+        return address_of(peer.member) == peer.address;
+    });
+    // One peer that answers is enough to join, so half of a full cache is plenty.
+    if (std::cmp_greater_equal(valid, std::min(peers.size(), kPeerCacheMax / 2))) return;
+    cached_peers_ = std::move(peers);
+    persist(storage::save_peers(settings_.name, cached_peers_));
 }
 
 void Overlay::advance(Instant now) {

@@ -184,6 +184,8 @@ public:
     void advance(Instant now);
     /// All flushed writes so far are on the disk. See `Settings::is_written_later`.
     void written() { is_writing_ = false; }
+    /// A write has failed, perhaps that of the cached peers: they are written again.
+    void write_failed() { cached_peers_.clear(); }
     /// One input to the node: `overlay.node(now)->forget(now, member)`.
     protocol::Input<protocol::Node, Overlay> node(Instant now) { return {node_, *this, now}; }
     void leave(Instant now);
@@ -377,6 +379,7 @@ private:
     std::optional<wire::SharedRecord> believed(Instant now, ByteView datagram);
     [[nodiscard]] bool is_alive(MemberId member) const;
     void keep_house(Instant now);
+    void cache_peers();
 
     /// Announcements that we open per second. Each costs a key derivation and, if it is of our
     /// overlay, a signature (100 us), so a flood costs a fiftieth of a core. A network on which a
@@ -392,6 +395,7 @@ private:
     Summaries summaries_;
     discovery::Seeds seeds_;
     std::optional<discovery::Announcer> announcer_;  ///< Only with groups in the settings.
+    std::vector<storage::CachedPeer> cached_peers_;  ///< As last written in this life.
     Sessions sessions_;
     Outbox<Action> outbox_;
     bool is_writing_ = false;    ///< A flushed write is not on the disk yet.

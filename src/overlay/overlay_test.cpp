@@ -339,5 +339,27 @@ TEST(Overlay, a_new_address_of_a_known_member_must_prove_itself) {
     EXPECT_EQ(wire.at(1).node().events().counters().delivered, before);
 }
 
+TEST(PeerCache, is_written_for_a_new_peer_and_after_a_failure_only) {
+    Wire wire;
+    const auto writes_within = [&](Duration time) {
+        wire.actions(1).clear();
+        wire.run_for(time);
+        return std::ranges::count_if(wire.actions(1), [](const Overlay::Action& action) {
+            return std::holds_alternative<Overlay::Persist>(action);
+        });
+    };
+    wire.add(1, {});
+    wire.add(2, {"10.0.0.1:9471"});
+    wire.run_for(11s);
+    EXPECT_EQ(writes_within(30s), 0);
+    wire.add(3, {"10.0.0.1:9471"});
+    EXPECT_EQ(writes_within(20s), 1);
+    wire.remove(3);
+    EXPECT_EQ(writes_within(10s), 0);
+    EXPECT_EQ(wire.image(1).peers.size(), 2U);
+    wire.at(1).write_failed();
+    EXPECT_EQ(writes_within(10s), 1);
+}
+
 }  // namespace
 }  // namespace grapevine::overlay::overlay_test

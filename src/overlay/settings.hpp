@@ -52,6 +52,10 @@ struct Settings {
     /// the next input.
     bool is_written_later = false;
     Summarise summarise;  ///< Empty: the members of zones are counted, and nothing else.
+    /// Instead of `summarise`, if it returns true: the driver calls `Summaries::evaluated` later.
+    std::function<bool(const std::vector<protocol::SummaryStatement>&,
+                       const protocol::Astrolabe::Evaluation&)>
+        summarise_later;
 };
 
 /// What differs from start to start.

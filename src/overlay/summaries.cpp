@@ -187,6 +187,9 @@ void Summaries::build(Instant now, const protocol::Node& node) {
         const protocol::Member* known = membership_.find(member);
         return known == nullptr || !known->is_present();
     };
+    config.evaluate_later = [this](const Astrolabe::Evaluation& evaluation) {
+        return settings_.summarise_later && settings_.summarise_later(statements_, evaluation);
+    };
     zones_.emplace(
         membership_.self(), std::move(config),
         [this](std::size_t level, const std::vector<protocol::SharedRow>& rows) {

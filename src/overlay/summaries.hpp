@@ -56,6 +56,10 @@ public:
     /// False if it is no business of ours.
     bool handle(Instant now, protocol::Node& node, const protocol::Gather::Asked& asked);
     bool handle(Instant now, protocol::Node& node, const protocol::Gather::Gathered& gathered);
+    /// The result of `Settings::summarise_later`.
+    void evaluated(const protocol::Astrolabe::Evaluation& evaluation, Bytes attributes) {
+        zones_->evaluated(evaluation, std::move(attributes));
+    }
 
     /// A value that our zone is told, from the next round on. Refused: a key of a rule or limit
     /// broken, kSummaryOwnMax keys, an overlay without summaries.

@@ -34,12 +34,6 @@ int write_all(int file, ByteView content) {
     return 0;
 }
 
-int sync_folder(const fs::path& folder) {
-    const FileDescriptor opened(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (!opened.is_open()) return errno;
-    return ::fsync(opened.value()) == 0 ? 0 : errno;
-}
-
 int write_synced(int file, ByteView content, unsigned mode) {
     if (::fchmod(file, mode) != 0) return errno;
     if (const int failure = write_all(file, content); failure != 0) return failure;
@@ -88,9 +82,13 @@ Outcome<void> write_file_atomic(const fs::path& path, ByteView content, unsigned
         ::unlink(temporary.c_str());
         return refuse("write", path, failure);
     }
-    failure = sync_folder(folder_of(path));
-    if (failure != 0) return refuse("sync the folder of", path, failure);
-    return {};
+    return sync_path(folder_of(path));
+}
+
+Outcome<void> sync_path(const fs::path& path) {
+    const FileDescriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (opened.is_open() && ::fsync(opened.value()) == 0) return {};
+    return refuse("sync", path, errno);
 }
 
 Outcome<void> make_private_directory(const fs::path& path) {
@@ -99,7 +97,10 @@ Outcome<void> make_private_directory(const fs::path& path) {
     if (!parent.empty() && !fs::exists(parent, ignored)) {
         GV_TRY_VOID(make_private_directory(parent));
     }
-    if (::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
+    if (::mkdir(path.c_str(), 0700) == 0) {
+        // A parent that we may write but not read cannot be synced.
+        if (::access(folder_of(path).c_str(), R_OK) == 0) GV_TRY_VOID(sync_path(folder_of(path)));
+    } else if (errno != EEXIST) {
         return refuse("make the folder", path, errno);
     }
     if (!fs::is_directory(path, ignored)) {

@@ -19,6 +19,9 @@ Outcome<Bytes> read_file(const std::filesystem::path& path, std::size_t bytes_ma
 Outcome<void> write_file_atomic(const std::filesystem::path& path, ByteView content,
                                 unsigned mode = 0600);
 
+/// Puts a file, or the names in a folder, on the disk so that they survive a power cut.
+Outcome<void> sync_path(const std::filesystem::path& path);
+
 /// Creates the folder and its missing parents, only for the owner (0700). An existing folder does
 /// not change. Refuses if something else has that name, or the folder cannot be written to.
 Outcome<void> make_private_directory(const std::filesystem::path& path);

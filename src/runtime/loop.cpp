@@ -6,12 +6,28 @@
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <cassert>
+#include <ctime>
+#include <deque>
 #include <list>
+#include <mutex>
+#include <utility>
+
+#include "runtime/turn_meter.hpp"
 
 namespace grapevine::runtime {
 namespace asio = boost::asio;
 
 namespace {
+
+/// Short tasks share a turn for this long, because each look at the sockets is a system call.
+constexpr Duration kYieldAfter = std::chrono::microseconds(100);
+
+Duration processor_time_of_thread() {
+    timespec used{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return std::chrono::duration_cast<Duration>(std::chrono::seconds(used.tv_sec) +
+                                                std::chrono::nanoseconds(used.tv_nsec));
+}
 
 struct SignalWatch {
     SignalWatch(asio::io_context& context, std::move_only_function<void(int)> handler_in)
@@ -36,6 +52,9 @@ struct Loop::State {
     asio::io_context context{1};
     asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
     std::list<SignalWatch> signal_watches;
+    std::mutex mutex;  ///< For the two below.
+    std::deque<Task> yielding;
+    bool is_yielding_posted = false;
 };
 
 Loop::Loop(SteadyClock clock) : clock_(clock), state_(std::make_unique<State>()) {}
@@ -44,6 +63,15 @@ Loop::~Loop() = default;
 
 void Loop::run() {
     state_->context.run();
+    state_->context.restart();
+}
+
+void Loop::run(TurnMeter& meter) {
+    Duration before = processor_time_of_thread();
+    while (state_->context.run_one() > 0) {
+        const Duration after = processor_time_of_thread();
+        meter.add(now(), after - std::exchange(before, after));
+    }
     state_->context.restart();
 }
 
@@ -58,6 +86,30 @@ void Loop::stop() {
 
 void Loop::post(Task task) {
     asio::post(state_->context, [task = std::move(task)]() mutable { task(); });
+}
+
+void Loop::post_yielding(Task task) {
+    {
+        const std::scoped_lock lock(state_->mutex);
+        state_->yielding.push_back(std::move(task));
+        if (std::exchange(state_->is_yielding_posted, true)) return;
+    }
+    post([this] { run_yielding(); });
+}
+
+// Asio looks at sockets and timers once per pass through its queue, so only one of these is in it.
+void Loop::run_yielding() {
+    const Instant until = now() + kYieldAfter;
+    do {
+        std::unique_lock lock(state_->mutex);
+        state_->is_yielding_posted = !state_->yielding.empty();
+        if (!state_->is_yielding_posted) return;
+        Task task = std::move(state_->yielding.front());
+        state_->yielding.pop_front();
+        lock.unlock();
+        task();
+    } while (now() < until && !state_->context.stopped());
+    post([this] { run_yielding(); });
 }
 
 void Loop::on_signal(std::initializer_list<int> signals,

@@ -14,6 +14,8 @@ class io_context;
 
 namespace grapevine::runtime {
 
+class TurnMeter;
+
 /// Waits for sockets, timers, signals and posted tasks, and calls their handlers one after the
 /// other on the thread that calls `run`. Objects that use one loop therefore need no lock.
 ///
@@ -32,6 +34,8 @@ public:
 
     /// Returns only after `stop`, even without any work. May be called again.
     void run();
+    /// The same, and adds the processor time of each turn to `meter`.
+    void run(TurnMeter& meter);
 
     /// As `run`, but at most for this time. For tests and short-lived tools.
     void run_for(Duration duration);
@@ -43,6 +47,9 @@ public:
     /// Calls `task` later on the loop's thread, never within this call. Tasks of one caller keep
     /// their order.
     void post(Task task);
+    /// As `post`, but sockets and timers are served between these tasks, however many wait. They
+    /// keep their order among themselves, not with those of `post`.
+    void post_yielding(Task task);
 
     /// Calls `handler` with the signal number each time one of these signals arrives, on the loop
     /// and not in signal context.
@@ -55,6 +62,8 @@ public:
     [[nodiscard]] boost::asio::io_context& context();
 
 private:
+    void run_yielding();
+
     struct State;
     SteadyClock clock_;
     std::unique_ptr<State> state_;

@@ -6,6 +6,8 @@
 #include <thread>
 #include <vector>
 
+#include "runtime/turn_meter.hpp"
+
 namespace grapevine::runtime::loop_test {
 namespace {
 
@@ -166,6 +168,35 @@ TEST(Timer, it_may_arm_itself_again) {
     timer->arm(loop.now());
     loop.run();
     EXPECT_EQ(fired, 3);
+}
+
+TEST(Loop, a_timer_does_not_wait_for_all_yielding_tasks) {
+    Loop loop;
+    int done = 0;
+    Timer timer(loop, [&] { loop.stop(); });
+    for (int task = 0; task < 1000; ++task) {
+        loop.post_yielding([&, task] {
+            EXPECT_EQ(done++, task);
+            if (task == 0) timer.arm(loop.now());
+            for (const Instant end = loop.now() + 200us; loop.now() < end;) continue;
+        });
+    }
+    TurnMeter meter;
+    loop.run(meter);
+    EXPECT_LT(done, 500);
+    EXPECT_GT(meter.read(loop.now()).longest, 0us);
+}
+
+TEST(TurnMeter, keeps_the_longest_turn_for_a_minute) {
+    TurnMeter meter;
+    meter.add(Instant(), 1001us);
+    meter.add(Instant() + 30s, 1000us);
+    EXPECT_EQ(meter.read(Instant() + 59s).longest, 1001us);
+    EXPECT_EQ(meter.read(Instant() + 60s).longest, 1000us);
+    meter.add(Instant() + 90s, 5us);
+    EXPECT_EQ(meter.read(Instant() + 90s).longest, 5us);
+    EXPECT_EQ(meter.read(Instant() + 90s).turns, 3U);
+    EXPECT_EQ(meter.read(Instant() + 90s).long_turns, 1U);
 }
 
 }  // namespace

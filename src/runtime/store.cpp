@@ -7,10 +7,12 @@
 #include <fmt/core.h>
 #include <sqlite3.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "runtime/file_descriptor.hpp"
 #include "runtime/files.hpp"
+#include "runtime/log.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::runtime {
@@ -23,21 +25,25 @@ constexpr int kSchemaVersion = 1;
 constexpr int kApplicationId = 0x47525056;
 constexpr int kBusyTimeoutMs = 1000;
 
-// locking_mode before journal_mode, so that the index of the log is on the heap and not in a shared
-// file. The log is written back every 256 pages (1 MiB) and cut to that size.
-constexpr const char* kSettings =
+// locking_mode before the first read, so that the index of the log is on the heap and not in a
+// shared file.
+constexpr const char* kReadSettings =
     "PRAGMA locking_mode=EXCLUSIVE;"
     "PRAGMA cache_size=-256;"
     "PRAGMA mmap_size=0;"
-    "PRAGMA temp_store=MEMORY;"
+    "PRAGMA temp_store=MEMORY;";
+// The log is written back every 256 pages (1 MiB) and cut to that size.
+constexpr const char* kWriteSettings =
     "PRAGMA journal_mode=WAL;"
     "PRAGMA synchronous=FULL;"
     "PRAGMA wal_autocheckpoint=256;"
     "PRAGMA journal_size_limit=1048576;";
 
+// The first layout was this table WITHOUT ROWID, where a row above 1,002 bytes takes a page of its
+// own. The same statements work on both, so both are schema 1.
 constexpr const char* kSchema =
     "CREATE TABLE entries(bucket TEXT NOT NULL, key TEXT NOT NULL, value BLOB NOT NULL,"
-    " PRIMARY KEY(bucket, key)) WITHOUT ROWID;";
+    " PRIMARY KEY(bucket, key));";
 
 struct CloseDatabase {
     void operator()(sqlite3* database) const { sqlite3_close(database); }
@@ -84,10 +90,22 @@ struct Use {
     sqlite3_stmt* statement;
 };
 
+fs::path log_of(const fs::path& file) {
+    return file.string() + "-wal";
+}
+
+/// A database is made under this name, and renamed when it is complete.
+fs::path draft_of(const fs::path& file) {
+    return file.string() + ".new";
+}
+
 Refusal refuse_damaged(const fs::path& file, std::string_view reason) {
     return {Refusal::Code::internal,
             fmt::format("the state in {} is damaged: {}", file.string(), reason),
-            "restore it from a copy, or move the file away to start without it", ""};
+            fmt::format("restore it from a copy, or move the file away, and {} if it exists, to "
+                        "start as a new member",
+                        log_of(file).filename().string()),
+            ""};
 }
 
 // The error of SQLite for people.
@@ -157,6 +175,46 @@ Outcome<void> make_private_file(const fs::path& file) {
         system_refusal(fmt::format("cannot use the state in {}", file.string()), errno));
 }
 
+/// Copies and archives often lose the modes. The folder is only reported: it may have other uses,
+/// and the users of the API's socket must be able to enter it.
+void close_to_others(const fs::path& folder, const fs::path& file) {
+    struct stat status{};
+    for (const fs::path& path : {file, log_of(file)}) {
+        if (::stat(path.c_str(), &status) != 0 || (status.st_mode & 0077U) == 0) continue;
+        const bool is_closed = ::chmod(path.c_str(), status.st_mode & 0700U) == 0;
+        log::warn("store", "{} holds keys and was open to other users; {}", path.string(),
+                  is_closed ? "it is closed now" : "close it with chmod 600");
+    }
+    if (::stat(folder.c_str(), &status) != 0 || (status.st_mode & 0066U) == 0) return;
+    log::warn("store", "the state folder is open to other users; close it with: chmod go-rw {}",
+              folder.string());
+}
+
+/// Decides without SQLite, which takes an empty file for a new database and deletes its log.
+Outcome<bool> is_first_start(const fs::path& file) {
+    struct stat status{};
+    if (::stat(file.c_str(), &status) == 0) {
+        // SQLite counts a file of one byte as empty too.
+        if (status.st_size > 1) return false;
+        return std::unexpected(refuse_damaged(file, "the file is empty"));
+    }
+    if (errno != ENOENT) {
+        return std::unexpected(system_refusal(fmt::format("cannot use {}", file.string()), errno));
+    }
+    if (::lstat(file.c_str(), &status) == 0) {
+        return std::unexpected(refuse_damaged(file, "it is a link to a file that is missing"));
+    }
+    if (::stat(log_of(file).c_str(), &status) != 0 || status.st_size == 0) return true;
+    return std::unexpected(refuse_damaged(file, "the file is missing, but its log exists"));
+}
+
+Outcome<void> install_draft(const fs::path& file) {
+    // The log of the old file must be gone from the disk first, or it is applied to the new one.
+    GV_TRY_VOID(sync_path(file.parent_path()));
+    if (::rename(draft_of(file).c_str(), file.c_str()) == 0) return sync_path(file.parent_path());
+    return std::unexpected(system_refusal(fmt::format("cannot write {}", file.string()), errno));
+}
+
 }  // namespace
 
 struct Store::State {
@@ -174,18 +232,92 @@ struct Store::State {
         return Statement(made);
     }
 
-    Outcome<void> connect(const StoreOptions& options) {
+    Outcome<void> connect() {
         sqlite3* opened = nullptr;
-        const int code = sqlite3_open_v2(
-            file.c_str(), &opened, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX,
-            nullptr);
+        const int code = sqlite3_open_v2(file.c_str(), &opened,
+                                         SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
         database.reset(opened);
         if (code != SQLITE_OK) return std::unexpected(refuse(opened, file));
         // Saves 48 KiB of small blocks per connection that our few statements do not need.
         sqlite3_db_config(opened, SQLITE_DBCONFIG_LOOKASIDE, nullptr, 0, 0);
         sqlite3_busy_timeout(opened, kBusyTimeoutMs);
-        GV_TRY_VOID(run(kSettings));
-        return run(fmt::format("PRAGMA max_page_count={}", options.pages_max).c_str());
+        // Until the file has been checked, closing must not change it.
+        sqlite3_db_config(opened, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+        return run(kReadSettings);
+    }
+
+    Outcome<void> open_checked() {
+        GV_TRY_VOID(make_private_file(file));
+        GV_TRY_VOID(connect());
+        GV_TRY_VOID(check_integrity());
+        GV_TRY_VOID(check_schema());
+        sqlite3_db_config(database.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, nullptr);
+        return run(kWriteSettings);
+    }
+
+    /// Makes our file, with the entries of `source` if that is open.
+    Outcome<void> create_from(State& source) {
+        GV_TRY_VOID(make_private_file(file));
+        GV_TRY_VOID(connect());
+        GV_TRY_VOID(run(fmt::format("PRAGMA journal_mode=OFF; BEGIN; {} PRAGMA user_version={};"
+                                    "PRAGMA application_id={};",
+                                    kSchema, kSchemaVersion, kApplicationId)
+                            .c_str()));
+        if (source.database) GV_TRY_VOID(copy_entries(source));
+        GV_TRY_VOID(run("COMMIT; PRAGMA journal_mode=WAL"));
+        database.reset();
+        // Root may have been started on the folder of the service's user.
+        struct stat old{};
+        if (::geteuid() == 0 && ::stat(source.file.c_str(), &old) == 0 &&
+            ::chown(file.c_str(), old.st_uid, old.st_gid) != 0) {
+            return std::unexpected(system_refusal("cannot keep the owner of the state", errno));
+        }
+        return sync_path(file);
+    }
+
+    Outcome<void> copy_entries(State& source) {
+        const Statement all = GV_TRY(source.prepare("SELECT bucket, key, value FROM entries"));
+        const Statement insert = GV_TRY(prepare("INSERT INTO entries VALUES(?1, ?2, ?3)"));
+        for (int code = 0; (code = sqlite3_step(all.get())) != SQLITE_DONE;) {
+            if (code != SQLITE_ROW) {
+                return std::unexpected(refuse(source.database.get(), source.file));
+            }
+            const Use use(insert);
+            for (int column = 0; column < 3; ++column) {
+                sqlite3_bind_value(use.statement, column + 1,
+                                   sqlite3_column_value(all.get(), column));
+            }
+            if (use.step() != SQLITE_DONE) return std::unexpected(refuse(database.get(), file));
+        }
+        return {};
+    }
+
+    Outcome<void> write_draft() {
+        State draft;
+        draft.file = draft_of(file);
+        ::unlink(draft.file.c_str());  // Of a start that was interrupted.
+        auto written = draft.create_from(*this);
+        if (!written) ::unlink(draft.file.c_str());
+        return written;
+    }
+
+    Outcome<void> convert_first_layout() {
+        const int old_tables =
+            GV_TRY(read_number("SELECT count(*) FROM sqlite_master WHERE name='entries' AND sql "
+                               "LIKE '%WITHOUT ROWID'"));
+        if (old_tables == 0) return {};
+        auto written = run("PRAGMA wal_checkpoint(TRUNCATE)");
+        if (written) written = write_draft();
+        if (!written) {
+            log::warn("store",
+                      "{} keeps its old layout, which takes more space, until the next start: {}",
+                      file.string(), written.error().message);
+            return {};
+        }
+        database.reset();
+        GV_TRY_VOID(install_draft(file));
+        log::info("store", "{} was converted to a more compact layout", file.string());
+        return open_checked();
     }
 
     Outcome<int> read_number(std::string_view sql) {
@@ -204,7 +336,7 @@ struct Store::State {
         return std::unexpected(refuse_damaged(file, verdict));
     }
 
-    Outcome<void> prepare_schema() {
+    Outcome<void> check_schema() {
         const int version = GV_TRY(read_number("PRAGMA user_version"));
         if (version > kSchemaVersion) {
             return refused(
@@ -214,19 +346,23 @@ struct Store::State {
                     file.string(), version, kSchemaVersion),
                 "run that version or a later one");
         }
-        if (version == 0) {
-            GV_TRY_VOID(run(fmt::format("BEGIN IMMEDIATE; {} PRAGMA user_version={};"
-                                        "PRAGMA application_id={}; COMMIT;",
-                                        kSchema, kSchemaVersion, kApplicationId)
-                                .c_str()));
-        }
+        const int tables =
+            GV_TRY(read_number("SELECT count(*) FROM sqlite_master WHERE name='entries'"));
+        if (version == kSchemaVersion && tables == 1) return {};
+        return std::unexpected(refuse_damaged(file, "it does not have the tables of Grapevine"));
+    }
+
+    Outcome<void> prepare_statements() {
         get = GV_TRY(prepare("SELECT value FROM entries WHERE bucket=?1 AND key=?2"));
         list =
             GV_TRY(prepare("SELECT key, value FROM entries WHERE bucket=?1 AND key>=?2"
                            " ORDER BY key LIMIT ?3"));
-        put =
-            GV_TRY(prepare("INSERT INTO entries VALUES(?1, ?2, ?3)"
-                           " ON CONFLICT(bucket, key) DO UPDATE SET value=excluded.value"));
+        // A value of the same size changes one page. Any other gets a new row, because SQLite joins
+        // pages when rows are deleted, but not when they shrink.
+        overwrite =
+            GV_TRY(prepare("UPDATE entries SET value=?3"
+                           " WHERE bucket=?1 AND key=?2 AND length(value)=length(?3)"));
+        put = GV_TRY(prepare("REPLACE INTO entries VALUES(?1, ?2, ?3)"));
         erase = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1 AND key=?2"));
         clear = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1"));
         return {};
@@ -241,10 +377,16 @@ struct Store::State {
     }
 
     Outcome<void> write(const StoreWrite& change) {
-        const bool is_whole = change.key.empty() && !change.value;
-        const Use use(change.value ? put : is_whole ? clear : erase);
+        if (!change.value) return write_with(change.key.empty() ? clear : erase, change);
+        GV_TRY_VOID(write_with(overwrite, change));
+        if (sqlite3_changes(database.get()) > 0) return {};
+        return write_with(put, change);
+    }
+
+    Outcome<void> write_with(const Statement& statement, const StoreWrite& change) {
+        const Use use(statement);
         use.bind(1, change.bucket);
-        if (!is_whole) use.bind(2, change.key);
+        if (statement != clear) use.bind(2, change.key);
         if (change.value) use.bind(3, *change.value);
         if (use.step() == SQLITE_DONE) return {};
         return std::unexpected(refuse(database.get(), file));
@@ -267,21 +409,30 @@ struct Store::State {
     Database database;
     Statement get;
     Statement list;
+    Statement overwrite;
     Statement put;
     Statement erase;
     Statement clear;
     Durability current = Durability::flush;
 };
 
-Outcome<Store> Store::open(const fs::path& folder, StoreOptions options) {
+Outcome<Store> Store::open(const fs::path& folder) {
     GV_TRY_VOID(make_private_directory(folder));
     auto state = std::make_unique<State>();
     state->file = folder / "state.db";
     state->lock = GV_TRY(lock_folder(folder));
-    GV_TRY_VOID(make_private_file(state->file));
-    GV_TRY_VOID(state->connect(options));
-    GV_TRY_VOID(state->check_integrity());
-    GV_TRY_VOID(state->prepare_schema());
+    if (GV_TRY(is_first_start(state->file))) {
+        GV_TRY_VOID(state->write_draft());
+        GV_TRY_VOID(install_draft(state->file));
+    }
+    // A conversion must replace the file, not a link to it.
+    if (std::error_code failure; fs::is_symlink(state->file, failure)) {
+        state->file = folder / fs::read_symlink(state->file, failure);
+    }
+    close_to_others(folder, state->file);
+    GV_TRY_VOID(state->open_checked());
+    GV_TRY_VOID(state->convert_first_layout());
+    GV_TRY_VOID(state->prepare_statements());
     return Store(std::move(state));
 }
 

@@ -35,12 +35,6 @@ struct StoreEntry {
     friend bool operator==(const StoreEntry&, const StoreEntry&) = default;
 };
 
-struct StoreOptions {
-    /// The size at which the database counts as full, in pages of 4 KiB. 1 GiB: far above our use,
-    /// and no problem for a host.
-    std::uint32_t pages_max = 262'144;
-};
-
 /// Stores small values by bucket and key in its own folder, safe against crashes.
 ///
 /// An SQLite database in WAL mode. Either all writes of one `apply` happen or none. After `apply`
@@ -48,11 +42,14 @@ struct StoreOptions {
 ///
 /// Only one process at a time can use the folder (a lock on the file `lock`, which the kernel
 /// releases at the end of the process). It is created if it is missing: folder 0700, files 0600.
-/// Opening checks the whole database. A damaged one is refused and not changed. One thread at a
-/// time. Memory: about 300 KiB, whatever the size of the database.
+/// Opening checks the whole database. One that is damaged, empty or without its table is refused
+/// and not changed. One with the first layout is converted if the disk has room (decision 26).
+///
+/// It has no size limit: each kind of data has its own. One thread at a time. Memory: about 300
+/// KiB, whatever the size of the database.
 class Store {
 public:
-    static Outcome<Store> open(const std::filesystem::path& folder, StoreOptions options = {});
+    static Outcome<Store> open(const std::filesystem::path& folder);
 
     Store(Store&&) noexcept;
     Store& operator=(Store&&) noexcept;

@@ -38,8 +38,8 @@ Outcome<void> apply(Store& store, std::vector<StoreWrite> writes,
     return store.apply(writes, durability);
 }
 
-Store open_at(const fs::path& folder, StoreOptions options = {}) {
-    auto store = Store::open(folder, options);
+Store open_at(const fs::path& folder) {
+    auto store = Store::open(folder);
     EXPECT_TRUE(store.has_value()) << describe(store.error());
     return std::move(*store);
 }
@@ -185,19 +185,18 @@ TEST(Store, a_schema_of_the_future_is_refused) {
     EXPECT_NE(store.error().message.find("newer version"), std::string::npos);
 }
 
-TEST(Store, at_the_page_limit_a_batch_is_refused_whole_and_a_later_one_may_succeed) {
+TEST(Store, values_cost_little_more_than_their_bytes_and_those_that_shrink_make_room) {
     const TemporaryDirectory folder = temporary();
-    Store store = open_at(folder.path(), StoreOptions{.pages_max = 20});
-    ASSERT_TRUE(apply(store, {put("kept", "1")}).has_value());
-    const auto refused = apply(store, {put("kept", "2"), put("huge", std::string(100'000, 'x'))});
-    ASSERT_FALSE(refused.has_value());
-    EXPECT_EQ(refused.error().code, Refusal::Code::unavailable);
-    EXPECT_NE(refused.error().message.find("full"), std::string::npos);
-    EXPECT_FALSE(refused.error().cure.empty());
-    EXPECT_EQ(store.get("bucket", "kept").value(), bytes_of("1"));
-    EXPECT_EQ(store.get("bucket", "huge").value(), std::nullopt);
-    EXPECT_TRUE(apply(store, {put("kept", "3")}).has_value());
-    EXPECT_EQ(store.get("bucket", "kept").value(), bytes_of("3"));
+    const auto size_after = [&](const std::string& prefix, std::size_t bytes) {
+        std::vector<StoreWrite> writes;
+        for (int row = 0; row < 1000; ++row)
+            writes.push_back(put(prefix + std::to_string(row), std::string(bytes, 'v')));
+        EXPECT_TRUE(open_at(folder.path()).apply(writes, Durability::lazy));
+        return fs::file_size(folder.path() / "state.db");
+    };
+    EXPECT_LT(size_after("a", 1100), 1'500'000U);
+    size_after("a", 10);
+    EXPECT_LT(size_after("b", 1100), 1'600'000U);
 }
 
 // In a mount namespace of its own, so that the disk goes away with the process.
@@ -211,7 +210,8 @@ int fill_a_real_disk(const fs::path& folder) {
         std::ofstream ballast(folder / "ballast", std::ios::binary);
         while (ballast << std::string(4096, 'x') << std::flush) continue;
     }
-    const auto refused = apply(*store, {put("big", std::string(300'000, 'y'))}, Durability::flush);
+    const auto refused =
+        apply(*store, {put("kept", "2"), put("big", std::string(300'000, 'y'))}, Durability::flush);
     if (refused) return 2;
     if (refused.error().code != Refusal::Code::unavailable) return 3;
     if (refused.error().message.find("full") == std::string::npos) return 4;

@@ -72,7 +72,8 @@ std::set<std::string> listed(const World& world, HostIndex host) {
         catalogue.take_member(now, view);
     }
     constexpr std::size_t kAll = 1'000'000'000;
-    for (const auto& entry : world.state(host).list({{}, 0}, service::kPrefix, "", kAll, kAll)) {
+    for (const auto& entry :
+         world.state(host).list({{}, 0}, service::kPrefix, "", kAll, kAll).entries) {
         const auto name = service::parse_key(entry.key);
         ByteView value = as_bytes(entry.value);
         if (!name->id.empty()) value = value.subspan(kSignatureBytes);

@@ -33,8 +33,10 @@ std::unexpected<Refusal> refuse(std::string message, std::string_view cure,
 /// everything of SQLite.
 class Session {
 public:
-    Session(const Guard::Clock& clock, const Limits& limits, const Snapshot* snapshot)
+    Session(const Guard::Clock& clock, const Limits& limits, Typing typing,
+            const Snapshot* snapshot)
         : limits_(limits),
+          typing_(typing),
           gauge_(limits.memory_bytes_max),
           guard_(clock, limits),
           evaluation_(snapshot) {}
@@ -60,6 +62,7 @@ private:
     Refusal explain(std::string_view message) const;
 
     Limits limits_;
+    Typing typing_;
     MemoryGauge gauge_;
     Guard guard_;
     Evaluation evaluation_;
@@ -76,7 +79,7 @@ Outcome<void> Session::open() {
     database_.reset(database);
     if (status != SQLITE_OK) return std::unexpected(refusal_of(status));
     GV_TRY_VOID(guard_.harden(database));
-    int made = register_tables(database, evaluation_);
+    int made = register_tables(database, evaluation_, typing_);
     if (made == SQLITE_OK) made = register_functions(database, evaluation_);
     if (made != SQLITE_OK) return std::unexpected(refusal_of(made));
     guard_.watch(database);
@@ -97,7 +100,7 @@ Outcome<void> Session::prepare(std::string_view sql) {
     if (sql.find('\0') != std::string_view::npos) {
         return refuse("the statement contains a zero byte", "remove it");
     }
-    rewritten_ = GV_TRY(rewrite(sql));
+    rewritten_ = GV_TRY(rewrite(sql, typing_));
     GV_TRY_VOID(open());
     sqlite3_stmt* statement = nullptr;
     const char* rest = nullptr;
@@ -233,15 +236,6 @@ public:
     }
 
 private:
-    /// Removes what `rewrite` has inserted, because SQLite names a column after its expression.
-    static std::string as_written(std::string name) {
-        const std::string added = fmt::format("({},", kMemberColumn);
-        for (std::size_t at = 0; (at = name.find(added, at)) != std::string::npos; ++at) {
-            name.erase(at + 1, added.size() - 1);
-        }
-        return name;
-    }
-
     static constexpr std::size_t kValueCost = 16;  ///< Of a number, in JSON or in memory.
 
     bool cut(std::string what) {
@@ -311,7 +305,7 @@ Outcome<control::TableView> Session::rows() {
 }  // namespace
 
 Outcome<Engine::Checked> Engine::check(std::string_view sql, const Limits& limits) {
-    Session session(clock_, limits, nullptr);
+    Session session(clock_, limits, typing_, nullptr);
     if (auto prepared = session.prepare(sql); !prepared) {
         ++(session.guard().has_aborted() || session.gauge().was_exceeded() ? counters_.aborted
                                                                            : counters_.refused);
@@ -323,7 +317,7 @@ Outcome<Engine::Checked> Engine::check(std::string_view sql, const Limits& limit
 Outcome<Engine::Answer> Engine::run(std::string_view sql,
                                     const std::vector<control::SqlValue>& parameters,
                                     const Snapshot& snapshot, const Limits& limits) {
-    Session session(clock_, limits, &snapshot);
+    Session session(clock_, limits, typing_, &snapshot);
     const auto count_refusal = [&] {
         ++(session.guard().has_aborted() || session.gauge().was_exceeded() ? counters_.aborted
                                                                            : counters_.refused);

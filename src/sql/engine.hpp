@@ -29,7 +29,8 @@ namespace grapevine::sql {
 /// `Limits::memory_bytes_max`.
 class Engine {
 public:
-    explicit Engine(Guard::Clock clock) : clock_(std::move(clock)) {}
+    explicit Engine(Guard::Clock clock, Typing typing = Typing::typed)
+        : clock_(std::move(clock)), typing_(typing) {}
 
     struct Checked {
         TableSet tables;
@@ -60,6 +61,7 @@ public:
 
 private:
     Guard::Clock clock_;
+    Typing typing_;
     Counters counters_;
 };
 

@@ -211,5 +211,14 @@ TEST(Engine, gives_the_same_bytes_whatever_order_the_rows_came_in) {
     }
 }
 
+TEST(Engine, a_number_finds_its_text_and_a_text_its_number) {
+    EXPECT_EQ(testing::ask("select member from records where value = 9"), "member|d");
+    EXPECT_EQ(testing::ask("select member from records where value in (1.5, 7)"), "member|a");
+    EXPECT_EQ(testing::ask("select member from records where version = '3'"), "member|a");
+    EXPECT_EQ(testing::ask("select record('load') from members where record('load') = 9"),
+              "record('load')|9");
+    EXPECT_EQ(testing::ask("with label(a, b) as (select 1, 2) select b from label"), "b|2");
+}
+
 }  // namespace
 }  // namespace grapevine::sql::engine_test

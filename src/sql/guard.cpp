@@ -74,8 +74,8 @@ Outcome<void> Guard::harden(sqlite3* database) const {
     }
     const std::pair<int, std::size_t> limits[] = {
         {SQLITE_LIMIT_LENGTH, limits_.value_bytes_max},
-        // Twice, for what the rewriting adds; users have been checked before.
-        {SQLITE_LIMIT_SQL_LENGTH, 2 * kSqlTextBytesMax},
+        // With room for what the rewriting adds; users have been checked before.
+        {SQLITE_LIMIT_SQL_LENGTH, 5 * kSqlTextBytesMax},
         {SQLITE_LIMIT_COLUMN, kSqlColumnsMax},
         {SQLITE_LIMIT_EXPR_DEPTH, kSqlExpressionDepthMax},
         {SQLITE_LIMIT_COMPOUND_SELECT, kSqlCompoundMax},

@@ -8,6 +8,9 @@ namespace grapevine::sql {
 namespace {
 
 constexpr std::array<std::string_view, 3> kFunctions = {"label", "record", "record_number"};
+// A form feed is a blank for SQLite, and distinguishes these from the casts of users.
+constexpr std::string_view kCastOpen = "cast\f(";
+constexpr std::string_view kCastClose = "\fas text)";
 
 bool is_blank(char c) {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f';
@@ -145,6 +148,15 @@ std::optional<std::string> literal_of(const Tokens& tokens, const Arguments& arg
     return text;
 }
 
+/// Whether the bracket ends the head of a table, as in `with record(a, b) as (`.
+bool ends_table_head(const Tokens& tokens, std::size_t close) {
+    const std::size_t first = skip_blanks(tokens, close + 1);
+    const std::size_t second = skip_blanks(tokens, first + 1);
+    if (second >= tokens.size() || lower(tokens[first].text) != "as") return false;
+    const std::string next = lower(tokens[second].text);
+    return next == "(" || next == "not" || next == "materialized";
+}
+
 }  // namespace
 
 std::string lower(std::string_view text) {
@@ -155,14 +167,16 @@ std::string lower(std::string_view text) {
     return result;
 }
 
-Outcome<Rewritten> rewrite(std::string_view sql) {
+Outcome<Rewritten> rewrite(std::string_view sql, Typing typing) {
     const Tokens tokens = GV_TRY(tokens_of(sql));
     Rewritten result;
     std::size_t insert_before = tokens.size();
+    std::vector<bool> ends_cast(tokens.size());
     for (std::size_t index = 0; index < tokens.size(); ++index) {
         const Token& token = tokens[index];
         if (index == insert_before) result.text += std::string(kMemberColumn) + ",";
         result.text += token.text;
+        if (ends_cast[index]) result.text += kCastClose;
         if (token.kind != Token::Kind::name) continue;
         const std::string name = lower(token.text);
         if (std::ranges::find(kFunctions, name) == kFunctions.end()) continue;
@@ -170,6 +184,11 @@ Outcome<Rewritten> rewrite(std::string_view sql) {
         if (open == tokens.size() || tokens[open].kind != Token::Kind::bracket_open) continue;
         const Arguments arguments = GV_TRY(arguments_of(tokens, open));
         if (arguments.commas == 0 && !arguments.is_empty) insert_before = open + 1;
+        if (typing == Typing::typed && name != "record_number" &&
+            !ends_table_head(tokens, arguments.close)) {
+            result.text.insert(result.text.size() - name.size(), kCastOpen);
+            ends_cast[arguments.close] = true;
+        }
         if (name == "label") continue;
         auto key = literal_of(tokens, arguments);
         if (!key) {
@@ -183,6 +202,19 @@ Outcome<Rewritten> rewrite(std::string_view sql) {
         result.keys->erase(std::ranges::unique(*result.keys).begin(), result.keys->end());
     }
     return result;
+}
+
+std::string as_written(std::string name) {
+    const auto replace = [&](std::string_view added, std::string_view by) {
+        for (std::size_t at = 0; (at = name.find(added, at)) != std::string::npos;
+             at += by.size()) {
+            name.replace(at, added.size(), by);
+        }
+    };
+    replace(std::string("(").append(kMemberColumn).append(","), "(");
+    replace(kCastOpen, "");
+    replace(kCastClose, "");
+    return name;
 }
 
 }  // namespace grapevine::sql

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/error.hpp"
+#include "sql/snapshot.hpp"
 
 namespace grapevine::sql {
 
@@ -24,9 +25,13 @@ struct Rewritten {
 
 /// `label('dc')` becomes `label(_member,'dc')`; the same for `record` and `record_number`. A
 /// function of SQLite does not know its row, so the member must be an argument. Calls with two
-/// arguments, texts, quoted names and comments are unchanged.
+/// arguments, texts, quoted names and comments are unchanged. A function has no type either, so
+/// `typed` casts the results of `label` and `record` to text.
 ///
 /// Refused: unfinished texts and comments, and missing closing brackets.
-Outcome<Rewritten> rewrite(std::string_view sql);
+Outcome<Rewritten> rewrite(std::string_view sql, Typing typing);
+
+/// Removes what `rewrite` has inserted, because SQLite names a column after its expression.
+std::string as_written(std::string name);
 
 }  // namespace grapevine::sql

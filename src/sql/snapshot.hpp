@@ -24,6 +24,10 @@ enum class Table : std::uint8_t {
 };
 inline constexpr std::size_t kTableCount = 9;
 
+/// Whether columns, `label` and `record` have types, to which SQLite converts what they are
+/// compared with. Without types a text never equals a number.
+enum class Typing : std::uint8_t { typed, untyped };
+
 /// Which tables a statement reads.
 class TableSet {
 public:

@@ -172,6 +172,7 @@ constexpr std::array<Shape, kTableCount> kShapes = {
 struct Module {
     const Shape* shape;
     Evaluation* evaluation;
+    Typing typing;
 };
 
 struct VirtualTable : sqlite3_vtab {
@@ -194,10 +195,13 @@ struct Cursor : sqlite3_vtab_cursor {
 int on_connect(sqlite3* database, void* module, int, const char* const*, sqlite3_vtab** table,
                char**) {
     const Shape& shape = *static_cast<Module*>(module)->shape;
+    const bool is_typed = static_cast<Module*>(module)->typing == Typing::typed;
     std::string columns;
     for (const Column& column : shape.columns) {
-        columns += fmt::format("{}{}{}", columns.empty() ? "" : ",", column.name,
-                               column.kind == Column::Kind::hidden ? " hidden" : "");
+        const char* const type = column.text != nullptr ? " text" : " integer";
+        columns +=
+            fmt::format("{}{}{}{}", columns.empty() ? "" : ",", column.name, is_typed ? type : "",
+                        column.kind == Column::Kind::hidden ? " hidden" : "");
     }
     const int status =
         sqlite3_declare_vtab(database, fmt::format("create table x({})", columns).c_str());
@@ -371,9 +375,9 @@ std::string column_names() {
     return text;
 }
 
-int register_tables(sqlite3* database, Evaluation& evaluation) {
+int register_tables(sqlite3* database, Evaluation& evaluation, Typing typing) {
     for (const Shape& shape : kShapes) {
-        auto module = std::make_unique<Module>(Module{&shape, &evaluation});
+        auto module = std::make_unique<Module>(Module{&shape, &evaluation, typing});
         // SQLite calls the destructor even if it refuses.
         const int status = sqlite3_create_module_v2(
             database, std::string(shape.name).c_str(), &kMethods, module.release(),

@@ -26,6 +26,6 @@ namespace grapevine::sql {
 /// plan on all members.
 ///
 /// Returns the status of SQLite.
-int register_tables(sqlite3* database, Evaluation& evaluation);
+int register_tables(sqlite3* database, Evaluation& evaluation, Typing typing);
 
 }  // namespace grapevine::sql

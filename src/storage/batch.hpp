@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,6 +29,16 @@ struct Batch {
     std::vector<Write> writes;
     Durability durability = Durability::lazy;
     friend bool operator==(const Batch&, const Batch&) = default;
+};
+
+/// The latest write of each key of one bucket. They are applied together or not at all.
+struct BucketChanges {
+    std::string bucket;
+    bool is_erased = false;  ///< The whole bucket, before the other changes.
+    std::map<std::string, std::optional<Bytes>> by_key;
+    Durability durability = Durability::lazy;
+
+    [[nodiscard]] bool is_empty() const { return by_key.empty() && !is_erased; }
 };
 
 /// A key of a bucket with its value.

@@ -49,15 +49,17 @@ bool is_state_bucket(std::string_view bucket) {
     return bucket.starts_with(kBucketPrefix);
 }
 
-StateImage load_state(const std::vector<Entry>& entries) {
+StateImage load_state(std::vector<Entry> entries) {
     StateImage image;
     image.cells.reserve(entries.size());
-    for (const Entry& entry : entries) {
+    for (Entry& entry : entries) {
         const auto value = checked_value(entry);
         if (value && entry.key == kMetaKey) {
             if (!load_meta(*value, image)) ++image.damaged_entries;
         } else if (value && entry.key.starts_with(kCellPrefix)) {
-            image.cells.emplace_back(value->begin(), value->end());
+            // Without a copy: the map can have a gigabyte.
+            entry.value.erase(entry.value.begin(), entry.value.end() - std::ssize(*value));
+            image.cells.push_back(std::move(entry.value));
         } else {
             ++image.damaged_entries;
         }

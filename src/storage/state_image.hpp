@@ -27,10 +27,10 @@ std::string state_bucket_of(std::string_view overlay);
 /// Whether the bucket is that of a shared map.
 bool is_state_bucket(std::string_view bucket);
 
-StateImage load_state(const std::vector<Entry>& entries);
+StateImage load_state(std::vector<Entry> entries);
 
-/// Cells by id; an id without a cell is removed. Not flushed: if a power failure loses the last
-/// changes, other members have them.
+/// Cells by id; an id without a cell is removed. Lazy, because cells of other members
+/// can be fetched again. The daemon flushes those that a user waits for.
 Batch save_cells(std::string_view overlay,
                  const std::vector<std::pair<std::string, std::optional<Bytes>>>& cells);
 Write save_state_meta(std::string_view overlay, const wire::StateSalt& salt,

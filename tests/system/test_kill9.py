@@ -1,7 +1,8 @@
 """kill -9 at random moments of writing: nothing that was acknowledged is lost.
 
-Two threads set keys of the record and create and remove overlays over the API; each answer is noted
-when it is here. The daemon is killed, started again, and asked for everything that it acknowledged.
+Three threads set keys of the record and of the shared map, and create and remove overlays over the
+API; each answer is noted when it is here. The daemon is killed, started again, and asked for
+everything that it acknowledged.
 """
 
 import http.client
@@ -42,6 +43,8 @@ class Writer(threading.Thread):
 class Records(Writer):
     """`acknowledged`: key to value or None; `open_questions`: what else it may be."""
 
+    path, listed = "/record", "items"
+
     def __init__(self, agent, dice, acknowledged):
         super().__init__(agent, dice)
         self.acknowledged, self.open = acknowledged, {}
@@ -53,12 +56,16 @@ class Records(Writer):
         value = None if erases else f"{self.dice.randrange(1 << 40)}"
         self.open[key] = value
         if erases:
-            self.ask("DELETE", f"/v1/overlays/demo/record/{key}")
+            self.ask("DELETE", f"/v1/overlays/demo{self.path}/{key}")
         else:
-            self.ask("PUT", f"/v1/overlays/demo/record/{key}", {"value": value})
+            self.ask("PUT", f"/v1/overlays/demo{self.path}/{key}", {"value": value})
         self.acknowledged[key] = value
         del self.open[key]
         self.count += 1
+
+
+class SharedMap(Records):
+    path, listed = "/state", "entries"
 
 
 class Overlays(Writer):
@@ -84,16 +91,21 @@ class Overlays(Writer):
         self.count += 1
 
 
-def compare(agent, records, overlays):
+def compare_keys(agent, records):
     kept = {item["key"]: item["value"]
-            for item in agent.ask_overlay("GET", "/record").json["items"]}
+            for item in agent.ask_overlay("GET", records.path).json[records.listed]}
     for key in set(records.acknowledged) | set(kept):
         allowed = [records.acknowledged.get(key)]
         if key in records.open:
             allowed.append(records.open[key])
         if kept.get(key) not in allowed:
-            raise Failed(f"record key {key} is {kept.get(key)}, acknowledged was {allowed}")
+            raise Failed(f"{records.path}/{key} is {kept.get(key)}, acknowledged was {allowed}")
         records.acknowledged[key] = kept.get(key)
+
+
+def compare(agent, records, overlays, entries):
+    compare_keys(agent, records)
+    compare_keys(agent, entries)
     names = {view["name"] for view in agent.ask("GET", "/v1/overlays").json["overlays"]} - {"demo"}
     lost = overlays.acknowledged - names
     risen = names - overlays.acknowledged - overlays.open
@@ -106,8 +118,8 @@ def compare(agent, records, overlays):
 def test_nothing_acknowledged_is_lost():
     dice = random.Random(SEED)
     bind = f"127.0.0.1:{free_port()}"
-    records, overlays = {}, set()
-    written = made = 0
+    records, overlays, entries = {}, set(), {}
+    written = made = shared = 0
     with agents({"d1": ["--overlay", "demo", "--key", KEY, "--profile", "fast",
                         "--bind", bind]}) as daemons:
         agent = daemons["d1"]
@@ -115,7 +127,8 @@ def test_nothing_acknowledged_is_lost():
         begun = time.monotonic()
         for number in range(1, ROUNDS + 1):
             writers = [Records(agent, random.Random(dice.random()), records),
-                       Overlays(agent, random.Random(dice.random()), overlays)]
+                       Overlays(agent, random.Random(dice.random()), overlays),
+                       SharedMap(agent, random.Random(dice.random()), entries)]
             for writer in writers:
                 writer.start()
             time.sleep(dice.uniform(0, 0.25))
@@ -133,11 +146,13 @@ def test_nothing_acknowledged_is_lost():
             compare(agent, *writers)
             written += writers[0].count
             made += writers[1].count
+            shared += writers[2].count
         tell(f"{ROUNDS} kills in {time.monotonic() - begun:.1f} s, {written} record writes and "
              f"{made} overlay changes acknowledged; incarnation {view['incarnation']}")
         check(True, "the store opens and the same identity comes back, each time")
         check(True, "each restart has a higher incarnation")
         check(written > ROUNDS, "no acknowledged record key is lost", written)
+        check(shared > ROUNDS, f"none of {shared} acknowledged writes of the map is lost")
         check(made > ROUNDS / 5, "no acknowledged overlay is lost or comes back", made)
 
 

@@ -226,6 +226,24 @@ def test_an_upgrade_in_place_and_the_way_back():
             check_all(members, story)
 
 
+def test_the_way_back_needs_no_other_member():
+    released = released_program()
+    for programs in ((released, BINARY, released, BINARY), (BINARY, released, BINARY)):
+        with contextlib.ExitStack() as stack:
+            folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-"))
+            member = Member(None, "alone", folder, "--overlay", "demo")
+            stack.callback(end, member)
+            dump = ""
+            for number, member.program in enumerate(programs):
+                check(member.start().ok("state", "dump") == dump, f"{member.program} finds all")
+                member.ok("state", "put", f"wide{number}", "w" * 1100)
+                member.ok("state", "put", "changed", "c" * (number + 1))
+                member.ok("state", "count", "starts")
+                member.ok("state", "set-add", "numbers", number)
+                dump = member.ok("state", "dump")
+                member.kill()
+
+
 if __name__ == "__main__":
     if not SOAK and len(sys.argv) == 1:
         print("skipped: runs in ./dev soak, or with the name of a test")

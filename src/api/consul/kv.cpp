@@ -16,7 +16,7 @@ using control::StatePage;
 using Values = std::vector<StateEntryView>;
 
 constexpr std::string_view kOwnKeys = ".grapevine/";
-/// Keys that one turn on the thread of the overlay reads or deletes: about a millisecond.
+/// Keys that one request to the overlay reads or deletes.
 constexpr std::size_t kKeysReadAtOnce = 500;
 constexpr std::size_t kKeysErasedAtOnce = 32;
 
@@ -38,7 +38,10 @@ struct Errand : std::enable_shared_from_this<Errand> {
         control::ListState list{query.argument, std::move(after),
                                 query.is_prefix() ? kKeysReadAtOnce : 1};
         control.on(
-            overlay, [list](NativeOverlay& map) { return map.list_state(list); },
+            overlay,
+            [list](NativeOverlay& map, control::Reply<StatePage> listed) {
+                map.list_state(list, std::move(listed));
+            },
             [self = shared_from_this(), then](Outcome<StatePage> page) {
                 if (!page) return self->reply.refuse({503, describe(page.error())});
                 if (const auto added = self->add(page->entries); !added)

@@ -12,7 +12,8 @@ namespace grapevine::api::consul::testing {
 struct MapOverlay : api::testing::FakeOverlay {
     using FakeOverlay::FakeOverlay;
 
-    Outcome<control::StatePage> list_state(const control::ListState& list) override {
+    void list_state(const control::ListState& list,
+                    control::Reply<control::StatePage> reply) override {
         control::StatePage page;
         auto each =
             list.after.empty() ? values.lower_bound(list.prefix) : values.upper_bound(list.after);
@@ -23,7 +24,7 @@ struct MapOverlay : api::testing::FakeOverlay {
             }
             page.entries.push_back({each->first, "value", "", each->second});
         }
-        return page;
+        reply(page);
     }
     Outcome<void> erase_state(const std::string& key,
                               const std::optional<control::StateVersion>&) override {

@@ -134,7 +134,7 @@ public:
         reply(control::EstimateView{what.of, what.key, "push-pull", 2.5, 0.01, 27, 2, 900});
     }
 
-    Outcome<control::StateEntryView> state(const std::string&) override {
+    Outcome<control::StateEntryView> state(const std::string&, const std::string&) override {
         control::StateEntryView entry;
         entry.key = "color";
         entry.type = "value";
@@ -143,26 +143,23 @@ public:
         entry.writer = "00000000000000aa";
         return entry;
     }
-    Outcome<control::StatePage> list_state(const control::ListState&) override {
-        return control::StatePage{{*state("")}, "color"};
+    void list_state(const control::ListState&, control::Reply<control::StatePage> reply) override {
+        reply(control::StatePage{{*state("", "")}, "color"});
     }
     Outcome<control::StateEntryView> put_state(const control::PutState&) override {
-        return state("");
+        return state("", "");
     }
-    Outcome<void> load_state(const std::vector<std::pair<std::string, std::string>>&) override {
-        return {};
-    }
+    void load_state(control::LoadState, control::Reply<void> reply) override { reply({}); }
     Outcome<void> erase_state(const std::string&,
                               const std::optional<control::StateVersion>&) override {
         return {};
     }
     Outcome<control::StateEntryView> count_state(const std::string&, std::int64_t) override {
-        return state("");
+        return state("", "");
     }
-    Outcome<control::StateEntryView> change_state_set(const std::string&,
-                                                      const std::vector<std::string>&,
-                                                      const std::vector<std::string>&) override {
-        return state("");
+    void change_state_set(control::ChangeStateSet,
+                          control::Reply<control::StateEntryView> reply) override {
+        reply(state("", ""));
     }
 
     control::KeysView keys() const override {

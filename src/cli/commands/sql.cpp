@@ -1,4 +1,6 @@
+#include <algorithm>
 #include <charconv>
+#include <cmath>
 
 #include "cli/commands/pages.hpp"
 #include "cli/daemon_command.hpp"
@@ -18,8 +20,11 @@ bool is_numeric(const json::array& rows, std::size_t column) {
     return has_number;
 }
 
-/// A number if it is written like one.
+/// A number if it is written like one. 01234, "nan" and digits beyond 64 bits are texts.
 json::value parameter_of(const std::string& text) {
+    const std::string_view digits = std::string_view(text).substr(text.starts_with('-') ? 1 : 0);
+    const std::size_t digit_count = std::min(digits.find_first_not_of("0123456789"), digits.size());
+    if (digits.starts_with('0') && digit_count > 1) return json::value(text);
     const char* const last = text.data() + text.size();
     const auto is_read = [&](auto& number) {
         const auto [end, error] = std::from_chars(text.data(), last, number);
@@ -28,7 +33,7 @@ json::value parameter_of(const std::string& text) {
     std::int64_t whole = 0;
     if (is_read(whole)) return whole;
     double number = 0;
-    if (is_read(number)) return number;
+    if (digit_count < digits.size() && is_read(number) && std::isfinite(number)) return number;
     return json::value(text);
 }
 

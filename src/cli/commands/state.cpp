@@ -1,9 +1,12 @@
 #include <boost/json/serialize.hpp>
+#include <filesystem>
 #include <fstream>
 
 #include "base/limits.hpp"
 #include "cli/daemon_command.hpp"
+#include "cli/state_dump.hpp"
 #include "daemon/settings/config_values.hpp"
+#include "runtime/clock.hpp"
 
 // The map that all members share.
 namespace grapevine::cli {
@@ -142,7 +145,7 @@ struct StatePrefixCommand : OverlayCommand {
         add_query(path, "prefix", *prefix);
         for (std::string next = path;;) {
             const json::value page = GV_TRY(remote.get(next));
-            for (const json::value& entry : items_at(page, "entries")) each(entry);
+            for (const json::value& entry : items_at(page, "entries")) GV_TRY_VOID(each(entry));
             if (value_at(page, "next").is_null()) return {};
             next = path;
             add_query(next, "after", text_at(page, "next"));
@@ -155,7 +158,10 @@ struct StateList : StatePrefixCommand {
 
     Attempt<void> run() override {
         json::array all;
-        GV_TRY_VOID(for_each_entry([&](const json::value& entry) { all.push_back(entry); }));
+        GV_TRY_VOID(for_each_entry([&](const json::value& entry) {
+            all.push_back(entry);
+            return Attempt<void>();
+        }));
         return print(json::object{{"entries", std::move(all)}}, state_table);
     }
 };
@@ -164,8 +170,33 @@ struct StateDump : StatePrefixCommand {
     using StatePrefixCommand::StatePrefixCommand;
 
     Attempt<void> run() override {
-        return for_each_entry(
-            [&](const json::value& entry) { console.out << json::serialize(entry) << "\n"; });
+        return for_each_entry([&](const json::value& entry) { return print_entry(entry); });
+    }
+
+private:
+    /// A large set takes several lines, each of which is complete in itself.
+    Attempt<void> print_entry(json::value entry) {
+        if (number_at(entry, "element_count") <= std::ssize(items_at(entry, "elements"))) {
+            console.out << json::serialize(entry) << "\n";
+            return {};
+        }
+        std::string last;
+        while (!items_at(entry, "elements").empty()) {
+            const std::size_t count = items_at(entry, "elements").size();
+            if (text_of(items_at(entry, "elements").back()) <= last) {
+                return fail(ExitCode::failed, "the daemon lists only a part of a large set",
+                            "restart it with this version");
+            }
+            last = text_of(items_at(entry, "elements").back());
+            entry.as_object()["element_count"] = count;
+            console.out << json::serialize(entry) << "\n";
+            std::string path = "/state/" + percent_encoded(text_at(entry, "key"));
+            add_query(path, "elements_after", last);
+            auto rest = remote.get(path);
+            if (!rest && rest.error().code == ExitCode::not_found) break;  // Deleted meanwhile.
+            entry = GV_TRY(std::move(rest));
+        }
+        return {};
     }
 };
 
@@ -217,50 +248,58 @@ struct StateLoad : OverlayCommand {
         std::ifstream opened;
         if (*file != "-") opened.open(*file);
         std::istream& in = *file == "-" ? console.in : opened;
-        if (!in) {
-            return fail(ExitCode::usage, fmt::format("'{}' cannot be read", *file),
+        std::error_code unknown;
+        const bool is_folder = *file != "-" && std::filesystem::is_directory(*file, unknown);
+        if (!in || is_folder) {
+            return fail(ExitCode::usage,
+                        fmt::format("'{}' {}", *file, is_folder ? "is a folder" : "cannot be read"),
                         "give a file that grapevine state dump has written");
         }
-        std::uint64_t left_out = 0;
-        std::string line;
-        for (std::uint64_t number = 1; std::getline(in, line); ++number) {
-            const json::value entry = parsed(line);
-            const std::string key = text_at(entry, "key");
-            if (key.empty()) {
-                return fail(ExitCode::usage, fmt::format("line {} is not an entry", number),
-                            "each line is a JSON object with key and value, as dump prints them");
-            }
-            if (!value_at(entry, "value").is_string()) {
-                ++left_out;
-                continue;
-            }
-            values_[key] = value_at(entry, "value");
-            bytes_ += line.size();
-            if (values_.size() == kStateSpreadCellsMax || bytes_ > kStateSpreadBytesMax) {
-                GV_TRY_VOID(write());
-            }
-        }
-        GV_TRY_VOID(write());
-        console.err << fmt::format("{} values written", written_);
-        if (left_out > 0) console.err << fmt::format(", {} entries are not texts", left_out);
-        console.err << "\n";
+        const Dump dump = GV_TRY(read_dump(in, runtime::wall_now()));
+        for (const Dump::Part& part : dump.parts) GV_TRY_VOID(send(part, Pass::check));
+        // First, because they need more rights than the rest.
+        GV_TRY_VOID(define_aggregates(dump));
+        for (const Dump::Part& part : dump.parts) GV_TRY_VOID(send(part, Pass::write));
+        console.err << summary_of(dump) << "\n";
         return {};
     }
 
 private:
-    /// Sends the values that were collected.
-    Attempt<void> write() {
-        if (values_.empty()) return {};
-        GV_TRY_VOID(remote.send("POST", "/state", json::object{{"values", values_}}));
-        written_ += values_.size();
-        values_.clear();
-        bytes_ = 0;
-        return {};
+    enum class Pass : std::uint8_t { check, write };
+
+    Attempt<void> send(const Dump::Part& part, Pass pass) {
+        const std::string body =
+            fmt::format(R"({{"dry_run":{},"entries":[{}]}})", pass == Pass::check, part.entries);
+        const auto sent = remote.send_bytes("POST", "/state", body, "application/json");
+        if (sent) return {};
+        const std::string progress =
+            pass == Pass::check
+                ? "nothing was written"
+                : fmt::format(
+                      "the {} lines before them are loaded, and it is safe to load the file again",
+                      part.first_line - 1);
+        return fail(sent.error().code,
+                    fmt::format("lines {} to {}: {}; {}", part.first_line, part.last_line,
+                                sent.error().message, progress),
+                    sent.error().cure);
     }
 
-    json::object values_;
-    std::size_t bytes_ = 0;
-    std::uint64_t written_ = 0;
+    Attempt<void> define_aggregates(const Dump& dump) {
+        std::size_t defined = 0;
+        for (const auto& [name, definition] : dump.aggregates) {
+            const auto sent = remote.send_bytes("PUT", "/aggregates/" + percent_encoded(name),
+                                                definition, "application/json");
+            if (!sent) {
+                return fail(
+                    sent.error().code,
+                    fmt::format("aggregate '{}': {}; {} aggregates and nothing else were written",
+                                name, sent.error().message, defined),
+                    sent.error().cure);
+            }
+            ++defined;
+        }
+        return {};
+    }
 };
 
 }  // namespace
@@ -292,7 +331,10 @@ void add_state(Commands& commands) {
     family.add<StateWatch>("watch", "Print changes when they arrive.", R"(Examples:
   grapevine state watch app/)");
     family.add<StateLoad>("load", "Write the entries of a dump.", R"(Examples:
-  grapevine state load backup.json)");
+  grapevine state load backup.json
+
+It checks all lines first. Values keep their end, counters are set to the dumped number, and
+elements are added to sets. Other keys stay.)");
     family.add<StateDump>("dump", "Print all entries as JSON, one a line.", R"(Examples:
   grapevine state dump > backup.json
   grapevine state dump app/)");

@@ -105,22 +105,23 @@ Outcome<Host::Entry*> Host::find_running(const std::string& overlay) {
 
 Outcome<Host::Passage> Host::reach(const std::string& overlay) {
     const Entry* const entry = GV_TRY(find_running(overlay));
-    return Passage{[worker = entry->worker,
-                    pump = entry->pump](std::move_only_function<void(control::Overlay&)> visit) {
-                       worker->post([pump, visit = std::move(visit)]() mutable { visit(*pump); });
-                   },
-                   [self = self_, &loop = loop_](std::move_only_function<void()> task) {
-                       loop.post([self, task = std::move(task)]() mutable {
-                           if (*self != nullptr) task();
-                       });
-                   }};
+    return Passage{
+        [worker = entry->worker,
+         pump = entry->pump](std::move_only_function<void(control::Overlay&)> visit) {
+            worker->post_yielding([pump, visit = std::move(visit)]() mutable { visit(*pump); });
+        },
+        [self = self_, &loop = loop_](std::move_only_function<void()> task) {
+            loop.post([self, task = std::move(task)]() mutable {
+                if (*self != nullptr) task();
+            });
+        }};
 }
 
 void Host::tell_interest(const std::string& name) {
     const auto found = entries_.find(name);
     if (found == entries_.end() || found->second.pump == nullptr) return;
     const Entry& entry = found->second;
-    entry.worker->post([pump = entry.pump, patterns = entry.log->wanted()]() mutable {
+    entry.worker->post_yielding([pump = entry.pump, patterns = entry.log->wanted()]() mutable {
         pump->set_interest(std::move(patterns));
     });
 }
@@ -309,7 +310,12 @@ std::vector<std::pair<std::string, std::uint64_t>> Host::queue_counters() const 
     const StoreGate::Counters store = store_.counters();
     const runtime::Resolver::Counters names = resolver_.counters();
     const InfluxWriter::Counters points = influx_ ? influx_->counters() : InfluxWriter::Counters();
+    const runtime::TurnMeter::Reading turns = workers_.meter().read(loop_.now());
     return {
+        {"turns_total", turns.turns},
+        {"turns_long_total", turns.long_turns},
+        {"turn_longest_us",
+         static_cast<std::uint64_t>(turns.longest / std::chrono::microseconds(1))},
         {"store_writes_waiting", store.waiting},
         {"store_writes_refused_total", store.refused},
         {"names_waiting", names.waiting},

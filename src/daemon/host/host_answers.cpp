@@ -52,13 +52,13 @@ void add_events(const control::Log& log, sql::Snapshot& rows) {
 void Host::take_snapshot(const std::string& overlay, sql::TableSet tables, SnapshotDone done) {
     const auto entry = find_running(overlay);
     if (!entry) return done(std::unexpected(entry.error()));
-    (*entry)->worker->post([this, pump = (*entry)->pump, tables, overlay, self = self_,
-                            &loop = loop_, log = (*entry)->log, done = std::move(done)]() mutable {
-        auto rows = pump->snapshot(tables);
-        loop.post([this, rows = std::move(rows), at = loop.now(), tables,
-                   overlay = std::move(overlay), self = std::move(self), log = std::move(log),
-                   done = std::move(done)]() mutable {
-            if (*self == nullptr) return;
+    on(
+        overlay,
+        [tables](control::Overlay& pump, control::Reply<sql::Snapshot> reply) {
+            static_cast<OverlayPump&>(pump).snapshot(tables, std::move(reply));
+        },
+        [this, tables, overlay, at = loop_.now(), log = (*entry)->log,
+         done = std::move(done)](Outcome<sql::Snapshot> rows) {
             if (!rows) return done(std::unexpected(rows.error()));
             if (tables.has(sql::Table::events)) add_events(*log, *rows);
             if (tables.has(sql::Table::metrics)) add_own_metrics(overlay, *rows);
@@ -67,7 +67,6 @@ void Host::take_snapshot(const std::string& overlay, sql::TableSet tables, Snaps
             if (has_services) found->second.services->add_rows(tables, *rows);
             done(TakenSnapshot{std::make_shared<sql::Snapshot>(std::move(*rows)), at});
         });
-    });
 }
 
 /// The counters of an overlay that we keep and not its pump.

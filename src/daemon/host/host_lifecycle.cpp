@@ -395,11 +395,11 @@ void Host::close(const std::string& name, Farewell farewell, std::function<void(
         });
     };
     if (pump == nullptr) return closed();
-    entry.worker->post([pump = std::move(pump), farewell, worker = entry.worker, closed] {
+    entry.worker->post_yielding([pump = std::move(pump), farewell, worker = entry.worker, closed] {
         const auto finish = [pump, worker, closed] {
             // The pump ends on its own thread, and not while it is calling us. Only then its port
             // is free, and all that it had to write is on the way to the disk.
-            worker->post([last = pump, closed]() mutable {
+            worker->post_yielding([last = pump, closed]() mutable {
                 last.reset();
                 closed();
             });

@@ -82,7 +82,7 @@ void Host::relocate(const std::string& name) {
         // Until there is a new address, the last one is the best that others can try.
         if (!location || location->is_offline) return;
         if (location->bind.ip != Endpoint::parse(entry.bound)->ip) return reopen(name);
-        entry.worker->post(
+        entry.worker->post_yielding(
             [pump = entry.pump, now = *location] { pump->relocate(now.addresses, now.subnets); });
     });
 }

@@ -159,12 +159,14 @@ void Host::launch(const std::string& name, MakePump make, Shown reply) {
     Entry& entry = entries_.at(name);
     OverlayPump::Sinks sinks;
     // Nothing of us: the pump can outlive us.
-    sinks.persist = [&store = store_, way_back = way_back_, worker = entry.worker](
-                        const storage::Batch& batch, control::Reply<void> done) {
+    const auto persist = [&store = store_, way_back = way_back_, worker = entry.worker](
+                             const auto& batch, control::Reply<void> done) {
         store.write(batch, [way_back, worker, done = std::move(done)](Outcome<void> written) {
             way_back->post(*worker, [done, written = std::move(written)] { done(written); });
         });
     };
+    sinks.persist = persist;
+    sinks.persist_map = persist;
     entry.company->expect(static_cast<std::size_t>(entry.spec.wait_for.value_or(1)));
     sinks.news = [this, self = self_, &loop = loop_, news = entry.news,
                   name](std::vector<control::LogItem> items) {
@@ -195,7 +197,7 @@ void Host::launch(const std::string& name, MakePump make, Shown reply) {
 
     const auto opened = [this, self = self_, name, opening, worker = entry.worker,
                          reply = std::move(reply)] {
-        if (*self == nullptr) return worker->post([opening] { (*opening)->reset(); });
+        if (*self == nullptr) return worker->post_yielding([opening] { (*opening)->reset(); });
         Entry& target = entries_.at(name);
         if (!*opening) return reply(std::unexpected(opening->error()));
         assert(target.pump == nullptr && "an overlay that was opened twice");
@@ -216,15 +218,15 @@ void Host::launch(const std::string& name, MakePump make, Shown reply) {
             reply(view ? std::move(view) : stub_view(shown));
         });
     };
-    entry.worker->post([opening, make = std::move(make), sinks = std::move(sinks), &loop = loop_,
-                        worker = entry.worker, opened]() mutable {
+    entry.worker->post_yielding([opening, make = std::move(make), sinks = std::move(sinks),
+                                 &loop = loop_, worker = entry.worker, opened]() mutable {
         *opening = make(std::move(sinks));
         if (!*opening) return loop.post(opened);
         // It runs when its first writes are on the disk.
         (**opening)->when_written([opening, opened, worker, &loop](Outcome<void> written) {
             if (written) return loop.post(opened);
             // It is calling us, so it ends a little later.
-            worker->post([opening, opened, &loop, refusal = written.error()] {
+            worker->post_yielding([opening, opened, &loop, refusal = written.error()] {
                 *opening = std::unexpected(refusal);
                 loop.post(opened);
             });

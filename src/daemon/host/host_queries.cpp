@@ -16,8 +16,8 @@ std::shared_ptr<client::QueryDesk> Host::make_desk(const std::string& name) {
             if (*self == nullptr) return;
             const auto found = entries_.find(name);
             if (found == entries_.end() || found->second.pump == nullptr) return;
-            found->second.worker->post([pump = found->second.pump, to, number, verdict,
-                                        payload = std::move(payload)]() mutable {
+            found->second.worker->post_yielding([pump = found->second.pump, to, number, verdict,
+                                                 payload = std::move(payload)]() mutable {
                 pump->answer_query(to, number, verdict, std::move(payload));
             });
         });
@@ -53,8 +53,8 @@ void Host::answer_about_service(const Entry& entry, const client::QueryDesk::Que
     }
     const std::string text = service ? api::encode(*service) : "";
     const ByteView bytes = as_bytes(text);
-    entry.worker->post([pump = entry.pump, to = query.from, number = query.number,
-                        answer = Bytes(bytes.begin(), bytes.end())]() mutable {
+    entry.worker->post_yielding([pump = entry.pump, to = query.from, number = query.number,
+                                 answer = Bytes(bytes.begin(), bytes.end())]() mutable {
         pump->answer_query(to, number, client::QueryDesk::Verdict::answered, std::move(answer));
     });
 }
@@ -86,8 +86,10 @@ std::shared_ptr<void> Host::query(const std::string& overlay, control::AskQuery 
             if (*self != nullptr) tell_query(ticket, std::move(item));
         });
     };
-    (*entry)->worker->post([pump = (*entry)->pump, ticket, wanted = std::move(wanted),
-                            told]() mutable { pump->query(ticket, std::move(wanted), told); });
+    (*entry)->worker->post_yielding(
+        [pump = (*entry)->pump, ticket, wanted = std::move(wanted), told]() mutable {
+            pump->query(ticket, std::move(wanted), told);
+        });
     return {nullptr, [this, self = self_, overlay, ticket](void*) {
                 if (*self != nullptr) end_query(overlay, ticket);
             }};
@@ -110,7 +112,8 @@ void Host::end_query(const std::string& overlay, std::uint64_t ticket) {
     queries_.erase(found);
     const auto entry = entries_.find(overlay);
     if (entry == entries_.end() || entry->second.pump == nullptr) return;
-    entry->second.worker->post([pump = entry->second.pump, ticket] { pump->end_query(ticket); });
+    entry->second.worker->post_yielding(
+        [pump = entry->second.pump, ticket] { pump->end_query(ticket); });
 }
 
 }  // namespace grapevine::daemon

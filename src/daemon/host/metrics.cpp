@@ -98,7 +98,11 @@ std::string render_metrics(const std::vector<control::OverlayView>& views,
     add(registry, "grapevine_overlays", "Overlays that this daemon hosts", {},
         static_cast<double>(info.overlays));
     for (const auto& [name, value] : counters) {
-        add(registry, "grapevine_" + name, help_of(name), {}, static_cast<double>(value));
+        // Prometheus wants times in seconds.
+        const bool is_time = name.ends_with("_us");
+        const std::string shown = is_time ? name.substr(0, name.size() - 2) + "seconds" : name;
+        add(registry, "grapevine_" + shown, help_of(shown), {},
+            static_cast<double>(value) / (is_time ? 1e6 : 1));
     }
     for (const control::Condition& condition : info.conditions) {
         add(registry, "grapevine_condition", "1 for each condition that holds now",

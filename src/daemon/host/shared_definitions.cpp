@@ -48,7 +48,9 @@ void SharedDefinitions::read(std::string after, std::map<std::string, std::strin
     control_.on(
         overlay_,
         [list = control::ListState{std::string(kPrefix), std::move(after), kPageItemsMax}](
-            control::NativeOverlay& overlay) { return overlay.list_state(list); },
+            control::NativeOverlay& overlay, control::Reply<control::StatePage> listed) {
+            overlay.list_state(list, std::move(listed));
+        },
         [weak = std::weak_ptr(self_),
          found = std::move(found)](const Outcome<control::StatePage>& page) {
             const auto self = weak.lock();

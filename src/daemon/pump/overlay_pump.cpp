@@ -2,8 +2,8 @@
 
 namespace grapevine::daemon {
 
-Outcome<sql::Snapshot> OverlayPump::snapshot(sql::TableSet) {
-    return std::unexpected(control::other_protocol(*this));
+void OverlayPump::snapshot(sql::TableSet, control::Reply<sql::Snapshot> reply) {
+    reply(std::unexpected(control::other_protocol(*this)));
 }
 
 void OverlayPump::query(std::uint64_t, control::AskQuery, control::QueryTaker take) {

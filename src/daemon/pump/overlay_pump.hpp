@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -28,6 +29,9 @@ public:
     struct Sinks {
         /// Writes later, and calls the reply on this thread, unless the daemon has ended.
         std::function<void(storage::Batch, control::Reply<void>)> persist;
+        /// The same for the shared map, whose changes can be too many to copy on this thread.
+        std::function<void(std::shared_ptr<const storage::BucketChanges>, control::Reply<void>)>
+            persist_map;
         /// What happened, in order, since the last call. Called at the end of an input, on this
         /// thread.
         std::function<void(std::vector<control::LogItem>)> news;
@@ -62,7 +66,8 @@ public:
     /// The keys that are valid, the first to seal with: secrets.
     [[nodiscard]] virtual std::vector<KeyText> ring() const { return {}; }
     /// The rows of these tables, but for events, which the log has.
-    [[nodiscard]] virtual Outcome<sql::Snapshot> snapshot(sql::TableSet tables);
+    /// Large tables are read in several turns, so their rows are not of one instant.
+    virtual void snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply);
     /// Asks members; calls `take` on this thread, at the end of the overlay at the latest with the
     /// last item or a refusal. `ticket` is for `end_query`, and unique in the daemon.
     virtual void query(std::uint64_t ticket, control::AskQuery wanted, control::QueryTaker take);

@@ -70,12 +70,15 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
     pump->socket_.emplace(std::move(*socket));
 
     pump->set_ports(settings.addresses);
-    settings.summarise = pump->summarise();
+    settings.summarise_later = [pump = pump.get()](const auto& statements, const auto& task) {
+        return pump->zone_thread_.run(statements, task);
+    };
     settings.is_written_later = true;
-    pump->writes_.emplace(loop, settings.name, pump->sinks_.persist, [pump = pump.get()] {
-        pump->overlay_->written();
-        pump->settle();
-    });
+    pump->writes_.emplace(loop, settings.name, pump->sinks_.persist, pump->sinks_.persist_map,
+                          [pump = pump.get()] {
+                              pump->overlay_->written();
+                              pump->settle();
+                          });
     const std::vector<Endpoint> groups = settings.groups;
     const std::string name = settings.name;
     pump->overlay_ = std::make_unique<overlay::Overlay>(std::move(settings), std::move(start),
@@ -158,6 +161,7 @@ void Pump::on_announcement(const Endpoint& from, ByteView bytes) {
 }
 
 void Pump::on_timer() {
+    if (writes_->failure()) overlay_->write_failed();
     overlay_->advance(loop_.now());
     drain();
     auto conditions = join_watch_.look(loop_.now(), *overlay_, bound());
@@ -253,7 +257,8 @@ void Pump::drain_change() {
 }
 
 void Pump::when_written(std::move_only_function<void(Outcome<void>)> done) {
-    writes_->when_written(std::move(done));
+    if (!rest_of_change_) return writes_->when_written(std::move(done));
+    write_in_steps(std::exchange(rest_of_change_, nullptr), std::move(done));
 }
 
 void Pump::settle() {

@@ -15,13 +15,14 @@
 #include "daemon/pump/client_door.hpp"
 #include "daemon/pump/group_sockets.hpp"
 #include "daemon/pump/join_watch.hpp"
+#include "daemon/pump/long_tasks.hpp"
 #include "daemon/pump/overlay_pump.hpp"
 #include "daemon/pump/publish_queue.hpp"
 #include "daemon/pump/query_run.hpp"
 #include "daemon/pump/record_ages.hpp"
 #include "daemon/pump/state_copy.hpp"
 #include "daemon/pump/writes.hpp"
-#include "daemon/pump/zone_evaluator.hpp"
+#include "daemon/pump/zone_thread.hpp"
 #include "overlay/overlay.hpp"
 #include "overlay/statistics.hpp"
 #include "protocol/limits.hpp"
@@ -77,18 +78,18 @@ public:
     void estimate(const control::Estimate& wanted,
                   control::Reply<control::EstimateView> reply) override;
 
-    [[nodiscard]] Outcome<control::StateEntryView> state(const std::string& key) override;
-    [[nodiscard]] Outcome<control::StatePage> list_state(const control::ListState& wanted) override;
+    [[nodiscard]] Outcome<control::StateEntryView> state(
+        const std::string& key, const std::string& elements_after) override;
+    void list_state(const control::ListState& wanted,
+                    control::Reply<control::StatePage> reply) override;
     Outcome<control::StateEntryView> put_state(const control::PutState& wanted) override;
-    Outcome<void> load_state(
-        const std::vector<std::pair<std::string, std::string>>& values) override;
+    void load_state(control::LoadState wanted, control::Reply<void> reply) override;
     Outcome<void> erase_state(const std::string& key,
                               const std::optional<control::StateVersion>& expected) override;
     Outcome<control::StateEntryView> count_state(const std::string& key,
                                                  std::int64_t change) override;
-    Outcome<control::StateEntryView> change_state_set(
-        const std::string& key, const std::vector<std::string>& added,
-        const std::vector<std::string>& removed) override;
+    void change_state_set(control::ChangeStateSet wanted,
+                          control::Reply<control::StateEntryView> reply) override;
 
     [[nodiscard]] control::KeysView keys() const override;
     Outcome<control::Decided<control::KeysView>> rotate_keys(
@@ -109,7 +110,7 @@ public:
     void relocate(std::vector<Endpoint> addresses, std::vector<Subnet> subnets) override;
     void set_interest(std::vector<std::string> patterns) override;
     [[nodiscard]] std::vector<KeyText> ring() const override;
-    [[nodiscard]] Outcome<sql::Snapshot> snapshot(sql::TableSet tables) override;
+    void snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) override;
     void query(std::uint64_t ticket, control::AskQuery wanted, control::QueryTaker take) override;
     void end_query(std::uint64_t ticket) override;
     void answer_query(MemberId to, std::uint64_t number, client::QueryDesk::Verdict verdict,
@@ -126,6 +127,9 @@ public:
              Duration patience, control::Reply<Gathered> reply);
 
 private:
+    using Progress = LongTasks::Progress;
+    using WriteStep = std::move_only_function<Outcome<Progress>(Instant)>;
+
     Pump(runtime::Loop& loop, runtime::Resolver& resolver, Sinks sinks);
     void start(overlay::Settings settings, overlay::Start start);
     void on_received(std::span<const runtime::Received> datagrams);
@@ -158,12 +162,16 @@ private:
         const overlay::Overlay::EventDelivered& delivered);
     void note(control::LogItem::What what);
     void note_state(const overlay::Overlay::StateChanged& changed);
+    void note_entry(const std::string& key);
+    void note_large_set();
     void note_reload(const overlay::Overlay::StateReloaded& reloaded);
     void open_copies();
     Outcome<void> check_store();
     /// Makes a change of the shared map, unless the disk takes nothing.
     template <typename Write>
     std::invoke_result_t<Write, Instant> write_state(Write write);
+    /// The same in several turns. Calls `done` when all steps are on the disk.
+    void write_in_steps(WriteStep step, LongTasks::Done done);
     Outcome<control::PublishReceipt> publish_now(control::Publish wanted);
     void keys_changed(const overlay::Overlay::KeysChanged& changed);
     void config_changed(const overlay::Overlay::ConfigChanged& changed);
@@ -173,13 +181,12 @@ private:
     /// Which member is meant if a living and a dead or left one have the same name.
     enum class Prefer : std::uint8_t { present, gone };
     Outcome<MemberId> find(const std::string& member, Prefer prefer = Prefer::present) const;
-    void add_records(sql::Snapshot& rows) const;
-    void add_state(sql::Snapshot& rows) const;
-    [[nodiscard]] std::vector<protocol::StateEntry> entries_of(const control::ListState& list,
-                                                               std::size_t count,
-                                                               std::size_t bytes_max) const;
+    void add_member(MemberId member, sql::TableSet tables, sql::Snapshot& rows) const;
+    LongTasks::Step state_reader(std::shared_ptr<sql::Snapshot> rows);
+    /// Steps that pass entries of the shared map to `take`, until it returns false.
+    LongTasks::Step map_reader(control::ListState wanted,
+                               std::function<bool(control::StateEntryView)> take);
     void add_zones(sql::Snapshot& rows) const;
-    overlay::Summarise summarise();
     [[nodiscard]] control::MemberView view_of_member(const protocol::Member& member) const;
     [[nodiscard]] control::MemberView view_of_change(const protocol::MemberChange& change) const;
     [[nodiscard]] control::RoundTripView round_trip_view(MemberId from, MemberId to) const;
@@ -198,7 +205,9 @@ private:
     Instant started_at_;
     WallTime started_wall_;
     std::optional<runtime::UdpSocket> socket_;
-    std::shared_ptr<ZoneEvaluator> zone_evaluator_;
+    ZoneThread zone_thread_{loop_, [this](const ZoneThread::Task& task, Bytes attributes) {
+                                overlay_->summaries().evaluated(task, std::move(attributes));
+                            }};
     std::unique_ptr<overlay::Overlay> overlay_;
     overlay::Statistics statistics_;
     std::optional<StatisticsFeed> statistics_feed_;
@@ -226,6 +235,11 @@ private:
     std::vector<control::Reply<control::ReachabilityView>>
         reach_waiting_;  ///< For the one matrix that is being made.
     std::optional<Writes> writes_;
+    LongTasks long_tasks_{loop_};
+    WriteStep rest_of_change_;            ///< For the `when_written` that follows the change.
+    std::set<std::string> changed_sets_;  ///< Large ones that subscribers have not been told of.
+    std::string noted_set_;               ///< The last one of this pass through them.
+    runtime::Timer changed_sets_timer_{loop_, [this] { note_large_set(); }};
     std::optional<StateCopies> copies_;
     JoinWatch join_watch_{started_at_};
     std::set<std::string> resolving_;  ///< Seeds whose lookup is under way.

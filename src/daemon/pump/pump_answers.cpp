@@ -15,8 +15,8 @@
 namespace grapevine::daemon {
 namespace {
 
-/// Keys and contents of the shared map that one statement sees, beside kSqlStateMax entries.
-constexpr std::size_t kSqlStateBytesMax = 32 * 1024 * 1024;
+/// Rows about members that one step makes: about a fifth of a millisecond.
+constexpr std::size_t kMemberStepRows = 128;
 
 std::int64_t milliseconds(Duration duration) {
     return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
@@ -39,45 +39,61 @@ sql::MemberRow row_of(control::MemberView view, const std::string& zone_label) {
     return row;
 }
 
+sql::StateRow row_of(control::StateEntryView entry) {
+    sql::StateRow row;
+    row.key = std::move(entry.key);
+    row.type = std::move(entry.type);
+    row.value = std::move(entry.value);
+    if (row.type == "counter") row.value = std::to_string(entry.count);
+    if (row.type == "set") row.value = std::to_string(entry.element_count);
+    if (entry.expires_at_ms != 0) row.expires_at = entry.expires_at_ms;
+    row.stamp = std::move(entry.version);
+    row.writer = std::move(entry.writer);
+    return row;
+}
+
+std::size_t member_rows(const sql::Snapshot& rows) {
+    return rows.members.size() + rows.labels.size() + rows.records.size();
+}
+
 }  // namespace
 
-void Pump::add_records(sql::Snapshot& rows) const {
+void Pump::add_member(MemberId member, sql::TableSet tables, sql::Snapshot& rows) const {
+    const protocol::Member* const known = overlay_->node().membership().find(member);
+    if (known == nullptr) return;
+    const std::string id = id_text(member);
+    if (tables.has(sql::Table::members)) {
+        rows.members.push_back(
+            row_of(view_of_member(*known), overlay_->settings().protocol.zone_label));
+    }
+    if (tables.has(sql::Table::labels)) {
+        for (const wire::Label& label : known->record->labels)
+            rows.labels.push_back({id, label.key, label.value});
+    }
+    const protocol::Record* const record = overlay_->node().records().find(member);
+    if (record == nullptr || !tables.has(sql::Table::records)) return;
     const Instant now = loop_.now();
-    for (const auto& [member, record] : overlay_->node().records().all()) {
-        // Records are kept for a while after their member was removed: leave them out.
-        if (overlay_->node().membership().find(member) == nullptr) continue;
-        const std::string id = id_text(member);
-        for (const auto& [key, item] : record.items) {
-            if (item.is_tombstone) continue;
-            rows.records.push_back({id, key, item.value,
-                                    static_cast<std::int64_t>(item.version.value()),
-                                    milliseconds(now - record_ages_.came_at(member, key))});
-        }
+    for (const auto& [key, item] : record->items) {
+        if (item.is_tombstone) continue;
+        rows.records.push_back({id, key, item.value,
+                                static_cast<std::int64_t>(item.version.value()),
+                                milliseconds(now - record_ages_.came_at(member, key))});
     }
 }
 
-void Pump::add_state(sql::Snapshot& rows) const {
-    const auto entries = entries_of({}, kSqlStateMax + 1, kSqlStateBytesMax);
-    for (const protocol::StateEntry& entry : entries) {
-        if (rows.state.size() == kSqlStateMax) break;
-        sql::StateRow row;
-        row.key = entry.key;
-        row.type = entry.kind == protocol::CellKind::value     ? "value"
-                   : entry.kind == protocol::CellKind::counter ? "counter"
-                                                               : "set";
-        row.value =
-            entry.kind == protocol::CellKind::counter ? std::to_string(entry.count) : entry.value;
-        if (entry.kind == protocol::CellKind::element) {
-            row.value = std::to_string(entry.element_count);
+LongTasks::Step Pump::state_reader(std::shared_ptr<sql::Snapshot> rows) {
+    // Growing would move all rows in one turn.
+    rows->state.reserve(std::min(kSqlStateMax, 2 * overlay_->node().state().cells().count()));
+    return map_reader({"", "", kSqlStateMax}, [rows, bytes = std::size_t{0}](
+                                                  control::StateEntryView entry) mutable {
+        if (rows->state.size() == kSqlStateMax || bytes >= kSqlStateBytesMax) {
+            rows->cut = fmt::format("only the first {} keys of state", rows->state.size());
+            return false;
         }
-        if (entry.expires_ms != 0) row.expires_at = static_cast<std::int64_t>(entry.expires_ms);
-        row.stamp = fmt::format("{:016x}", entry.version.value());
-        if (entry.writer != kNobody) row.writer = id_text(entry.writer);
-        rows.state.push_back(std::move(row));
-    }
-    std::size_t bytes = 0;
-    for (const sql::StateRow& row : rows.state) bytes += row.key.size() + row.value.size();
-    if (entries.size() > kSqlStateMax || bytes > kSqlStateBytesMax / 2) rows.cut = "state";
+        bytes += entry.key.size() + entry.value.size();
+        rows->state.push_back(row_of(std::move(entry)));
+        return true;
+    });
 }
 
 void Pump::add_zones(sql::Snapshot& rows) const {
@@ -108,31 +124,36 @@ void Pump::add_zones(sql::Snapshot& rows) const {
     }
 }
 
-Outcome<sql::Snapshot> Pump::snapshot(sql::TableSet tables) {
+void Pump::snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) {
     using sql::Table;
-    sql::Snapshot rows;
-    if (tables.has(Table::members) || tables.has(Table::labels)) {
-        const std::string& zone_label = overlay_->settings().protocol.zone_label;
-        for (control::MemberView& view : members()) {
-            if (tables.has(Table::labels)) {
-                for (const auto& [key, value] : view.labels) {
-                    rows.labels.push_back({view.id, key, value});
-                }
-            }
-            if (tables.has(Table::members)) {
-                rows.members.push_back(row_of(std::move(view), zone_label));
-            }
-        }
-    }
-    if (tables.has(Table::records)) add_records(rows);
-    if (tables.has(Table::state)) add_state(rows);
-    if (tables.has(Table::zones)) add_zones(rows);
+    const auto rows = std::make_shared<sql::Snapshot>();
+    if (tables.has(Table::zones)) add_zones(*rows);
     if (tables.has(Table::metrics)) {
         for (auto& [name, value] : view().counters) {
-            rows.metrics.push_back({std::move(name), static_cast<std::int64_t>(value)});
+            rows->metrics.push_back({std::move(name), static_cast<std::int64_t>(value)});
         }
     }
-    return rows;
+    std::deque<MemberId> ids;
+    if (tables.has(Table::members) || tables.has(Table::labels) || tables.has(Table::records)) {
+        overlay_->node().membership().for_each(
+            [&](const protocol::Member& known) { ids.push_back(known.record->member); });
+    }
+    LongTasks::Step read_state = [] { return Progress::done; };
+    if (tables.has(Table::state)) read_state = state_reader(rows);
+    long_tasks_.run(
+        [this, rows, tables, ids = std::move(ids),
+         read_state = std::move(read_state)]() mutable -> Outcome<Progress> {
+            const std::size_t before = member_rows(*rows);
+            for (std::size_t count = 0; !ids.empty(); ids.pop_front(), ++count) {
+                if (count + member_rows(*rows) - before >= kMemberStepRows) return Progress::more;
+                add_member(ids.front(), tables, *rows);
+            }
+            return read_state();
+        },
+        [rows, reply = std::move(reply)](const Outcome<void>& read) {
+            if (!read) return reply(std::unexpected(read.error()));
+            reply(std::move(*rows));
+        });
 }
 
 }  // namespace grapevine::daemon

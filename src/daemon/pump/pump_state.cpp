@@ -7,6 +7,7 @@
 
 #include "crypto/signed_bytes.hpp"
 #include "daemon/pump/pump.hpp"
+#include "daemon/pump/state_load.hpp"
 #include "daemon/pump/views.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -16,6 +17,22 @@ namespace grapevine::daemon {
 namespace {
 
 constexpr std::size_t kListBytesMax = 1024 * 1024;
+/// What one step reads: about a fifth of a millisecond.
+constexpr std::size_t kReadStepKeys = 128;
+constexpr std::size_t kReadStepBytes = 32 * 1024;
+constexpr std::size_t kStepCells = protocol::SharedMap::kStepCells;
+/// A large set changes in many steps, and each report lists up to kStateElementsMax elements. So
+/// its changes within this time are reported as one.
+constexpr Duration kLargeSetPause = std::chrono::milliseconds(20);
+
+/// Removes up to `count_max` elements from the end, and returns them.
+std::vector<std::string> take_last(std::vector<std::string>& elements, std::size_t count_max) {
+    std::vector<std::string> taken;
+    for (; !elements.empty() && taken.size() < count_max; elements.pop_back()) {
+        taken.push_back(std::move(elements.back()));
+    }
+    return taken;
+}
 
 std::string version_text(Stamp version) {
     return fmt::format("{:016x}", version.value());
@@ -34,17 +51,17 @@ Outcome<std::optional<Stamp>> stamp_of(const std::optional<control::StateVersion
                                    "version"});
 }
 
-control::StateEntryView view_of(const protocol::StateEntry& entry) {
+control::StateEntryView view_of(protocol::StateEntry entry) {
     control::StateEntryView view;
-    view.key = entry.key;
+    view.key = std::move(entry.key);
     view.type = entry.kind == protocol::CellKind::value     ? "value"
                 : entry.kind == protocol::CellKind::counter ? "counter"
                                                             : "set";
     view.version = version_text(entry.version);
-    view.value = entry.value;
+    view.value = std::move(entry.value);
     if (entry.writer != kNobody) view.writer = id_text(entry.writer);
     view.count = entry.count;
-    view.elements = entry.elements;
+    view.elements = std::move(entry.elements);
     view.element_count = entry.element_count;
     view.expires_at_ms = static_cast<std::int64_t>(entry.expires_ms);
     return view;
@@ -57,13 +74,14 @@ Refusal no_such_key() {
 
 }  // namespace
 
-Outcome<control::StateEntryView> Pump::state(const std::string& key) {
+Outcome<control::StateEntryView> Pump::state(const std::string& key,
+                                             const std::string& elements_after) {
     const Instant now = loop_.now();
     tell_wall(now);
     const auto& node = overlay_->node();
-    const auto entry = node.state().find(node.moment(now), key);
+    auto entry = node.state().find(node.moment(now), key, kStateElementsMax, elements_after);
     if (!entry) return std::unexpected(no_such_key());
-    return view_of(*entry);
+    return view_of(*std::move(entry));
 }
 
 template <typename Write>
@@ -83,18 +101,62 @@ Outcome<control::StateEntryView> Pump::put_state(const control::PutState& wanted
         return overlay_->node(now)->state(now)->put(overlay_->node().moment(now), wanted.key,
                                                     wanted.value, {wanted.lifetime_ms, expected});
     }));
-    return state(wanted.key);
+    return state(wanted.key, {});
 }
 
-Outcome<void> Pump::load_state(const std::vector<std::pair<std::string, std::string>>& values) {
-    return write_state([&](Instant now) {
-        return overlay_->node(now)->state(now)->put_all(overlay_->node().moment(now), values);
-    });
+void Pump::write_in_steps(WriteStep step, LongTasks::Done done) {
+    struct Open {
+        std::size_t count = 1;  ///< The task, and each step that is not on the disk.
+        Outcome<void> outcome;
+        LongTasks::Done done;
+    };
+    const auto open = std::make_shared<Open>();
+    open->done = std::move(done);
+    const auto end_one = [open](Outcome<void> outcome) {
+        if (open->outcome) open->outcome = std::move(outcome);
+        if (--open->count == 0) open->done(open->outcome);
+    };
+    long_tasks_.run(
+        [this, open, end_one, step = std::move(step)]() mutable {
+            auto progress = write_state(std::ref(step));
+            ++open->count;
+            writes_->when_written(end_one);
+            return progress;
+        },
+        end_one);
+}
+
+void Pump::load_state(control::LoadState wanted, control::Reply<void> reply) {
+    write_in_steps(
+        [this, load = StateLoad(std::move(wanted))](Instant now) mutable -> Outcome<Progress> {
+            const protocol::Moment moment = overlay_->node().moment(now);
+            GV_TRY_VOID(load.check_some(overlay_->node().state(), moment));
+            if (load.is_checked() && !load.is_done()) {
+                std::size_t loaded = 0;
+                const auto written =
+                    overlay_->node(now)->state(now)->load(moment, load.next_writes(), loaded);
+                if (!written) return std::unexpected(load.explain(written.error(), loaded));
+            }
+            return load.is_done() ? Progress::done : Progress::more;
+        },
+        std::move(reply));
 }
 
 Outcome<void> Pump::erase_state(const std::string& key,
                                 const std::optional<control::StateVersion>& expected) {
     const auto version = GV_TRY(stamp_of(expected));
+    const auto held = overlay_->node().state().find(overlay_->node().moment(loop_.now()), key, 0);
+    const bool is_large = held && held->element_count > kStepCells;
+    if (is_large && version.value_or(held->version) == held->version && !rest_of_change_) {
+        rest_of_change_ = [this, key, up_to = held->version,
+                           start = std::string()](Instant now) mutable -> Outcome<Progress> {
+            const auto next = GV_TRY(overlay_->node(now)->state(now)->shrink_set(
+                overlay_->node().moment(now), key, up_to, start));
+            start = next.value_or("");
+            return next ? Progress::more : Progress::done;
+        };
+        return {};
+    }
     return write_state([&](Instant now) -> Outcome<void> {
         GV_TRY_VOID(
             overlay_->node(now)->state(now)->erase(overlay_->node().moment(now), key, version));
@@ -109,13 +171,26 @@ Outcome<control::StateEntryView> Pump::count_state(const std::string& key, std::
     });
 }
 
-Outcome<control::StateEntryView> Pump::change_state_set(const std::string& key,
-                                                        const std::vector<std::string>& added,
-                                                        const std::vector<std::string>& removed) {
-    return write_state([&](Instant now) -> Outcome<control::StateEntryView> {
-        return view_of(GV_TRY(overlay_->node(now)->state(now)->change_set(
-            overlay_->node().moment(now), key, added, removed)));
-    });
+void Pump::change_state_set(control::ChangeStateSet wanted,
+                            control::Reply<control::StateEntryView> reply) {
+    // All elements are checked before the first step.
+    for (auto* elements : {&wanted.added, &wanted.removed}) {
+        const auto checked = protocol::check_elements(*elements);
+        if (!checked) return reply(std::unexpected(checked.error()));
+    }
+    const auto entry = std::make_shared<protocol::StateEntry>();
+    write_in_steps(
+        [this, entry, rest = std::move(wanted)](Instant now) mutable -> Outcome<Progress> {
+            const auto removed = take_last(rest.removed, kStepCells);
+            const auto added = take_last(rest.added, kStepCells - removed.size());
+            *entry = GV_TRY(overlay_->node(now)->state(now)->change_set(
+                overlay_->node().moment(now), rest.key, added, removed));
+            return rest.added.empty() && rest.removed.empty() ? Progress::done : Progress::more;
+        },
+        [entry, reply = std::move(reply)](const Outcome<void>& written) {
+            if (!written) return reply(std::unexpected(written.error()));
+            reply(view_of(std::move(*entry)));
+        });
 }
 
 Outcome<void> Pump::publish_services(const ServiceEntries& entries) {
@@ -161,40 +236,50 @@ Outcome<void> Pump::check_store() {
     return std::unexpected(*writes_->failure());
 }
 
-/// What hosts publish of their services is shown by commands of its own, and only there.
-std::vector<protocol::StateEntry> Pump::entries_of(const control::ListState& list,
-                                                   std::size_t count, std::size_t bytes_max) const {
-    // The first key that can follow theirs: ids are hexadecimal.
-    static const std::string behind = std::string(service::kPrefix) + '~';
-    const protocol::SharedMap& map = overlay_->node().state();
-    const protocol::Moment moment = overlay_->node().moment(loop_.now());
-    auto entries = map.list(moment, list.prefix, list.after, count, bytes_max);
-    if (list.prefix.starts_with(service::kPrefix)) return entries;
-    const auto services = std::ranges::find_if(entries, [](const protocol::StateEntry& entry) {
-        return entry.key.starts_with(service::kPrefix);
-    });
-    if (services == entries.end()) return entries;
-    entries.erase(services, entries.end());
-    for (auto& entry : map.list(moment, list.prefix, behind, count - entries.size(), bytes_max)) {
-        entries.push_back(std::move(entry));
-    }
-    return entries;
+LongTasks::Step Pump::map_reader(control::ListState wanted,
+                                 std::function<bool(control::StateEntryView)> take) {
+    // A short list needs its keys, and one more to know whether it is complete.
+    const std::size_t first_keys = std::min(wanted.limit + 1, kReadStepKeys);
+    return [this, rest = std::move(wanted), take = std::move(take), keys = first_keys]() mutable {
+        // What hosts publish of their services is shown by commands of its own, and only there.
+        const auto is_hidden = [&](const std::string& key) {
+            return key.starts_with(service::kPrefix) && !rest.prefix.starts_with(service::kPrefix);
+        };
+        const Instant now = loop_.now();
+        tell_wall(now);
+        auto page =
+            overlay_->node().state().list(overlay_->node().moment(now), rest.prefix, rest.after,
+                                          std::exchange(keys, kReadStepKeys), kReadStepBytes);
+        for (protocol::StateEntry& entry : page.entries) {
+            if (!is_hidden(entry.key) && !take(view_of(std::move(entry)))) return Progress::done;
+        }
+        rest.after = std::move(page.next);
+        // Skip the other services: the ids in their keys are hexadecimal.
+        if (is_hidden(rest.after))
+            rest.after = std::max(rest.after, std::string(service::kPrefix) + '~');
+        return rest.after.empty() ? Progress::done : Progress::more;
+    };
 }
 
-Outcome<control::StatePage> Pump::list_state(const control::ListState& list) {
-    tell_wall(loop_.now());
-    control::StatePage page;
-    // One more, to know whether there is more.
-    const auto entries = entries_of(list, list.limit + 1, kListBytesMax);
-    std::size_t bytes = 0;
-    for (const protocol::StateEntry& entry : entries) {
-        if (page.entries.size() == list.limit) break;
+void Pump::list_state(const control::ListState& wanted, control::Reply<control::StatePage> reply) {
+    assert(wanted.limit > 0);
+    const auto page = std::make_shared<control::StatePage>();
+    auto take = [page, limit = wanted.limit,
+                 bytes = std::size_t{0}](control::StateEntryView entry) mutable {
+        if (page->entries.size() == limit || bytes >= kListBytesMax) {
+            page->next = page->entries.back().key;
+            return false;
+        }
         bytes += entry.key.size() + entry.value.size();
-        page.entries.push_back(view_of(entry));
-    }
-    const bool is_cut = entries.size() > list.limit || bytes >= kListBytesMax / 2;
-    if (is_cut && !page.entries.empty()) page.next = page.entries.back().key;
-    return page;
+        for (const std::string& element : entry.elements) bytes += sizeof element + element.size();
+        page->entries.push_back(std::move(entry));
+        return true;
+    };
+    long_tasks_.run(map_reader(wanted, std::move(take)),
+                    [page, reply = std::move(reply)](const Outcome<void>& read) {
+                        if (!read) return reply(std::unexpected(read.error()));
+                        reply(std::move(*page));
+                    });
 }
 
 void Pump::note_reload(const overlay::Overlay::StateReloaded& reloaded) {
@@ -241,13 +326,38 @@ void Pump::open_copies() {
 }
 
 void Pump::note_state(const overlay::Overlay::StateChanged& changed) {
-    const auto& node = overlay_->node();
-    const protocol::Moment moment = node.moment(loop_.now());
     for (const std::string& key : changed.keys) {
-        control::LogItem::State item{key, std::nullopt};
-        if (const auto entry = node.state().find(moment, key)) item.entry = view_of(*entry);
-        note(std::move(item));
+        const auto* const set = overlay_->node().state().cells().set_at(key);
+        if (set == nullptr || set->element_count <= kStepCells) {
+            note_entry(key);
+            continue;
+        }
+        changed_sets_.insert(key);
+        if (!changed_sets_timer_.is_armed()) changed_sets_timer_.arm(loop_.now() + kLargeSetPause);
     }
+}
+
+void Pump::note_entry(const std::string& key) {
+    changed_sets_.erase(key);
+    const auto& node = overlay_->node();
+    control::LogItem::State item{key, std::nullopt};
+    if (auto entry = node.state().find(node.moment(loop_.now()), key))
+        item.entry = view_of(*std::move(entry));
+    note(std::move(item));
+}
+
+/// One in each turn, in the order of keys.
+void Pump::note_large_set() {
+    const auto next = changed_sets_.upper_bound(noted_set_);
+    if (next == changed_sets_.end()) {
+        noted_set_.clear();
+        if (!changed_sets_.empty()) changed_sets_timer_.arm(loop_.now() + kLargeSetPause);
+        return;
+    }
+    noted_set_ = *next;
+    note_entry(noted_set_);
+    changed_sets_timer_.arm(loop_.now());
+    settle();
 }
 
 }  // namespace grapevine::daemon

@@ -32,14 +32,6 @@ SummaryView::Row view_of(const protocol::Astrolabe& zones, Instant now,
 
 }  // namespace
 
-overlay::Summarise Pump::summarise() {
-    zone_evaluator_ = std::make_shared<ZoneEvaluator>([this] { return loop_.now(); });
-    return
-        [evaluator = zone_evaluator_](std::size_t level, const auto& statements, const auto& rows) {
-            return evaluator->run(level, statements, rows);
-        };
-}
-
 control::SummaryView Pump::summary() const {
     const overlay::Summaries& summaries = overlay_->summaries();
     const Instant now = loop_.now();
@@ -56,7 +48,7 @@ control::SummaryView Pump::summary() const {
             const bool is_over = held.expires.unix_ms != 0 && held.expires.unix_ms <= wall;
             statement.state = is_over ? "expired" : "waiting";
         }
-        statement.error = zone_evaluator_->error(held.name);
+        statement.error = zone_thread_.error(held.name);
         if (!statement.error.empty() && statement.state == "running") statement.state = "failed";
         view.statements.push_back(std::move(statement));
     }
@@ -85,7 +77,9 @@ Outcome<control::Decided<control::SummaryView>> Pump::set_summary(
     protocol::SummaryStatement statement;
     statement.name = wanted.name;
     statement.sql = wanted.sql;
-    if (!wanted.sql.empty()) GV_TRY_VOID(zone_evaluator_->check(wanted.sql));
+    if (!wanted.sql.empty()) {
+        GV_TRY_VOID(ZoneEvaluator([this] { return loop_.now(); }).check(wanted.sql));
+    }
     const Instant now = loop_.now();
     if (wanted.expires_in_ms) {
         statement.expires =

@@ -17,13 +17,24 @@ Refusal disk_is_silent() {
             "it may be written later; check the disk, and what it is mounted from", ""};
 }
 
+/// Frees a few at a time: behind a slow disk they can be a million.
+void free_in_turns(runtime::Loop& loop, std::shared_ptr<storage::BucketChanges> changes) {
+    constexpr int kAtOnce = 512;
+    for (int count = 0; count < kAtOnce; ++count) {
+        if (changes->by_key.empty()) return;
+        changes->by_key.erase(changes->by_key.begin());
+    }
+    loop.post([&loop, changes] { free_in_turns(loop, changes); });
+}
+
 }  // namespace
 
-Writes::Writes(runtime::Loop& loop, std::string overlay, Persist persist, Task on_written,
-               Duration patience)
+Writes::Writes(runtime::Loop& loop, std::string overlay, Persist persist, PersistMap persist_map,
+               Task on_written, Duration patience)
     : loop_(loop),
       overlay_(std::move(overlay)),
       persist_(std::move(persist)),
+      persist_map_(std::move(persist_map)),
       on_written_(std::move(on_written)),
       patience_max_(patience),
       patience_(loop, [this] { give_up(); }),
@@ -32,7 +43,7 @@ Writes::Writes(runtime::Loop& loop, std::string overlay, Persist persist, Task o
 
 Writes::~Writes() {
     *self_ = nullptr;
-    if (!changes_.is_empty()) persist_(batch_of(changes_), [](const Outcome<void>&) {});
+    if (!changes_.is_empty()) persist_map_(take_changes(), [](const Outcome<void>&) {});
     refuse_waiting({Refusal::Code::unavailable, "the overlay ended before the change was written",
                     "ask again when it is running", "overlay"});
 }
@@ -45,28 +56,27 @@ void Writes::write(const storage::Batch& batch) {
     if (wanted) ++wanted->open;
     if (storage::is_state_bucket(batch.writes.front().bucket)) {
         collect_changes(batch);
-        if (wanted) changes_.wanting.push_back(wanted);
+        if (wanted) wanting_.push_back(wanted);
         return write_map();
     }
     const bool is_flushed = batch.durability == storage::Durability::flush;
     if (is_flushed) ++flushing_;
-    submit(batch, [this, is_flushed, wanted](const Outcome<void>& written) {
-        if (wanted) end(wanted, written);
-        if (!is_flushed || --flushing_ > 0) return;
-        // The last of the first writes, all of which must succeed.
-        if (!has_begun_ && !failure_) has_begun_ = true;
-        release();
-    });
+    persist_(batch, watch([this, is_flushed, wanted](const Outcome<void>& written) {
+                 if (wanted) end(wanted, written);
+                 if (!is_flushed || --flushing_ > 0) return;
+                 // The last of the first writes, all of which must succeed.
+                 if (!has_begun_ && !failure_) has_begun_ = true;
+                 release();
+             }));
 }
 
-void Writes::submit(storage::Batch batch, control::Reply<void> done) {
+control::Reply<void> Writes::watch(control::Reply<void> done) {
     if (open_++ == 0) patience_.arm(loop_.now() + patience_max_);
-    persist_(std::move(batch),
-             [self = self_, done = std::move(done)](const Outcome<void>& written) {
-                 if (*self == nullptr) return;
-                 (*self)->note(written);
-                 done(written);
-             });
+    return [self = self_, done = std::move(done)](const Outcome<void>& written) {
+        if (*self == nullptr) return;
+        (*self)->note(written);
+        done(written);
+    };
 }
 
 void Writes::note(const Outcome<void>& written) {
@@ -91,34 +101,36 @@ void Writes::collect_changes(const storage::Batch& batch) {
             changes_.by_key.clear();
             changes_.is_erased = true;
         } else {
-            changes_.by_key[write.key] = write;
+            changes_.by_key[write.key] = write.value;
         }
     }
 }
 
-storage::Batch Writes::batch_of(const Changes& changes) const {
-    storage::Batch batch;
-    if (changes.is_erased) batch.writes.push_back(storage::erase_state(overlay_));
-    for (const auto& [key, write] : changes.by_key) batch.writes.push_back(write);
-    return batch;
+std::shared_ptr<storage::BucketChanges> Writes::take_changes() {
+    changes_.bucket = storage::state_bucket_of(overlay_);
+    changes_.durability = wanting_.empty() ? storage::Durability::lazy : storage::Durability::flush;
+    return std::make_shared<storage::BucketChanges>(std::exchange(changes_, {}));
 }
 
 void Writes::write_map() {
     if (writing_ || changes_.is_empty()) return;
-    writing_ = std::exchange(changes_, {});
-    submit(batch_of(*writing_), [this](const Outcome<void>& written) { map_written(written); });
+    writing_ = take_changes();
+    persist_map_(writing_,
+                 watch([this, wanting = std::exchange(wanting_, {})](const Outcome<void>& written) {
+                     map_written(wanting, written);
+                 }));
 }
 
-void Writes::map_written(const Outcome<void>& written) {
-    Changes tried = std::move(*writing_);
-    writing_.reset();
-    for (const auto& wanted : tried.wanting) end(wanted, written);
-    if (written) return write_map();
-    // What has changed since replaces what was tried.
-    if (!changes_.is_erased) {
-        changes_.by_key.merge(tried.by_key);
-        changes_.is_erased = tried.is_erased;
+void Writes::map_written(const Wanting& wanting, const Outcome<void>& written) {
+    const auto tried = std::exchange(writing_, nullptr);
+    if (!written && !changes_.is_erased) {
+        // What has changed since replaces what was tried.
+        for (auto& [key, value] : changes_.by_key) tried->by_key[key] = std::move(value);
+        std::swap(changes_, *tried);
     }
+    free_in_turns(loop_, tried);
+    for (const auto& wanted : wanting) end(wanted, written);
+    if (written) return write_map();
     retry_.arm(loop_.now() + kRetryPause);
 }
 

@@ -26,17 +26,20 @@ namespace grapevine::daemon {
 ///
 /// Of the shared map one write is under way at a time. Meanwhile its changes are collected by key,
 /// so they take no more memory than the map. What the disk refuses is tried again every second, so
-/// that a restart never finds an older state than users were told of.
+/// that a restart never finds an older state than users were told of. A write of the map is
+/// flushed if a user waits for it.
 class Writes {
 public:
     static constexpr Duration kPatience = std::chrono::seconds(3);
 
     using Persist = std::function<void(storage::Batch, control::Reply<void>)>;
+    using PersistMap =
+        std::function<void(std::shared_ptr<const storage::BucketChanges>, control::Reply<void>)>;
     using Task = runtime::Loop::Task;
 
     /// `on_written` is called when no flushed write is under way any more.
-    Writes(runtime::Loop& loop, std::string overlay, Persist persist, Task on_written,
-           Duration patience = kPatience);
+    Writes(runtime::Loop& loop, std::string overlay, Persist persist, PersistMap persist_map,
+           Task on_written, Duration patience = kPatience);
     /// Hands over what is left to be written.
     ~Writes();
     Writes(const Writes&) = delete;
@@ -72,20 +75,14 @@ private:
         std::move_only_function<void(Outcome<void>)> done;
     };
     using Wanting = std::vector<std::shared_ptr<Wanted>>;
-    /// Changes of the shared map.
-    struct Changes {
-        std::map<std::string, storage::Write> by_key;
-        bool is_erased = false;  ///< Everything before them.
-        Wanting wanting;
-        [[nodiscard]] bool is_empty() const { return by_key.empty() && !is_erased; }
-    };
 
-    void submit(storage::Batch batch, control::Reply<void> done);
+    /// Counts a write as open until the result is called, which then calls `done`.
+    control::Reply<void> watch(control::Reply<void> done);
     void note(const Outcome<void>& written);
     void collect_changes(const storage::Batch& batch);
-    [[nodiscard]] storage::Batch batch_of(const Changes& changes) const;
+    std::shared_ptr<storage::BucketChanges> take_changes();
     void write_map();
-    void map_written(const Outcome<void>& written);
+    void map_written(const Wanting& wanting, const Outcome<void>& written);
     static void end(const std::shared_ptr<Wanted>& wanted, const Outcome<void>& written);
     void refuse_waiting(const Refusal& refusal);
     void release();
@@ -94,6 +91,7 @@ private:
     runtime::Loop& loop_;
     std::string overlay_;
     Persist persist_;
+    PersistMap persist_map_;
     Task on_written_;
     Duration patience_max_;
     std::size_t open_ = 0;      ///< Writes under way.
@@ -106,8 +104,9 @@ private:
     std::shared_ptr<Wanted> change_;
     bool is_collecting_ = false;
     std::vector<std::weak_ptr<Wanted>> waiting_;  ///< Answers.
-    Changes changes_;
-    std::optional<Changes> writing_;
+    storage::BucketChanges changes_;              ///< Of the shared map.
+    Wanting wanting_;                             ///< Who waits for them.
+    std::shared_ptr<storage::BucketChanges> writing_;
     runtime::Timer patience_;
     runtime::Timer retry_;
     /// Null after our end, for answers that come later.

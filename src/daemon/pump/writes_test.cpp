@@ -48,11 +48,19 @@ struct WritesTest : ::testing::Test {
     std::vector<Outcome<void>> answers;
     int written = 0;
     int sent = 0;
-    Writes writes{loop, "a",
+    Writes writes{loop,
+                  "a",
                   [this](storage::Batch batch, control::Reply<void> done) {
                       disk.emplace_back(std::move(batch), std::move(done));
                   },
-                  [this] { ++written; }, 1ms};
+                  [this](const auto& changes, control::Reply<void> done) {
+                      storage::Batch batch{{}, changes->durability};
+                      for (const auto& [key, value] : changes->by_key)
+                          batch.writes.push_back({changes->bucket, key, value});
+                      disk.emplace_back(std::move(batch), std::move(done));
+                  },
+                  [this] { ++written; },
+                  1ms};
 };
 
 TEST_F(WritesTest, nothing_is_sent_before_the_first_writes_are_on_the_disk) {
@@ -152,6 +160,16 @@ TEST_F(WritesTest, more_datagrams_than_the_limit_are_dropped_and_counted) {
     EXPECT_EQ(writes.dropped(), 1U);
     answer({});
     EXPECT_EQ(static_cast<std::size_t>(sent), kHeldDatagramsMax);
+}
+
+TEST_F(WritesTest, the_map_is_flushed_only_if_a_user_waits) {
+    begin();
+    writes.write(cell("theirs", 1));
+    change(cell("ours", 2));
+    EXPECT_EQ(disk.front().first.durability, storage::Durability::lazy);
+    answer({});
+    EXPECT_EQ(disk.front().first.durability, storage::Durability::flush);
+    EXPECT_TRUE(answers.empty());
 }
 
 }  // namespace

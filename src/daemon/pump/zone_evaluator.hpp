@@ -27,10 +27,12 @@ namespace grapevine::daemon {
 /// attribute that of the later name counts. NULLs are no attributes.
 ///
 /// Source: van Renesse, Birman, Vogels, "Astrolabe", TOCS 2003, section 3.2: aggregation functions.
-/// Lives on the thread of its overlay, for at most 10 ms per statement and call.
+/// One thread at a time; takes at most 10 ms per statement and call.
 class ZoneEvaluator {
 public:
-    explicit ZoneEvaluator(sql::Guard::Clock clock) : engine_(std::move(clock)) {}
+    /// Untyped as in the first release: all members must compute the same rows.
+    explicit ZoneEvaluator(sql::Guard::Clock clock)
+        : engine_(std::move(clock), sql::Typing::untyped) {}
 
     /// Refused: what no zone can run.
     Outcome<void> check(const std::string& sql);

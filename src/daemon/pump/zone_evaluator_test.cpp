@@ -4,6 +4,8 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "daemon/pump/zone_thread.hpp"
+
 namespace grapevine::daemon::zone_evaluator_test {
 namespace {
 
@@ -89,6 +91,34 @@ TEST(ZoneEvaluator, refuses_what_no_zone_can_run) {
                             "select load as load from nothing", "select"}) {
         EXPECT_FALSE(evaluator.check(sql)) << sql;
     }
+}
+
+TEST(ZoneEvaluator, a_text_never_equals_a_number_as_in_the_first_release) {
+    ZoneEvaluator evaluator(ticking());
+    const SummaryStatement ports{
+        "ports",
+        "select sum(value = 80) as a, sum(record(member, 'port') = 80) as b from records",
+        {},
+        1};
+    EXPECT_EQ(run(evaluator, {ports}, {row_of("a", {{"port", "80"}})}),
+              (ZoneAttributes{{"a", "0"}, {"b", "0"}}));
+}
+
+TEST(ZoneThread, of_the_tasks_that_wait_for_one_level_only_the_newest_runs) {
+    runtime::Loop loop;
+    std::vector<ZoneThread::Task> done;
+    ZoneThread thread(loop, [&](const ZoneThread::Task& task, const Bytes&) {
+        done.push_back(task);
+        if (!task.rows.empty()) loop.stop();
+    });
+    EXPECT_FALSE(thread.run({}, {{}, 2, {}, false}));
+    EXPECT_TRUE(thread.run({kLoad}, {{}, 2, {}, false}));
+    EXPECT_TRUE(thread.run({kLoad}, {{}, 2, {}, true}));
+    EXPECT_TRUE(thread.run({kLoad}, {{}, 2, {row_of("a", {})}, false}));
+    EXPECT_TRUE(done.empty());
+    loop.run();
+    ASSERT_EQ(done.size(), 2U);
+    EXPECT_TRUE(done.back().has_lost_rows);
 }
 
 }  // namespace

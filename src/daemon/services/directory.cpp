@@ -105,7 +105,9 @@ void ServiceDirectory::read(std::string after) {
     control_.on(
         overlay_,
         [list = control::ListState{std::string(service::kPrefix), std::move(after), kPageEntries}](
-            control::NativeOverlay& overlay) { return overlay.list_state(list); },
+            control::NativeOverlay& overlay, control::Reply<control::StatePage> listed) {
+            overlay.list_state(list, std::move(listed));
+        },
         take_page);
 }
 

@@ -114,17 +114,27 @@ bool Astrolabe::represents(std::size_t level) const {
 
 // -- Summaries --
 
-/// The row of our zone in the table above `level`, from the rows of `level`.
-SharedRow Astrolabe::summary(std::size_t level) {
-    const std::vector<SharedRow> rows = table(level);
+bool Astrolabe::evaluate(const Evaluation& evaluation) {
+    if (config_.evaluate_later && config_.evaluate_later(evaluation)) return false;
+    put_summary(evaluation, evaluate_(evaluation.level, evaluation.rows));
+    return true;
+}
+
+void Astrolabe::evaluated(const Evaluation& evaluation, Bytes attributes) {
+    if (evaluation.path != path()) return;
+    put_summary(evaluation, std::move(attributes));
+    summarise(evaluation.level - 1);
+}
+
+void Astrolabe::put_summary(const Evaluation& evaluation, std::optional<Bytes> attributes) {
+    const std::size_t level = evaluation.level;
     ++counters_.evaluated;
-    auto attributes = evaluate_(level, rows);
     if (!attributes || attributes->size() > kAttributesBytesMax)
-        return drop_input(counters_.failed, nullptr);
+        return drop_input(counters_.failed);
     ZoneRow made;
     made.name = own_name(level - 1);
     made.attributes = *std::move(attributes);
-    for (const SharedRow& part : rows) {
+    for (const SharedRow& part : evaluation.rows) {
         made.issue.newest = std::max(made.issue.newest, part->issue.newest);
         made.issue.sum += part->issue.sum;
         made.members += part->members;
@@ -139,17 +149,15 @@ SharedRow Astrolabe::summary(std::size_t level) {
     if (made.representatives.size() > config_.representatives) {
         made.representatives.resize(config_.representatives);
     }
-    return std::make_shared<const ZoneRow>(std::move(made));
+    SharedRow& own = at(level - 1)[made.name];
+    // Keep the row of a sibling that had newer data.
+    if (own != nullptr && made.issue <= own->issue && !evaluation.has_lost_rows) return;
+    own = std::make_shared<const ZoneRow>(std::move(made));
 }
 
 void Astrolabe::summarise(std::size_t from_level) {
     for (std::size_t level = from_level; level > 1; --level) {
-        SharedRow made = summary(level);
-        if (made == nullptr) continue;
-        SharedRow& own = at(level - 1)[own_name(level - 1)];
-        // Keep the row of a sibling that had newer data.
-        if (own != nullptr && made->issue <= own->issue) continue;
-        own = std::move(made);
+        if (!evaluate({path(), level, table(level)})) return;
     }
 }
 
@@ -163,7 +171,7 @@ void Astrolabe::expire(Instant now) {
         if (gone == 0 || level == 1) continue;
         // Without the removed rows no newer row may follow for a while, so compute the summary from
         // the rows that are left, even if they are old.
-        if (SharedRow made = summary(level)) at(level - 1)[own_name(level - 1)] = std::move(made);
+        evaluate({.path = path(), .level = level, .rows = table(level), .has_lost_rows = true});
     }
 }
 

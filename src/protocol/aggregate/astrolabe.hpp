@@ -95,6 +95,14 @@ public:
     using Evaluate =
         std::function<std::optional<Bytes>(std::size_t level, const std::vector<SharedRow>& rows)>;
 
+    /// The rows of one table, from which the row of our zone in the table above is made.
+    struct Evaluation {
+        std::vector<std::string> path;  ///< Ours at that time.
+        std::size_t level = 0;
+        std::vector<SharedRow> rows;
+        bool has_lost_rows = false;  ///< Then the result replaces even a newer row.
+    };
+
     struct Config {
         std::vector<std::string> path;  ///< Names of our zones from the top, then our own name.
         Duration round = std::chrono::milliseconds(500);
@@ -105,6 +113,8 @@ public:
         std::size_t representatives = kRepresentatives;
         /// True for hosts whose rows must be removed; empty: there are none.
         std::function<bool(MemberId)> is_gone{};
+        /// True: the driver calls `evaluated` later. False or empty: `Evaluate` is called now.
+        std::function<bool(const Evaluation&)> evaluate_later{};
     };
 
     /// "My tables of levels 1 .. `level` have this fingerprint." Answered by Digests.
@@ -165,6 +175,8 @@ public:
     void meet(std::size_t level, MemberId member);
 
     void handle(Instant now, MemberId from, const Message& message);
+    /// The result of `Config::evaluate_later`. Causes no action, and does not move the deadline.
+    void evaluated(const Evaluation& evaluation, Bytes attributes);
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
     [[nodiscard]] Instant deadline() const { return next_round_; }
@@ -204,7 +216,9 @@ private:
     bool put(Instant now, std::size_t level, SharedRow row);
     bool is_ours(std::size_t level, const std::string& name) const;
     void summarise(std::size_t from_level);
-    [[nodiscard]] SharedRow summary(std::size_t level);
+    /// False if the result comes later.
+    bool evaluate(const Evaluation& evaluation);
+    void put_summary(const Evaluation& evaluation, std::optional<Bytes> attributes);
     void expire(Instant now);
     void exchange(std::size_t level);
     void answer(MemberId from, const Offer& offer);

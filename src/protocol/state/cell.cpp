@@ -136,12 +136,6 @@ std::string element_part(MemberId member, std::string_view element) {
     return std::string(as_text(part));
 }
 
-MemberId counter_owner(std::string_view part) {
-    Reader reader(as_bytes(part));
-    const auto member = reader.integer<std::uint64_t>("part");
-    return member ? MemberId(*member) : kNobody;
-}
-
 Stamp counter_birth(std::string_view part) {
     Reader reader(as_bytes(part.substr(std::min(part.size(), kMemberBytes))));
     const auto birth = reader.integer<std::uint64_t>("part");

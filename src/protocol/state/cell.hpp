@@ -34,7 +34,6 @@ struct CellId {
 std::string counter_part(MemberId member, Stamp birth);
 /// The part of a set: the element, and the member that added it.
 std::string element_part(MemberId member, std::string_view element);
-MemberId counter_owner(std::string_view part);
 Stamp counter_birth(std::string_view part);
 std::string_view element_of(std::string_view part);
 

@@ -1,6 +1,7 @@
 #include "protocol/state/cell_map.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include "protocol/limits.hpp"
 #include "wire/limits.hpp"
@@ -17,7 +18,7 @@ bool CellMap::ById::operator()(std::string_view a, Handle b) const {
     return a < map->id_at(b);
 }
 
-CellMap::CellMap(Hash hash) : hash_(std::move(hash)), by_id_(ById{this}) {}
+CellMap::CellMap(Hash hash) : hash_(std::move(hash)) {}
 
 std::optional<Stamp> CellMap::end_of(const Cell& cell) {
     // Dead now, or dead later because it expires.
@@ -27,12 +28,20 @@ std::optional<Stamp> CellMap::end_of(const Cell& cell) {
     return dead_since(cell);
 }
 
-bool CellMap::put(const Cell& cell) {
+std::optional<CellMap::Handle> CellMap::handle_of(std::string_view id) const {
+    for (const Index* index : {&present_, &tombstones_}) {
+        if (const auto found = index->find(id); found != index->end()) return *found;
+    }
+    return std::nullopt;
+}
+
+bool CellMap::put(const Cell& cell, std::size_t bytes_max) {
     const Bytes encoded = encode(cell);
-    const auto found = by_id_.find(encoded_id(encoded));
-    if (found != by_id_.end()) {
+    if (const auto found = handle_of(encoded_id(encoded))) {
         const Handle handle = *found;
-        if (bytes_ - slots_[handle].size + encoded.size() > kStateBytesMax) return false;
+        // The tombstone of a counter is a few bytes larger than the counter.
+        const bool needs_room = encoded.size() > slots_[handle].size && !is_dead(cell, 0);
+        if (needs_room && bytes_ - slots_[handle].size + encoded.size() > bytes_max) return false;
         const Bytes before(bytes_at(handle).begin(), bytes_at(handle).end());
         unlink(handle);
         if (link(handle, cell, encoded)) return true;
@@ -43,7 +52,7 @@ bool CellMap::put(const Cell& cell) {
         assert(is_back);
         return false;
     }
-    if (count() >= kStateCellsMax || bytes_ + encoded.size() > kStateBytesMax) return false;
+    if (count() >= kStateCellsMax || bytes_ + encoded.size() > bytes_max) return false;
     Handle handle = 0;
     if (free_.empty()) {
         handle = static_cast<Handle>(slots_.size());
@@ -56,7 +65,6 @@ bool CellMap::put(const Cell& cell) {
         free_.push_back(handle);
         return false;
     }
-    by_id_.insert(handle);
     return true;
 }
 
@@ -70,8 +78,7 @@ bool CellMap::link(Handle handle, const Cell& cell, const Bytes& bytes) {
     }
     std::ranges::copy(bytes, slot.bytes.get());
     slot.low = hash.low;
-    bytes_ += bytes.size();
-    if (const auto end = end_of(cell)) ends_.emplace(*end, handle);
+    add_to_indexes(handle, cell);
     return true;
 }
 
@@ -79,17 +86,47 @@ void CellMap::unlink(Handle handle) {
     const Cell cell = at(handle);
     const auto gone = tree_.erase({cell.stamp, slots_[handle].low});
     assert(gone && gone->handle == handle);
-    if (const auto end = end_of(cell)) ends_.erase({*end, handle});
+    remove_from_indexes(handle, cell);
+}
+
+/// Whether no other member has added this element. Their cells would be its neighbours.
+bool CellMap::is_only_addition(Index::const_iterator place) const {
+    std::string_view element = id_at(*place);
+    element.remove_suffix(sizeof(MemberId));
+    if (place != present_.begin() && id_at(*std::prev(place)).starts_with(element)) return false;
+    return ++place == present_.end() || !id_at(*place).starts_with(element);
+}
+
+void CellMap::add_to_indexes(Handle handle, const Cell& cell) {
+    bytes_ += slots_[handle].size;
+    if (const auto end = end_of(cell)) ends_.emplace(*end, handle);
+    const bool is_tombstone = is_dead(cell, 0);
+    const auto place = (is_tombstone ? tombstones_ : present_).insert(handle).first;
+    if (is_tombstone || cell.id.kind != CellKind::element) return;
+    SetSummary& set = sets_[cell.id.key];
+    ++set.cells_by_stamp[cell.stamp];
+    if (is_only_addition(place)) ++set.element_count;
+}
+
+void CellMap::remove_from_indexes(Handle handle, const Cell& cell) {
     bytes_ -= slots_[handle].size;
+    if (const auto end = end_of(cell)) ends_.erase({*end, handle});
+    const bool is_tombstone = is_dead(cell, 0);
+    Index& index = is_tombstone ? tombstones_ : present_;
+    const auto place = index.find(handle);
+    if (!is_tombstone && cell.id.kind == CellKind::element) {
+        SetSummary& set = sets_.at(cell.id.key);
+        if (--set.cells_by_stamp.at(cell.stamp) == 0) set.cells_by_stamp.erase(cell.stamp);
+        if (is_only_addition(place) && --set.element_count == 0) sets_.erase(cell.id.key);
+    }
+    index.erase(place);
 }
 
 bool CellMap::erase(std::string_view id) {
-    const auto found = by_id_.find(id);
-    if (found == by_id_.end()) return false;
-    const Handle handle = *found;
-    unlink(handle);
-    by_id_.erase(found);
-    release(handle);
+    const auto handle = handle_of(id);
+    if (!handle) return false;
+    unlink(*handle);
+    release(*handle);
     return true;
 }
 
@@ -99,7 +136,9 @@ void CellMap::release(Handle handle) {
 }
 
 void CellMap::clear() {
-    by_id_.clear();
+    present_.clear();
+    tombstones_.clear();
+    sets_.clear();
     ends_.clear();
     slots_.clear();
     free_.clear();
@@ -110,26 +149,40 @@ void CellMap::clear() {
 void CellMap::rehash(Hash hash) {
     hash_ = std::move(hash);
     tree_ = RangeTree();
-    for (auto place = by_id_.begin(); place != by_id_.end();) {
-        const Handle handle = *place;
+    std::vector<Handle> handles;
+    std::merge(present_.begin(), present_.end(), tombstones_.begin(), tombstones_.end(),
+               std::back_inserter(handles), ById{this});
+    for (const Handle handle : handles) {
         const StateHash fresh = hash_(bytes_at(handle));
         const Cell cell = at(handle);
         slots_[handle].low = fresh.low;
-        if (tree_.insert({cell.stamp, fresh, handle})) {
-            ++place;
-            continue;
-        }
-        if (const auto end = end_of(cell)) ends_.erase({*end, handle});
-        bytes_ -= slots_[handle].size;
-        place = by_id_.erase(place);
+        if (tree_.insert({cell.stamp, fresh, handle})) continue;
+        remove_from_indexes(handle, cell);
         release(handle);
     }
 }
 
 std::optional<Cell> CellMap::find(const CellId& id) const {
-    const auto found = by_id_.find(std::string_view(encode(id)));
-    if (found == by_id_.end()) return std::nullopt;
-    return at(*found);
+    const auto handle = handle_of(encode(id));
+    if (!handle) return std::nullopt;
+    return at(*handle);
+}
+
+std::optional<Cell> CellMap::last_with(std::string_view prefix) const {
+    std::optional<Handle> last;
+    for (const Index* index : {&present_, &tombstones_}) {
+        auto place = index->lower_bound(prefix);
+        for (; place != index->end() && id_at(*place).starts_with(prefix); ++place) {
+            if (!last || id_at(*last) < id_at(*place)) last = *place;
+        }
+    }
+    if (!last) return std::nullopt;
+    return at(*last);
+}
+
+const CellMap::SetSummary* CellMap::set_at(std::string_view key) const {
+    const auto found = sets_.find(key);
+    return found == sets_.end() ? nullptr : &found->second;
 }
 
 Cell CellMap::at(Handle handle) const {
@@ -153,32 +206,31 @@ std::string_view CellMap::id_at(Handle handle) const {
 
 void CellMap::visit(std::string_view prefix, std::string_view start,
                     const std::function<bool(ByteView)>& visit) const {
-    for (auto at = by_id_.lower_bound(std::max(prefix, start)); at != by_id_.end(); ++at) {
+    for (auto at = present_.lower_bound(std::max(prefix, start)); at != present_.end(); ++at) {
         if (!id_at(*at).starts_with(prefix) || !visit(bytes_at(*at))) return;
     }
 }
 
-std::vector<CellMap::Handle> CellMap::ending(Stamp after, Stamp up_to,
-                                             std::size_t count_max) const {
-    std::vector<Handle> handles;
-    for (auto at = ends_.upper_bound({after, ~Handle{0}}); at != ends_.end(); ++at) {
-        if (at->first > up_to || handles.size() == count_max) break;
-        handles.push_back(at->second);
+std::vector<CellMap::End> CellMap::ending(End after, Stamp up_to, std::size_t count_max) const {
+    std::vector<End> ends;
+    for (auto at = ends_.upper_bound(after); at != ends_.end(); ++at) {
+        if (at->first > up_to || ends.size() == count_max) break;
+        ends.push_back(*at);
     }
-    return handles;
+    return ends;
 }
 
 std::optional<Stamp> CellMap::next_end(Stamp after) const {
-    const auto at = ends_.upper_bound({after, ~Handle{0}});
+    const auto at = ends_.upper_bound({after, kLastHandle});
     if (at == ends_.end()) return std::nullopt;
     return at->first;
 }
 
 void CellMap::check_invariants() const {
     tree_.check_invariants();
-    assert(tree_.count() == by_id_.size());
+    assert(tree_.count() == count());
     std::size_t bytes = 0;
-    for (const Handle handle : by_id_) bytes += slots_[handle].size;
+    for (const Slot& slot : slots_) bytes += slot.size;
     assert(bytes == bytes_);
 }
 

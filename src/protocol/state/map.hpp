@@ -51,6 +51,9 @@ struct StateEntry {
     std::uint64_t expires_ms = 0;       ///< Civil time; 0: never.
 };
 
+/// Refuses texts that cannot be elements of a set.
+Outcome<void> check_elements(const std::vector<std::string>& elements);
+
 /// The map that the members of an overlay share: each member can write, and each member holds
 /// all of it.
 ///
@@ -162,6 +165,8 @@ public:
     /// A comparison repeats requests after this time without a reply, at most `kAttempts` times.
     static constexpr Duration kPatience = std::chrono::milliseconds(250);
     static constexpr int kAttempts = 3;
+    /// Cells that one step of a long task changes: about a third of a millisecond.
+    static constexpr std::size_t kStepCells = 32;
     /// Two maps whose sizes differ by more than this and a twentieth do not compare ranges.
     static constexpr std::size_t kCopyCellsMin = 512;
 
@@ -187,17 +192,36 @@ public:
     Outcome<void> put_all(Moment moment,
                           const std::vector<std::pair<std::string, std::string>>& values);
     Outcome<Stamp> erase(Moment moment, std::string_view key, std::optional<Stamp> expected);
+    /// Removes up to kStepCells cells of a set that were changed at `up_to` or before, so that a
+    /// large set can be deleted in steps. `start`: empty, or what the last step returned. Returns
+    /// nothing at the end.
+    Outcome<std::optional<std::string>> shrink_set(Moment moment, std::string_view key, Stamp up_to,
+                                                   std::string_view start);
     /// Adds to a counter, which begins at 0.
     Outcome<StateEntry> count(Moment moment, std::string_view key, std::int64_t change);
     Outcome<StateEntry> change_set(Moment moment, std::string_view key,
                                    const std::vector<std::string>& added,
                                    const std::vector<std::string>& removed);
 
-    [[nodiscard]] std::optional<StateEntry> find(Moment moment, std::string_view key) const;
-    /// Entries above key `after`: at most `entries_max`, about `bytes_max` of keys and contents.
-    [[nodiscard]] std::vector<StateEntry> list(Moment moment, std::string_view prefix,
-                                               std::string_view after, std::size_t entries_max,
-                                               std::size_t bytes_max) const;
+    /// Refuses an entry that `load` would refuse, unless for lack of room.
+    Outcome<void> check_load(Moment moment, const StateEntry& entry) const;
+    /// Writes entries of a dump and sends them together. Values keep their end, and are left out if
+    /// it has passed. Counters are set, elements are added. Entries before a refused one stay
+    /// written; `loaded` is raised for each of them.
+    Outcome<void> load(Moment moment, const std::vector<StateEntry>& entries, std::size_t& loaded);
+
+    /// Of a set it lists the first `elements_max` elements above `elements_after`.
+    [[nodiscard]] std::optional<StateEntry> find(Moment moment, std::string_view key,
+                                                 std::size_t elements_max = kStateElementsMax,
+                                                 std::string_view elements_after = {}) const;
+    struct Page {
+        std::vector<StateEntry> entries;  ///< Can be empty before the end: values have expired.
+        std::string next;  ///< The `after` of the next page; empty: this is the last one.
+    };
+    /// Entries above key `after`. Reads at most `keys_max` keys and about `bytes_max`, both above
+    /// 0.
+    [[nodiscard]] Page list(Moment moment, std::string_view prefix, std::string_view after,
+                            std::size_t keys_max, std::size_t bytes_max) const;
 
     // -- Messages of other members --
 
@@ -227,7 +251,7 @@ public:
     void copy_ended(Moment moment, bool is_whole);
 
     /// Deletes all cells under `prefix` that were last changed before `before`, and refuses such
-    /// cells from now on.
+    /// cells from now on. In a large map `advance` continues it; `Reloaded` follows at its end.
     void wipe(Moment moment, std::string_view prefix, Stamp before);
 
     /// Sets the time between two comparisons.
@@ -257,11 +281,16 @@ private:
     };
     enum class Source : std::uint8_t { told, copy };
 
-    // map.cpp: writing and taking
+    // map_writes.cpp, map.cpp: writing and taking
     void observe(Moment moment);
-    Outcome<void> check_write(std::string_view key, CellKind kind,
+    Outcome<void> check_write(Moment moment, std::string_view key, CellKind kind,
                               std::optional<Stamp> expected) const;
     Outcome<void> write(Cell cell);
+    Outcome<void> write_tombstones(std::vector<Cell> cells, Stamp stamp);
+    Outcome<void> write_count(std::string_view key, std::int64_t change, Stamp stamp);
+    Outcome<void> write_elements(std::string_view key, const std::vector<std::string>& elements,
+                                 Stamp stamp);
+    Outcome<void> write_loaded(const StateEntry& entry);
     void told(const Cell& cell);
     void tell_spread();
     Outcome<StateEntry> entry_after(const Outcome<void>& written, std::string_view key,
@@ -288,6 +317,8 @@ private:
     void reset();
     void collect();
     void expire();
+    void sweep_wiped();
+    void continue_soon();
 
     MemberId self_;
     Duration interval_;
@@ -309,8 +340,11 @@ private:
     MemberId copying_from_ = kNobody;
     Instant copy_allowed_at_{};  ///< No new copy before this, after one failed.
     std::size_t fetching_ = 0;
-    Stamp expired_up_to_{};
-    Stamp life_began_{};  ///< Time of the first input.
+    CellMap::End expired_up_to_{};
+    std::optional<CellMap::Handle> sweep_at_;  ///< The next cell that a wipe looks at.
+    std::size_t swept_count_ = 0;
+    Instant next_step_ = kNever;  ///< Of a wipe, an expiry or a collection that is not complete.
+    Stamp life_began_{};          ///< Time of the first input.
     Stamp stored_synced_{};
     Instant upkeep_at_{};  ///< When the floor is checked next.
 

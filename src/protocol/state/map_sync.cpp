@@ -32,10 +32,11 @@ constexpr Duration kMapCatchUpPause = std::chrono::milliseconds(100);
 constexpr Duration kCopyRetry = std::chrono::seconds(5);
 /// How often the floor is checked.
 constexpr Duration kUpkeep = std::chrono::seconds(5);
-/// Dead cells removed at once.
-constexpr std::size_t kCollectMax = 4096;
-/// `synced` changes with every ping, but is written to disk only at this interval.
-constexpr std::uint64_t kStoreSyncedMs = 600'000;
+/// Between two steps of a long task: about as long as a step.
+constexpr Duration kStepPause = std::chrono::microseconds(250);
+/// `synced` changes with every ping. To spare the disk it is written at this interval, and when it
+/// passes the newest raise: only before that it shortens the time for which we may be away.
+constexpr std::uint64_t kStoreSyncedMs = 3'600'000;
 
 }  // namespace
 
@@ -59,14 +60,17 @@ void SharedMap::compare(Moment moment, MemberId peer, std::uint64_t summary) {
     if (summary == this->summary()) {
         const Stamp now = stamp_at(moment.unix_ms);
         floor_.note_synced(now);
-        if (summary != 0 && before(now, kStoreSyncedMs) > stored_synced_) {
+        const auto& raises = floor_.view().raises;
+        const bool has_passed_raise =
+            !raises.empty() && stored_synced_ < raises.back().at && raises.back().at <= now;
+        if (summary != 0 && (has_passed_raise || before(now, kStoreSyncedMs) > stored_synced_)) {
             stored_synced_ = now;
             is_meta_changed_ = true;
             settle();
         }
         return;
     }
-    const bool is_free = !exchange_ && copying_from_ == kNobody;
+    const bool is_free = !exchange_ && copying_from_ == kNobody && !sweep_at_;
     if (is_free && moment.now >= next_exchange_) begin(peer);
 }
 
@@ -285,7 +289,7 @@ void SharedMap::peer_left(MemberId peer) {
 
 /// False: no copy can begin now. The comparison continues, even if it costs more.
 bool SharedMap::want_copy(MemberId from) {
-    if (copying_from_ != kNobody || moment_.now < copy_allowed_at_) return false;
+    if (copying_from_ != kNobody || sweep_at_ || moment_.now < copy_allowed_at_) return false;
     ++counters_.copies;
     copying_from_ = from;
     outbox_.push(WantCopy{from});
@@ -339,9 +343,15 @@ void SharedMap::reset() {
     outbox_.push(Reloaded{Reloaded::Reason::reset, dropped});
 }
 
+void SharedMap::continue_soon() {
+    next_step_ = std::min(next_step_, moment_.now + kStepPause);
+}
+
 void SharedMap::collect() {
-    const Stamp floor = floor_.collected();
-    for (const CellMap::Handle handle : cells_.ending({}, floor, kCollectMax)) {
+    const auto ends =
+        cells_.ending({Stamp{}, CellMap::kLastHandle}, floor_.collected(), kStepCells);
+    if (ends.size() == kStepCells) continue_soon();
+    for (const auto& [end, handle] : ends) {
         std::string id = encode(cells_.at(handle).id);
         cells_.erase(id);
         unwritten_.push_back({std::move(id), std::nullopt});
@@ -352,13 +362,18 @@ void SharedMap::collect() {
 /// Reports expired entries as changed. Their cells stay, as tombstones do.
 void SharedMap::expire() {
     const Stamp now = stamp_at(moment_.unix_ms);
-    for (const CellMap::Handle handle :
-         cells_.ending(expired_up_to_, now, std::numeric_limits<std::size_t>::max())) {
+    constexpr std::size_t kAtOnce = 4 * kStepCells;  // They are only read.
+    const auto ends = cells_.ending(expired_up_to_, now, kAtOnce);
+    for (const auto& [end, handle] : ends) {
         const Cell cell = cells_.at(handle);
         const auto* value = std::get_if<ValueContent>(&cell.content);
         if (value != nullptr && value->expires_ms != 0) changed_.insert(cell.id.key);
     }
-    expired_up_to_ = std::max(expired_up_to_, now);
+    if (ends.size() == kAtOnce) {
+        expired_up_to_ = ends.back();
+        return continue_soon();
+    }
+    expired_up_to_ = std::max(expired_up_to_, CellMap::End{now, CellMap::kLastHandle});
 }
 
 void SharedMap::advance(Moment moment) {
@@ -371,6 +386,11 @@ void SharedMap::advance(Moment moment) {
             exchange_->ranges.ask_again();
             step();
         }
+    }
+    if (moment.now >= next_step_) {
+        next_step_ = kNever;
+        if (sweep_at_) sweep_wiped();
+        collect();
     }
     expire();
     if (moment.now >= upkeep_at_) {
@@ -389,11 +409,12 @@ void SharedMap::advance(Moment moment) {
 }
 
 Instant SharedMap::deadline() const {
-    Instant due = kNever;
-    if (exchange_) due = exchange_->quiet_at;
+    Instant due = next_step_;
+    if (exchange_) due = std::min(due, exchange_->quiet_at);
     if (cells_.count() == 0) return due;
     due = std::min(due, upkeep_at_);
-    if (const auto end = cells_.next_end(std::max(expired_up_to_, stamp_at(moment_.unix_ms)))) {
+    if (const auto end =
+            cells_.next_end(std::max(expired_up_to_.first, stamp_at(moment_.unix_ms)))) {
         const std::uint64_t left = milliseconds_of(*end) + 1 - moment_.unix_ms;
         if (left < 3'600'000) due = std::min(due, moment_.now + std::chrono::milliseconds(left));
     }

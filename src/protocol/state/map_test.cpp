@@ -223,7 +223,8 @@ TEST(SharedMap, lists_by_prefix_in_pages) {
     net.change_set(0, "a/2s", {"x", "y"}, {});
     const auto keys = [&](std::string_view prefix, std::string_view after, std::size_t most) {
         std::string all;
-        for (const auto& entry : net.map(0).list(net.moment(0), prefix, after, most, 1'000'000)) {
+        for (const auto& entry :
+             net.map(0).list(net.moment(0), prefix, after, most, 1'000'000).entries) {
             all += entry.key + " ";
         }
         return all;
@@ -255,6 +256,87 @@ TEST(SharedMap, a_wipe_drops_what_is_older_and_takes_it_from_nobody) {
     net.put(1, "bad/1", "written later");
     EXPECT_TRUE(net.converge(seconds(10)));
     EXPECT_EQ(net.value(2, "bad/1"), "written later");
+}
+
+TEST(SharedMap, a_page_skips_tombstones_and_continues_behind_expired_values) {
+    MapNetwork net(1, 17);
+    for (const char* key : {"a", "b", "e"}) net.put(0, key, "v");
+    for (const char* key : {"a", "b"}) net.erase(0, key);
+    for (const char* key : {"c", "d"}) net.put(0, key, "v", {1, std::nullopt});
+    net.run(MapNetwork::kStep);
+    const auto first = net.map(0).list(net.moment(0), "", "", 2, 1000);
+    EXPECT_TRUE(first.entries.empty());
+    EXPECT_EQ(first.next, "d");
+    EXPECT_EQ(net.map(0).list(net.moment(0), "", "", 2, 1).next, "c");
+    const auto last = net.map(0).list(net.moment(0), "", "d", 1, 1);
+    EXPECT_EQ(last.entries.size(), 1U);
+    EXPECT_EQ(last.next, "");
+}
+
+TEST(SharedMap, the_size_of_a_set_counts_each_element_once_whoever_adds_and_removes) {
+    MapNetwork net(3, 18);
+    for (int round = 0; round < 300; ++round) {
+        const auto element = [&] { return std::string(1 + net.random().below(4), 'e'); };
+        const std::string added = element();
+        net.change_set(net.random().below(3), "s", {added}, {element()});
+        if (round % 17 == 0) net.erase(1, "s");
+        if (round % 3 == 0) net.run(MapNetwork::kStep);
+        const StateEntry set = net.find(0, "s").value_or(StateEntry());
+        ASSERT_EQ(set.element_count, set.elements.size()) << round;
+    }
+}
+
+TEST(SharedMap, many_cells_expire_and_are_wiped_in_steps) {
+    MapNetwork net(1, 19);
+    for (int key = 0; key < 500; ++key) net.put(0, std::to_string(key), "v", {5, std::nullopt});
+    net.count(0, "hits", 7);
+    net.at(0).changed.clear();
+    net.run(MapNetwork::kStep);
+    EXPECT_LT(net.at(0).changed.size(), 500U);
+    EXPECT_LT(net.map(0).deadline(), net.moment(0).now + std::chrono::milliseconds(1));
+    net.run(seconds(1));
+    EXPECT_EQ(net.at(0).changed.size(), 500U);
+
+    net.map(0).wipe(net.moment(0), "", stamp_at(net.moment(0).unix_ms));
+    EXPECT_GT(net.map(0).cells().count(), 400U);
+    net.count(0, "hits", 1);
+    net.run(seconds(1));
+    EXPECT_EQ(net.at(0).disk.size(), 1U);
+    EXPECT_EQ(net.at(0).reloads, 1U);
+    EXPECT_EQ(net.find(0, "hits")->count, 1) << "a write during the wipe saves nothing older";
+}
+
+TEST(CellMap, a_full_map_takes_no_further_byte_but_every_deletion) {
+    CellMap cells([](ByteView bytes) { return test_hash({}, bytes); });
+    Cell cell{{"k", CellKind::counter, counter_part(MemberId(1), Stamp(1))},
+              Stamp(1),
+              CounterContent{1000, 0, 0, 0}};
+    const std::size_t size = encode(cell).size();
+    EXPECT_FALSE(cells.put(cell, size - 1));
+    EXPECT_TRUE(cells.put(cell, size));
+    cell.content = CounterContent{1000, 1000, 0, 0};
+    EXPECT_FALSE(cells.put(cell, size));
+    cell.content = CounterContent{1000, 0, 1000, 0};
+    EXPECT_TRUE(cells.put(cell, size));
+    EXPECT_GT(cells.bytes(), size);
+}
+
+// Each write costs the disk two blocks of 4 KiB, so these are a third of a megabyte.
+TEST(SharedMap, an_idle_map_writes_at_most_40_times_a_day) {
+    MapNetwork net(1, 20);
+    net.put(0, "k", "v");
+    SharedMap& map = net.map(0);
+    int writes = 0;
+    for (int minute = 0; minute < 24 * 60; ++minute) {
+        net.sleep(seconds(60));
+        map.compare(net.moment(0), MemberId(2), map.summary());
+        map.advance(net.moment(0));
+        while (const auto action = map.poll()) {
+            if (std::holds_alternative<SharedMap::Persist>(*action)) ++writes;
+        }
+    }
+    EXPECT_GE(writes, 24);
+    EXPECT_LE(writes, 40);
 }
 
 }  // namespace

@@ -12,6 +12,11 @@
 namespace grapevine::protocol {
 namespace {
 
+/// Sorts after all cells of this key or element, in whose ids a zero follows it.
+std::string id_after(std::string_view name) {
+    return std::string(name) + '\x01';
+}
+
 /// Combines the cells of one key, added one after the other, into its entry.
 ///
 /// A key can have cells of several kinds, if members without contact chose different ones. Users
@@ -20,21 +25,46 @@ class Entries {
 public:
     explicit Entries(std::uint64_t unix_ms) : unix_ms_(unix_ms) {}
 
-    void add(const Cell& cell) {
+    /// A cell of a value or a counter.
+    void add(Cell cell) {
         if (is_dead(cell, unix_ms_)) return;
         StateEntry& entry = kinds_[static_cast<std::size_t>(cell.id.kind) - 1];
         entry.kind = cell.id.kind;
         entry.version = std::max(entry.version, cell.stamp);
-        if (const auto* value = std::get_if<ValueContent>(&cell.content)) {
-            entry.value = value->bytes;
+        if (auto* value = std::get_if<ValueContent>(&cell.content)) {
+            entry.value = std::move(value->bytes);
             entry.writer = value->writer;
             entry.expires_ms = value->expires_ms;
         } else if (const auto* counter = std::get_if<CounterContent>(&cell.content)) {
             add_saturated(entry.count, counter->plus - counter->plus_gone, true);
             add_saturated(entry.count, counter->minus - counter->minus_gone, false);
-        } else {
-            add_element(entry, element_of(cell.id.part));
         }
+    }
+
+    /// Adds the set of `key`, which has one, without reading more than the listed elements. Returns
+    /// the bytes that it has read.
+    std::size_t add_set(const CellMap& cells, std::string_view key, std::size_t elements_max,
+                        std::string_view after) {
+        const CellMap::SetSummary* const set = cells.set_at(key);
+        assert(set != nullptr);
+        StateEntry& entry = kinds_.back();
+        entry.kind = CellKind::element;
+        entry.version = set->cells_by_stamp.rbegin()->first;
+        entry.element_count = set->element_count;
+        entry.elements.reserve(std::min(elements_max, set->element_count));
+        const std::string prefix = encode(CellId{std::string(key), CellKind::element, {}});
+        std::size_t bytes = 0;
+        cells.visit(prefix, prefix + id_after(after), [&](ByteView cell) {
+            if (entry.elements.size() == elements_max) return false;
+            bytes += cell.size();
+            const std::string_view element = element_of(encoded_id(cell).substr(prefix.size()));
+            // Several members may have added the same one.
+            if (entry.elements.empty() || entry.elements.back() != element) {
+                entry.elements.emplace_back(element);
+            }
+            return true;
+        });
+        return bytes;
     }
 
     /// Returns the entry of `key`, if users can see one, and prepares for the next key.
@@ -60,17 +90,8 @@ private:
         }
     }
 
-    /// Elements are added in order. Several members may have added the same one.
-    void add_element(StateEntry& entry, std::string_view element) {
-        if (entry.element_count > 0 && element == last_element_) return;
-        last_element_ = element;
-        ++entry.element_count;
-        if (entry.elements.size() < kStateElementsMax) entry.elements.emplace_back(element);
-    }
-
     std::uint64_t unix_ms_;
     std::array<StateEntry, 3> kinds_;
-    std::string last_element_;
 };
 
 std::string_view key_of(ByteView cell) {
@@ -78,46 +99,62 @@ std::string_view key_of(ByteView cell) {
     return id.substr(0, id.find('\0'));
 }
 
+/// These are the last cells of their key.
+bool is_of_set(ByteView cell) {
+    return static_cast<CellKind>(encoded_id(cell)[key_of(cell).size() + 1]) == CellKind::element;
+}
+
 }  // namespace
 
-std::optional<StateEntry> SharedMap::find(Moment moment, std::string_view key) const {
+std::optional<StateEntry> SharedMap::find(Moment moment, std::string_view key,
+                                          std::size_t elements_max,
+                                          std::string_view elements_after) const {
+    if (!is_state_key(key)) return std::nullopt;
     Entries entries(moment.unix_ms);
-    cells_.visit_key(key, [&](const Cell& cell) { entries.add(cell); });
+    cells_.visit(std::string(key) + '\0', {}, [&](ByteView cell) {
+        if (is_of_set(cell)) {
+            entries.add_set(cells_, key, elements_max, elements_after);
+            return false;
+        }
+        entries.add(decode_cell(cell).value());
+        return true;
+    });
     return entries.take(key);
 }
 
-std::vector<StateEntry> SharedMap::list(Moment moment, std::string_view prefix,
-                                        std::string_view after, std::size_t entries_max,
-                                        std::size_t bytes_max) const {
-    std::vector<StateEntry> found;
+SharedMap::Page SharedMap::list(Moment moment, std::string_view prefix, std::string_view after,
+                                std::size_t keys_max, std::size_t bytes_max) const {
+    assert(keys_max > 0 && bytes_max > 0);
+    Page page;
     Entries entries(moment.unix_ms);
-    std::string key;
+    std::string key(after);
+    std::size_t keys = 0;
     std::size_t bytes = 0;
     const auto close = [&] {
-        auto entry = key.empty() ? std::nullopt : entries.take(key);
-        if (entry) found.push_back(*std::move(entry));
+        if (auto entry = entries.take(key)) page.entries.push_back(*std::move(entry));
     };
-    // Start after all cells of `after`: in their ids, a zero follows the key.
-    const std::string start = after.empty() ? std::string() : std::string(after) + '\x01';
-    cells_.visit(prefix, start, [&](ByteView encoded) {
-        const std::string_view next = key_of(encoded);
-        if (next != key) {
-            close();
-            if (found.size() >= entries_max || bytes >= bytes_max) {
-                key.clear();
-                return false;
+    // The walk begins again behind each set.
+    for (bool is_at_set = true; std::exchange(is_at_set, false);) {
+        cells_.visit(prefix, id_after(key), [&](ByteView cell) {
+            if (key_of(cell) != key) {
+                if (keys == keys_max || bytes >= bytes_max) {
+                    page.next = key;
+                    return false;
+                }
+                close();
+                key = key_of(cell);
+                ++keys;
             }
-            key = next;
-        }
-        bytes += encoded.size();
-        const auto cell = decode_cell(encoded);
-        assert(cell);
-        entries.add(*cell);
-        return true;
-    });
+            is_at_set = is_of_set(cell);
+            if (is_at_set) return false;
+            bytes += cell.size();
+            entries.add(decode_cell(cell).value());
+            return true;
+        });
+        if (is_at_set) bytes += entries.add_set(cells_, key, kStateElementsMax, {});
+    }
     close();
-    if (found.size() > entries_max) found.resize(entries_max);
-    return found;
+    return page;
 }
 
 }  // namespace grapevine::protocol

@@ -1,0 +1,78 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "base/error.hpp"
+#include "daemon/limits.hpp"
+#include "runtime/loop.hpp"
+
+namespace grapevine::daemon {
+
+/// Runs requests that are too large for one turn of an overlay's thread, a step at a time.
+/// Datagrams, timers and other requests are served between two steps. The first kLongTasksMax take
+/// turns; the others wait, so that their partial answers take no memory. Lives on the thread of its
+/// loop.
+class LongTasks {
+public:
+    enum class Progress : std::uint8_t { more, done };
+    /// Works for a fraction of a millisecond. A refusal ends the task.
+    using Step = std::move_only_function<Outcome<Progress>()>;
+    using Done = std::move_only_function<void(Outcome<void>)>;
+
+    explicit LongTasks(runtime::Loop& loop) : loop_(loop) {}
+    /// Refuses the tasks that are left.
+    ~LongTasks() {
+        *self_ = nullptr;
+        for (Task& task : tasks_) {
+            task.done(std::unexpected(Refusal{Refusal::Code::unavailable,
+                                              "the overlay ended before the request was complete",
+                                              "ask again when it is running", "overlay"}));
+        }
+    }
+    LongTasks(const LongTasks&) = delete;
+    LongTasks& operator=(const LongTasks&) = delete;
+
+    /// Takes the first step within this call. Calls `done` once.
+    void run(Step step, Done done) { advance({std::move(step), std::move(done)}, tasks_.size()); }
+
+private:
+    struct Task {
+        Step step;
+        Done done;
+    };
+
+    void advance(Task task, std::size_t next_place) {
+        const auto progress = task.step();
+        if (!progress) {
+            task.done(std::unexpected(progress.error()));
+        } else if (*progress == Progress::done) {
+            task.done({});
+        } else {
+            tasks_.insert(tasks_.begin() + static_cast<std::ptrdiff_t>(next_place),
+                          std::move(task));
+        }
+        if (tasks_.empty() || std::exchange(is_posted_, true)) return;
+        loop_.post_yielding([self = self_] {
+            if (*self != nullptr) (*self)->advance_first();
+        });
+    }
+
+    void advance_first() {
+        is_posted_ = false;
+        Task task = std::move(tasks_.front());
+        tasks_.pop_front();
+        advance(std::move(task), std::min(tasks_.size(), kLongTasksMax - 1));
+    }
+
+    runtime::Loop& loop_;
+    std::deque<Task> tasks_;
+    bool is_posted_ = false;
+    std::shared_ptr<LongTasks*> self_ = std::make_shared<LongTasks*>(this);
+};
+
+}  // namespace grapevine::daemon
