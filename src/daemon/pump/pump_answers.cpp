@@ -15,7 +15,7 @@
 namespace grapevine::daemon {
 namespace {
 
-/// Rows about members that one step makes: about a fifth of a millisecond.
+/// Rows about members that one step makes, to stay below a millisecond.
 constexpr std::size_t kMemberStepRows = 128;
 
 std::int64_t milliseconds(Duration duration) {

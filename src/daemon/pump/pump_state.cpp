@@ -17,7 +17,7 @@ namespace grapevine::daemon {
 namespace {
 
 constexpr std::size_t kListBytesMax = 1024 * 1024;
-/// What one step reads: about a fifth of a millisecond.
+/// What one step reads, to stay below a millisecond.
 constexpr std::size_t kReadStepKeys = 128;
 constexpr std::size_t kReadStepBytes = 32 * 1024;
 constexpr std::size_t kStepCells = protocol::SharedMap::kStepCells;

@@ -165,7 +165,7 @@ public:
     /// A comparison repeats requests after this time without a reply, at most `kAttempts` times.
     static constexpr Duration kPatience = std::chrono::milliseconds(250);
     static constexpr int kAttempts = 3;
-    /// Cells that one step of a long task changes: about a third of a millisecond.
+    /// Cells that one step of a long task changes, to stay below a millisecond.
     static constexpr std::size_t kStepCells = 32;
     /// Two maps whose sizes differ by more than this and a twentieth do not compare ranges.
     static constexpr std::size_t kCopyCellsMin = 512;
