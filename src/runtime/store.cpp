@@ -108,10 +108,22 @@ Refusal refuse_damaged(const fs::path& file, std::string_view reason) {
             ""};
 }
 
+/// After a failed commit only the file of the log knows what the system answered.
+int system_error_of(sqlite3* database, int code) {
+    int number = sqlite3_system_errno(database);
+    if (number != 0 || code != SQLITE_IOERR) return number;
+    sqlite3_file* journal = nullptr;
+    sqlite3_file_control(database, "main", SQLITE_FCNTL_JOURNAL_POINTER, &journal);
+    if (journal != nullptr && journal->pMethods != nullptr) {
+        journal->pMethods->xFileControl(journal, SQLITE_FCNTL_LAST_ERRNO, &number);
+    }
+    return number;
+}
+
 // The error of SQLite for people.
 Refusal refuse(sqlite3* database, const fs::path& file) {
     const int code = sqlite3_errcode(database) & 0xff;
-    const int error_number = sqlite3_system_errno(database);
+    const int error_number = system_error_of(database, code);
     const bool is_disk_full = error_number == ENOSPC || error_number == EDQUOT;
     if (code == SQLITE_FULL || (code == SQLITE_IOERR && is_disk_full)) {
         return {Refusal::Code::unavailable,
