@@ -425,9 +425,10 @@ void warn_of_readable_secrets(Config& config) {
             return spec.keys || spec.client_key || spec.gossiperl;
         });
     std::error_code error;
-    const fs::perms mode = fs::status(config.config_file, error).permissions();
-    const bool is_open = (mode & fs::perms::others_read) != fs::perms::none;
-    if (error || !has_keys || !is_open) return;
+    const fs::file_status file = fs::status(config.config_file, error);
+    const bool is_open = (file.permissions() & fs::perms::others_read) != fs::perms::none;
+    // The advice would do harm for /dev/null.
+    if (!fs::is_regular_file(file) || !has_keys || !is_open) return;
     config.warnings.push_back(
         fmt::format("{} may contain overlay keys, and every user of this host can read it; "
                     "chmod 600 {}",
