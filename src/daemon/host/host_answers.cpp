@@ -167,7 +167,6 @@ void Host::keep_services(const std::string& name) {
     if (entry.services || is_gossiperl(entry.spec)) return;
     entry.services =
         std::make_shared<ServiceKeeper>(loop_, *this, store_, prober_, name, entry.log);
-    if (!config_.consul.bind.empty() || !config_.dns.bind.empty()) entry.services->follow_hosts();
     set_service_files(name);
 }
 

@@ -70,10 +70,8 @@ void ServiceDirectory::start(const control::OverlayView& overlay, std::function<
     catalogue_.set_self(self_id_);
     if (!overlay.advertise.empty()) own_address_ = address_of(overlay.advertise.front());
     loaded_ = std::move(loaded);
-    if (settling_) {
-        settling_ = {.started_at = loop_.now(), .has_seeds = !overlay.seeds.empty()};
-        read_members();
-    }
+    if (settling_) settling_ = {.started_at = loop_.now(), .has_seeds = !overlay.seeds.empty()};
+    read_members();
     read({});
 }
 

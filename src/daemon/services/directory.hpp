@@ -30,9 +30,6 @@ public:
                      std::shared_ptr<client::EventLog> log);
     ~ServiceDirectory() override;
 
-    /// Follows the members even without services, as `ServiceLookup` needs it. Before `start`.
-    void follow_hosts() { settling_.emplace(); }
-
     /// The overlay runs (again). `loaded` is called when all is read.
     void start(const control::OverlayView& overlay, std::function<void()> loaded);
 
@@ -97,9 +94,8 @@ private:
     std::string own_address_;
     std::function<void()> on_own_entry_;
     std::function<void()> loaded_;
-    /// Members are followed from the first service on, so that overlays without any pay nothing.
     bool are_members_followed_ = false;
-    std::optional<service::Settling> settling_;  ///< Until it is over.
+    std::optional<service::Settling> settling_{std::in_place};  ///< Until it is over.
     std::uint64_t reported_index_ = 0;
     std::uint64_t reading_ = 0;  ///< Number of the reading that counts.
     bool is_reading_ = false;

@@ -35,8 +35,6 @@ public:
                   std::string overlay, std::shared_ptr<client::EventLog> log);
     ~ServiceKeeper() override;
 
-    /// For DNS and Consul's API, which also answer for hosts without services. Before `start`.
-    void follow_hosts() { directory_.follow_hosts(); }
     /// The overlay runs (again).
     void start(const control::OverlayView& overlay);
     /// The daemon will end now and be started again: other hosts keep our services meanwhile. What
