@@ -13,8 +13,8 @@ namespace {
 
 using testing::kBudget;
 using testing::make_pair;
-using testing::Network;
 using testing::Pair;
+using testing::RangeNetwork;
 using testing::run;
 using testing::sample_item;
 using testing::stamp_at;
@@ -71,7 +71,7 @@ TEST(RangeSync, finds_exactly_what_differs) {
     ::grapevine::testing::for_each_seed(150, [](std::uint64_t seed) {
         Random random(seed);
         Pair pair = random_pair(random, random.below(4000), random.unit());
-        Network network;
+        RangeNetwork network;
         network.window = random.chance(0.5) ? 1 + random.below(3) : kStateExchangeSectionsMax;
         RangeExchange exchange(7);
         const auto traffic = run(exchange, pair.asker, pair.answerer, random, network);
@@ -88,7 +88,7 @@ TEST(RangeSync, finds_exactly_what_differs_when_sections_are_lost_and_asked_agai
     ::grapevine::testing::for_each_seed(100, [](std::uint64_t seed) {
         Random random(seed);
         Pair pair = random_pair(random, random.below(4000), random.unit());
-        const Network network{1 + random.below(8), 0.3, true};
+        const RangeNetwork network{1 + random.below(8), 0.3, true};
         RangeExchange exchange(7);
         run(exchange, pair.asker, pair.answerer, random, network);
         EXPECT_EQ(take(exchange, pair.answerer), pair.truth);

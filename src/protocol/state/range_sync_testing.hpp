@@ -44,7 +44,7 @@ inline wire::StateRanges travel(const wire::StateRanges& section, std::size_t& b
     return arrived;
 }
 
-struct Network {
+struct RangeNetwork {
     std::size_t window = kStateExchangeSectionsMax;  ///< Requests that are sent together.
     double loss = 0;
     bool asks_again = true;  ///< Repeats requests that were lost.
@@ -52,7 +52,7 @@ struct Network {
 
 /// Drives `exchange` until it is done, or until nothing more is asked.
 inline Traffic run(RangeExchange& exchange, const RangeTree& asker, const RangeTree& answerer,
-                   Random& random, const Network& network = {}) {
+                   Random& random, const RangeNetwork& network = {}) {
     Traffic traffic;
     while (!exchange.is_done()) {
         std::vector<wire::StateRanges> replies;
