@@ -11,6 +11,7 @@
 #include "api/schema.hpp"
 #include "base/bytes.hpp"
 #include "base/error.hpp"
+#include "base/size.hpp"
 #include "control/operator.hpp"
 
 namespace grapevine::api {
@@ -124,11 +125,11 @@ private:
         } else if constexpr (std::floating_point<T>) {
             return reader_->number(key, rules.min, rules.max);
         } else if constexpr (kIsMap<T>) {
-            return reader_->labels(key, max);
+            return reader_->labels(key, to_size(max));
         } else if constexpr (std::same_as<T, std::vector<control::SqlValue>>) {
-            return reader_->values(key, max);
+            return reader_->values(key, to_size(max));
         } else if constexpr (std::same_as<T, std::vector<std::uint64_t>>) {
-            return reader_->wholes(key, max, max);
+            return reader_->wholes(key, to_size(max), max);
         } else {
             return texts(key, rules);
         }

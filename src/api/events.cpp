@@ -14,6 +14,7 @@
 #include "api/socket_session.hpp"
 #include "api/text.hpp"
 #include "base/limits.hpp"
+#include "base/size.hpp"
 
 // Publishing, following and tracing events.
 namespace grapevine::api {
@@ -239,7 +240,7 @@ Wanted wanted(const Request& request) {
 void reply_page(const Call& call, Feed feed) {
     const auto limit = call.query_number("limit");
     if (!limit) return call.refuse(limit.error());
-    const auto items = feed.read(limit->value_or(kPageItemsDefault), kPageBytesMax);
+    const auto items = feed.read(to_size(limit->value_or(kPageItemsDefault)), kPageBytesMax);
     call.reply(encode_page(items, feed.cursor()));
 }
 

@@ -11,6 +11,7 @@
 #include "api/service.hpp"
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
+#include "base/size.hpp"
 #include "control/member_filter.hpp"
 #include "control/owners.hpp"
 
@@ -184,7 +185,7 @@ Outcome<MemberFilter> parse_member_filter(const Call& call) {
         }
         filter.is_by_rtt = *sort == "rtt";
     }
-    filter.limit = GV_TRY(call.query_number("limit")).value_or(kMembersMax);
+    filter.limit = to_size(GV_TRY(call.query_number("limit")).value_or(kMembersMax));
     return filter;
 }
 
@@ -232,7 +233,7 @@ void handle_owners(Service& service, const CallPointer& call) {
     if (!key) return call->refuse(missing("key", "\"sensor-7\"").error());
     const auto count = call->query_number("n");
     if (!count) return call->refuse(count.error());
-    const control::OwnersQuestion question{*key, count->value_or(1),
+    const control::OwnersQuestion question{*key, to_size(count->value_or(1)),
                                            call->query_value("spread").value_or("")};
     if (const auto name = call->query_value("service")) {
         const auto services = services_of(service, *call);

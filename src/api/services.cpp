@@ -8,6 +8,7 @@
 #include "api/routes.hpp"
 #include "api/text.hpp"
 #include "base/nearest.hpp"
+#include "base/size.hpp"
 
 // Services of an overlay: what runs where, and whether it works.
 namespace grapevine::api {
@@ -124,7 +125,7 @@ Outcome<InstanceFilter> read_filter(const Call& call) {
         }
         filter.labels.emplace_back(label.substr(0, equals), label.substr(equals + 1));
     }
-    filter.limit = GV_TRY(call.query_number("limit")).value_or(SIZE_MAX);
+    filter.limit = to_size(GV_TRY(call.query_number("limit")).value_or(SIZE_MAX));
     const auto near = call.query_value("near");
     filter.is_near = near && *near != "0" && *near != "false";
     return filter;

@@ -11,6 +11,7 @@
 #include "api/service.hpp"
 #include "api/text.hpp"
 #include "base/limits.hpp"
+#include "base/size.hpp"
 
 // The map that all members of an overlay share.
 namespace grapevine::api {
@@ -244,7 +245,7 @@ void handle_list_state(Service& service, const CallPointer& call) {
     ask(service, call,
         [list = control::ListState{call->query_value("prefix").value_or(""),
                                    call->query_value("after").value_or(""),
-                                   limit->value_or(kLimitDefault)}](
+                                   to_size(limit->value_or(kLimitDefault))}](
             control::NativeOverlay& overlay, control::Reply<control::StatePage> reply) {
             overlay.list_state(list, std::move(reply));
         });

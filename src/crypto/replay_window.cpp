@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "base/mutant.hpp"
+#include "base/size.hpp"
 
 namespace grapevine::crypto {
 
@@ -22,7 +23,7 @@ void ReplayWindow::commit(std::uint64_t counter) {
         const std::uint64_t front = next_ == 0 ? 0 : (next_ - 1) / 64;
         const std::uint64_t steps = std::min<std::uint64_t>(counter / 64 - front, kWords);
         for (std::uint64_t step = 0; step < steps; ++step)
-            seen_[(counter / 64 - step) % kWords] = 0;
+            seen_[to_size((counter / 64 - step) % kWords)] = 0;
         next_ = counter + 1;
     }
     seen_[word_of(counter)] |= bit_of(counter);

@@ -3,6 +3,8 @@
 #include <array>
 #include <cstdint>
 
+#include "base/size.hpp"
+
 namespace grapevine::crypto {
 
 /// Remembers the received counters of one sender, so that repeated datagrams are refused: a sliding
@@ -40,7 +42,7 @@ private:
     /// One word more than the window has: the newest word is only partly above the window's end.
     static constexpr std::size_t kWords = kWindow / 64 + 1;
 
-    static std::size_t word_of(std::uint64_t counter) { return (counter / 64) % kWords; }
+    static std::size_t word_of(std::uint64_t counter) { return to_size((counter / 64) % kWords); }
     static std::uint64_t bit_of(std::uint64_t counter) { return std::uint64_t{1} << counter % 64; }
 
     std::uint64_t next_ = 0;

@@ -17,6 +17,7 @@
 
 #include "api/api.hpp"
 #include "api/token_book.hpp"
+#include "base/size.hpp"
 #include "crypto/hash.hpp"
 #include "daemon/consul_listener.hpp"
 #include "daemon/dns_listener.hpp"
@@ -60,7 +61,7 @@ std::size_t connections_within_limits(std::size_t wanted) {
     ::getrlimit(RLIMIT_NOFILE, &limit);
     const rlimit raised{limit.rlim_max, limit.rlim_max};
     if (::setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
-    const std::size_t files = limit.rlim_cur;
+    const std::size_t files = to_size(limit.rlim_cur);
     const std::size_t possible = files - std::min(files / 2, kOpenFilesReserved);
     if (possible >= wanted) return wanted;
     runtime::log::info("http", "{} connections are possible, not {}: the limit is {} open files",

@@ -5,6 +5,7 @@
 
 #include "base/checksum.hpp"
 #include "base/endpoint.hpp"
+#include "base/size.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 
@@ -34,7 +35,7 @@ public:
     [[nodiscard]] bool admit(Instant now, const Endpoint& from, bool is_at_home) {
         if (is_at_home && known_.take(now)) return true;
         const std::uint64_t place = mix64(network_of(from) ^ secret_) % networks_.size();
-        return networks_[place].take(now) && all_.take(now);
+        return networks_[to_size(place)].take(now) && all_.take(now);
     }
 
 private:

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/size.hpp"
 
 namespace grapevine::protocol {
 
@@ -95,7 +96,7 @@ private:
     }
     /// Fibonacci hashing, because ids of tests are 1, 2, 3. Other ids are already hashes.
     [[nodiscard]] std::size_t home_of(MemberId member) const {
-        return (member.value() * 0x9e3779b97f4a7c15ULL >> 20) & (slots_.size() - 1);
+        return to_size((member.value() * 0x9e3779b97f4a7c15ULL >> 20) & (slots_.size() - 1));
     }
     /// The slot that contains the position of `member`, or would contain it.
     [[nodiscard]] std::size_t slot_of(MemberId member) const {

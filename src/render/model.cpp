@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/size.hpp"
 #include "render/mutant.hpp"
 #include "render/numbers.hpp"
 
@@ -82,7 +83,7 @@ json::array in_slots(const Selection& read, json::array list, json::value& saved
     json::array slots(size);
     for (json::value& row : list) {
         const json::value* place = places.if_contains(id_of(read.kind, row));
-        if (place != nullptr) slots[place->get_uint64()].swap(row);
+        if (place != nullptr) slots[to_size(place->get_uint64())].swap(row);
     }
     std::size_t next = 0;
     for (json::value& row : list) {

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
+#include "base/size.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::runtime {
@@ -94,7 +95,7 @@ Outcome<std::optional<ForeignFile>> read_foreign_file(const fs::path& path, std:
             fmt::format("{} is not a regular file of at most {} bytes", path.string(), bytes_max),
             "check that this is the file you meant");
     }
-    std::string content(status.st_size, '\0');
+    std::string content(to_size(status.st_size), '\0');
     for (std::size_t done = 0; done < content.size();) {
         const ssize_t count = ::read(file.value(), &content[done], content.size() - done);
         if (count < 0 && errno != EINTR) return cannot("read", path);
@@ -128,7 +129,7 @@ Outcome<void> overwrite_file(const fs::path& path, std::string_view content,
     if (!file.is_open() || ::fstat(file.value(), &status) != 0) return cannot("write", path);
     GV_TRY_VOID(set_rights(file.value(), rights, path));
     std::string padded(content);
-    padded.resize(std::max<std::size_t>(content.size(), status.st_size), '\n');
+    padded.resize(std::max<std::size_t>(content.size(), to_size(status.st_size)), '\n');
     if (write_from_start(file.value(), padded) && ::ftruncate(file.value(), content.size()) == 0 &&
         ::fsync(file.value()) == 0) {
         return {};

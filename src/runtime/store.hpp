@@ -61,7 +61,7 @@ public:
     /// Ordered by key, byte by byte: at most `count_max`, beginning with the key `from`.
     [[nodiscard]] Outcome<std::vector<StoreEntry>> list(
         std::string_view bucket, std::string_view from = {},
-        std::size_t count_max = std::numeric_limits<std::int64_t>::max()) const;
+        std::size_t count_max = std::numeric_limits<std::ptrdiff_t>::max()) const;
 
     /// If it refuses (disk full, input or output error), nothing of it has happened, and a later
     /// call may succeed. Without writes it does nothing.

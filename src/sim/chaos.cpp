@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/core.h>
 
+#include "base/size.hpp"
 #include "sim/dice.hpp"
 
 using namespace std::chrono_literals;
@@ -109,7 +110,8 @@ void Chaos::execute(Fault fault) {
             return;
         case Fault::publish:
             for (std::uint64_t i = 1 + random_.below(5); i > 0 && world_.is_member(host); --i) {
-                static_cast<void>(world_.publish(host, "chaos", Bytes(random_.below(3000), 0x42)));
+                static_cast<void>(
+                    world_.publish(host, "chaos", Bytes(to_size(random_.below(3000)), 0x42)));
             }
             return;
         case Fault::set_record:
@@ -129,14 +131,14 @@ void Chaos::weather() {
     if (random_.chance(0.3)) config.duplicate = 0.2 * random_.unit();
     if (random_.chance(0.3)) config.corrupt = 0.05 * random_.unit();
     if (random_.chance(0.3)) config.delay_mean = between(random_, 0ms, 200ms);
-    if (random_.chance(0.2)) config.link_capacity = 1 + random_.below(20);
+    if (random_.chance(0.2)) config.link_capacity = 1 + to_size(random_.below(20));
     world_.network().configure(config);
 }
 
 /// Random bytes from outside, and damaged copies of datagrams of members.
 void Chaos::garbage() {
     for (int i = 0; i < 20; ++i) {
-        Bytes bytes(random_.below(1400));
+        Bytes bytes(to_size(random_.below(1400)));
         for (std::uint8_t& byte : bytes) byte = static_cast<std::uint8_t>(random_.next() >> 56U);
         const auto& recorded = world_.network().recorded();
         if (!recorded.empty() && random_.chance(0.5)) {

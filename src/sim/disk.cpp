@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/size.hpp"
+
 namespace grapevine::sim {
 
 void Disk::write(Image& image, const storage::Write& write) {
@@ -40,9 +42,9 @@ void Disk::crash(Crash crash, Random& random) {
     const bool is_torn = crash == Crash::torn && !pending_.empty();
     const std::uint64_t survivors = random.below(pending_.size() + (is_torn ? 0 : 1));
     for (std::uint64_t i = 0; i < survivors; ++i) {
-        for (const storage::Write& each : pending_[i].writes) write(durable_, each);
+        for (const storage::Write& each : pending_[to_size(i)].writes) write(durable_, each);
     }
-    if (is_torn) write_part(pending_[survivors], random);
+    if (is_torn) write_part(pending_[to_size(survivors)], random);
     pending_.clear();
     current_ = durable_;
 }
@@ -51,13 +53,13 @@ void Disk::crash(Crash crash, Random& random) {
 void Disk::write_part(const storage::Batch& batch, Random& random) {
     const std::uint64_t written = batch.writes.empty() ? 0 : 1 + random.below(batch.writes.size());
     for (std::uint64_t i = 0; i < written; ++i) {
-        storage::Write each = batch.writes[i];
+        storage::Write each = batch.writes[to_size(i)];
         if (i + 1 == written && each.value && !each.value->empty()) {
             if (random.chance(0.5)) {
                 each.value->resize(random.below(each.value->size()));
             } else {
                 const std::uint64_t bit = random.below(each.value->size() * 8);
-                (*each.value)[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+                (*each.value)[to_size(bit / 8)] ^= static_cast<std::uint8_t>(1U << (bit % 8));
             }
         }
         write(durable_, each);

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "base/size.hpp"
 #include "sim/dice.hpp"
 
 namespace grapevine::sim {
@@ -87,7 +88,7 @@ void Network::damage(Bytes& bytes) {
     const std::uint64_t flips = 1 + random_.below(4);
     for (std::uint64_t i = 0; i < flips; ++i) {
         const std::uint64_t bit = random_.below(bytes.size() * 8);
-        bytes[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+        bytes[to_size(bit / 8)] ^= static_cast<std::uint8_t>(1U << (bit % 8));
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/size.hpp"
 #include "sim/world.hpp"
 
 namespace grapevine::sim {
@@ -64,7 +65,7 @@ void Statistics::delivered(HostIndex host, const protocol::Event& event) {
     // A host gets its own event within the call that publishes it, so there is no time to measure.
     if (event.stream.publisher == world_.member_of(host)) return;
     if (published == published_.end() || published->second.size() < event.sequence.value()) return;
-    const Duration late = world_.now() - published->second[event.sequence.value() - 1];
+    const Duration late = world_.now() - published->second[to_size(event.sequence.value() - 1)];
     latencies_us_.push_back(static_cast<std::uint32_t>(late / std::chrono::microseconds(1)));
 }
 
@@ -138,7 +139,7 @@ std::vector<Detection> Statistics::detections() const {
 void Statistics::published(HostIndex host, EventSequence sequence) {
     const wire::StreamId stream{world_.member_of(host), world_.epoch_of(host)};
     std::vector<Moment>& moments = published_[stream];
-    moments.resize(sequence.value(), world_.now());
+    moments.resize(to_size(sequence.value()), world_.now());
     ++published_count_;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/checksum.hpp"
 #include "base/math.hpp"
+#include "base/size.hpp"
 
 namespace grapevine::sql {
 namespace {
@@ -41,7 +42,7 @@ double tau(double x) {
 }  // namespace
 
 void HyperLogLog::add(std::uint64_t hash) {
-    const std::size_t index = hash >> (64 - kIndexBits);
+    const std::size_t index = to_size(hash >> (64 - kIndexBits));
     // A one behind the last bit ends the row.
     const std::uint64_t rest = (hash << kIndexBits) | (std::uint64_t{1} << (kIndexBits - 1));
     const auto rank = static_cast<std::uint8_t>(std::countl_zero(rest) + 1);

@@ -7,6 +7,8 @@
 #include <sqlite3.h>
 #include <string_view>
 
+#include "base/size.hpp"
+
 // What our functions of SQL share.
 namespace grapevine::sql {
 
@@ -70,7 +72,7 @@ struct CountedArray {
         }
         items[count++] = item;
     }
-    [[nodiscard]] std::span<Item> all() const { return {items, count}; }
+    [[nodiscard]] std::span<Item> all() const { return {items, to_size(count)}; }
     void free() {
         sqlite3_free(items);
         *this = {};

@@ -5,6 +5,7 @@
 #include <thread>
 #include <unistd.h>
 
+#include "base/size.hpp"
 #include "cli/command.hpp"
 #include "cli/demo_cluster.hpp"
 #include "cli/demo_traffic.hpp"
@@ -343,7 +344,7 @@ private:
 
 Attempt<void> Demo::run() {
     catch_signals();
-    const auto cluster = GV_TRY(DemoCluster::make(*members, *profile));
+    const auto cluster = GV_TRY(DemoCluster::make(to_size(*members), *profile));
     Story story(*this, *cluster);
     const auto told = story.tell();
     story.finish();

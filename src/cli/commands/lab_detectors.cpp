@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/size.hpp"
 #include "cli/command.hpp"
 #include "sim/detector_lab.hpp"
 
@@ -96,8 +97,8 @@ struct LabDetectors : JsonCommand {
 
     Attempt<void> run() override {
         sim::DetectorLab lab;
-        lab.members = *members;
-        lab.crashes = *crashes;
+        lab.members = to_size(*members);
+        lab.crashes = to_size(*crashes);
         lab.seed = *seed;
         lab.profile = protocol::parse_profile(*profile).value();
         lab.calm = duration_of(*calm_seconds);

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/nearest.hpp"
+#include "base/size.hpp"
 #include "daemon/settings/config_keys.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -92,7 +93,7 @@ std::string live_value_text(std::uint8_t id, std::uint64_t value) {
     const LiveSetting* setting = overlay::find_live_setting(id);
     if (setting == nullptr || value > setting->max) return fmt::format("{}", value);
     const Key& key = key_of(*setting);
-    return key.type == KeyType::choice ? std::string(key.choices[value])
+    return key.type == KeyType::choice ? std::string(key.choices[to_size(value)])
                                        : number_text(key, static_cast<std::int64_t>(value));
 }
 

@@ -146,7 +146,7 @@ bool SharedMap::agree(MemberId from, const wire::StateHello& theirs) {
         adopt_salt(theirs.salt);
     }
     const std::size_t ours = cells_.count();
-    if (theirs.cells > ours + std::max(kCopyCellsMin, theirs.cells / 20)) {
+    if (theirs.cells > ours + std::max<std::uint64_t>(kCopyCellsMin, theirs.cells / 20)) {
         (void)want_copy(from);
     }
     return true;

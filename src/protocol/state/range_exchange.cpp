@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/math.hpp"
+#include "base/size.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/state/range_cutter.hpp"
@@ -40,7 +41,7 @@ std::vector<RangeExchange::Turn> RangeExchange::newest(const RangeTree& tree,
 
 std::vector<StateRanges> RangeExchange::next(const RangeTree& tree, std::size_t budget_bytes,
                                              std::size_t sections_max) {
-    const std::size_t left = kStateExchangeSectionsMax - counters_.sections_sent;
+    const std::size_t left = kStateExchangeSectionsMax - to_size(counters_.sections_sent);
     if (left == 0 && !todo_.empty()) {
         is_cut_ = true;
         todo_.clear();

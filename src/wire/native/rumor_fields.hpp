@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/limits.hpp"
+#include "base/size.hpp"
 #include "wire/limits.hpp"
 #include "wire/native/member_fields.hpp"
 
@@ -39,7 +40,7 @@ void fields(auto& coder, Of<StateItem> auto& item) {
     std::uint64_t mark = item.is_tombstone ? 0 : item.value.size() + 1;
     coder.varint("state_item.value", mark, kRecordValueBytesMax + 1);
     coder.store(item.is_tombstone, mark == 0);
-    coder.bytes("state_item.value", item.value, mark == 0 ? 0 : mark - 1);
+    coder.bytes("state_item.value", item.value, mark == 0 ? 0 : to_size(mark - 1));
 }
 
 void fields(auto& coder, Of<StateDelta> auto& delta) {
