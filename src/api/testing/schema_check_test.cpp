@@ -115,8 +115,10 @@ std::string violation(std::string_view text, std::string_view schema) {
 
 std::string violation(std::string_view text, SchemaSource schema) {
     Schemas unused;
-    const std::string reference(schema(unused).at("$ref").as_string());
-    return violation(text, std::string_view(reference).substr(reference.rfind('/') + 1));
+    json::error_code error;
+    const json::value value = json::parse(std::string(text), error);
+    if (error) return "not JSON: " + std::string(text);
+    return check(value, schema(unused), "$");
 }
 
 }  // namespace grapevine::api::testing
