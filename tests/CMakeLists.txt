@@ -50,13 +50,16 @@ if(TARGET grapevine)
       set(when CONFIGURATIONS soak)
       set(labels soak)
     endif()
+    if(name MATCHES "^test_(kill9|power_cut)$")
+      list(APPEND labels soak)
+    endif()
     # Daemons wait more than they work, but for those whose times are judged.
     set(alone FALSE)
     if(name MATCHES "^test_(answers|config|demo|flood|keys|upgrade)$")
       set(alone TRUE)
     endif()
     add_test(NAME system/${name} COMMAND python3 ${script} ${when})
-    set_tests_properties(system/${name} PROPERTIES LABELS ${labels} RUN_SERIAL ${alone} ENVIRONMENT
+    set_tests_properties(system/${name} PROPERTIES LABELS "${labels}" RUN_SERIAL ${alone} ENVIRONMENT
       "GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine;PYTHONDONTWRITEBYTECODE=1"
       SKIP_RETURN_CODE 77)
   endforeach()
