@@ -144,8 +144,8 @@ test("the death of a host is the end of its services", async () => {
 });
 
 test("the overview shows earlier and new reconfigurations", async () => {
-  const announce = (action: string) => beta.ask("POST", "/v1/overlays/demo/events", {
-    topic: "render.template.web", payload: JSON.stringify({ host: "beta", action, cause: kOddText }),
+  const announce = (action: string) => alpha.ask("POST", "/v1/overlays/demo/events", {
+    topic: "render.template.web", payload: JSON.stringify({ host: "alpha", action, cause: kOddText }),
   });
   await announce("wrote first.conf");
   const seen = await open("#/o/demo");
