@@ -33,7 +33,7 @@ type UnavailableError struct {
 func (e *UnavailableError) Error() string { return "no answer from the daemon: " + e.Err.Error() }
 func (e *UnavailableError) Unwrap() error { return e.Err }
 
-// refusal has the status 0 if err is none.
+// refusal returns the RefusedError in err, or one with status 0 for any other error.
 func refusal(err error) RefusedError {
 	var refused *RefusedError
 	if errors.As(err, &refused) {

@@ -22,7 +22,7 @@ type Instance struct {
 
 func (i *Instance) key() string { return i.HostID + "/" + i.ID }
 
-// Lookup is a copy of the available instances of a service. Pickers return nil if there are none.
+// Lookup is a copy of the available instances of a service. Pickers return nil if it is empty.
 type Lookup struct {
 	part
 	wanted  object

@@ -17,7 +17,7 @@ namespace grapevine::api {
 class SessionPart {
 public:
     virtual ~SessionPart() = default;
-    /// Its next items as `session_item`s, about `bytes_max` of them. Empty if there are none.
+    /// About `bytes_max` bytes of waiting items, formatted by `session_item`; may be empty.
     [[nodiscard]] virtual std::string read(std::size_t /*bytes_max*/) { return {}; }
     /// Called once in each `kHeartbeatPeriod`.
     virtual void advance() {}

@@ -48,7 +48,7 @@ class Registration(Part):
 
 
 class Lookup(Part):
-    """A copy of the available instances of a service. Pickers return None if there are none."""
+    """A copy of the available instances of a service. Pickers return None if it is empty."""
 
     _route = "lookups"
 

@@ -44,7 +44,7 @@ export class Registration extends Part {
   }
 }
 
-/** A copy of the available instances of a service. Pickers return undefined if there are none. */
+/** A copy of the available instances of a service. Pickers return undefined if it is empty. */
 export class Lookup extends Part implements AsyncIterable<Instance[]> {
   /** @internal */
   version = 0;

@@ -26,7 +26,7 @@ namespace grapevine::daemon {
 ///
 /// Of the shared map one write is under way at a time. Meanwhile its changes are collected by key,
 /// so they take no more memory than the map. What the disk refuses is tried again every second, so
-/// that a restart never finds an older state than users were told of. A write of the map is
+/// that a restart never finds an older state than was acknowledged. A write of the map is
 /// flushed if a user waits for it.
 class Writes {
 public:
