@@ -175,7 +175,8 @@ def run_readers(options: argparse.Namespace) -> None:
         def time_crashes(what: str) -> None:
             took = []
             for _ in range(options.crashes):
-                time.sleep(3)  # Until the last return has been reported.
+                # Until the last return has been reported, and at any moment between two probes.
+                time.sleep(3 + random.random())
                 took += crash(daemons, "d4", watchers, followers)
             tell(line_of(f"a crash is known {what}", summary(took)))
 
@@ -222,7 +223,7 @@ def main() -> None:
     parser.add_argument("run", nargs="?", choices=runs, help="all if none is named")
     parser.add_argument("--keys", type=int, default=1_000_000)
     parser.add_argument("--seconds", type=int, default=60)
-    parser.add_argument("--crashes", type=int, default=3)
+    parser.add_argument("--crashes", type=int, default=10)
     options = parser.parse_args()
     for name in [options.run] if options.run else runs:
         print(name, flush=True)

@@ -249,13 +249,18 @@ Taken take_by_pump(const Flood& flood) {
     runtime::Loop loop;
     runtime::Resolver resolver;
     daemon::OverlayPump::Sinks sinks;
-    sinks.persist = [](const storage::Batch&) { return Outcome<void>(); };
+    const auto persist = [&loop](const auto&, control::Reply<void> done) {
+        loop.post([done = std::move(done)] { done({}); });
+    };
+    sinks.persist = persist;
+    sinks.persist_map = persist;
     sinks.news = [](const std::vector<control::LogItem>&) {};
     const Endpoint any = Endpoint::v4(127, 0, 0, 1, 0);
     auto opened =
-        daemon::Pump::open(loop, resolver, any, settings_of(0, any, {}), start_of(0), sinks);
+        daemon::Pump::open(loop, resolver, any, settings_of(0, any, {}), start_of(0), sinks, {});
     require(opened.has_value(), "pump");
     daemon::Pump& pump = **opened;
+    pump.start([](const Outcome<void>& started) { require(started.has_value(), "start"); });
     Callers callers = callers_of(flood, pump.bound());
     const auto everybody = callers.size() + 1;
     const Instant until = loop.now() + kJoinPatience;

@@ -193,8 +193,7 @@ void handle_list_members(Service& service, const CallPointer& call) {
     auto filter = parse_member_filter(*call);
     if (!filter) return call->refuse(filter.error());
     using Members = std::vector<control::MemberView>;
-    ask(
-        service, call, [](const control::Overlay& overlay) { return overlay.members(); },
+    ask(service, call, control::kListMembers,
         [filter = *std::move(filter)](const Call& asked, Members& members) {
             std::erase_if(
                 members, [&](const control::MemberView& member) { return !filter.passes(member); });
@@ -240,8 +239,7 @@ void handle_owners(Service& service, const CallPointer& call) {
         if (!services) return;
         return call->reply(encode(control::owners_of(question, services->find(*name).instances)));
     }
-    ask(
-        service, call, [](const control::Overlay& overlay) { return overlay.members(); },
+    ask(service, call, control::kListMembers,
         [question](const Call& asked, const std::vector<control::MemberView>& members) {
             asked.reply(encode(control::owners_of(question, members)));
         });

@@ -160,8 +160,7 @@ void sort_by_distance(control::ServiceView& view, const std::vector<control::Mem
 void answer_view(Service& service, const CallPointer& call, const InstanceFilter& filter,
                  control::ServiceView view) {
     if (!filter.is_near) return reply_view(*call, filter, std::move(view));
-    ask(
-        service, call, [](const control::Overlay& overlay) { return overlay.members(); },
+    ask(service, call, control::kListMembers,
         [filter, view = std::move(view)](const Call& asked,
                                          const std::vector<control::MemberView>& members) {
             control::ServiceView sorted = view;

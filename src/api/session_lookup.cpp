@@ -89,7 +89,7 @@ SessionLookup::Instances SessionLookup::find_available() {
 void SessionLookup::ask_for_distances() {
     if (rtt_us_.empty() || std::exchange(is_asking_, true)) return;
     control_.on(
-        overlay_, [](const control::Overlay& overlay) { return overlay.members(); },
+        overlay_, control::kListMembers,
         [weak = weak_from_this()](const Outcome<std::vector<control::MemberView>>& members) {
             const auto self = weak.lock();
             if (!self) return;

@@ -81,9 +81,11 @@ void handle_show_summary(Service& service, const CallPointer& call) {
 
 void order_summary(Service& service, const CallPointer& call, control::SetSummary wanted) {
     wanted.name = call->path_value("name");
-    ask(service, call, [wanted = std::move(wanted)](control::NativeOverlay& overlay) {
-        return overlay.set_summary(wanted);
-    });
+    ask(service, call,
+        [wanted = std::move(wanted)](control::NativeOverlay& overlay,
+                                     control::Reply<control::Decided<control::SummaryView>> reply) {
+            overlay.set_summary(wanted, std::move(reply));
+        });
 }
 
 void handle_set_summary(Service& service, const CallPointer& call) {

@@ -56,6 +56,8 @@ public:
 
     [[nodiscard]] virtual OverlayView view() const = 0;
     [[nodiscard]] virtual std::vector<MemberView> members() const = 0;
+    /// The same in several turns, so not of one instant. For requests of clients.
+    virtual void list_members(Reply<std::vector<MemberView>> reply) { reply(members()); }
     /// `member`, here and below, is an id, or a name that only one member has.
     [[nodiscard]] virtual Outcome<MemberView> member(const std::string& member) const = 0;
     /// Replies when the event is published, which waits until all members can keep up.
@@ -71,6 +73,11 @@ public:
     /// What only one of the protocols has; null in an overlay of the other.
     [[nodiscard]] virtual NativeOverlay* native() { return nullptr; }
     [[nodiscard]] virtual GossiperlOverlay* gossiperl() { return nullptr; }
+};
+
+/// A question for `Control::on`.
+inline constexpr auto kListMembers = [](Overlay& overlay, Reply<std::vector<MemberView>> reply) {
+    overlay.list_members(std::move(reply));
 };
 
 class NativeOverlay {
@@ -120,7 +127,7 @@ public:
     virtual Outcome<Decided<RolloutView>> propose_rollout(const ProposeRollout& wanted) = 0;
     virtual Outcome<RolloutView> return_rollout() = 0;
     [[nodiscard]] virtual SummaryView summary() const = 0;
-    virtual Outcome<Decided<SummaryView>> set_summary(const SetSummary& wanted) = 0;
+    virtual void set_summary(const SetSummary& wanted, Reply<Decided<SummaryView>> reply) = 0;
     /// A value of this host for the summary of its zone; nothing: remove it.
     virtual Outcome<SummaryView> set_zone_value(const std::string& key,
                                                 const std::optional<std::string>& value) = 0;

@@ -170,6 +170,8 @@ public:
     Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> records);
     Overlay(const Overlay&) = delete;
     Overlay& operator=(const Overlay&) = delete;
+    /// One more cell of `Start::state`, before any input.
+    void restore_cell(const Bytes& cell) { node_.restore_cell(cell); }
 
     // -- Inputs: one, then drain --
     /// `to`: which of our addresses it was sent to, if there is a choice.

@@ -117,6 +117,7 @@ public:
 
     /// The shared map as stored, before any input. Invalid cells are left out and counted.
     void restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells);
+    void restore_cell(const Bytes& cell) { state_.restore(cell); }
 
     /// The layer below has authenticated `from`; `packet` has passed the decoder.
     void receive(Instant now, MemberId from, const wire::Packet& packet);

@@ -24,6 +24,13 @@ const Row* find_pair(const std::vector<Row>& rows, std::string_view member, std:
 
 }  // namespace
 
+std::string_view Snapshot::keep(std::string_view text) {
+    if (text.empty()) return "";  // SQLite reads a null pointer as NULL.
+    if (!texts) texts = std::make_shared<std::pmr::monotonic_buffer_resource>();
+    auto* const copy = static_cast<char*>(texts->allocate(text.size(), 1));
+    return {copy, text.copy(copy, text.size())};
+}
+
 void Snapshot::arrange() {
     // Most tables come from ordered maps, and a check is cheaper than moving rows.
     const auto sort = [](auto& rows, auto order) {

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <memory_resource>
 #include <optional>
 #include <span>
 #include <string>
@@ -83,13 +85,14 @@ struct MetricRow {
     std::int64_t value = 0;
 };
 
+/// Its texts are in the snapshot: see `Snapshot::keep`.
 struct StateRow {
-    std::string key;
-    std::string type;                          ///< value, counter, set
-    std::string value;                         ///< Of a set: its number of elements.
+    std::string_view key;
+    std::string_view type;                     ///< value, counter, set
+    std::string_view value;                    ///< Of a set: its number of elements.
     std::optional<std::int64_t> expires_at{};  ///< Milliseconds since 1970.
-    std::string stamp;                         ///< Sorts as the hybrid logical clock does.
-    std::string writer;                        ///< Member id.
+    std::string_view stamp;                    ///< Sorts as the hybrid logical clock does.
+    std::string_view writer;                   ///< Member id.
 };
 
 /// A row of the summaries: a zone or a host.
@@ -143,6 +146,11 @@ struct Snapshot {
     std::vector<CheckRow> checks;
     /// Names a table that was truncated before; empty: none.
     std::string cut;
+    std::shared_ptr<std::pmr::monotonic_buffer_resource> texts{};
+
+    /// A copy of `text` that lives as long as the snapshot. Copies share a few large blocks: after
+    /// 300,000 small ones were freed, malloc takes 30 ms to sort them, on the overlay's thread.
+    [[nodiscard]] std::string_view keep(std::string_view text);
 
     /// Sorts each table: members by id, labels and records by member and key, events by publisher,
     /// epoch and sequence, metrics by name, state by key, zones by level and name,

@@ -69,7 +69,7 @@ constexpr Column column(std::string_view name) {
         }
         give(to, from.*Field);
     };
-    if constexpr (std::is_same_v<decltype(Field), std::string Row::*>) {
+    if constexpr (std::is_convertible_v<decltype(std::declval<Row>().*Field), std::string_view>) {
         made.text = [](const void* row) -> std::string_view {
             return static_cast<const Row*>(row)->*Field;
         };

@@ -112,6 +112,14 @@ class Bulk(unittest.TestCase):
         page = self.agent.ask_overlay("GET", "/state?limit=1000").json
         self.assertEqual((len(page["entries"]), page["next"]), (1000, "k000999"))
 
+    def test_a_start_restores_the_map_in_many_turns(self) -> None:
+        self.ok("state", "load", stdin=values(20_000) + lines({"key": "empty", "value": ""}))
+        self.agent.kill()
+        self.agent.start()
+        self.assertGreater(self.agent.metrics()["grapevine_turns_total"], 100)
+        self.assertIn("20001,20000", self.ok(
+            "sql", "select count(value), sum(value = 'v') from state", "--csv"))
+
     def test_a_parameter_finds_the_text_that_was_typed(self) -> None:
         def rows(statement: str, parameter: str) -> Any:
             return json.loads(self.ok("sql", statement, "-p", parameter, "--json"))["rows"]

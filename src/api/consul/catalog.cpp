@@ -54,13 +54,12 @@ public:
             return unsupported("near= with another host",
                                "a daemon sorts by its own round trips; use near=_agent");
         }
-        call_.control.on(
-            call_.overlay, [](const control::Overlay& overlay) { return overlay.members(); },
-            [reply = call_.reply,
-             by_name = std::move(by_name_)](const Outcome<Members>& members) mutable {
-                if (!members) return reply.refuse(members.error());
-                reply.document(sorted(by_name, *members));
-            });
+        call_.control.on(call_.overlay, control::kListMembers,
+                         [reply = call_.reply,
+                          by_name = std::move(by_name_)](const Outcome<Members>& members) mutable {
+                             if (!members) return reply.refuse(members.error());
+                             reply.document(sorted(by_name, *members));
+                         });
         return {};
     }
 

@@ -242,9 +242,9 @@ public:
         view.values = {{"load", "0.5"}};
         return view;
     }
-    Outcome<control::Decided<control::SummaryView>> set_summary(
-        const control::SetSummary&) override {
-        return summary();
+    void set_summary(const control::SetSummary&,
+                     control::Reply<control::Decided<control::SummaryView>> reply) override {
+        reply(summary());
     }
     Outcome<control::SummaryView> set_zone_value(const std::string&,
                                                  const std::optional<std::string>&) override {

@@ -120,10 +120,8 @@ void Host::open_native(const std::string& name, Stored stored, const Location& l
          settings = std::move(settings),
          start = start_of(std::move(stored.image), std::move(stored.state)),
          clients](OverlayPump::Sinks sinks) mutable -> Outcome<std::unique_ptr<OverlayPump>> {
-            auto pump = GV_TRY(Pump::open(*worker, resolver, bind, std::move(settings),
-                                          std::move(start), std::move(sinks)));
-            if (clients) GV_TRY_VOID(pump->open_clients(*clients));
-            return pump;
+            return Pump::open(*worker, resolver, bind, std::move(settings), std::move(start),
+                              std::move(sinks), std::move(clients));
         },
         std::move(reply));
 }
@@ -222,8 +220,7 @@ void Host::launch(const std::string& name, MakePump make, Shown reply) {
                                  &loop = loop_, worker = entry.worker, opened]() mutable {
         *opening = make(std::move(sinks));
         if (!*opening) return loop.post(opened);
-        // It runs when its first writes are on the disk.
-        (**opening)->when_written([opening, opened, worker, &loop](Outcome<void> written) {
+        (**opening)->start([opening, opened, worker, &loop](Outcome<void> written) {
             if (written) return loop.post(opened);
             // It is calling us, so it ends a little later.
             worker->post_yielding([opening, opened, &loop, refusal = written.error()] {

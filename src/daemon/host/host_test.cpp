@@ -154,7 +154,10 @@ TEST_F(HostTest, takes_decisions_that_were_signed_elsewhere) {
                                 {"a", Kind::settings}),
               3U);
     const auto set = [this](const control::SetSummary& each) {
-        return ask([each](control::NativeOverlay& native) { return native.set_summary(each); });
+        return ask([each](control::NativeOverlay& native,
+                          control::Reply<control::Decided<control::SummaryView>> reply) {
+            native.set_summary(each, std::move(reply));
+        });
     };
     EXPECT_EQ(signatures_needed(control::SetSummary{"load", "select count(*) as n from members"},
                                 set, chief, {"a", Kind::summary, "load"}),

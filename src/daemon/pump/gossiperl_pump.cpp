@@ -103,7 +103,7 @@ Outcome<std::unique_ptr<OverlayPump>> GossiperlPump::open(
     std::unique_ptr<GossiperlPump> pump(new GossiperlPump(loop, name, std::move(sinks)));
     pump->settings_ = GV_TRY(completed(name, std::move(settings)));
     GV_TRY_VOID(pump->open_sockets());
-    pump->start(std::move(sessions));
+    pump->begin(std::move(sessions));
     runtime::log::warn("overlay",
                        "'{}' uses the gossiperl protocol: datagrams are encrypted but not "
                        "authenticated, recorded ones can be replayed, and every holder of the key "
@@ -158,7 +158,7 @@ overlay::GossiperlOverlay::Settings GossiperlPump::overlay_settings() const {
     return {settings_.symmetric_key, node_config_of(settings_, bound())};
 }
 
-void GossiperlPump::start(std::vector<client::SavedSession> sessions) {
+void GossiperlPump::begin(std::vector<client::SavedSession> sessions) {
     overlay::GossiperlOverlay::Start start;
     start.sessions = std::move(sessions);
     runtime::os_random(start.iv_secret);

@@ -46,7 +46,7 @@ private:
     Outcome<control::PublishReceipt> publish_now(control::Publish wanted);
     Outcome<runtime::UdpSocket> bind(const runtime::UdpOptions& options, Via via);
     Outcome<void> open_sockets();
-    void start(std::vector<client::SavedSession> sessions);
+    void begin(std::vector<client::SavedSession> sessions);
     [[nodiscard]] overlay::GossiperlOverlay::Settings overlay_settings() const;
     void on_received(Via via, std::span<const runtime::Received> datagrams);
     void rejoin();

@@ -13,6 +13,11 @@
 
 namespace grapevine::daemon {
 
+inline Refusal overlay_ended() {
+    return {Refusal::Code::unavailable, "the overlay ended before the request was complete",
+            "ask again when it is running", "overlay"};
+}
+
 /// Runs requests that are too large for one turn of an overlay's thread, a step at a time.
 /// Datagrams, timers and other requests are served between two steps. The first kLongTasksMax take
 /// turns; the others wait, so that their partial answers take no memory. Lives on the thread of its
@@ -28,11 +33,7 @@ public:
     /// Refuses the tasks that are left.
     ~LongTasks() {
         *self_ = nullptr;
-        for (Task& task : tasks_) {
-            task.done(std::unexpected(Refusal{Refusal::Code::unavailable,
-                                              "the overlay ended before the request was complete",
-                                              "ask again when it is running", "overlay"}));
-        }
+        for (Task& task : tasks_) task.done(std::unexpected(overlay_ended()));
     }
     LongTasks(const LongTasks&) = delete;
     LongTasks& operator=(const LongTasks&) = delete;

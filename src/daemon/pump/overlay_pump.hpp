@@ -52,6 +52,10 @@ public:
 
     /// From `before` to `after`, which differ in nothing that needs another socket.
     virtual void change(const control::OverlaySpec& before, const control::OverlaySpec& after) = 0;
+    /// The first call. Calls `done` when the overlay runs, and its first writes are on the disk.
+    virtual void start(std::move_only_function<void(Outcome<void>)> done) {
+        when_written(std::move(done));
+    }
     /// Announces that this member leaves, and calls `done` when others have had time to learn it.
     /// Takes kFarewellMax at most.
     virtual void leave(std::function<void()> done) = 0;

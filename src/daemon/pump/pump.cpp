@@ -10,7 +10,6 @@
 #include "daemon/host/definitions.hpp"
 #include "daemon/pump/gossiperl_views.hpp"
 #include "daemon/pump/views.hpp"
-#include "overlay/record_cache.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/limits.hpp"
 #include "runtime/log.hpp"
@@ -50,86 +49,6 @@ Pump::~Pump() {
                                               "the overlay ended before the estimate was made",
                                               "ask again when it is running", "overlay"}));
     }
-}
-
-Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver& resolver,
-                                          const Endpoint& bind, overlay::Settings settings,
-                                          overlay::Start start, Sinks sinks) {
-    std::unique_ptr<Pump> pump(new Pump(loop, resolver, std::move(sinks)));
-    runtime::UdpOptions options;
-    options.bind = bind;
-    auto socket = runtime::UdpSocket::open(
-        loop, options,
-        {[pump = pump.get()](std::span<const runtime::Received> datagrams) {
-             pump->on_received(datagrams);
-         },
-         [pump = pump.get()](const Endpoint& to, Obstacle obstacle) {
-             pump->on_unreachable(to, obstacle);
-         }});
-    if (!socket) return std::unexpected(socket.error());
-    pump->socket_.emplace(std::move(*socket));
-
-    pump->set_ports(settings.addresses);
-    settings.summarise_later = [pump = pump.get()](const auto& statements, const auto& task) {
-        return pump->zone_thread_.run(statements, task);
-    };
-    settings.is_written_later = true;
-    pump->writes_.emplace(loop, settings.name, pump->sinks_.persist, pump->sinks_.persist_map,
-                          [pump = pump.get()] {
-                              pump->overlay_->written();
-                              pump->settle();
-                          });
-    const std::vector<Endpoint> groups = settings.groups;
-    const std::string name = settings.name;
-    pump->overlay_ = std::make_unique<overlay::Overlay>(std::move(settings), std::move(start),
-                                                        std::make_shared<overlay::RecordCache>());
-    // Identity and incarnation are the first writes. Until they are on the disk, nothing is sent.
-    pump->drain_change();
-    pump->tell_wall(loop.now());
-    if (!groups.empty()) {
-        pump->groups_.emplace(loop, name, bind, groups,
-                              [pump = pump.get()](const Endpoint& from, ByteView bytes) {
-                                  pump->on_announcement(from, bytes);
-                              });
-    }
-    pump->open_copies();
-    pump->overlay_->advance(loop.now());
-    pump->drain();
-    pump->tell_retention();
-    if (pump->sinks_.statistics) {
-        pump->statistics_feed_.emplace(
-            loop, [pump = pump.get()] { return pump->statistics_.take_new(); },
-            pump->sinks_.statistics);
-    }
-    return pump;
-}
-
-Outcome<void> Pump::open_clients(Clients clients) {
-    overlay::ClientPort::Settings settings;
-    settings.symmetric_key = std::move(clients.symmetric_key);
-    settings.sessions.own_name = overlay_->settings().member_name;
-    settings.sessions.is_local_delivery = clients.is_local_delivery;
-    ClientDoor::Sinks sinks;
-    sinks.persist = [this](const storage::Batch& batch) { writes_->write(batch); };
-    sinks.publish = [this](std::string topic, Bytes payload) {
-        const Instant now = loop_.now();
-        const auto published = overlay_->node(now)->publish(now, runtime::wall_now(),
-                                                            std::move(topic), std::move(payload));
-        if (!published) {
-            // The client has its acknowledgement already: the old protocol gives it at once.
-            runtime::log::warn("overlay", "'{}': a client's message was not published: {}",
-                               overlay_->settings().name, describe(published.error()));
-        }
-        drain();
-    };
-    sinks.heard = [this] { tell_interest(); };
-    clients_ = GV_TRY(ClientDoor::open(loop_, overlay_->settings().name, clients.port,
-                                       std::move(settings), overlay_->node().membership().self(),
-                                       std::move(clients.saved), std::move(sinks)));
-    runtime::log::info("overlay", "'{}' serves old clients on {}", overlay_->settings().name,
-                       to_string(clients_->bound()));
-    tell_interest();
-    return {};
 }
 
 const Endpoint& Pump::bound() const {

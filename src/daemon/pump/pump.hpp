@@ -37,12 +37,6 @@ namespace grapevine::daemon {
 /// Lives on the thread of its loop; nothing in it is shared.
 class Pump final : public OverlayPump, public control::NativeOverlay {
 public:
-    /// Binds `bind` and starts the overlay. Port 0 in its addresses becomes the bound one.
-    static Outcome<std::unique_ptr<Pump>> open(runtime::Loop& loop, runtime::Resolver& resolver,
-                                               const Endpoint& bind, overlay::Settings settings,
-                                               overlay::Start start, Sinks sinks);
-    ~Pump() override;
-
     /// Who of the applications with a client library of the old protocol is served, and how.
     struct Clients {
         std::string symmetric_key;
@@ -50,13 +44,18 @@ public:
         bool is_local_delivery = false;
         std::vector<client::SavedSession> saved;  ///< Of an earlier start.
     };
-    /// Serves them from now on. To be called right after `open`: clients are informed of every
-    /// member.
-    Outcome<void> open_clients(Clients clients);
+    /// Binds `bind`; `start` follows. Port 0 in the addresses becomes the bound one.
+    static Outcome<std::unique_ptr<Pump>> open(runtime::Loop& loop, runtime::Resolver& resolver,
+                                               const Endpoint& bind, overlay::Settings settings,
+                                               overlay::Start start, Sinks sinks,
+                                               std::optional<Clients> clients);
+    ~Pump() override;
+    void start(LongTasks::Done done) override;
 
     [[nodiscard]] control::NativeOverlay* native() override { return this; }
     [[nodiscard]] control::OverlayView view() const override;
     [[nodiscard]] std::vector<control::MemberView> members() const override;
+    void list_members(control::Reply<std::vector<control::MemberView>> reply) override;
     [[nodiscard]] Outcome<control::MemberView> member(const std::string& member) const override;
     void publish(control::Publish wanted, control::Reply<control::PublishReceipt> reply) override;
     [[nodiscard]] Outcome<control::gossiperl::StatisticsView> statistics(
@@ -101,8 +100,8 @@ public:
         const control::ProposeRollout& wanted) override;
     Outcome<control::RolloutView> return_rollout() override;
     [[nodiscard]] control::SummaryView summary() const override;
-    Outcome<control::Decided<control::SummaryView>> set_summary(
-        const control::SetSummary& wanted) override;
+    void set_summary(const control::SetSummary& wanted,
+                     control::Reply<control::Decided<control::SummaryView>> reply) override;
     Outcome<control::SummaryView> set_zone_value(const std::string& key,
                                                  const std::optional<std::string>& value) override;
 
@@ -129,9 +128,16 @@ public:
 private:
     using Progress = LongTasks::Progress;
     using WriteStep = std::move_only_function<Outcome<Progress>(Instant)>;
+    struct Starting {
+        Endpoint bind;
+        std::vector<Bytes> cells;  ///< Of the stored map.
+        std::size_t restored;
+        std::optional<Clients> clients;
+    };
 
     Pump(runtime::Loop& loop, runtime::Resolver& resolver, Sinks sinks);
-    void start(overlay::Settings settings, overlay::Start start);
+    Outcome<void> begin(Starting starting);
+    Outcome<void> open_clients(Clients clients);
     void on_received(std::span<const runtime::Received> datagrams);
     void on_unreachable(const Endpoint& to, Obstacle obstacle);
     void on_announcement(const Endpoint& from, ByteView bytes);
@@ -186,6 +192,8 @@ private:
     /// Steps that pass entries of the shared map to `take`, until it returns false.
     LongTasks::Step map_reader(control::ListState wanted,
                                std::function<bool(control::StateEntryView)> take);
+    Outcome<control::Decided<control::SummaryView>> set_checked_summary(
+        const control::SetSummary& wanted);
     void add_zones(sql::Snapshot& rows) const;
     [[nodiscard]] control::MemberView view_of_member(const protocol::Member& member) const;
     [[nodiscard]] control::MemberView view_of_change(const protocol::MemberChange& change) const;
@@ -204,6 +212,7 @@ private:
     Sinks sinks_;
     Instant started_at_;
     WallTime started_wall_;
+    std::optional<Starting> starting_;  ///< Until the map is restored, datagrams are dropped.
     std::optional<runtime::UdpSocket> socket_;
     ZoneThread zone_thread_{loop_, [this](const ZoneThread::Task& task, Bytes attributes) {
                                 overlay_->summaries().evaluated(task, std::move(attributes));

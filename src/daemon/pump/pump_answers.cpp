@@ -1,4 +1,4 @@
-// What a native overlay knows, as rows for SQL and aggregates. See pump.hpp.
+// What a native overlay knows, as lists and as rows for SQL and aggregates. See pump.hpp.
 
 #include <algorithm>
 #include <boost/json/object.hpp>
@@ -39,17 +39,23 @@ sql::MemberRow row_of(control::MemberView view, const std::string& zone_label) {
     return row;
 }
 
-sql::StateRow row_of(control::StateEntryView entry) {
-    sql::StateRow row;
-    row.key = std::move(entry.key);
-    row.type = std::move(entry.type);
-    row.value = std::move(entry.value);
-    if (row.type == "counter") row.value = std::to_string(entry.count);
-    if (row.type == "set") row.value = std::to_string(entry.element_count);
+void add_state_row(control::StateEntryView entry, sql::Snapshot& rows) {
+    if (entry.type == "counter") entry.value = std::to_string(entry.count);
+    if (entry.type == "set") entry.value = std::to_string(entry.element_count);
+    sql::StateRow& row = rows.state.emplace_back();
+    row.key = rows.keep(entry.key);
+    row.type = rows.keep(entry.type);
+    row.value = rows.keep(entry.value);
     if (entry.expires_at_ms != 0) row.expires_at = entry.expires_at_ms;
-    row.stamp = std::move(entry.version);
-    row.writer = std::move(entry.writer);
-    return row;
+    row.stamp = rows.keep(entry.version);
+    row.writer = rows.keep(entry.writer);
+}
+
+std::deque<MemberId> ids_of(const protocol::Membership& membership) {
+    std::deque<MemberId> ids;
+    membership.for_each(
+        [&](const protocol::Member& known) { ids.push_back(known.record->member); });
+    return ids;
 }
 
 std::size_t member_rows(const sql::Snapshot& rows) {
@@ -57,6 +63,25 @@ std::size_t member_rows(const sql::Snapshot& rows) {
 }
 
 }  // namespace
+
+void Pump::list_members(control::Reply<std::vector<control::MemberView>> reply) {
+    const auto& membership = overlay_->node().membership();
+    const auto views = std::make_shared<std::vector<control::MemberView>>();
+    views->reserve(membership.member_count());
+    long_tasks_.run(
+        [this, &membership, views, ids = ids_of(membership)]() mutable {
+            for (std::size_t count = 0; !ids.empty(); ids.pop_front(), ++count) {
+                if (count == kMemberStepRows) return Progress::more;
+                if (const auto* known = membership.find(ids.front()))
+                    views->push_back(view_of_member(*known));
+            }
+            return Progress::done;
+        },
+        [views, reply = std::move(reply)](const Outcome<void>& read) {
+            if (!read) return reply(std::unexpected(read.error()));
+            reply(std::move(*views));
+        });
+}
 
 void Pump::add_member(MemberId member, sql::TableSet tables, sql::Snapshot& rows) const {
     const protocol::Member* const known = overlay_->node().membership().find(member);
@@ -91,7 +116,7 @@ LongTasks::Step Pump::state_reader(std::shared_ptr<sql::Snapshot> rows) {
             return false;
         }
         bytes += entry.key.size() + entry.value.size();
-        rows->state.push_back(row_of(std::move(entry)));
+        add_state_row(std::move(entry), *rows);
         return true;
     });
 }
@@ -135,8 +160,7 @@ void Pump::snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) {
     }
     std::deque<MemberId> ids;
     if (tables.has(Table::members) || tables.has(Table::labels) || tables.has(Table::records)) {
-        overlay_->node().membership().for_each(
-            [&](const protocol::Member& known) { ids.push_back(known.record->member); });
+        ids = ids_of(overlay_->node().membership());
     }
     LongTasks::Step read_state = [] { return Progress::done; };
     if (tables.has(Table::state)) read_state = state_reader(rows);

@@ -71,15 +71,25 @@ control::SummaryView Pump::summary() const {
     return view;
 }
 
-Outcome<control::Decided<control::SummaryView>> Pump::set_summary(
+void Pump::set_summary(const control::SetSummary& wanted,
+                       control::Reply<control::Decided<control::SummaryView>> reply) {
+    auto set = [this, wanted, reply = std::move(reply)](const Outcome<void>& checked) {
+        if (!checked) return reply(std::unexpected(checked.error()));
+        when_written([reply, answer = set_checked_summary(wanted)](const Outcome<void>& written) {
+            if (answer && !written) return reply(std::unexpected(written.error()));
+            reply(answer);
+        });
+    };
+    if (wanted.sql.empty()) return set({});
+    zone_thread_.check(wanted.sql, std::move(set));
+}
+
+Outcome<control::Decided<control::SummaryView>> Pump::set_checked_summary(
     const control::SetSummary& wanted) {
     const auto signer = GV_TRY(OperatorSigner::from(wanted.by));
     protocol::SummaryStatement statement;
     statement.name = wanted.name;
     statement.sql = wanted.sql;
-    if (!wanted.sql.empty()) {
-        GV_TRY_VOID(ZoneEvaluator([this] { return loop_.now(); }).check(wanted.sql));
-    }
     const Instant now = loop_.now();
     if (wanted.expires_in_ms) {
         statement.expires =

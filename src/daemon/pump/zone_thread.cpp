@@ -3,14 +3,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/pump/long_tasks.hpp"
+
 namespace grapevine::daemon {
 
 ZoneThread::ZoneThread(runtime::Loop& loop, Done done)
     : loop_(loop), done_(std::move(done)), evaluator_([&loop] { return loop.now(); }) {}
 
+ZoneThread::~ZoneThread() {
+    *self_ = nullptr;
+    for (const Checked& checked : checks_) checked(std::unexpected(overlay_ended()));
+}
+
 bool ZoneThread::run(const std::vector<protocol::SummaryStatement>& statements, const Task& task) {
     if (!thread_ && statements.empty()) return false;
-    if (!thread_) thread_ = std::make_unique<SlowThread>(loop_.clock());
     statements_ = statements;
     const auto older = std::ranges::find(waiting_, task.level, &Task::level);
     if (older == waiting_.end()) {
@@ -39,6 +45,23 @@ void ZoneThread::begin_next() {
         });
     };
     waiting_.pop_front();
+    post(std::move(work));
+}
+
+void ZoneThread::check(std::string sql, Checked checked) {
+    checks_.push_back(std::move(checked));
+    post([this, self = self_, sql = std::move(sql)] {
+        loop_.post([this, self, outcome = evaluator_.check(sql)] {
+            if (*self == nullptr) return;
+            const Checked first = std::move(checks_.front());
+            checks_.pop_front();
+            first(outcome);
+        });
+    });
+}
+
+void ZoneThread::post(runtime::Loop::Task work) {
+    if (!thread_) thread_ = std::make_unique<SlowThread>(loop_.clock());
     // If this host has no room for a thread, a long turn is better than a zone that disappears.
     if (!thread_->start()) return work();
     thread_->post(std::move(work));

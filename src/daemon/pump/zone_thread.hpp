@@ -20,12 +20,17 @@ class ZoneThread {
 public:
     using Task = protocol::Astrolabe::Evaluation;
     using Done = std::function<void(const Task&, Bytes attributes)>;
+    using Checked = std::function<void(Outcome<void>)>;
 
     ZoneThread(runtime::Loop& loop, Done done);
-    ~ZoneThread() { *self_ = nullptr; }
+    /// Refuses the checks that are left.
+    ~ZoneThread();
 
     /// See overlay::Settings::summarise_later. False until there has been a statement.
     bool run(const std::vector<protocol::SummaryStatement>& statements, const Task& task);
+    /// Whether `sql` can summarise a zone. Calls `checked` once. Each check belongs to a request,
+    /// so the limit of connections bounds how many wait.
+    void check(std::string sql, Checked checked);
     /// Why a statement failed last; empty if it did not.
     [[nodiscard]] std::string error(const std::string& statement) const;
 
@@ -33,11 +38,13 @@ private:
     using Errors = std::map<std::string, std::string>;
 
     void begin_next();
+    void post(runtime::Loop::Task work);
 
     runtime::Loop& loop_;
     Done done_;
     std::vector<protocol::SummaryStatement> statements_;
     std::deque<Task> waiting_;
+    std::deque<Checked> checks_;
     Errors errors_;
     bool is_busy_ = false;
     ZoneEvaluator evaluator_;  ///< Only touched by the running task.
