@@ -340,9 +340,12 @@ void Checkers::gap(HostIndex host, const overlay::Overlay::EventGap& gap) {
 void Checkers::settled(HostIndex host) {
     if (!world_.config().is_checked) return;
     observe_owner(host);
-    if (++inputs_ % kInputsPerInvariants == 0 || world_.size() <= kSmallWorld) {
-        world_.overlay(host).node().check_invariants();
-    }
+    const protocol::Node& node = world_.overlay(host).node();
+    // A check walks all members and cells, so large ones are checked less often.
+    const std::size_t size = world_.size() + node.state().cells().count();
+    if (++inputs_ < kInputsPerInvariants + size && world_.size() > kSmallWorld) return;
+    inputs_ = 0;
+    node.check_invariants();
 }
 
 void Checkers::check_second() {

@@ -27,8 +27,10 @@ MemberId id_of(const World& world, HostIndex host) {
     return world.membership(host).self();
 }
 
-void register_service(World& world, HostIndex host, std::uint32_t number,
-                      const std::string& version) {
+using Entry = std::pair<std::string, std::string>;
+
+Entry entry_of(const World& world, HostIndex host, std::uint32_t number,
+               const std::string& version) {
     const service::PublishedInstance instance{number,
                                               fmt::format("service-{}", number),
                                               "",
@@ -37,8 +39,8 @@ void register_service(World& world, HostIndex host, std::uint32_t number,
                                               {"v" + version, "blue"},
                                               {{"path", "/api"}}};
     const Bytes content = encode(instance);
-    world.put_state(host, service::key_of(id_of(world, host), fmt::format("s-{}", number)),
-                    std::string(kSignatureBytes, '\x5a') + std::string(as_text(content)));
+    return {service::key_of(id_of(world, host), fmt::format("s-{}", number)),
+            std::string(kSignatureBytes, '\x5a') + std::string(as_text(content))};
 }
 
 /// Publishes the statuses of a host; `broken`: numbers of services that are critical.
@@ -53,9 +55,12 @@ void report(World& world, HostIndex host, const std::set<std::uint32_t>& broken 
 
 void serve(World& world) {
     for (HostIndex host = 0; host < world.size(); ++host) {
+        // In one write, as a daemon that starts.
+        std::vector<Entry> entries;
         for (std::uint32_t number = 1; number <= kServicesOfHost; ++number) {
-            register_service(world, host, number, "1");
+            entries.push_back(entry_of(world, host, number, "1"));
         }
+        world.put_state(host, entries);
         report(world, host);
     }
 }
@@ -108,13 +113,18 @@ std::uint64_t sent(const World& world) {
 }
 
 TEST(Services, are_known_everywhere_in_seconds_without_ghosts_after_loss_and_partition) {
-    const std::size_t hosts = is_soak() ? 1000 : 40;
     for_each_seed(1, [&](std::uint64_t seed) {
-        const WorldConfig config = world_config(hosts, protocol::Profile::fast, seed);
+        // Ten million entries take minutes and gigabytes, so only for one seed.
+        const std::size_t hosts = is_soak() && seed == 1 ? 1000 : 40;
+        WorldConfig config = world_config(hosts, protocol::Profile::fast, seed);
+        config.has_disks = false;
         World world(config);
         ASSERT_TRUE(start_and_converge(world));
+        const Moment begun = world.now();
         serve(world);
         ASSERT_TRUE(world.run_until([&] { return world.has_equal_state(); }, 10s));
+        std::cout << "all hosts have all services after " << seconds(world.now() - begun) << " s"
+                  << std::endl;
         EXPECT_TRUE(is_right(world, {}));
 
         NetworkConfig bad = config.network;
@@ -134,8 +144,11 @@ TEST(Services, are_known_everywhere_in_seconds_without_ghosts_after_loss_and_par
         world.network().configure(config.network);
         world.kill(static_cast<HostIndex>(hosts - 1), Crash::power);
         world.kill(static_cast<HostIndex>(hosts - 2), Crash::power);
-        EXPECT_TRUE(
-            world.run_until([&] { return world.has_converged() && world.has_equal_state(); }, 60s));
+        const Moment healed = world.now();
+        EXPECT_TRUE(world.run_until(
+            [&] { return world.has_equal_state() && world.has_converged(); }, 60s, 100ms));
+        std::cout << "all agree " << seconds(world.now() - healed) << " s after the faults"
+                  << std::endl;
         EXPECT_TRUE(is_right(world, broken));
         EXPECT_EQ(violations_of(world), "");
     });
@@ -211,7 +224,7 @@ TEST(Services, a_rollout_is_everywhere_within_a_second_and_costs_little) {
         const std::uint64_t before = sent(world);
         for (int turn = 0; turn < count; ++turn) {
             const auto host = static_cast<HostIndex>(++changes % hosts);
-            register_service(world, host, 1, std::to_string(changes));
+            world.put_state(host, {entry_of(world, host, 1, std::to_string(changes))});
             under_way.emplace(host, 0s);
             pass(pause);
         }

@@ -409,7 +409,7 @@ void World::execute(HostIndex index, overlay::Overlay::Action action) {
         return announce(index, spoken->bytes);
     }
     if (const auto* persist = std::get_if<Overlay::Persist>(&action)) {
-        hosts_[index].disk.apply(persist->batch);
+        if (config_.has_disks) hosts_[index].disk.apply(persist->batch);
     } else if (const auto* resolve_action = std::get_if<Overlay::Resolve>(&action)) {
         resolve(index, resolve_action->name);
     } else if (auto* gathered = std::get_if<Overlay::Gathered>(&action)) {

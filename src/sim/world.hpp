@@ -64,6 +64,8 @@ struct WorldConfig {
     std::uint32_t datagrams_per_second_max = 50'000;
     /// Off only for measurements: properties are then not checked.
     bool is_checked = true;
+    /// Off for a large world in which no host restarts: its disks take most of its memory.
+    bool has_disks = true;
 };
 
 class World {
@@ -80,6 +82,7 @@ public:
 
     // The shared map (world_state.cpp). Writes must be legal; a host that is down writes nothing.
     void put_state(HostIndex host, std::string_view key, std::string_view value);
+    void put_state(HostIndex host, const std::vector<std::pair<std::string, std::string>>& values);
     void erase_state(HostIndex host, std::string_view key);
     void count_state(HostIndex host, std::string_view key, std::int64_t change);
     [[nodiscard]] const protocol::SharedMap& state(HostIndex host) const;

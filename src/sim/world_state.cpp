@@ -18,6 +18,16 @@ void World::put_state(HostIndex host, std::string_view key, std::string_view val
     drain(host);
 }
 
+void World::put_state(HostIndex host,
+                      const std::vector<std::pair<std::string, std::string>>& values) {
+    if (!hosts_[host].overlay) return;
+    const Instant now = clock(host);
+    overlay::Overlay& overlay = *hosts_[host].overlay;
+    const auto written = overlay.node(now)->state(now)->put_all(overlay.node().moment(now), values);
+    assert(written);
+    drain(host);
+}
+
 void World::erase_state(HostIndex host, std::string_view key) {
     if (!hosts_[host].overlay) return;
     // A key that does not exist is refused, which does not matter here.
