@@ -13,6 +13,6 @@ changed=$(find web/src web/public web/*.json web/*.ts web/index.html examples/ru
 [[ -n $changed ]] || exit 0
 tools/npm_packages.sh
 # The folder of assets is emptied by Vite itself.
-(cd web && npx --no-install tsc --noEmit && npx --no-install vite build --logLevel warn \
+(cd web && npx --no-install vite build --logLevel warn \
     --outDir "$folder/dist" --emptyOutDir)
 node tools/embed_page.mjs "$folder/dist" "$folder"

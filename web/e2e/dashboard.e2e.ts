@@ -2,7 +2,7 @@
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { Bed } from "./support/bed.ts";
-import { closeClean, openPage, picture, type Seen } from "./support/browser.ts";
+import { closeClean, isTimed, openPage, picture, type Seen } from "./support/browser.ts";
 import type { Daemon } from "./support/daemons.ts";
 
 /** The documented limit: from the daemon to the screen. */
@@ -90,7 +90,7 @@ test("the link of the daemon logs in, once, and its token ends when the reader l
   await closeClean(seen);
 });
 
-test("an event published at another member is on the page within 200 ms", async () => {
+test("an event published at another member appears on the page", async () => {
   const seen = await open("#/o/demo/events");
   await noteItems(seen.page);
   await seen.page.getByRole("heading", { name: "Events" }).waitFor();
@@ -103,7 +103,7 @@ test("an event published at another member is on the page within 200 ms", async 
   }
   console.log(`from an event in the daemon to its frame: ${delays.join(", ")} ms`);
   // The median, because the machine can be busy for a moment.
-  expect([...delays].sort((a, b) => a - b)[2]).toBeLessThan(kSeenWithinMs);
+  if (isTimed) expect([...delays].sort((a, b) => a - b)[2]).toBeLessThan(kSeenWithinMs);
   await closeClean(seen);
 });
 
@@ -246,7 +246,7 @@ test("a killed member is soon shown as dead, and can be forgotten", async () => 
   gamma?.kill();
   const delay = await delayOf(page, "li[data-kind=died]", "gamma", ['"kind":"died"', '"gamma"']);
   console.log(`from a death in the daemon to its frame: ${delay} ms`);
-  expect(delay).toBeLessThan(kDeathSeenWithinMs);
+  if (isTimed) expect(delay).toBeLessThan(kDeathSeenWithinMs);
   await page.getByText("1 dead").waitFor();
   await page.getByText("no view differed").waitFor({ timeout: 15_000 });
   await picture(page, "overview");

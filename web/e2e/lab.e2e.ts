@@ -276,6 +276,7 @@ test("the other experiments run, each with its picture", async () => {
       Number(document.querySelector<HTMLElement>(".lab-canvas")?.dataset["frame"]) > 5);
     await page.waitForTimeout(500);
     await picture(page, `lab-${experiment}`);
+    await page.close(); // It would go on drawing.
   }
 });
 

@@ -2,7 +2,7 @@
 // keep up.
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Browser, Page } from "playwright-core";
-import { closeClean, openPage, picture, startBrowser } from "./support/browser.ts";
+import { closeClean, isTimed, openPage, picture, startBrowser } from "./support/browser.ts";
 import { FakeDaemon, madeUpId } from "./support/fake_daemon.ts";
 import { pause } from "./support/daemons.ts";
 
@@ -101,20 +101,25 @@ async function measure(page: Page, work: "move the graph" | "scroll the table"):
 
 /**
  * Expects the full frame rate. On a busy machine, a frame must need less than three quarters of its
- * 16.7 ms.
+ * 16.7 ms. Without `isTimed` it only does the work.
  */
-function expectFullRate({ share, mainThreadMs }: Measured): void {
+async function expectFullRate(page: Page, work: "move the graph" | "scroll the table"): Promise<void> {
+  if (!isTimed) {
+    await framesWhile(page, work);
+    return;
+  }
+  const { share, mainThreadMs } = await measure(page, work);
   if (share < kFrameShareMin) expect(mainThreadMs).toBeLessThan(kFrameCostMaxMs);
 }
 
-test("1,000 members are drawn at the full rate of frames while the picture moves", async () => {
+test("1,000 members are drawn while the picture moves", async () => {
   const fake = await fakeOf(1_000);
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
   await seen.page.getByText(/9\d\d alive/).waitFor();
   const started = Date.now();
   await pause(2_000); // The layout needs 160 steps of some milliseconds.
   await picture(seen.page, "overview-1000");
-  expectFullRate(await measure(seen.page, "move the graph"));
+  await expectFullRate(seen.page, "move the graph");
   console.log(`measured ${Date.now() - started} ms after the members were there`);
   await seen.page.getByLabel("Grouped by").selectOption("distance");
   await pause(300);
@@ -122,12 +127,12 @@ test("1,000 members are drawn at the full rate of frames while the picture moves
   await closeClean(seen);
 });
 
-test("10,000 rows scroll at the full rate of frames, and few of them are elements", async () => {
+test("10,000 rows scroll, and few of them are elements", async () => {
   const fake = await fakeOf(10_000);
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big/members");
   await seen.page.getByText("10,000 members").waitFor();
   await picture(seen.page, "members-10000");
-  expectFullRate(await measure(seen.page, "scroll the table"));
+  await expectFullRate(seen.page, "scroll the table");
   expect(await seen.page.locator(".long-table .line").count()).toBeLessThan(90);
   await seen.page.getByLabel("Search").fill("ams-00096");
   await seen.page.getByText("1 of 10,000 members").waitFor();

@@ -7,14 +7,16 @@ import { expect } from "vitest";
 
 export const kScreenshots = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "build", "screenshots");
 
+/** The first draws no windows, which saves processor time. */
+const kBrowsers = ["/usr/bin/chromium-headless-shell", "/usr/bin/chromium"];
 const kFlags = [
   "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
   "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage",
 ];
 
 export function startBrowser(): Promise<Browser> {
-  const executablePath = process.env["CHROMIUM"] ?? "/usr/bin/chromium";
-  if (!existsSync(executablePath)) throw new Error(`there is no ${executablePath}: apt-get install chromium`);
+  const executablePath = process.env["CHROMIUM"] ?? kBrowsers.find((path) => existsSync(path));
+  if (executablePath === undefined) throw new Error("there is no Chromium: install it, or name it in CHROMIUM");
   return chromium.launch({ executablePath, args: kFlags, headless: true });
 }
 
@@ -58,8 +60,12 @@ export async function closeClean(seen: Seen): Promise<void> {
   expect(seen.errors, "errors on the console of the page").toEqual([]);
 }
 
-/** Saves a screenshot in build/screenshots. */
+/** Saves a screenshot in build/screenshots, in `npm run bench` only. */
 export async function picture(page: Page, name: string): Promise<void> {
+  if (!isTimed) return;
   mkdirSync(kScreenshots, { recursive: true });
   await page.screenshot({ path: join(kScreenshots, `${name}.png`) });
 }
+
+/** Whether times are judged: `npm run bench`, on a machine that does nothing else. */
+export const isTimed = process.env.GRAPEVINE_TIMED === "1";

@@ -14,8 +14,12 @@ export async function unreached(page: Page): Promise<string[]> {
   }, kControls);
   for (let press = 0; press < kTabsMax; press += 1) {
     await page.keyboard.press("Tab");
-    if (press % 10 === 9 && await page.evaluate(() => document.activeElement === document.body)) break;
+    if (press % 10 === 9 && (await notYetReached(page)).length === 0) break;
   }
+  return notYetReached(page);
+}
+
+function notYetReached(page: Page): Promise<string[]> {
   return page.evaluate((selector) => [...document.querySelectorAll<HTMLElement>(selector)]
     .filter((element) => element.offsetParent !== null && !element.hasAttribute("data-reached") &&
       !(element as HTMLButtonElement).disabled && element.tabIndex >= 0)
