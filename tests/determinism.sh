@@ -9,7 +9,8 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 first=${1:?the first program}
 second=${2:?the second program}
 members=12
-seeds=(1 2)
+seeds=(1)
+[[ ${GRAPEVINE_SOAK:-} != 1 ]] || seeds=(1 2 3)
 results=$(mktemp)
 trap 'rm -f "$results"' EXIT
 

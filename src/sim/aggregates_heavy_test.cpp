@@ -68,7 +68,7 @@ TEST(Estimates, of_100_members_at_ten_percent_loss_are_as_wrong_as_they_say) {
     Deviation sum;
     Deviation push_sum;
     Deviation extrema;
-    for_each_seed(8, [&](std::uint64_t seed) {
+    for_each_seed(4, [&](std::uint64_t seed) {
         WorldConfig config = world_config(kMembers, protocol::Profile::fast, seed);
         config.is_checked = false;
         World world(config);

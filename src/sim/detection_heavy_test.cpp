@@ -31,24 +31,30 @@ WorldConfig lossy(double loss, std::uint64_t seed, protocol::Profile profile = k
     return config;
 }
 
-// 64 members, one hour.
+/// Of 64 members.
+Duration watched_time() {
+    return grapevine::testing::is_soak() ? 3600s : 300s;
+}
+
 TEST(FalseDeaths, there_are_none_at_one_percent_loss) {
-    for_each_seed(
-        1, [](std::uint64_t seed) { EXPECT_EQ(false_deaths(lossy(0.01, seed), 3600s), 0U); });
+    for_each_seed(1, [](std::uint64_t seed) {
+        EXPECT_EQ(false_deaths(lossy(0.01, seed), watched_time()), 0U);
+    });
 }
 TEST(FalseDeaths, there_are_none_at_five_percent_loss) {
-    for_each_seed(
-        1, [](std::uint64_t seed) { EXPECT_EQ(false_deaths(lossy(0.05, seed), 3600s), 0U); });
+    for_each_seed(1, [](std::uint64_t seed) {
+        EXPECT_EQ(false_deaths(lossy(0.05, seed), watched_time()), 0U);
+    });
 }
 TEST(FalseDeaths, there_are_at_most_two_at_ten_percent_loss) {
-    for_each_seed(
-        1, [](std::uint64_t seed) { EXPECT_LE(false_deaths(lossy(0.10, seed), 3600s), 2U); });
+    for_each_seed(1, [](std::uint64_t seed) {
+        EXPECT_LE(false_deaths(lossy(0.10, seed), watched_time()), 2U);
+    });
 }
 
 TEST(FalseDeaths, there_are_few_in_fast_either) {
-    const Duration duration = grapevine::testing::is_soak() ? Duration(3600s) : Duration(300s);
-    EXPECT_EQ(false_deaths(lossy(0.05, 1, kFast), duration), 0U);
-    EXPECT_LE(false_deaths(lossy(0.10, 1, kFast), duration), 2U);
+    EXPECT_EQ(false_deaths(lossy(0.05, 1, kFast), watched_time()), 0U);
+    EXPECT_LE(false_deaths(lossy(0.10, 1, kFast), watched_time()), 2U);
 }
 
 // The suspicion of `lan` outlasts nearly any loss of refutations, so what the last chance is worth

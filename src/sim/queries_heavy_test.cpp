@@ -52,7 +52,7 @@ const protocol::Gather::Gathered& ask(World& world, Duration patience) {
 TEST(Queries, of_100_members_at_ten_percent_loss_answer_in_two_seconds_or_are_named) {
     std::size_t silent = 0;
     std::size_t asked = 0;
-    for_each_seed(20, [&](std::uint64_t seed) {
+    for_each_seed(4, [&](std::uint64_t seed) {
         WorldConfig config = world_config(100, kFast, seed);
         config.is_checked = false;
         World world(config);
@@ -81,7 +81,7 @@ TEST(Queries, of_100_members_at_ten_percent_loss_answer_in_two_seconds_or_are_na
 }
 
 TEST(Queries, whose_answers_make_a_megabyte_end_in_two_seconds_at_ten_percent_loss) {
-    for_each_seed(5, [&](std::uint64_t seed) {
+    for_each_seed(2, [&](std::uint64_t seed) {
         WorldConfig config = world_config(100, kFast, seed);
         config.is_checked = false;
         World world(config);

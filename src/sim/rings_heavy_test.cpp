@@ -107,12 +107,12 @@ WorldConfig slow_rings(std::size_t hosts, std::uint64_t seed) {
 
 TEST(Rings, a_crash_among_128_is_known_to_all_in_half_a_second) {
     for_each_seed(1, [](std::uint64_t seed) {
-        expect_known_in_time(world_config(128, kFast, seed), is_soak() ? 100 : 40, kHalfSecond);
+        expect_known_in_time(world_config(128, kFast, seed), is_soak() ? 100 : 15, kHalfSecond);
     });
 }
 TEST(Rings, with_a_period_of_a_second_it_costs_half_and_takes_a_little_longer) {
     for_each_seed(1, [](std::uint64_t seed) {
-        expect_known_in_time(slow_rings(128, seed), is_soak() ? 100 : 40, kSecond);
+        expect_known_in_time(slow_rings(128, seed), is_soak() ? 100 : 15, kSecond);
     });
 }
 TEST(Rings, a_crash_among_512_is_known_as_soon) {
@@ -132,7 +132,7 @@ TEST(Rings, the_end_of_a_process_among_100_is_known_to_all_within_350_ms) {
     for_each_seed(1, [](std::uint64_t seed) {
         World world(world_config(100, kFast, seed));
         ASSERT_TRUE(start_and_converge(world));
-        const Times times = kill_one_by_one(world, is_soak() ? 100 : 40, Crash::process);
+        const Times times = kill_one_by_one(world, is_soak() ? 100 : 15, Crash::process);
         EXPECT_LE(times.last_quantile(0.99), 350ms) << times;
         EXPECT_GE(times.first.front(), 2 * world.config().protocol.burst_gap) << times;
         EXPECT_EQ(world.statistics().false_deaths(), 0U);
@@ -191,7 +191,7 @@ double datagrams_per_second(std::size_t hosts, protocol::DetectorKind detector) 
 // SWIM, section 3: the load does not grow with the group. A ping and an ack in each period of a
 // second; the rings take K of both in 2 s, and one in the 2 s of the SWIM behind them.
 TEST(Price, datagrams_per_member_and_period_do_not_grow_with_the_group) {
-    for (const std::size_t hosts : {16U, 64U, 256U}) {  // And 1,024: see Scale.
+    for (const std::size_t hosts : {16U, 64U, is_soak() ? 256U : 128U}) {  // And 1,024: see Scale.
         EXPECT_NEAR(datagrams_per_second(hosts, protocol::DetectorKind::swim), 2.0, 0.1) << hosts;
         EXPECT_NEAR(datagrams_per_second(hosts, protocol::DetectorKind::rings), 4.0, 0.1) << hosts;
     }

@@ -8,6 +8,7 @@
 #include <csignal>
 #include <cstdio>
 #include <gtest/gtest.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -28,8 +29,8 @@ namespace {
 constexpr std::uint64_t kSeedsMax = 200;
 constexpr std::uint64_t kHealthySeeds = 5;
 /// Two members that answer each other for ever are noticed by never coming to an end. A healthy
-/// seed takes a third of a second.
-constexpr unsigned kSecondsPerSeedMax = 30;
+/// seed takes up to 15 s under the sanitizers.
+constexpr unsigned kSecondsPerSeedMax = 60;
 /// Members that correct each other for ever end with the right view, at any price. A hundred times
 /// what an idle member of `fast` says.
 constexpr std::uint32_t kDatagramsPerSecondMax = 1000;
@@ -337,6 +338,44 @@ Finding any_finding(std::uint64_t seed) {
     return {};
 }
 
+/// The scenario that is known to show a mutant; all of them for the others.
+auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
+    using enum Mutant;
+    switch (mutant) {
+        case skip_reset_rule:
+        case skip_scuttlebutt_item:
+        case forget_collection:
+        case never_declare_dead:
+        case forget_the_floor:
+            return records;
+        case accuse_the_next_life:
+        case merge_older_death:
+        case try_as_no_canary:
+        case trust_the_setting:
+        case prove_at_once:
+            return bad_rollouts;
+        case skip_record_persist:
+        case skip_incarnation_persist:
+        case accept_replays:
+            return chaos;
+        case no_suspicion:
+            return calm;
+        case deliver_out_of_order:
+        case silent_gap:
+        case no_repair:
+            return events;
+        case collect_by_time:
+            return shared_state;
+        case deliver_twice:
+        case mix_up_payloads:
+        case keep_every_link:
+        case graft_nobody:
+            return trees;
+        default:
+            return any_finding;
+    }
+}
+
 enum Exit : int { kNothing = 0, kCaught = 3 };
 
 /// Looks for the mutant in a child process. True if it is caught.
@@ -346,8 +385,10 @@ bool is_caught(Mutant mutant) {
     if (child == 0) {
         active_mutant = mutant;
         for (std::uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
-            ::alarm(kSecondsPerSeedMax);
-            const Finding finding = any_finding(seed);
+            // Processor time: on a busy machine a slow run must not count as a finding.
+            const itimerval limit{{}, {kSecondsPerSeedMax, 0}};
+            ::setitimer(ITIMER_PROF, &limit, nullptr);
+            const Finding finding = scenario_for(mutant)(seed);
             if (finding.empty()) continue;
             std::printf("mutant %d: %s, seed %llu\n", static_cast<int>(mutant), finding.c_str(),
                         static_cast<unsigned long long>(seed));
@@ -362,7 +403,7 @@ bool is_caught(Mutant mutant) {
         std::printf("mutant %d: an assertion\n", static_cast<int>(mutant));
         return true;
     }
-    if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM) {
+    if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF) {
         std::printf("mutant %d: a run without end\n", static_cast<int>(mutant));
         return true;
     }

@@ -14,7 +14,7 @@ bool is_soak() {
 namespace {
 
 /// A sanitizer looks at the code that runs, which is the same for every seed, and makes it ten
-/// times slower; and who edits does not want to wait. There a few seeds are enough: the plain build
+/// times slower; and who edits does not want to wait. There a few seeds are enough: ./dev soak
 /// runs all.
 std::uint64_t for_this_build(std::uint64_t count) {
 #ifdef GRAPEVINE_FEWER_SEEDS

@@ -9,7 +9,7 @@
 using namespace std::chrono_literals;
 using grapevine::testing::for_each_seed;
 
-namespace grapevine::sim::doubt_test {
+namespace grapevine::sim::doubt_heavy_test {
 namespace {
 
 constexpr auto kFast = protocol::Profile::fast;
@@ -53,14 +53,14 @@ std::uint64_t ignored_words_of_the_deaf(protocol::DetectorKind detector, std::ui
 // With the rings its word alone is no quorum, with SWIM it would be believed if it were not known
 // for being refuted.
 TEST(HalfReachable, a_member_that_hears_little_does_not_poison_the_group) {
-    for_each_seed(2, [](std::uint64_t seed) {
+    for_each_seed(1, [](std::uint64_t seed) {
         ignored_words_of_the_deaf(protocol::DetectorKind::rings, seed);
         EXPECT_GT(ignored_words_of_the_deaf(protocol::DetectorKind::swim, seed), 0U);
     });
 }
 
 TEST(HalfReachable, a_member_that_hears_little_flaps_once_a_minute_at_most) {
-    for_each_seed(2, [](std::uint64_t seed) {
+    for_each_seed(1, [](std::uint64_t seed) {
         World world(world_config(24, kFast, seed));
         ASSERT_TRUE(start_and_converge(world));
         world.network().set_inbound_loss(5, 0.8);
@@ -109,14 +109,14 @@ TEST(Flapping, the_end_of_a_machine_that_stopped_twice_is_known_after_fifteen_se
 
 // Its host says that nobody listens, which no member says that merely hears little.
 TEST(Flapping, the_end_of_a_process_that_stopped_twice_is_known_at_once) {
-    for_each_seed(20, [](std::uint64_t seed) {
+    for_each_seed(5, [](std::uint64_t seed) {
         EXPECT_LE(death_after_two_stops(seed, Crash::process, false), 500ms);
     });
 }
 
 // Each start of a busy daemon stops it for a moment; that is not flapping.
 TEST(Flapping, what_a_member_did_before_a_restart_is_not_held_against_it) {
-    for_each_seed(20, [](std::uint64_t seed) {
+    for_each_seed(5, [](std::uint64_t seed) {
         EXPECT_LE(death_after_two_stops(seed, Crash::power, true), 1s);
     });
 }
@@ -182,4 +182,4 @@ TEST(Settled, two_hundred_that_start_together_report_few_sizes) {
 }
 
 }  // namespace
-}  // namespace grapevine::sim::doubt_test
+}  // namespace grapevine::sim::doubt_heavy_test

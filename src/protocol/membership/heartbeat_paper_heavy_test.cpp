@@ -13,7 +13,7 @@
 #include "protocol/membership/heartbeat_model.hpp"
 #include "protocol/testing.hpp"
 
-namespace grapevine::protocol::heartbeat_paper_test {
+namespace grapevine::protocol::heartbeat_paper_heavy_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -204,4 +204,4 @@ TEST(HeartbeatPaper, figure_5_sixteen_subnets_take_24_rounds_and_a_sixteenth_of_
 }
 
 }  // namespace
-}  // namespace grapevine::protocol::heartbeat_paper_test
+}  // namespace grapevine::protocol::heartbeat_paper_heavy_test

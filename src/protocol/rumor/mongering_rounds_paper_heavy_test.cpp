@@ -12,7 +12,7 @@
 #include "protocol/rumor/mongering_epidemic.hpp"
 #include "support/seeds.hpp"
 
-namespace grapevine::protocol::mongering_rounds_paper_test {
+namespace grapevine::protocol::mongering_rounds_paper_heavy_test {
 namespace {
 
 using test::Epidemic;
@@ -104,4 +104,4 @@ TEST(MongeringPaper, distinct_partners_are_no_slower) {
 }
 
 }  // namespace
-}  // namespace grapevine::protocol::mongering_rounds_paper_test
+}  // namespace grapevine::protocol::mongering_rounds_paper_heavy_test

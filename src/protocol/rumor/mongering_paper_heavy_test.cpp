@@ -18,7 +18,7 @@
 #include "protocol/rumor/mongering_epidemic.hpp"
 #include "support/seeds.hpp"
 
-namespace grapevine::protocol::mongering_paper_test {
+namespace grapevine::protocol::mongering_paper_heavy_test {
 namespace {
 
 using test::Epidemic;
@@ -270,4 +270,4 @@ TEST(MongeringPaper, the_tail_of_push_shrinks_by_e_every_round) {
 }
 
 }  // namespace
-}  // namespace grapevine::protocol::mongering_paper_test
+}  // namespace grapevine::protocol::mongering_paper_heavy_test

@@ -16,7 +16,7 @@
 #include "protocol/limits.hpp"
 #include "wire/limits.hpp"
 
-namespace grapevine::protocol::averaging_paper_test {
+namespace grapevine::protocol::averaging_paper_heavy_test {
 namespace {
 
 MemberId id_of(std::size_t index) {
@@ -378,4 +378,4 @@ TEST(Extrema, drop_minima_of_another_length) {
 }
 
 }  // namespace
-}  // namespace grapevine::protocol::averaging_paper_test
+}  // namespace grapevine::protocol::averaging_paper_heavy_test
