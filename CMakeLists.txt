@@ -68,14 +68,16 @@ grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json)
 grapevine_module(daemon FUZZED UNOPTIMIZED LINKS gv_overlay gv_api gv_client gv_runtime gv_sql
                  gv_dns gv_service gv_sim PkgConfig::TOMLPLUSPLUS)
 # For the programs only, so that no C++ waits for npm.
-target_link_libraries(gv_daemon INTERFACE gv_page)
-grapevine_module(sim LABELS soak LINKS gv_overlay gv_client gv_service PkgConfig::TOMLPLUSPLUS)
+target_link_libraries(gv_daemon INTERFACE
+  $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:gv_page>)
+grapevine_module(sim LABELS simulated soak LINKS gv_overlay gv_client gv_service
+                 PkgConfig::TOMLPLUSPLUS)
 grapevine_module(runtime UNOPTIMIZED LABELS threads LINKS gv_base Boost::headers OpenSSL::SSL
                  OpenSSL::Crypto PkgConfig::SQLITE Threads::Threads)
 grapevine_module(api FUZZED UNOPTIMIZED LINKS gv_control gv_client Boost::json Boost::url)
-grapevine_module(overlay FUZZED LINKS gv_protocol gv_gossiperl gv_crypto gv_discovery gv_storage
-                 gv_control)
-grapevine_module(gossiperl FUZZED LINKS gv_wire gv_client)
+grapevine_module(overlay FUZZED LABELS simulated LINKS gv_protocol gv_gossiperl gv_crypto
+                 gv_discovery gv_storage gv_control)
+grapevine_module(gossiperl FUZZED LABELS simulated LINKS gv_wire gv_client)
 grapevine_module(client FUZZED LINKS gv_control gv_wire gv_crypto)
 grapevine_module(storage FUZZED LINKS gv_wire)
 grapevine_module(sql FUZZED LINKS gv_control PkgConfig::SQLITE)
@@ -83,7 +85,7 @@ grapevine_module(dns FUZZED DECODER LINKS gv_control)
 grapevine_module(service FUZZED DECODER LINKS gv_control)
 grapevine_module(control LINKS gv_base)
 grapevine_module(discovery LINKS gv_base)
-grapevine_module(protocol LINKS gv_wire)
+grapevine_module(protocol LABELS simulated LINKS gv_wire)
 grapevine_module(crypto FUZZED DECODER LINKS gv_base OpenSSL::Crypto)
 grapevine_module(wire FUZZED DECODER LINKS gv_base)
 grapevine_thrift(gv_wire wire/gossiperl/gossiperl.thrift)

@@ -18,6 +18,7 @@ if(CMAKE_CROSSCOMPILING AND NOT GRAPEVINE_TESTS)
   add_executable(test_portable EXCLUDE_FROM_ALL ${sources} tests/golden/gossiperl_test.cpp)
   target_link_libraries(test_portable PRIVATE gv_wire gv_crypto gv_test_support Boost::json
                         GTest::gtest_main)
-  target_compile_options(test_portable PRIVATE -O0)
+  # No warnings: the tests pass small random numbers of 64 bits as sizes.
+  target_compile_options(test_portable PRIVATE -O0 -w)
   target_compile_definitions(test_portable PRIVATE GRAPEVINE_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 endif()

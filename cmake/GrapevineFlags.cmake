@@ -11,7 +11,11 @@ target_compile_definitions(gv_flags INTERFACE
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
 # A fused multiply-add rounds once, not twice: the same seed would give another trace.
 target_compile_options(gv_flags INTERFACE -ffp-contract=off)
+set(GRAPEVINE_QUICK_FLAGS -O1 -g0)  # For UNOPTIMIZED modules.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # These passes take a tenth of the time to compile.
+  list(APPEND GRAPEVINE_QUICK_FLAGS -fno-inline-functions-called-once -fno-tree-pta -fno-ipa-modref
+       -fno-dse -fno-tree-dominator-opts)
   # g++ 12 destroys temporaries of awaited expressions twice; see docs/decisions.
   target_compile_options(gv_flags INTERFACE -fno-coroutines)
   # g++ frees its own memory only above a gigabyte, which saves a tenth of its time.

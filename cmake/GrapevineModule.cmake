@@ -4,9 +4,11 @@
 # sources become programs:
 #   src/NAME/**_test.cpp        -> test_NAME
 #   src/NAME/**_heavy_test.cpp  -> test_NAME_heavy, label `heavy`: no sanitizer, too slow
+#   src/NAME/testing/*.cpp      -> the library gv_NAME_testing, which the program does not need
 # Every TEST() is one test of ctest, called NAME/Suite.claim, with the LABELS of the module:
-#   threads  also run under the thread sanitizer
-#   soak     runs more seeds, longer, when GRAPEVINE_SOAK=1 is in the environment
+#   simulated  read no real clock, so they can run at the lowest priority beside other tests
+#   threads    also run under the thread sanitizer
+#   soak       runs more seeds, longer, when GRAPEVINE_SOAK=1 is in the environment
 # For the builds with sanitizers, which take most of the time of ./dev test:
 #   FUZZED       reads bytes or text from outside: the fuzz targets see its branches
 #   DECODER      gets every check of the sanitizers; elsewhere some are left out (gv_fewer_checks)
@@ -16,6 +18,9 @@ function(grapevine_module name)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${name}/*.cpp)
   set(tests ${sources})
   list(FILTER sources EXCLUDE REGEX "(_test|/main)\\.cpp$")
+  set(helpers ${sources})
+  list(FILTER helpers INCLUDE REGEX "/src/${name}/testing/")
+  list(FILTER sources EXCLUDE REGEX "/src/${name}/testing/")
   list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
   set(heavy_tests ${tests})
   list(FILTER tests EXCLUDE REGEX "_heavy_test\\.cpp$")
@@ -32,15 +37,22 @@ function(grapevine_module name)
     endif()
     if(ARG_UNOPTIMIZED)
       target_compile_options(gv_${name} PRIVATE $<$<CONFIG:Sanitize>:-O0>
-                             "$<$<CONFIG:RelWithDebInfo>:-O1;-g0>")
+                             "$<$<CONFIG:RelWithDebInfo>:${GRAPEVINE_QUICK_FLAGS}>")
     endif()
   else()
     add_library(gv_${name} INTERFACE)
     target_link_libraries(gv_${name} INTERFACE gv_flags ${ARG_LINKS})
   endif()
+  set(tested gv_${name})
+  if(helpers)
+    set(tested gv_${name}_testing)
+    grapevine_unity(helpers ${tested} ${helpers})
+    add_library(${tested} STATIC EXCLUDE_FROM_ALL ${helpers})
+    target_link_libraries(${tested} PUBLIC gv_${name} PRIVATE gv_flags gv_fewer_checks)
+  endif()
   if(GRAPEVINE_TESTS)
     grapevine_test(test_${name} PREFIX ${name} SOURCES ${tests}
-                   LINKS gv_${name} LABELS ${ARG_LABELS})
+                   LINKS ${tested} LABELS ${ARG_LABELS})
     if(NOT GRAPEVINE_SANITIZE)
       grapevine_test(test_${name}_heavy PREFIX ${name} SOURCES ${heavy_tests}
                      LINKS gv_${name} LABELS ${ARG_LABELS} heavy)

@@ -62,5 +62,9 @@ if(TARGET grapevine)
     set_tests_properties(system/${name} PROPERTIES LABELS "${labels}" RUN_SERIAL ${alone} ENVIRONMENT
       "GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine;PYTHONDONTWRITEBYTECODE=1"
       SKIP_RETURN_CODE 77)
+    # The longest begin first.
+    if(name MATCHES "^test_(clients|gossiperl|lifecycle|render|small_machines)$")
+      set_tests_properties(system/${name} PROPERTIES COST 100)
+    endif()
   endforeach()
 endif()

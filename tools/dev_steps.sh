@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of ./dev: runs steps, one after the other, each into its own log, and sums up.
+# Part of ./dev: runs steps, each into its own log, and sums up.
 #
 # A step NAME is the function step_NAME. It calls run_logged, run_ctest and skip_step.
 
@@ -9,6 +9,13 @@ STEP_ROWS=() # "name result seconds note", for the table at the end
 TESTS_PASSED=0
 TESTS_FAILED=0
 TESTS_SKIPPED=0
+# Steps that mostly wait for daemons, and steps that only compute. The second kind starts with the
+# first of the first kind, and uses the processor time that is left.
+WAITING_STEPS=''
+COMPUTING_STEPS=''
+BACKGROUND_STEPS=()
+BACKGROUND_PID=''
+STEP_PID=''
 
 if [[ -t 1 && -z ${NO_COLOR:-} && ${TERM:-dumb} != dumb ]]; then
     RED=$'\e[31m' GREEN=$'\e[32m' YELLOW=$'\e[33m' BOLD=$'\e[1m' PLAIN=$'\e[0m'
@@ -50,39 +57,84 @@ skip_step() {
     exit 0
 }
 
-# run_steps NAME...: all of them, also behind one that failed.
+# run_steps NAME...: all of them, also after one that failed.
 run_steps() {
     local index=0 name
     mkdir -p "$LOG_FOLDER"
     for name in "$@"; do
-        index=$((index + 1))
-        run_step "$name" "$index" $#
+        rm -f "$LOG_FOLDER/$name".{ctest,skipped,command,result}
+        : >"$LOG_FOLDER/$name.txt"
     done
+    BACKGROUND_STEPS=() BACKGROUND_PID=''
+    trap interrupt_steps INT TERM
+    for name in "$@"; do
+        index=$((index + 1))
+        if [[ -z $BACKGROUND_PID && " $WAITING_STEPS " == *" $name "* ]]; then
+            start_background "${@:index+1}"
+        fi
+        run_step "$name" "[$index/$#]"
+    done
+    trap - INT TERM
+}
+
+# Steps have process groups of their own, so that this ends all that they have started.
+interrupt_steps() {
+    local group
+    for group in $STEP_PID $BACKGROUND_PID; do kill -- -"$group" 2>/dev/null || true; done
+    printf '\ninterrupted\n'
+    exit 130
+}
+
+# Leaves the exit code and the seconds in NAME.result.
+perform_step() {
+    local started=$SECONDS code=0
+    # With `&`, because `||` would switch off `set -e` inside.
+    STEP=$1 "step_$1" >"$LOG_FOLDER/$1.txt" 2>&1 </dev/null &
+    wait $! || code=$?
+    echo "$code $((SECONDS - started))" >"$LOG_FOLDER/$1.result"
+}
+
+# start_background NAME...: the computing ones, one after the other, at the lowest priority.
+start_background() {
+    local name
+    for name in "$@"; do
+        [[ " $COMPUTING_STEPS " != *" $name "* ]] || BACKGROUND_STEPS+=("$name")
+    done
+    set -m
+    (
+        set +m
+        renice -n 19 -p $BASHPID >/dev/null
+        for name in "${BACKGROUND_STEPS[@]}"; do CTEST_SECONDS=1200 perform_step "$name"; done
+    ) &
+    BACKGROUND_PID=$!
+    set +m
 }
 
 run_step() {
-    local name=$1 number="[$2/$3]" started=$SECONDS code=0 log=$LOG_FOLDER/$1.txt
-    rm -f "$LOG_FOLDER/$name".{txt,ctest,skipped,command}
+    local name=$1 number=$2 code=1 seconds=0 log=$LOG_FOLDER/$1.txt
     [[ -t 1 ]] || printf '%s %s ...\n' "$number" "${name//_/ }"
-    # In a process group of its own, so that Ctrl-C ends all that the step has started.
-    set -m
-    (
-        STEP=$name
-        "step_$name"
-    ) >"$log" 2>&1 </dev/null &
-    STEP_PID=$!
-    set +m
-    trap 'kill -- -"$STEP_PID" 2>/dev/null; printf "\ninterrupted\n"; exit 130' INT TERM
-    show_progress "$number" "${name//_/ }" "$log" "$started"
-    wait "$STEP_PID" || code=$?
-    trap - INT TERM
-    finish_step "$name" "$number" "$code" $((SECONDS - started)) "$log"
+    if [[ " ${BACKGROUND_STEPS[*]} " == *" $name "* ]]; then
+        STEP_PID=$BACKGROUND_PID
+    else
+        rm -f "$LOG_FOLDER/$name.result" # It may be named twice.
+        set -m
+        (
+            set +m
+            perform_step "$name"
+        ) &
+        STEP_PID=$!
+        set +m
+    fi
+    show_progress "$number" "${name//_/ }" "$log" "$SECONDS"
+    # A step that was killed leaves no result, and has failed.
+    [[ ! -s $LOG_FOLDER/$name.result ]] || read -r code seconds <"$LOG_FOLDER/$name.result"
+    finish_step "$name" "$number" "$code" "$seconds" "$log"
 }
 
 # On a terminal one line that is written over every second; in a log a line a minute.
 show_progress() {
     local number=$1 name=$2 log=$3 started=$4 elapsed said=0 last
-    while kill -0 "$STEP_PID" 2>/dev/null; do
+    while [[ ! -s ${log%.txt}.result ]] && kill -0 "$STEP_PID" 2>/dev/null; do
         elapsed=$((SECONDS - started))
         if [[ -t 1 ]]; then
             last=$(tail -c 400 "$log" 2>/dev/null | tr -d '\r\e' | sed '/^ *$/d' | tail -n 1)
@@ -115,6 +167,7 @@ finish_step() {
     else
         result=passed
     fi
+    [[ " ${BACKGROUND_STEPS[*]} " != *" $name "* ]] || note+="${note:+, }beside other steps"
     STEP_ROWS+=("$name|$result|$seconds|$note")
     printf '%s %s: %s in %s%s\n' "$number" "${name//_/ }" "$(coloured "$result")" \
         "$(minutes_and_seconds "$seconds")" "${note:+ ($note)}"

@@ -15,6 +15,12 @@ run_in_shell() {
         step_plain() { run_logged true; }
         step_broken() { run_logged false; }
         step_skipping() { skip_step "no network"; }
+        step_careless() { false; true; }
+        step_killed() { kill -KILL 0; }
+        # These two end only if they run at the same time.
+        step_waiting() { timeout 20 sh -c "until [ -f build/computed ]; do sleep 0.05; done"; }
+        step_computing() { [[ $(nice) == 19 ]] && touch build/computed; }
+        WAITING_STEPS=waiting COMPUTING_STEPS="computing broken careless killed tested"
         # 20,000 tests, more than a pipe holds.
         step_tested() {
             for number in {1..20000}; do
@@ -45,3 +51,7 @@ expect 0 '20000 passed, 0 failed' plain tested plain
 expect 0 'no network' skipping tested
 expect 1 '0 passed, 1 failed' plain broken
 expect 1 '20000 passed, 1 failed' broken tested
+expect 1 '0 passed, 1 failed' careless
+expect 0 '20000 passed, 0 failed, beside other steps' waiting computing tested
+expect 1 '20000 passed, 2 failed' waiting computing broken careless tested
+expect 1 '0 passed, 2 failed' waiting computing killed tested
