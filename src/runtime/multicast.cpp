@@ -121,7 +121,9 @@ int GroupMembership::change(std::uint32_t interface_index, int option) const {
         return ::setsockopt(socket_, level, name, &request, sizeof request) == 0 ? 0 : errno;
     };
     if (group_.address.is_v4()) {
-        ip_mreqn request{};
+        // qemu's user emulation reads the index as a long. The kernel ignores the added bytes.
+        struct alignas(long) : ip_mreqn {
+        } request{};
         std::memcpy(&request.imr_multiaddr, &group_.address.ip[12], sizeof(in_addr));
         request.imr_ifindex = static_cast<int>(interface_index);
         return set(IPPROTO_IP, is_join ? IP_ADD_MEMBERSHIP : IP_DROP_MEMBERSHIP, request);
