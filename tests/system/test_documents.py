@@ -46,7 +46,7 @@ INSTEAD = (
             r"ls bench/\1/main.cpp"),
     Instead("docs/benchmarks.md", r".*/test_(\w+)_heavy --gtest_filter='(\w+)\.(\w+)\*'",
             "it takes an hour", r"grep -r 'TEST(\2, \3' src/\1"),
-    Instead("docs/benchmarks.md", r".*npm --prefix web run (\w+)", "./dev test web does it",
+    Instead("docs/benchmarks.md", r".*npm --prefix web run (\w+)", _MEASURES,
             r"""jq -e '.scripts["\1"]' web/package.json"""),
     Instead("docs/lab.md", r"lab/sweep.py (\S+)(.*)", _MEASURES,
             r"ls \1 && accepts lab/sweep.py\2"),
