@@ -3,7 +3,8 @@
 # usage: tests/compatibility/build_release.sh COMMIT
 #
 # Prints the path of the program; what is built already is only named. Takes ten minutes on two
-# cores. JOBS limits how many compilers run at once.
+# cores, and needs the section [released] of packages.txt, which ./dev soak installs. JOBS limits
+# how many compilers run at once.
 set -euo pipefail
 
 (($# == 1)) || {
