@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/overloaded.hpp"
+#include "client/packed_change.hpp"
 #include "client/topic_pattern.hpp"
 
 namespace grapevine::client {
@@ -68,7 +69,14 @@ struct CostOf {
     }
 };
 
-bool passes(const LogItem& item, const control::Log::Filter& filter, const TopicFilter& topics) {
+bool passes(const Bytes& change, const control::Log::Filter& filter, const TopicFilter&) {
+    return std::ranges::any_of(filter.services, [&](const auto& name) {
+        return name == "*" || name == service_of(change);
+    });
+}
+
+bool passes(const std::shared_ptr<const LogItem>& item, const control::Log::Filter& filter,
+            const TopicFilter& topics) {
     return std::visit(
         Overloaded{[&](const LogItem::Event& event) { return topics.matches(event.topic); },
                    [&](const LogItem::Gap&) { return !topics.is_empty(); },
@@ -79,13 +87,8 @@ bool passes(const LogItem& item, const control::Log::Filter& filter, const Topic
                            return state.key.starts_with(prefix);
                        });
                    },
-                   [&](const LogItem::Service& change) {
-                       return std::ranges::any_of(filter.services, [&](const auto& name) {
-                           return name == "*" || name == change.instance->name;
-                       });
-                   },
                    [&](const auto& /*about members*/) { return filter.with_members; }},
-        item.what);
+        item->what);
 }
 
 }  // namespace
@@ -96,11 +99,20 @@ std::size_t cost_of(const LogItem& item) {
 
 EventLog::EventLog(Limits limits, std::string life) : limits_(limits), life_(std::move(life)) {}
 
+EventLog::Item EventLog::Entry::item() const {
+    const auto* const packed = std::get_if<Bytes>(&held);
+    return packed ? std::make_shared<const LogItem>(unpack_change(*packed)) : std::get<Item>(held);
+}
+
 std::uint64_t EventLog::append(Instant now, LogItem item) {
     item.offset = next_++;
     const std::size_t cost = cost_of(item);
     bytes_ += cost;
-    items_.push_back({now, cost, std::make_shared<const LogItem>(std::move(item))});
+    if (std::holds_alternative<LogItem::Service>(item.what)) {
+        items_.push_back({now, cost, pack_change(item)});
+    } else {
+        items_.push_back({now, cost, std::make_shared<const LogItem>(std::move(item))});
+    }
     make_room(now);
     const std::uint64_t offset = next_ - 1;
     wake_readers();
@@ -155,14 +167,15 @@ control::Log::Page EventLog::read(std::uint64_t offset, const Filter& filter, st
     for (auto index = static_cast<std::size_t>(page.next - oldest()); index < items_.size();
          ++index) {
         const Entry& entry = items_[index];
-        if (passes(*entry.item, filter, wanted)) {
+        if (std::visit([&](const auto& held) { return passes(held, filter, wanted); },
+                       entry.held)) {
             const bool is_full = page.items.size() >= items_max ||
                                  (!page.items.empty() && bytes + entry.cost > bytes_max);
             if (is_full) break;
-            page.items.push_back(entry.item);
+            page.items.push_back(entry.item());
             bytes += entry.cost;
         }
-        page.next = entry.item->offset + 1;
+        ++page.next;
     }
     return page;
 }
@@ -194,7 +207,7 @@ void EventLog::check_invariants() const {
     std::size_t bytes = 0;
     std::uint64_t offset = oldest();
     for (const Entry& entry : items_) {
-        assert(entry.item->offset == offset);
+        assert(entry.item()->offset == offset);
         bytes += entry.cost;
         ++offset;
     }

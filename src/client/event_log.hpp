@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "base/time.hpp"
@@ -72,10 +73,13 @@ public:
     void check_invariants() const;
 
 private:
+    using Item = std::shared_ptr<const control::LogItem>;
     struct Entry {
         Instant appended_at;
-        std::size_t cost = 0;
-        std::shared_ptr<const control::LogItem> item;
+        std::size_t cost = 0;            ///< As a reader gets it.
+        std::variant<Item, Bytes> held;  ///< Bytes: a change of a service (packed_change.hpp).
+
+        [[nodiscard]] Item item() const;
     };
 
     /// Outlives the log while there is a handle.

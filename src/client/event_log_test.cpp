@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <limits>
 #include <string>
+#include <tuple>
 
 namespace grapevine::client::event_log_test {
 namespace {
@@ -52,6 +53,49 @@ TEST(EventLog, counts_offsets_from_one) {
     EXPECT_EQ(log.oldest(), 1U);
     EXPECT_EQ(log.next(), 3U);
     EXPECT_EQ(log.life(), "aa");
+}
+
+TEST(EventLog, returns_a_change_of_a_service_with_all_its_fields) {
+    const auto fields = [](const control::ServiceInstance& of) {
+        return std::tie(of.id, of.name, of.address, of.port, of.tags, of.metadata, of.weight,
+                        of.status, of.status_age_ms, of.is_available, of.reason, of.is_unwatched,
+                        of.host_id, of.host, of.host_status, of.labels, of.is_own,
+                        of.has_own_address);
+    };
+    const auto web = std::make_shared<const control::ServiceInstance>(
+        control::ServiceInstance{"web-1",
+                                 "web",
+                                 "10.0.0.7",
+                                 8080,
+                                 {"blue", ""},
+                                 {{"path", std::string(300, '\0')}},
+                                 3,
+                                 "critical",
+                                 70'000,
+                                 false,
+                                 "its checks fail",
+                                 true,
+                                 "00000000000000aa",
+                                 "alpha",
+                                 "dead",
+                                 {{"rack", "r1"}},
+                                 true,
+                                 std::nullopt,
+                                 true});
+    EventLog log({}, "aa");
+    log.append(at(0s), member());
+    log.append(at(0s), {0, WallTime{-8}, LogItem::Service{"removed", web}});
+    EXPECT_EQ(offsets(log.read(1, all(), 10, kMany)), std::vector<std::uint64_t>{1});
+    EXPECT_TRUE(log.read(1, {.services = {"web-1"}}, 10, kMany).items.empty());
+    for (const char* name : {"web", "*"}) {
+        const Log::Page page = log.read(1, {.services = {name}}, 10, kMany);
+        ASSERT_EQ(offsets(page), std::vector<std::uint64_t>{2});
+        EXPECT_EQ(page.items[0]->seen_at.unix_ms, -8);
+        const auto& change = std::get<LogItem::Service>(page.items[0]->what);
+        EXPECT_EQ(change.kind, "removed");
+        EXPECT_EQ(fields(*change.instance), fields(*web));
+    }
+    log.check_invariants();
 }
 
 TEST(EventLog, readers_miss_what_was_lost_before_it_came) {
