@@ -78,7 +78,9 @@ wire::SharedRecord share(wire::MemberRecord record) {
 
 ProtocolConfig Node::for_state_stream(ProtocolConfig config) {
     config.retention_age = std::min<Duration>(config.retention_age, std::chrono::minutes(1));
-    config.retention_bytes = std::min<std::size_t>(config.retention_bytes, 4U << 20U);
+    // Some 2,000 small writes. Every member holds them in addition to the map, and a member that
+    // lacks older ones gets them by a comparison.
+    config.retention_bytes = std::min<std::size_t>(config.retention_bytes, 1U << 20U);
     // Members write rarely, and the comparison of the map finds what they miss.
     config.is_tree_shared = true;
     config.has_frontier_digests = false;
@@ -154,6 +156,7 @@ void Node::introduce(Instant now, MemberId peer) {
     membership_.heard_from(now, peer);
     settle(now);
     begin_sync(now, peer);
+    state_.introduce(moment(now), peer);
     if (zones_.is_inside(peer)) link(now, peer);
     finish(now);
 }

@@ -34,6 +34,7 @@ void SharedMap::restore(const Bytes& bytes) {
     // Deletions may have taken the map above its limit.
     constexpr std::size_t kBytesMax = kStateBytesMax + kStateCellsMax * kStateCellFrameMax;
     if (!cells_.put(*cell, kBytesMax)) return drop_input(counters_.dropped_full);
+    catch_up_until_ = kNever;
     // Accept any stamp from our disk: new writes must be above it, even if our clock was set back.
     (void)clock_.observe(std::numeric_limits<std::uint64_t>::max() >> 17U, cell->stamp);
 }

@@ -66,7 +66,8 @@ Outcome<void> check_elements(const std::vector<std::string>& elements);
 /// 2. *Repair.* Each ping has a number for all that the sender holds. If the numbers differ,
 ///    the two members compare ranges (range_sync.hpp), and each one asks for what it lacks,
 ///    from one member at a time, so that it does not get the same from many. What was written
-///    in the last kSettle is left out, because it is still on its way.
+///    in the last kSettle is left out, because it is still on its way, except after a restart
+///    (`introduce`).
 /// 3. *Copy.* A member that lacks more than a twentieth gets all of it as a stream
 ///    (`WantCopy`): the driver transfers it from `copy_page` of one member to `take_copy` of
 ///    the other.
@@ -232,6 +233,10 @@ public:
     void take_spread(Moment moment, MemberId from, ByteView body);
     /// Compares our summary with the one in a ping of `peer`.
     void compare(Moment moment, MemberId peer, std::uint64_t summary);
+    /// `peer` has answered. If it is the first one after a start with stored cells, compares with
+    /// it at once, because users already read these cells. For kSettleMs comparisons then include
+    /// the newest cells and do not pause: the stream does not bring what was written before.
+    void introduce(Moment moment, MemberId peer);
     void peer_left(MemberId peer);
 
     [[nodiscard]] Bytes answer_fetch(ByteView question) const;
@@ -304,6 +309,10 @@ private:
     void born();
 
     // map_sync.cpp: comparing
+    [[nodiscard]] bool is_catching_up() const {
+        return catch_up_until_ != kNever && moment_.now < catch_up_until_;
+    }
+    void begin_if_due(MemberId peer);
     void begin(MemberId peer);
     void step();
     void finish_exchange(bool is_complete);
@@ -336,6 +345,7 @@ private:
     /// Members that sent a hello and may compare their cells with ours, and when they sent it.
     std::map<MemberId, Instant> agreed_;
     Instant next_exchange_{};
+    Instant catch_up_until_{};  ///< kNever: cells were restored, and no member has answered yet.
     std::uint32_t next_number_ = 0;
     MemberId copying_from_ = kNobody;
     Instant copy_allowed_at_{};  ///< No new copy before this, after one failed.

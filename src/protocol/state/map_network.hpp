@@ -119,6 +119,11 @@ public:
         }
     }
 
+    void introduce(std::size_t index, std::size_t peer) {
+        map(index).introduce(moment(index), MemberId(peer + 1));
+        drain(index);
+    }
+
     void run(Duration duration) {
         const Duration end = now_ + duration;
         while (now_ < end) {

@@ -70,15 +70,28 @@ void SharedMap::compare(Moment moment, MemberId peer, std::uint64_t summary) {
         }
         return;
     }
+    begin_if_due(peer);
+}
+
+void SharedMap::introduce(Moment moment, MemberId peer) {
+    if (catch_up_until_ != kNever) return;
+    observe(moment);
+    catch_up_until_ = moment.now + std::chrono::milliseconds(kSettleMs);
+    begin_if_due(peer);
+}
+
+void SharedMap::begin_if_due(MemberId peer) {
     const bool is_free = !exchange_ && copying_from_ == kNobody && !sweep_at_;
-    if (is_free && moment.now >= next_exchange_) begin(peer);
+    if (is_free && moment_.now >= next_exchange_) begin(peer);
 }
 
 void SharedMap::begin(MemberId peer) {
     ++counters_.exchanges;
     // Above zero even if the clock of the host shows 1970, because a range must not be empty.
-    const wire::StatePosition upper = {
-        stamp_at(std::max(moment_.unix_ms, kSettleMs + 1) - kSettleMs), 0};
+    const std::uint64_t end_ms = is_catching_up()
+                                     ? moment_.unix_ms + 1
+                                     : std::max(moment_.unix_ms, kSettleMs + 1) - kSettleMs;
+    const wire::StatePosition upper = {stamp_at(end_ms), 0};
     exchange_.emplace(Exchange{peer, RangeExchange(++next_number_, wire::kStateBegin, upper)});
     outbox_.push(Send{peer, hello(true)});
     step();
@@ -116,6 +129,7 @@ void SharedMap::finish_exchange(bool is_complete) {
         floor_.note_synced(stamp_at(moment_.unix_ms));
     }
     exchange_.reset();
+    if (is_catching_up()) return;
     const Duration pause = jittered(random_, interval_);
     next_exchange_ =
         moment_.now + (has_needs ? std::min<Duration>(kMapCatchUpPause, pause) : pause);

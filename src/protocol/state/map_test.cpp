@@ -62,6 +62,35 @@ TEST(SharedMap, a_write_dated_more_than_a_minute_ahead_is_refused) {
     EXPECT_EQ(net.value(1, "k"), "far ahead");
 }
 
+TEST(SharedMap, a_restarted_member_gets_the_newest_writes_from_the_first_member_that_answers) {
+    MapNetwork net(2, 3);
+    net.put(0, "web", "passing");
+    net.run(seconds(2));
+    net.stop(1);
+    net.put(0, "web", "ended");
+    net.run(MapNetwork::kStep);
+    net.start(1);
+    ASSERT_EQ(net.value(1, "web"), "passing");
+    net.introduce(1, 0);
+    net.run(MapNetwork::kStep * 6);
+    EXPECT_EQ(net.value(1, "web"), "ended");
+}
+
+TEST(SharedMap, a_second_after_a_restart_comparisons_leave_the_newest_writes_out_again) {
+    MapNetwork net(2, 3);
+    net.put(0, "old", "x");
+    net.run(seconds(2));
+    net.start(1);
+    net.introduce(1, 0);
+    net.run(seconds(1));
+    net.lose_spreads(true);
+    net.put(0, "new", "x");
+    net.introduce(1, 0);
+    net.run(seconds(1) - MapNetwork::kStep);
+    EXPECT_EQ(net.value(1, "new"), "nothing");
+    EXPECT_TRUE(net.converge(seconds(5)));
+}
+
 TEST(SharedMap, increments_from_anywhere_add_up) {
     MapNetwork net(3, 4, 0.2);
     for (int round = 0; round < 50; ++round) {
