@@ -26,7 +26,6 @@ from service_proxy import SLOW_SECONDS, Proxy
 
 # pylint: disable=wrong-import-position
 from sidebyside import sandbox  # type: ignore[import]
-from sidebyside.processes import cost  # type: ignore[import]
 from sidebyside.samples import spread  # type: ignore[import]
 from sidebyside.system import Deliveries  # type: ignore[import]
 from sidebyside.trouble import Trouble  # type: ignore[import]
@@ -248,23 +247,26 @@ def measure_crashed(cluster: Cluster, samples: int) -> Iterator[Row]:
 
 def measure_ended(cluster: Cluster, listings: list[Listing], running: dict[str, Any],
                   number: int) -> Iterator[Row]:
-    """All programs end while the daemons of half of the hosts are down."""
+    """All programs end while the daemons of half of the hosts are down. Times count from the start
+    of these daemons."""
     hosts = cluster.hosts[::2]
-    ended_at = 0
+    ended_at = started_at = 0
 
     def end_programs() -> None:
-        nonlocal ended_at
+        nonlocal ended_at, started_at
         cluster.reactor.run(DOWN_SECONDS / 2)
         ended_at = time.monotonic_ns()
         for service_run in running.values():
             os.kill(program_of(service_run), signal.SIGKILL)
-        for service_run in running.values():
-            service_run.reap()
         cluster.reactor.run(DOWN_SECONDS / 2)
+        started_at = time.monotonic_ns()
 
     restart(cluster, listings, hosts, number, end_programs)
-    took = [last_gone(cluster, listings, f"{host.name}/program", ended_at) for host in hosts]
-    yield row(f"a program ends while its daemon restarts, {signal.Signals(number).name}", took)
+    cluster.reactor.run(3)  # A daemon that has just started may not list its stored instances yet.
+    for where, some in (("its own", hosts), ("another", cluster.hosts[1::2])):
+        took = [last_gone(cluster, listings, f"{host.name}/program", ended_at) for host in some]
+        yield row(f"ended while {where} daemon was down, {signal.Signals(number).name}: listed",
+                  [max(0, each - seconds(started_at - ended_at)) for each in took], 1)
 
 
 # -- Costs ----------------------------------------------------------------------------------------
@@ -350,9 +352,11 @@ def measure_rollout(cluster: Cluster, _samples: int) -> Iterator[Row]:
 
 
 def memory_of(host: Host) -> tuple[float, float]:
-    """MB resident and proportional."""
-    used = cost(host.daemon.pid)
-    return used.resident_bytes / 2**20, used.proportional_bytes / 2**20
+    """MB resident, and the part of it that is not code from files."""
+    status = pathlib.Path(f"/proc/{host.daemon.pid}/status").read_text()
+    resident, private = (int(status.split(name)[1].split()[0]) / 1024
+                         for name in ("VmRSS:", "RssAnon:"))
+    return resident, private
 
 
 def add_newcomer(cluster: Cluster, services: int) -> Host:
@@ -378,11 +382,11 @@ def measure_memory(cluster: Cluster, _samples: int) -> Iterator[Row]:
     cluster.wait(lambda: all(writer.is_idle for writer in writers), "all are registered", 600)
     started_after = memory_of(add_newcomer(cluster, count))
     started_before = memory_of(witness)
-    for kind, none, after, before, goal in zip(("resident", "proportional"), without,
-                                               started_after, started_before, (10, None)):
+    for kind, none, after, before in zip(("resident", "private"), without, started_after,
+                                         started_before):
         yield row(f"no services: {kind} memory", [none], None, "MB")
-        yield row(f"{count} services: {kind} memory, above none", [after - none], goal, "MB")
-        yield row(f"the same, of a daemon that saw them register: {kind}", [before - none], None,
+        yield row(f"{count} services: {kind} memory, above none", [after - none], 10, "MB")
+        yield row(f"the same, of a daemon that saw them register: {kind}", [before - none], 10,
                   "MB")
 
 

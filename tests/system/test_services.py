@@ -93,6 +93,19 @@ class Services(unittest.TestCase):
         self.assertTrue(until(lambda: "has ended" in self.two.run("service", "results", "web")[1]))
         self.everywhere("web", [])
 
+    def test_a_program_that_ends_just_before_its_daemon_returns_is_not_listed_again(self):
+        service_run = self.run_service(self.two, "web")
+        self.everywhere("web", ["two/web"])
+        self.two.http_bind = self.two.run_file["http"]
+        self.two.stop()
+        children = pathlib.Path(f"/proc/{service_run.pid}/task/{service_run.pid}/children")
+        os.kill(int(children.read_text()), signal.SIGKILL)
+        # If it waited for the daemon, its process check would pass, and it would deregister later.
+        self.two.start()
+        self.assertEqual(service_run.wait(20), 128 + signal.SIGKILL)
+        self.assertTrue(until(lambda: "has ended" in self.two.run("service", "results", "web")[1]))
+        self.everywhere("web", [])
+
     def test_a_check_decides_what_is_listed(self):
         server = self.serve()
         port = server.server_address[1]

@@ -1,4 +1,5 @@
 #include <atomic>
+#include <condition_variable>
 #include <csignal>
 #include <mutex>
 #include <sys/wait.h>
@@ -56,6 +57,8 @@ public:
         thread_.request_stop();
         if (thread_.joinable()) thread_.join();
     }
+    /// The daemon has accepted the check of our process.
+    [[nodiscard]] bool is_watched() const { return is_watched_; }
 
 private:
     Attempt<void> put() {
@@ -65,14 +68,17 @@ private:
             json::object watched = body_;
             watched["checks"].as_array().push_back(json::object{{"type", "process"}});
             const auto sent = remote_.send("PUT", service_path(id_), watched);
-            was_watched_ |= sent.has_value();
-            if (sent) return {};
+            if (sent) {
+                is_watched_ = true;
+                return {};
+            }
             if (!sent.error().message.contains("which process"))
                 return std::unexpected(sent.error());
-        } else if (was_watched_ && !is_lost_) {
+        } else if (is_watched_ && !is_lost_) {
             return {};  // A daemon that is starting has not named its socket yet.
         }
         GV_TRY_VOID(remote_.send("PUT", service_path(id_), body_));
+        is_watched_ = false;
         return {};
     }
 
@@ -86,18 +92,23 @@ private:
             };
             const auto held = remote_.stream(service_path(id_) + "/hold", kHoldSilenceMax, on_line);
             is_lost_ = !held && held.error().code == ExitCode::not_found;
-            if (stop.stop_requested()) return;
-            std::this_thread::sleep_for(kRegisterPause);
+            pause(stop);
             if (!stop.stop_requested()) (void)put();
         }
+    }
+
+    static void pause(const std::stop_token& stop) {
+        std::mutex mutex;
+        std::unique_lock lock(mutex);
+        std::condition_variable_any().wait_for(lock, stop, kRegisterPause, [] { return false; });
     }
 
     Remote remote_;
     std::string id_;
     json::object body_;
     std::function<void()> drained_;
-    bool was_watched_ = false;  ///< The daemon has accepted the check of our process.
-    bool is_lost_ = false;      ///< The daemon does not know the service.
+    std::atomic<bool> is_watched_ = false;
+    bool is_lost_ = false;  ///< The daemon does not know the service.
     std::jthread thread_;
 };
 
@@ -159,22 +170,24 @@ struct ServiceRun : OverlayCommand {
         registration.start();
         const runtime::ExitStatus status =
             watch(child, signals, std::chrono::milliseconds(*drain_ms));
-        deregister();
+        deregister(registration);
         registration.end();
         exit_code = status.code.value_or(kSignalBase + status.signal_number.value_or(0));
         return {};
     }
 
 private:
-    /// Out of all lists; and the connection ends. A daemon that is being restarted would list the
-    /// service until it misses the connection.
-    void deregister() {
+    /// Out of all lists; and the connection ends. A daemon that is being restarted lists the
+    /// service until it misses the connection, so wait for it. If it watches our process, end at
+    /// once: it would list the service for as long as we wait.
+    void deregister(const Registration& registration) {
         constexpr Duration kPatience = std::chrono::seconds(3);
         const runtime::SteadyClock clock;
         const Instant end = clock.now() + kPatience;
         while (clock.now() < end) {
             const auto removed = remote.remove(service_path(id_));
             if (removed || removed.error().code != ExitCode::unreachable) return;
+            if (registration.is_watched()) return;
             std::this_thread::sleep_for(kRegisterPause);
         }
     }

@@ -110,20 +110,16 @@ void ServiceDirectory::read(std::string after) {
 }
 
 void ServiceDirectory::read_again() {
-    if (std::exchange(are_members_followed_, false)) read_members();
+    read_members();
     read({});
 }
 
 void ServiceDirectory::read_members() {
-    if (std::exchange(are_members_followed_, true)) return;
     control_.on(
         overlay_, [](const control::Overlay& overlay) { return overlay.members(); },
         [self = self_](const Outcome<std::vector<control::MemberView>>& members) {
-            if (*self == nullptr) return;
-            if (!members) {
-                (*self)->are_members_followed_ = false;
-                return;
-            }
+            // Refused: the overlay has ended meanwhile. Its next start reads again.
+            if (*self == nullptr || !members) return;
             for (const control::MemberView& member : *members) (*self)->take(member, "joined");
             (*self)->drain();
         });
@@ -174,7 +170,6 @@ bool ServiceDirectory::note(const control::LogItem& item) {
 void ServiceDirectory::take(const control::StateEntryView& entry) {
     const auto name = service::parse_key(entry.key);
     if (!name) return;
-    read_members();
     std::optional<ByteView> content = as_bytes(entry.value);
     if (!name->id.empty()) {
         content =
@@ -188,7 +183,6 @@ void ServiceDirectory::take(const control::MemberView& member, std::string_view 
     if (member.is_self && !member.addresses.empty()) {
         own_address_ = address_of(member.addresses.front());
     }
-    if (!are_members_followed_) return;
     if (kind == "forgotten") return catalogue_.forget_member(moment(), member_id(member.id));
     catalogue_.take_member(moment(), member);
 }
@@ -222,6 +216,7 @@ bool ServiceDirectory::settle() {
     settling_->has_unknown_hosts = catalogue_.has_unknown_hosts();
     if (!settling_->is_over(loop_.now())) return false;
     settling_.reset();
+    if (on_settled_) on_settled_();
     return true;
 }
 

@@ -42,6 +42,9 @@ public:
     /// Calls `changed` after a change of an entry of our own host: perhaps by somebody else.
     void on_own_entry(std::function<void()> changed) { on_own_entry_ = std::move(changed); }
 
+    /// Calls `settled` once, when `is_settled` becomes true.
+    void on_settled(std::function<void()> settled) { on_settled_ = std::move(settled); }
+
     /// Of any name if `name` is empty.
     [[nodiscard]] std::shared_ptr<void> on_change(const std::string& name,
                                                   std::function<void()> wake);
@@ -93,8 +96,8 @@ private:
     MemberId self_id_;
     std::string own_address_;
     std::function<void()> on_own_entry_;
+    std::function<void()> on_settled_;
     std::function<void()> loaded_;
-    bool are_members_followed_ = false;
     std::optional<service::Settling> settling_{std::in_place};  ///< Until it is over.
     std::uint64_t reported_index_ = 0;
     std::uint64_t reading_ = 0;  ///< Number of the reading that counts.

@@ -83,6 +83,7 @@ ServiceKeeper::ServiceKeeper(runtime::Loop& loop, control::Control& control, Sto
       clean_up_timer_(loop, [this] { clean_up(); }),
       self_(std::make_shared<ServiceKeeper*>(this)) {
     directory_.on_own_entry([this] { repair_timer_.arm(loop_.now() + kRepairDelay); });
+    directory_.on_settled([this] { repeat_statuses(); });
     clean_up();
     load();
 }

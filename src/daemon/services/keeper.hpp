@@ -121,6 +121,7 @@ private:
     // -- Publishing --
     /// Publishes what has changed, in one go after the present input; `reply` when it is done.
     void publish(Reply<void> reply = {});
+    void repeat_statuses();
     void send_publication();
     [[nodiscard]] OverlayPump::ServiceEntries take_unpublished();
     [[nodiscard]] static Bytes published(const Own& own);
@@ -145,6 +146,7 @@ private:
 
     std::set<std::string> unpublished_;  ///< Ids whose instance has changed or gone.
     bool are_statuses_unpublished_ = false;
+    bool must_repeat_statuses_ = false;  ///< Although the overlay has them.
     bool is_publishing_ = false;
     std::vector<Reply<void>> publish_replies_;
 

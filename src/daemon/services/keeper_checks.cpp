@@ -195,6 +195,14 @@ void ServiceKeeper::start(const control::OverlayView& overlay) {
     publish();
 }
 
+/// What was published before the other members were known has reached only some of them. The rest
+/// would list a program that ended during our restart until their next comparison of the map.
+void ServiceKeeper::repeat_statuses() {
+    if (counters_.publications == 0 || is_stopping_) return;
+    must_repeat_statuses_ = true;
+    publish();
+}
+
 service::PublishedStatuses ServiceKeeper::statuses() const {
     service::PublishedStatuses published;
     for (const auto& [id, own] : own_) {
@@ -234,7 +242,8 @@ OverlayPump::ServiceEntries ServiceKeeper::take_unpublished() {
         }
     }
     const bool is_due = std::exchange(are_statuses_unpublished_, false);
-    if (is_due && catalogue.statuses_of(directory_.self()) != statuses()) {
+    const bool is_repeated = std::exchange(must_repeat_statuses_, false);
+    if (is_repeated || (is_due && catalogue.statuses_of(directory_.self()) != statuses())) {
         entries.emplace_back("", encode(statuses()));
     }
     return entries;
@@ -260,7 +269,8 @@ void ServiceKeeper::send_publication() {
             us.repair_timer_.arm(us.loop_.now() + kPublishRetry);
         }
         for (const Reply<void>& reply : replies) reply(outcome);
-        const bool is_more = us.are_statuses_unpublished_ || !us.unpublished_.empty();
+        const bool is_more =
+            us.are_statuses_unpublished_ || us.must_repeat_statuses_ || !us.unpublished_.empty();
         if (outcome && (is_more || !us.publish_replies_.empty())) us.publish();
     };
     if (entries.empty()) return published({});
