@@ -17,7 +17,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
-# Asserts stay on in every build type: a broken invariant must never run on.
+# Asserts stay on in every build type: the program must stop if an invariant breaks.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 set(CMAKE_CXX_FLAGS_DEBUG "-Og -g")
@@ -36,8 +36,8 @@ find_package(fmt REQUIRED)
 pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3)
 # 0.14 has TConfiguration, which bounds what a reader follows.
 pkg_check_modules(THRIFT REQUIRED IMPORTED_TARGET thrift>=0.14)
-# Of libthrift a dozen functions are used. The archive gives these alone; the shared library brings
-# its servers and sockets, and 1.1 MB to every daemon.
+# We use a dozen functions of libthrift. The static archive links only these; the shared library
+# adds its servers and sockets, and 1.1 MB, to every daemon.
 find_library(THRIFT_ARCHIVE libthrift.a HINTS ${THRIFT_LIBRARY_DIRS})
 if(THRIFT_ARCHIVE)
   set_property(TARGET PkgConfig::THRIFT PROPERTY INTERFACE_LINK_LIBRARIES ${THRIFT_ARCHIVE})
@@ -54,14 +54,14 @@ if(GRAPEVINE_TESTS OR GRAPEVINE_MUTANTS)
   add_subdirectory(tests/support)
 endif()
 
-# First, because ninja begins with what is written first, and npm takes as long as all of a core.
+# First, because ninja starts targets in this order, and npm occupies a core for a long time.
 if(GRAPEVINE_WEB)
   enable_language(ASM)  # For .incbin.
 endif()
 grapevine_page()
 
 # The modules, highest first: these take longest to compile, and no core should be idle at the end.
-# Who may include whom is checked by tools/check_layers.py.
+# tools/check_layers.py checks which module may include which.
 grapevine_module(maelstrom UNOPTIMIZED LABELS soak LINKS gv_protocol gv_runtime Boost::json)
 grapevine_module(cli UNOPTIMIZED LINKS gv_daemon gv_sim gv_render)
 grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json)

@@ -22,21 +22,21 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(gv_flags INTERFACE --param=ggc-min-heapsize=1048576)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # std::stable_sort of libstdc++ 12 uses what it deprecates; g++ does not look there, clang does.
+  # std::stable_sort of libstdc++ 12 uses what it deprecates; clang warns about it, g++ does not.
   target_compile_options(gv_flags INTERFACE -Wno-deprecated-declarations)
 endif()
 if(GRAPEVINE_UNITY)
-  # The names of one source file are there for the next. Each file by itself (preset `edit`) is
-  # compiled with these warnings.
+  # In a unity build, names of one source file are visible in the next. The preset `edit` compiles
+  # each file separately, with these warnings.
   target_compile_options(gv_flags INTERFACE -Wno-shadow)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # It takes included sources for headers, whose classes must not have members of unnamed
+    # g++ treats included sources as headers, whose classes must not have members of unnamed
     # namespaces; and it inlines more, and warns about paths that do not exist.
     target_compile_options(gv_flags INTERFACE -Wno-subobject-linkage -Wno-maybe-uninitialized)
   endif()
 endif()
 
-# Linked behind gv_flags, because the last option wins.
+# Linked after gv_flags, because the last option wins.
 add_library(gv_fewer_checks INTERFACE)
 add_library(gv_fuzzed INTERFACE)
 if(GRAPEVINE_SANITIZE)
@@ -47,8 +47,8 @@ if(GRAPEVINE_SANITIZE)
     -fsanitize=${GRAPEVINE_SANITIZE} -fno-sanitize-recover=all)
   target_link_options(gv_flags INTERFACE -fsanitize=${GRAPEVINE_SANITIZE})
   if(GRAPEVINE_SANITIZE MATCHES undefined)
-    # These look at every access of a member, and double the time to compile. A null pointer ends
-    # the process anyway; what is read from outside is copied out of its bytes in DECODER modules.
+    # These checks instrument every member access and double the compile time. A null pointer ends
+    # the process anyway, and external input is copied out of its bytes in DECODER modules.
     target_compile_options(gv_fewer_checks INTERFACE
       -fno-sanitize=null,alignment,object-size,vptr)
   endif()

@@ -100,7 +100,7 @@ endfunction()
 #   folder  up to 24 sources of one folder: a third more work, but less after an edit
 #
 # More sources are divided by a hash of the names, so that a new file joins one group and leaves
-# the others as they are. The includes are relative to src/, so that ccache knows a group again in
+# the others as they are. The includes are relative to src/, so that ccache recognises a group in
 # another checkout.
 function(grapevine_unity variable target)
   list(LENGTH ARGN count)

@@ -1,7 +1,7 @@
-# grapevine_thrift(LIBRARY IDL): what thrift-compiler makes of the structs of IDL, a file below
-# src/, becomes part of LIBRARY, which alone can include it as "FOLDER/thrift/NAME_types.h", FOLDER
-# being that of the IDL. The code is the generator's and not ours: it is compiled without warnings,
-# into the build folder.
+# grapevine_thrift(LIBRARY IDL): the code that thrift-compiler generates for the structs of IDL, a
+# file below src/, becomes part of LIBRARY, which alone can include it as
+# "FOLDER/thrift/NAME_types.h", FOLDER being that of the IDL. The code is the generator's and not
+# ours: it is compiled without warnings, into the build folder.
 function(grapevine_thrift library idl)
   find_program(THRIFT_PROGRAM thrift)
   if(NOT THRIFT_PROGRAM)
@@ -25,8 +25,8 @@ function(grapevine_thrift library idl)
   target_compile_options(${library}_thrift PRIVATE -w)
   target_include_directories(${library}_thrift SYSTEM INTERFACE ${root})
   if(GRAPEVINE_SANITIZE MATCHES undefined)
-    # libthrift keeps whatever byte it reads in an enum before it looks at it; it does so inline, in
-    # the code that includes it. Both options must come behind those of gv_flags.
+    # libthrift stores any byte that it reads in an enum before it checks it. It does so inline, in
+    # the code that includes it. Both options must come after those of gv_flags.
     set_source_files_properties(${out}/${name}_types.cpp PROPERTIES
       COMPILE_OPTIONS -fno-sanitize=enum)
     target_compile_options(${library}_thrift INTERFACE -fno-sanitize=enum)

@@ -9,7 +9,7 @@ if(NOT GRAPEVINE_TESTS)
 endif()
 add_dependencies(gv_tests example_rumor)
 
-# With so much patience nobody is left out, whatever the chance.
+# With this much patience the rumor reaches every member, whatever the random choices.
 add_test(NAME examples/rumor COMMAND example_rumor 50 20 3)
 set_tests_properties(examples/rumor PROPERTIES PASS_REGULAR_EXPRESSION "50 of 50 know it"
                      TIMEOUT 60)

@@ -1,21 +1,21 @@
-# Tests that are not beside one module's sources: the keepers of the house, and the system tests.
+# Tests that are not beside one module's sources: repository checks and system tests.
 foreach(tool check_layers check_layers_test list_limits_test wrap_comments_test)
   add_test(NAME tools/${tool} COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tools/${tool}.py)
   set_tests_properties(tools/${tool} PROPERTIES LABELS tools)
 endforeach()
 
-# The comparison with other systems, as far as nothing needs to run for it.
+# The parts of the comparison with other systems that need no running system.
 add_test(NAME tools/sidebyside_test
          COMMAND python3 -B ${CMAKE_SOURCE_DIR}/bench/peers/sidebyside_test.py)
 set_tests_properties(tools/sidebyside_test PROPERTIES LABELS tools)
 
-# Bytes of others that need more than one room to be read.
+# Recorded gossiperl datagrams; decoding them needs more than one module.
 grapevine_test(test_golden PREFIX golden SOURCES golden/gossiperl_test.cpp
                LINKS gv_wire gv_crypto Boost::json)
 
-# That the flows of the old protocol are right themselves: against a stand-in in Python. Against real
-# daemons, where the same flows run, they are a system test (test_gossiperl.py), so this is left to
-# ./dev soak. Their clock is the one on the wall, so on two cores they run alone.
+# Checks the flows of the old protocol themselves, against a stand-in in Python. Only ./dev soak
+# runs this, because a system test (test_gossiperl.py) runs the same flows against real daemons. The
+# flows use the wall clock, so on two cores they run alone.
 set(conformance ${CMAKE_CURRENT_SOURCE_DIR}/conformance/gossiperl)
 add_test(NAME tools/gossiperl_protocol_test COMMAND python3 -B ${conformance}/protocol_test.py)
 set_tests_properties(tools/gossiperl_protocol_test PROPERTIES LABELS tools)
@@ -38,7 +38,7 @@ if(TARGET grapevine)
   foreach(script ${system_scripts})
     file(STRINGS ${script} main REGEX "^if __name__ == .__main__.:")
     cmake_path(GET script STEM name)
-    # Of a daemon with sanitizers, which is slower, we ask nothing that depends on time.
+    # A daemon with sanitizers is slower, so skip the tests that depend on timing.
     if(NOT main OR GRAPEVINE_SANITIZE AND
        NOT name MATCHES "^test_(changes|consul|kill9|overlay|state|subscribers|summaries)$")
       continue()
@@ -53,7 +53,7 @@ if(TARGET grapevine)
     if(name MATCHES "^test_(kill9|power_cut)$")
       list(APPEND labels soak)
     endif()
-    # Daemons wait more than they work, but for those whose times are judged.
+    # Daemons mostly wait, so tests run in parallel, except those that check timing.
     set(alone FALSE)
     if(name MATCHES "^test_(answers|config|demo|flood|keys|upgrade)$")
       set(alone TRUE)

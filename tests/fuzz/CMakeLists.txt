@@ -6,7 +6,7 @@ foreach(source ${fuzz_sources})
   cmake_path(GET source STEM name)
   add_executable(${name} ${source})
   target_link_libraries(${name} PRIVATE gv_overlay gv_api gv_client gv_daemon)
-  # What they feed is in the libraries; optimizing the few lines here only takes time.
+  # The code under test is in the libraries; optimizing the few lines here only takes time.
   target_compile_options(${name} PRIVATE -O0)
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
