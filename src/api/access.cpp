@@ -85,7 +85,8 @@ bool names_allowed_host(const Request& request, const Options& options) {
     return names_this_host(request, options.allowed_hosts);
 }
 
-/// A program of this host asks for itself. A proxy asks for others, and says so in one of these.
+/// A program of this host sent the request for itself. A proxy marks the requests that it forwards
+/// with one of these headers.
 bool is_local(const Request& request) {
     static constexpr std::array<std::string_view, 6> kOfProxies = {
         "forwarded", "via", "x-real-ip", "x-client-ip", "true-client-ip", "cf-connecting-ip"};
@@ -201,7 +202,7 @@ Checked<Caller> authenticate(const Request& request, const Route& route, const T
     if (!local && !has_open_metrics) {
         return std::unexpected(unauthenticated("this route needs a token", ""));
     }
-    // Not `host_names`: a proxy that does not say what it is may pass on the name of this host.
+    // Not `host_names`: a proxy that does not identify itself may pass on the name of this host.
     if (local && names_allowed_host(request, options)) return *std::move(local);
     return std::unexpected(
         cross_origin("host", "without a token, the Host header must name this host's loopback",

@@ -99,7 +99,7 @@ Checked<Found> find_route(const std::string& method, const std::vector<std::stri
     for (const Route& route : routes()) {
         auto values = match(route.pattern, segments);
         if (!values) continue;
-        // What never ends has no length to tell.
+        // An endless stream has no length that HEAD could report.
         const bool takes_head = route.method == "GET" && !route.is_endless;
         const bool fits = route.method == method || (takes_head && method == "HEAD");
         if (fits) return Found{&route, *std::move(values)};

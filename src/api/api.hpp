@@ -22,7 +22,7 @@ inline constexpr Duration kHeartbeatPeriod = std::chrono::seconds(15);
 class Service;
 
 struct Options {
-    /// Who needs no token.
+    /// Which requests need no token.
     enum class Anonymous : std::uint8_t {
         refused,  ///< Nobody. Only open routes work without a token.
         /// Requests over loopback may do everything, if their Host header also names loopback. A

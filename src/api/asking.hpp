@@ -9,7 +9,7 @@
 #include "api/encode.hpp"
 #include "api/service.hpp"
 
-// The road from a route to the daemon and back.
+// Passes the request of a route to the daemon, and the answer back.
 namespace grapevine::api {
 
 /// An operator has to sign before anything changes: a problem with `draft` and `to_sign`.

@@ -76,7 +76,7 @@ public:
     bool add_optional_bytes(std::string_view key, Bytes& value, const Rules& rules);
 
     enum class Operator : std::uint8_t { required, optional };
-    /// The operator who decides this, and his signatures.
+    /// The operator who decides this, and the operator's signatures.
     void add_operator(control::OperatorWord& word, Operator presence = Operator::required);
 
     /// Takes a value that was made from what was read, or its refusal.

@@ -9,7 +9,7 @@ namespace {
 /// Items of one read: a page is held in memory beside what is pending, so it is kept small.
 constexpr std::size_t kStreamReadItemsMax = 64;
 
-/// How long EventSource waits before it comes back: the default of some browsers is several
+/// How long EventSource waits before it reconnects: the default of some browsers is several
 /// seconds, which is long for a daemon on the same host.
 constexpr int kRetryMs = 1000;
 

@@ -29,7 +29,7 @@ public:
     EventStream(control::Control& control, std::shared_ptr<control::Log> log, std::string overlay,
                 std::string token_id, Feed feed, std::shared_ptr<StreamSink> sink);
 
-    /// Once, after construction: hears the log and the sink from now on.
+    /// Call once, after construction: registers the callbacks of the log and the sink.
     void start();
 
     void advance() override;
@@ -46,7 +46,7 @@ private:
     std::shared_ptr<void> append_handle_;
     bool has_written_ = false;  ///< Since the last heartbeat was due.
     bool is_pumping_ = false;
-    bool is_ended_ = false;  ///< We said the last word; it may still wait for the peer.
+    bool is_ended_ = false;  ///< The last item was written, but may not be sent yet.
 };
 
 }  // namespace grapevine::api

@@ -217,7 +217,7 @@ Outcome<FollowRequest> read_follow(const Call& call) {
 
 enum class Wanted : std::uint8_t { stream, page, neither };
 
-/// What the client accepts; a stream when it accepts both or says nothing.
+/// What the client accepts; a stream when it accepts both or states no preference.
 Wanted wanted(const Request& request) {
     bool has_accept = false;
     bool takes_page = false;
@@ -227,7 +227,7 @@ Wanted wanted(const Request& request) {
         for (const std::string_view element : split_list(value)) {
             const std::string type = media_type(element);
             if (type == "text/event-stream" || type == "text/*" || type == "*/*") {
-                // An explicit wish for JSON goes before a wildcard.
+                // An explicit wish for JSON takes precedence over a wildcard.
                 if (type != "*/*" || !takes_page) return Wanted::stream;
             }
             takes_page = takes_page || type == "application/json" || type == "application/*";

@@ -17,7 +17,7 @@ namespace grapevine::api {
 /// The object that a client sent, read key by key. Each refusal names the place in the document.
 class JsonReader {
 public:
-    /// Refuses what `decode.hpp` says. `known` are the keys that the object may have.
+    /// Refuses what `decode.hpp` lists. `known` are the keys that the object may have.
     static Outcome<JsonReader> parse(std::string_view text,
                                      std::span<const std::string_view> known);
 

@@ -185,7 +185,7 @@ void handle_list_own(Service& service, const CallPointer& call) {
     if (services) call->reply(encode(services->list_own()));
 }
 
-/// What another host says of its service. Ends itself with the answer.
+/// A request to another host about its service. Ends itself with the answer.
 struct RemoteLook {
     CallPointer call;
     std::string answer;

@@ -146,8 +146,8 @@ std::shared_ptr<QueryStream> open_stream(Service& service, const Call& call) {
     return stream;
 }
 
-/// One query on its way: refused, answered by one document, or told as a stream. Kept by the
-/// control until its end.
+/// One running query: refused, answered with one document, or sent as a stream. The control keeps
+/// it until it ends.
 class Asking : public std::enable_shared_from_this<Asking> {
 public:
     Asking(std::weak_ptr<Service> service, CallPointer call, bool is_stream)
@@ -159,7 +159,7 @@ public:
                                         self->take(std::move(item));
                                     });
         if (is_over_) return;
-        // Without a stream nobody tells us that the client has gone: it runs to its end.
+        // Without a stream we do not notice that the client disconnects: the query runs to its end.
         if (stream_) {
             stream_->hold(std::move(source));
         } else {
@@ -203,7 +203,7 @@ private:
         }
     }
 
-    /// The stream begins with the first thing that it tells, so that a refusal has its status.
+    /// The stream opens only with its first item, so that a refusal can still set the HTTP status.
     bool open() {
         const auto service = service_.lock();
         if (!service) return false;
@@ -254,8 +254,7 @@ void handle_serve_queries(Service& service, const CallPointer& call) {
     if (const auto room = service.check_room_for_stream(); !room) {
         return call->refuse(room.error());
     }
-    // The name is checked by the desk, before there is a stream: what comes goes to it once there
-    // is.
+    // The desk checks the name before the stream exists. Queries go to the stream once it exists.
     const auto slot = std::make_shared<std::weak_ptr<QueryStream>>();
     auto source = service.control().serve(call->path_value("overlay"), *name,
                                           [slot](const control::QueryCall& query) {

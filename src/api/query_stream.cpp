@@ -26,7 +26,7 @@ void QueryStream::start() {
 }
 
 void QueryStream::hold(std::shared_ptr<void> source) {
-    // Filled to its end within the call that gave us the source.
+    // The stream may have ended within the call that returned the source.
     if (is_closed_ || is_ended_) return;
     source_ = std::move(source);
 }
@@ -75,7 +75,7 @@ void QueryStream::write(std::string chunk) {
 
 void QueryStream::close() {
     is_closed_ = true;
-    // Not within the call of whoever fills us: it may end with its handle.
+    // Release the source last: the producer may end with its handle.
     const auto source = std::exchange(source_, nullptr);
 }
 

@@ -11,30 +11,30 @@
 
 namespace grapevine::api {
 
-/// A stream of server-sent events that others fill: answers to a query, or the queries that an
+/// A stream of server-sent events that a producer fills: answers to a query, or the queries that an
 /// application serves.
 ///
 ///     event: <kind>         answer and end; or serving and query; ended
 ///     data: <JSON>          one line
 ///
-/// It has no cursors, because nothing of it can be had twice. A comment is sent every 15 seconds in
-/// which nothing else is. What keeps it filled is given up when the reader is gone.
+/// It has no cursors, because its items cannot be read again. A comment is sent after every 15
+/// seconds without other output. The producer is released when the reader disconnects.
 class QueryStream final : public Stream {
 public:
     QueryStream(control::Control& control, std::string overlay, std::string token_id,
                 std::shared_ptr<StreamSink> sink);
 
-    /// Once, after construction: hears the sink from now on.
+    /// Call once, after construction: registers the callbacks of the sink.
     void start();
 
-    /// Held until the end: whoever fills the stream ends with it.
+    /// Keeps `source` until the stream ends; releasing it ends the producer.
     void hold(std::shared_ptr<void> source);
 
     void tell(std::string_view kind, std::string_view json);
-    /// The last word has been told.
+    /// Ends the stream after the items that were written.
     void finish();
 
-    /// Told and not yet taken by the reader.
+    /// Bytes that were written and that the reader has not taken yet.
     [[nodiscard]] std::size_t unsent_bytes() const { return outlet_.unsent_bytes(); }
 
     void advance() override;

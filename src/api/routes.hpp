@@ -20,7 +20,7 @@ namespace grapevine::api {
 class Service;
 struct Call;
 
-/// Who may call.
+/// The rights that a caller needs.
 enum class Access : std::uint8_t {
     open,     ///< Everybody.
     metrics,  ///< Everybody over loopback if the options allow it, otherwise `read`.

@@ -11,8 +11,8 @@
 
 namespace grapevine::api {
 
-// What the server lets through must not be less than what we promise to take, and what we let wait
-// for a reader not more than what it keeps.
+// The server must accept at least the sizes that the API promises to accept, and must be able to
+// buffer all that the API lets wait for a reader.
 static_assert(kTargetBytesMax < kHttpHeaderBytesMax);
 static_assert(kRequestBodyBytesMax <= kHttpBodyBytesMax);
 static_assert(kStreamPendingBytesMax <= kHttpPendingBytesMax);
@@ -141,7 +141,7 @@ void Service::advance(Instant now) {
 Instant Service::deadline() const {
     Instant earliest = kNever;
     for (const auto& stream : streams_) {
-        // A closed one is freed at the next input: ask for one.
+        // A closed stream is freed at the next input, so request one now.
         earliest = std::min(earliest, stream->is_closed() ? now_ : stream->heartbeat_at);
     }
     return earliest;

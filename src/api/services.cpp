@@ -304,7 +304,8 @@ ScrapeTarget scrape_target(const std::string& overlay, const ServiceInstance& in
     return target;
 }
 
-/// Sick instances too: their metrics say why. Not those whose host is known to be gone.
+/// Includes unhealthy instances, because their metrics show the cause. Excludes those whose host is
+/// known to be gone.
 void handle_prometheus(Service& service, const CallPointer& call) {
     const auto services = services_of(service, *call);
     if (!services) return;

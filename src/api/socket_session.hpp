@@ -68,7 +68,7 @@ private:
     bool has_written_ = false;
     bool is_pumping_ = false;
     std::string end_reason_;
-    bool is_ended_ = false;  ///< We said the last word; it may still wait for the peer.
+    bool is_ended_ = false;  ///< The last message was written, but may not be sent yet.
 };
 
 }  // namespace grapevine::api

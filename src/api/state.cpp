@@ -17,10 +17,10 @@
 namespace grapevine::api {
 namespace {
 
-/// A year: what is to live longer lives for ever.
+/// A year. A key that must live longer gets no lifetime and never expires.
 constexpr std::uint64_t kStateLifetimeMaxMs = std::uint64_t{366} * 24 * 3600 * 1000;
 
-/// What is to become of one key.
+/// The requested change of one key.
 struct StateChange {
     struct Value {
         std::string bytes;

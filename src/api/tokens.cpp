@@ -108,7 +108,7 @@ void add_fields(AnswerFields& to, const Logins::Login& login) {
 
 namespace {
 
-/// What the caller itself may, or the part of it that the body asks for.
+/// The caller's own rights, or the part of them that the body asks for.
 Outcome<Logins::Rights> rights_of(const Call& call) {
     Logins::Rights rights{{Scope::read, Scope::publish, Scope::admin}, {"*"}};
     if (call.caller.token) {

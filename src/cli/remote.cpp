@@ -84,7 +84,7 @@ Failure failure_of(unsigned status, std::string_view body, std::string_view toke
         failure.message =
             fmt::format("the daemon answered {} {}", status, runtime::reason_phrase(status));
     }
-    // Which file holds the token is known here, not there.
+    // Only the client knows which file holds the token; the daemon does not.
     if (status == 401 && !token_hint.empty()) failure.cure = token_hint;
     return failure;
 }

@@ -36,8 +36,8 @@ struct Connection {
 /// this host, perhaps because the daemon is down and its port was free.
 ///
 /// Without an address and without a token that this user can read, it uses the Unix socket of the
-/// daemon if this user may. There the kernel says who asks, so a token of the state folder is not
-/// sent.
+/// daemon if this user may. There the kernel identifies the caller, so a token of the state folder
+/// is not sent.
 ///
 /// A path is that of the API ("/v1/info"), or one below the overlay ("/members"). It is encoded.
 /// Requests block. One thread at a time.
@@ -119,7 +119,7 @@ private:
     runtime::HttpClientOptions options_;
 };
 
-/// What a problem document (RFC 9457) says.
+/// The failure that a problem document (RFC 9457) describes.
 Failure failure_of(unsigned status, std::string_view body, std::string_view token_hint);
 
 /// Every byte but letters, digits and -._~ as %XX: one segment of a path, or a query value.

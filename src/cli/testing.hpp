@@ -12,7 +12,7 @@
 #include "cli/run.hpp"
 #include "runtime/http_server.hpp"
 
-// For tests: commands with their output, and a daemon that answers what a test tells it to.
+// For tests: commands with their output, and a daemon with answers that the test sets.
 namespace grapevine::cli {
 
 struct Asked {

@@ -176,7 +176,7 @@ void Sessions::change(SessionSettings settings) {
     redelivery_.set_rules(settings_.redelivery);
 }
 
-// -- Who is attached ------------------------------------------------------------------------------
+// -- Attached clients -----------------------------------------------------------------------------
 
 Sessions::ByName::iterator Sessions::find_proven(std::string_view name, std::string_view secret) {
     const auto found = sessions_.find(name);

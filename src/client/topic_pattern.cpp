@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kWildcards = "*>";
 
-/// Removes the first token and its '.' from `rest`. `has_more` tells whether there was a '.'.
+/// Removes the first token and its '.' from `rest`. `has_more` reports whether there was a '.'.
 std::string_view take_token(std::string_view& rest, bool& has_more) {
     const std::size_t dot = rest.find('.');
     has_more = dot != std::string_view::npos;

@@ -38,15 +38,16 @@ inline constexpr std::string_view kAggregateFunctions[] = {"count", "sum", "mean
 
 struct AggregateView {
     AggregateSpec spec;
-    /// waiting: not computed yet; ready; failed: `error` says why, and `value` is the last that
-    /// could be had.
+    /// waiting: not computed yet; ready; failed: `error` says why, and `value` is the last one that
+    /// was computed.
     std::string state;
     std::string error{};
     std::uint64_t revision = 0;  ///< Raised whenever anything of this but an age has changed.
     TableView value;
     /// Members whose record gave a value. Nothing: the statement reads no records by function.
     std::optional<std::uint64_t> contributors{};
-    /// Members that were asked for a key and do not have it (or, for a number, have none in it).
+    /// Members that were asked for a key and do not have it (or, for a number, have no number in
+    /// it).
     std::optional<std::uint64_t> lacking{};
 };
 

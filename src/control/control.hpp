@@ -20,11 +20,11 @@
 #include "control/sql.hpp"
 #include "control/views.hpp"
 
-// How the outside (HTTP, old clients) speaks to the daemon.
+// The interface between the daemon and its clients (HTTP, old clients).
 namespace grapevine::control {
 
-/// Whom a question asks and what it answers, read from the type of its function: `Outcome<T>(On&)`,
-/// `T(On&)`, or `void(On&, Reply<T>)` if it answers later.
+/// The target and the answer type of a question, derived from the type of its function:
+/// `Outcome<T>(On&)`, `T(On&)`, or `void(On&, Reply<T>)` if it answers later.
 template <typename Function>
 struct QuestionForm;
 template <typename T, typename Target>
@@ -93,8 +93,8 @@ public:
     virtual void run_sql(const std::string& overlay, Statement statement,
                          Reply<TableView> reply) = 0;
     /// Asks members something; calls `take` with each answer and then the end, or with a refusal,
-    /// from within the call or later. When the handle is destroyed nobody is called any more, and
-    /// the query ends.
+    /// from within the call or later. When the handle is destroyed `take` is not called any more,
+    /// and the query ends.
     [[nodiscard]] virtual std::shared_ptr<void> query(const std::string& overlay, AskQuery wanted,
                                                       QueryTaker take) = 0;
     /// Calls `take` with each query of this name that a member asks, until the handle is destroyed;
@@ -110,7 +110,7 @@ public:
     [[nodiscard]] virtual Lab* lab() { return nullptr; }
 
 protected:
-    /// The ways between the thread of the API and that of a running overlay.
+    /// Posts tasks between the thread of the API and that of a running overlay.
     struct Passage {
         std::function<void(std::move_only_function<void(Overlay&)>)> there;
         /// Runs the task on the thread of the API, unless the daemon has ended.

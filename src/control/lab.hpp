@@ -9,11 +9,11 @@
 #include "base/error.hpp"
 #include "control/limits.hpp"
 
-// The lab as the outside sees it: runs of the simulator in the daemon's process, which somebody
+// The lab as the outside sees it: runs of the simulator in the daemon's process, which a user
 // watches. docs/lab.md says what links, actions and messages mean.
 namespace grapevine::control {
 
-/// Begins a run, in place of the one that there is. It waits at its beginning.
+/// Begins a run, which replaces the current one. It starts paused.
 struct LabStart {
     std::string link;
 };
@@ -34,8 +34,7 @@ struct LabSeek {
 };
 using LabCommand = std::variant<LabStart, LabPlay, LabPause, LabStep, LabAct, LabSeek>;
 
-/// One object of JSON for whoever watches, or why a command was not obeyed; the run is then as it
-/// was.
+/// One JSON object for the viewer, or why a command was refused; the run is then unchanged.
 using LabMessage = Outcome<std::string>;
 using LabTaker = std::function<void(LabMessage)>;
 
@@ -43,10 +42,10 @@ using LabTaker = std::function<void(LabMessage)>;
 class LabDesk {
 public:
     virtual ~LabDesk() = default;
-    /// Obeyed in order. What comes of it is told to the taker, later.
+    /// Commands run in order. Their results are passed to the taker later.
     virtual void submit(LabCommand command) = 0;
-    /// There is room for one more frame. Without it frames are merged and none is told; the first
-    /// one is.
+    /// Allows one more frame. Without this call frames are merged and not sent; only the first
+    /// frame needs no call.
     virtual void ready() = 0;
 };
 
@@ -55,8 +54,8 @@ public:
     virtual ~Lab() = default;
     /// What can be tried, as one object of JSON.
     [[nodiscard]] virtual std::string catalogue() const = 0;
-    /// A place for a run, and whom to tell of it, never from within this call; at most kLabRunsMax.
-    /// When the place is destroyed nobody is told any more, and the run ends.
+    /// Opens a place for a run; at most kLabRunsMax. `take` gets its messages, never from within
+    /// this call. When the place is destroyed, `take` is not called any more and the run ends.
     [[nodiscard]] virtual Outcome<std::unique_ptr<LabDesk>> open(LabTaker take) = 0;
 };
 

@@ -12,7 +12,7 @@ constexpr std::string_view kLabelPrefix = "label:";
 
 }  // namespace
 
-// With one place to come back to: after a star, only the last one need ever be tried again.
+// Keeps one backtracking point: only the last star ever needs to be tried again.
 bool fits_pattern(std::string_view text, std::string_view pattern) {
     std::size_t at = 0;
     std::size_t in_pattern = 0;

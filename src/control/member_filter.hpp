@@ -16,7 +16,7 @@ namespace grapevine::control {
 ///
 ///     dc=ams       the label dc has this value
 ///     dc!=ams      it has another, or the member has no such label
-///     rack=r*      any letters stand for a star
+///     rack=r*      a star matches any letters
 ///     name=web-*   the member's name; id=... its id; label:name=x the label "name"
 ///
 /// At most kQueryFiltersMax conditions of kQueryFilterBytesMax bytes each.

@@ -9,14 +9,14 @@ namespace grapevine::control {
 /// Of one request: a rotation and a roll-out have three notices each.
 inline constexpr std::size_t kOperatorSignaturesMax = 3;
 
-/// Who decides something for a whole overlay. His secret key stays with him: he asks with his
-/// public key, receives what to sign (`ToSign`), and asks again with one signature more, until
-/// nothing is missing.
+/// The operator who decides something for a whole overlay. The secret key is not sent: the operator
+/// sends the public key, receives what to sign (`ToSign`), and repeats the request with one more
+/// signature, until none is missing.
 struct OperatorWord {
     std::string public_key;               ///< base64url of 32 bytes.
-    std::string draft;                    ///< As it stood in `ToSign`; empty: the first time.
+    std::string draft;                    ///< As received in `ToSign`; empty: the first time.
     std::vector<std::string> signatures;  ///< base64url of 64 bytes each.
-    /// Instead of all that his secret key, with which the daemon signs. Deprecated.
+    /// Instead of the fields above: the secret key, with which the daemon signs. Deprecated.
     std::string secret;
 
     [[nodiscard]] bool is_given() const { return !public_key.empty() || !secret.empty(); }

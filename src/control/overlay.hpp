@@ -97,7 +97,8 @@ public:
     /// Empty names: this member.
     virtual void round_trip(const std::string& from, const std::string& to,
                             Reply<RoundTripView> reply) = 0;
-    /// Asks all members whom they reach. Members measure again what is older than `age_max`.
+    /// Asks all members which members they reach. Members measure again what is older than
+    /// `age_max`.
     virtual void reachability(std::chrono::milliseconds age_max, Reply<ReachabilityView> reply) = 0;
     [[nodiscard]] virtual Outcome<TopologyView> topology() const = 0;
     virtual void trace(const TraceEvent& wanted, Reply<TraceView> reply) = 0;

@@ -8,7 +8,7 @@
 #include "control/services.hpp"
 #include "control/views.hpp"
 
-// Which members own a key, without anybody who assigns them.
+// Which members own a key, without a coordinator that assigns them.
 namespace grapevine::control {
 
 struct OwnersView {

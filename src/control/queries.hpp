@@ -43,12 +43,12 @@ struct QueryEnd {
         std::string reason;
     };
     std::vector<QueryMember> answered;
-    /// Who should have answered: "silent" (not in time), "gone" (died or left meanwhile),
+    /// Members that should have answered: "silent" (not in time), "gone" (died or left meanwhile),
     /// "abandoned" (its application detached without an answer), "busy", "too_large" (the answer
-    /// is larger than an answer, or all answers, may be), "unreadable".
+    /// exceeds the limit for one answer or for all answers), "unreadable".
     std::vector<Without> missing;
-    /// Who need not: "filtered" (the filter does not match it), "not_served" (no application there
-    /// answers to that name).
+    /// Members that need not answer: "filtered" (the filter does not match it), "not_served" (no
+    /// application there serves that name).
     std::vector<Without> not_expected;
     std::int64_t took_us = 0;
 };

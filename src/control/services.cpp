@@ -196,7 +196,7 @@ Outcome<ServiceSpec> completed(ServiceSpec spec) {
     GV_TRY_VOID(check_name(spec.name));
     if (spec.id.empty()) spec.id = spec.name;
     GV_TRY_VOID(check_text("id", spec.id, kServiceTextBytesMax));
-    // Browsers and HTTP clients take these for a way through the path.
+    // Browsers and HTTP clients treat these as relative path segments.
     if (spec.id == "." || spec.id == "..") return refuse("id", "is no id", "choose another one");
     GV_TRY_VOID(check_address(spec.address));
     GV_TRY_VOID(check_range("port", spec.port, 0, kPortMax));

@@ -131,14 +131,14 @@ struct OwnService {
     std::vector<CheckView> checks;
 };
 
-/// Who registers something, and so what it may ask for.
+/// The origin of a registration, which decides what it may ask for.
 struct Registrar {
     bool is_file = false;   ///< Of the machine's owner: may name scripts.
     bool is_admin = false;  ///< May have other addresses checked than those of this host.
     std::optional<std::int64_t> process{};  ///< The caller's, if it is known for sure.
 };
 
-/// What an application that holds a connection is told.
+/// The notices sent to an application that holds a connection.
 enum class HoldNews : std::uint8_t {
     drain,    ///< An operator has taken the service out: end when you have finished.
     removed,  ///< It was deregistered, or registered without such a check.
@@ -178,7 +178,7 @@ public:
     /// published.
     virtual void put(ServiceSpec spec, const Registrar& by, Reply<OwnService> reply) = 0;
     virtual void erase(const std::string& id, Reply<void> reply) = 0;
-    /// An application says how it is. `check`: the name of a check of type ttl; empty: the only
+    /// An application reports its health. `check`: the name of a check of type ttl; empty: the only
     /// one.
     virtual Outcome<OwnService> report(const std::string& id, const std::string& check,
                                        const std::string& status, const std::string& output) = 0;

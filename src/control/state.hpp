@@ -10,7 +10,7 @@
 
 #include "base/limits.hpp"
 
-// What the outside says about the map that an overlay shares.
+// Requests and answers about the shared map of an overlay.
 namespace grapevine::control {
 
 /// Of the newest change of a key, as known here: 16 hexadecimal digits. Compared, never counted.

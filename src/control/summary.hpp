@@ -8,7 +8,7 @@
 
 #include "control/operator.hpp"
 
-// Zones within zones, summarised: little is known of what is far, and all of what is near.
+// Summaries of nested zones: a member knows near zones in full, and distant ones in summary.
 namespace grapevine::control {
 
 struct SummaryView {
@@ -16,10 +16,10 @@ struct SummaryView {
         std::string name;     ///< Of a zone; of a host the id of its member.
         std::string display;  ///< Of a host the name of its member; else empty.
         std::uint64_t members = 0;
-        std::int64_t age_ms = 0;  ///< Since the newest of what it was made from was said.
+        std::int64_t age_ms = 0;  ///< Age of the newest data that it was made from.
         std::vector<std::string> representatives;                     ///< Member ids.
         std::vector<std::pair<std::string, std::string>> attributes;  ///< By name.
-        bool is_own = false;                                          ///< We are in it, or it.
+        bool is_own = false;                                          ///< Our zone, or our host.
     };
     /// The parts of one zone that we are in.
     struct Level {

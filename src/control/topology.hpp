@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-// Positions of members and who watches whom: the data for a picture of an overlay.
+// Positions of members and which member watches which: the data for a picture of an overlay.
 namespace grapevine::control {
 
 struct TopologyView {

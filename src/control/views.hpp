@@ -57,7 +57,7 @@ struct RecordView {
     std::vector<KeyValue> items;  ///< By key.
 };
 
-/// Who reaches whom, as each member reports it.
+/// Which members reach which, as each member reports it.
 struct ReachabilityView {
     struct Member {
         std::string id;
@@ -83,7 +83,7 @@ struct ReachabilityView {
     std::vector<Trouble> troubles;
 };
 
-/// Who slows down what we publish into an overlay, and to what.
+/// The member that slows down our publishing in an overlay, and the resulting rate.
 struct PressureView {
     std::string member;         ///< Id of the slowest.
     std::string member_name;    ///< Empty if it is unknown here.
@@ -93,7 +93,7 @@ struct PressureView {
     std::int64_t since_ms = 0;  ///< For how long we have been slowed.
 };
 
-/// What came of contacting a seed.
+/// The result of contacting a seed.
 struct SeedReport {
     std::string seed;
     std::string result;  ///< For programs: answered, silent, port_closed, ...

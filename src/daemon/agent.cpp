@@ -42,7 +42,7 @@ namespace {
 constexpr int kMallocArenasMax = 2;
 constexpr Duration kTimeLookInterval = std::chrono::seconds(1);
 constexpr Duration kStopMax = std::chrono::seconds(3);
-/// After this the process ends, whatever its threads wait for: a mount that is dead, for instance.
+/// After this time the process ends even if its threads still wait, for instance for a dead mount.
 constexpr unsigned kEndMaxSeconds = 15;
 constexpr Duration kReadyRetry = std::chrono::milliseconds(100);
 /// After this time the first handshakes have ended too, and their memory can be released.
@@ -146,7 +146,7 @@ public:
         watch_time();
         host_.start([this](const std::vector<Refusal>& refusals) { on_started(refusals); });
         loop_.run();
-        // Nobody listens on the loop any more: from here on a signal ends the process at once.
+        // The loop no longer handles signals: from here on a signal ends the process at once.
         for (const int number : {SIGTERM, SIGINT}) ::signal(number, [](int) { ::_exit(1); });
         std::error_code ignored;  // A stale file is overwritten at the next start.
         std::filesystem::remove(std::filesystem::path(config_.state_folder) / "run.json", ignored);
@@ -367,7 +367,7 @@ private:
 
     void stop(int exit_code) {
         exit_code_ = std::max(exit_code_, exit_code);
-        // Somebody does not want to wait for the farewell.
+        // A second request to stop does not wait until the overlays are left.
         if (std::exchange(is_stopping_, true)) return end_now(exit_code_);
         end_at_the_latest();
         manager_.stopping();
@@ -376,7 +376,8 @@ private:
         if (old_rest_) old_rest_->stop_accepting();
         if (consul_) consul_->stop();
         dns_.reset();
-        // Before the connections that applications hold are closed: they say nothing now.
+        // Must precede closing the connections that applications hold: their end is now no sign of
+        // a failure.
         host_.announce_restart();
         if (api_) api_->close_streams();
         stop_timer_.emplace(loop_, [this] { loop_.stop(); });

@@ -45,7 +45,7 @@ Outcome<void> DnsListener::listen(runtime::Loop& loop, const Endpoint& address) 
     auto server = DnsServer::listen(loop, std::move(options));
     if (!server) {
         server.error().field = "dns.bind";
-        // The usual cure offers a wildcard.
+        // The usual cure suggests a wildcard address, which `dns.bind` does not accept.
         if (server.error().code == Refusal::Code::invalid)
             server.error().cure = "bind to one that `ip address` shows, or to 127.0.0.1";
         return std::unexpected(server.error());

@@ -169,10 +169,11 @@ struct StoreGate::State : std::enable_shared_from_this<State> {
     std::deque<Job> bulk;  ///< Of shared maps.
     std::size_t bytes_waiting = 0;
     std::uint64_t refused = 0;
-    std::optional<Instant> begun;  ///< The job at hand.
+    std::optional<Instant> begun;  ///< When the current job began.
     std::mutex telling;
-    Done
-        told;  ///< Who waits for it. Under `telling`: whom it tells exists for as long as the gate.
+    /// The callback of the current job. Guarded by `telling`, because its target exists only as
+    /// long as the gate.
+    Done told;
     bool has_failed = false;
     bool has_thread = false;
     bool has_ended = false;
@@ -189,7 +190,7 @@ StoreGate::~StoreGate() {
     const bool has_ended = !state_->has_thread || state_->ended.wait_for(lock, kPatience, [this] {
         return state_->has_ended;
     });
-    // Who waits is destroyed here, and not on a thread that can be later than all else.
+    // Destroy the callback here, not on the store's thread, which can outlive everything else.
     {
         const std::scoped_lock telling(state_->telling);
         state_->told = nullptr;

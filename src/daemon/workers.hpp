@@ -42,7 +42,7 @@ private:
     std::size_t next_ = 0;
 };
 
-/// The way to the threads of overlays from one that can end later than they, such as the store's.
+/// Posts tasks to the threads of overlays from a thread that can outlive them, such as the store's.
 class WayBack {
 public:
     void post(runtime::Loop& loop, runtime::Loop::Task task) {
@@ -61,8 +61,8 @@ private:
 };
 
 /// A thread for work that may take long, such as statements and the disk: its tasks run one after
-/// the other, and hold up neither an overlay nor the API. Its end waits for the task at hand and
-/// drops the others uncalled. Who posts bounds how many wait.
+/// the other, and hold up neither an overlay nor the API. The destructor waits for the current task
+/// and drops the others. Callers must limit how many tasks wait.
 class SlowThread {
 public:
     explicit SlowThread(const runtime::SteadyClock& clock) : loop_(clock) {}

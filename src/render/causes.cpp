@@ -18,7 +18,7 @@ std::string changed_subject(const Change& change) {
 }  // namespace
 
 void Causes::note(const Change& change) {
-    // A number is given because a member has come, and that is the cause.
+    // A number is assigned because a member has joined, so the member is the cause.
     if (text_in(change.after, "key").starts_with("render/numbers/")) return;
     const std::string subject = changed_subject(change);
     if (by_subject_.size() == kCausesMax && !by_subject_.contains(subject)) {

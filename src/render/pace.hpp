@@ -8,8 +8,8 @@
 
 namespace grapevine::render {
 
-/// The time of one call of `advance`. Whoever waits for an instant asks `has_come`, which also
-/// makes it the deadline: so no wait can be without a timer.
+/// The time of one call of `advance`. Code that waits for an instant calls `has_come`, which also
+/// makes it the deadline, so every wait has a timer.
 struct Moment {
     Instant now{};
     WallTime wall;

@@ -10,7 +10,7 @@
 namespace grapevine::render {
 
 /// All templates and handlers of one configuration. It has no clock, file, socket or process of its
-/// own: the driver tells it the time, and `System` does the rest.
+/// own: the driver passes the time, and `System` does the rest.
 class Renderer {
 public:
     /// First puts back the files of groups that a crash left half replaced, without the daemon.
@@ -22,7 +22,7 @@ public:
 
     /// Begins nothing new.
     void wind_down() { is_ending_ = true; }
-    /// A command runs, or the daemon is being told of its result.
+    /// A command runs, or its result is being sent to the daemon.
     [[nodiscard]] bool is_busy() const;
     /// Empty until each group has had an attempt, or the daemon has failed. Then the first failure.
     [[nodiscard]] std::optional<Outcome<void>> outcome() const;

@@ -9,7 +9,7 @@ namespace grapevine::runtime {
 
 namespace {
 
-/// What is full or starting has changed a second later.
+/// A server that is full or starting is usually ready a second later.
 constexpr std::string_view kRetryAfterSeconds = "1";
 
 std::string http_date() {

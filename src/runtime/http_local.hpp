@@ -16,8 +16,8 @@ namespace grapevine::runtime {
 /// Refuses an empty path, and one that is too long for the kernel.
 Outcome<boost::asio::local::stream_protocol::endpoint> to_local(const std::filesystem::path& path);
 
-/// Accepts connections over a Unix socket until `close`, which also removes its file. Whoever
-/// listens keeps the pointer.
+/// Accepts connections over a Unix socket until `close`, which also removes its file. The caller
+/// keeps the pointer.
 class LocalListener : public std::enable_shared_from_this<LocalListener> {
 public:
     using Socket = boost::asio::local::stream_protocol::socket;

@@ -26,7 +26,7 @@ public:
     virtual void close_if_idle() = 0;
     /// A request is being handled, or its answer sent.
     [[nodiscard]] virtual bool is_answering() const = 0;
-    /// Who connected over the Unix socket; empty over TCP.
+    /// The user who connected over the Unix socket; empty over TCP.
     [[nodiscard]] std::optional<uid_t> user() const { return user_; }
 
 private:

@@ -20,7 +20,7 @@
 #include "runtime/socket_address.hpp"
 
 // What the tests of the HTTP server share: a server with one route per behaviour, and a client that
-// says exactly what it is told to.
+// sends exactly the bytes that it is given.
 namespace grapevine::runtime {
 
 inline constexpr Duration kPatience = std::chrono::seconds(5);
@@ -71,7 +71,7 @@ public:
         return on_loop<HttpCounters>([this] { return server_->counters(); });
     }
 
-    // Until the counters please, or patience ends; the caller's expectation says which.
+    // Waits until `wanted` accepts the counters or the time is up; the caller checks which.
     HttpCounters wait_for(const std::function<bool(const HttpCounters&)>& wanted) {
         const SteadyClock clock;
         while (!wanted(counters()) && clock.now() < Instant(kPatience)) std::this_thread::yield();
@@ -184,7 +184,7 @@ private:
     std::jthread thread_;
 };
 
-// A client that says exactly what it is told to, byte for byte.
+// A client that sends exactly the bytes that it is given.
 class RawClient {
 public:
     explicit RawClient(const Endpoint& server, int receive_buffer_bytes = 0)
@@ -217,7 +217,7 @@ public:
     }
     void end_sending() { ::shutdown(socket_.value(), SHUT_WR); }
 
-    // Everything up to and with `end`, or up to the end of the connection or of patience.
+    // Everything up to and with `end`, or until the connection ends or the time is up.
     std::string read_until(std::string_view end) {
         while (heard_.find(end) == std::string::npos && read_some()) continue;
         const std::size_t found = heard_.find(end);
@@ -230,7 +230,7 @@ public:
         while (read_some()) continue;
         return std::exchange(heard_, {});
     }
-    // What comes within a moment, and away with it.
+    // Reads what arrives within a moment, and discards it.
     void read_briefly() {
         read_some(std::chrono::milliseconds(20));
         heard_.clear();

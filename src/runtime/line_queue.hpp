@@ -13,7 +13,7 @@
 namespace grapevine::runtime {
 
 /// Writes lines to a file descriptor on a thread of its own, so that a reader that stalls or has
-/// gone, and a disk that does not answer, hold up nobody who writes a line. Any thread.
+/// gone, and a disk that does not answer, do not block the threads that write lines. Any thread.
 ///
 /// At most kBytesMax wait; lines above that, and lines that cannot be written, are dropped and
 /// counted. A line says how many, once writing works again.
@@ -23,12 +23,12 @@ public:
 
     /// `descriptor` stays the caller's. SIGPIPE must be ignored if it can be a pipe.
     explicit LineQueue(int descriptor);
-    /// Waits for the write at hand.
+    /// Waits for the current write.
     ~LineQueue();
     LineQueue(const LineQueue&) = delete;
     LineQueue& operator=(const LineQueue&) = delete;
 
-    /// `line` has its end.
+    /// `line` includes its line feed.
     void push(std::string line);
 
     /// Waits until all lines are written; false: not within `patience`.

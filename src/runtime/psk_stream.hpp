@@ -75,8 +75,8 @@ public:
     void pause();
     void resume();
 
-    /// Tells the other side that no more frames follow the present one, whose `done` is not called
-    /// any more. `on_end` follows when the other side has finished too.
+    /// Signals to the other side that no more frames follow the present one, whose `done` is not
+    /// called any more. `on_end` follows when the other side has finished too.
     void finish();
 
     [[nodiscard]] const Endpoint& peer() const;

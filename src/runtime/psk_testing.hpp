@@ -34,7 +34,7 @@ inline Bytes frame_of(std::size_t size, std::uint64_t seed = 1) {
     return frame;
 }
 
-/// A stream and what came of it.
+/// A stream and its results.
 struct PskEnd {
     explicit PskEnd(PskStream opened) : stream(std::move(opened)) {
         PskStream::Handlers handlers;
@@ -84,7 +84,7 @@ struct PskStreams : ::testing::Test {
         listener.emplace(*std::move(opened));
     }
 
-    /// Until `wanted` holds, or patience ends.
+    /// Until `wanted` holds or the time is up.
     template <typename Wanted>
     bool wait_for(Wanted wanted, Duration patience = kPskPatience) {
         const Instant until = loop.now() + patience;

@@ -42,7 +42,7 @@ public:
     };
     [[nodiscard]] Counters counters() const;
 
-    /// From now on nothing is looked up and nobody is answered. Before the loops end.
+    /// Stops all lookups and callbacks. Call it before the loops end.
     void end();
 
 private:

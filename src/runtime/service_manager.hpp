@@ -35,8 +35,8 @@ public:
     /// Sets the line in `systemctl status`.
     void status(std::string_view text);
 
-    /// Tells the service manager that we run. Call it at least every `watchdog_interval`, on the
-    /// loop that must not hang.
+    /// Reports to the service manager that we run. Call it at least every `watchdog_interval`, on
+    /// the loop that must not hang.
     void watchdog() { send("WATCHDOG=1"); }
     /// Half of the time that the service manager allows, as it recommends; empty if it has no
     /// watchdog.

@@ -20,7 +20,7 @@ inline constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 
 boost::asio::ip::tcp::endpoint to_tcp(const Endpoint& endpoint);
 
-/// Accepts connections until `close`. Whoever listens keeps the pointer.
+/// Accepts connections until `close`. The caller keeps the pointer.
 class TcpListener : public std::enable_shared_from_this<TcpListener> {
 public:
     using Accepted = std::move_only_function<void(boost::asio::ip::tcp::socket, const Endpoint&)>;

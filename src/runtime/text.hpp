@@ -12,7 +12,7 @@ namespace grapevine::runtime {
 /// a library.
 std::string json_string(std::string_view text);
 
-/// A whole number without any other letters; empty if it is none or out of range.
+/// A whole number without any other letters; empty if the text is invalid or out of range.
 template <std::integral T>
 std::optional<T> parse_whole(std::string_view text) {
     T value{};

@@ -39,7 +39,8 @@ public:
     virtual void read_some(boost::asio::mutable_buffer room, Transferred done) = 0;
     virtual void write_some(boost::asio::const_buffer bytes, Transferred done) = 0;
 
-    /// Tells the other side that no more data comes. With TLS, `done` is called after its answer.
+    /// Signals to the other side that no more data follows. With TLS, `done` is called after its
+    /// answer.
     virtual void shutdown(Done done) = 0;
     [[nodiscard]] virtual bool is_tls() const = 0;
     /// The connection of OpenSSL; null without TLS.

@@ -152,7 +152,7 @@ void Catalogue::take_instance(Moment moment, MemberId host, const std::string& i
     instance.content.assign(value->begin(), value->end());
     instance.content.shrink_to_fit();
     instance.number = published->number;
-    // What it says of itself has changed, so report it whatever its status.
+    // Its description has changed, so report it whatever its status.
     const bool was_available = instance.is_available;
     const Status before = instance.status;
     judge(moment, host, target, id, instance);

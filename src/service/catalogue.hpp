@@ -29,7 +29,7 @@ struct Moment {
     std::int64_t unix_ms = 0;
 };
 
-/// All services of an overlay: what their hosts publish, joined with what the members say of these
+/// All services of an overlay: what their hosts publish, joined with the membership status of these
 /// hosts.
 ///
 /// The problem: an entry in the shared map outlives its host, and a list with dead instances is
@@ -46,8 +46,8 @@ struct Moment {
 /// in microseconds, which pass faster than changes arrive, so that it also rises over a restart of
 /// this daemon. That is below 2^53, as JavaScript needs it.
 ///
-/// Memory: about 300 bytes an instance, and what it says of itself. A machine
-/// (protocol/machine.hpp), but without randomness.
+/// Memory: about 300 bytes an instance, plus its own description. A machine (protocol/machine.hpp),
+/// but without randomness.
 class Catalogue {
 public:
     static constexpr Duration kRefusedGrace = std::chrono::seconds(5);
@@ -174,7 +174,7 @@ private:
 
     MemberId self_ = kNobody;
     std::uint64_t index_;
-    /// Of all names that were dropped since nobody has them any more.
+    /// The highest index of the names that were dropped because they have no instances.
     std::uint64_t dropped_index_;
     std::uint64_t hosts_index_ = index_;
     std::uint64_t registrations_index_ = index_;

@@ -84,7 +84,7 @@ public:
     /// An application has connected, or the last one has disconnected.
     void connected(Instant now, const std::string& service);
     void disconnected(Instant now, const std::string& service);
-    /// What an application says itself. False if there is no such check of type ttl.
+    /// An application's own report. False if there is no such check of type ttl.
     bool reported(Instant now, const std::string& service, const std::string& check, Result result);
     /// Runs all checks of a service at the next `advance`.
     void run_now(Instant now, const std::string& service);

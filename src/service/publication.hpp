@@ -18,8 +18,8 @@
 //                                by the host (crypto/signed_bytes.hpp)
 //     .grapevine/s/MEMBER        the statuses of all its instances: one small entry
 //
-// So a change of a status costs some hundred bytes, however much an instance says of itself. The
-// results and outputs of checks stay on their host.
+// So a change of a status costs some hundred bytes, however large the description of an instance
+// is. The results and outputs of checks stay on their host.
 namespace grapevine::service {
 
 /// Short, because it travels with each change.

@@ -26,7 +26,7 @@ struct Function {
 
 /// Returns the status of SQLite. `user_data` is for scalar functions.
 inline int add_functions(sqlite3* database, std::span<const Function> functions, void* user_data) {
-    // Same rows, same answer; and of a member's functions, the same for the same member and key.
+    // Equal rows give equal answers; functions of a member do so for the same member and key.
     constexpr int kPure = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
     for (const auto& [name, arguments, call, step, result, inverse] : functions) {
         const int status =

@@ -18,7 +18,7 @@ namespace {
 /// unless it fails.
 constexpr Duration kStartPatience = std::chrono::seconds(15);
 
-/// Who sent a request.
+/// The sender of a request.
 struct Sender {
     std::string token;
     bool is_on_this_host = false;

@@ -77,7 +77,7 @@ void go_on(const CallPointer& call) {
     call->route->handler(call);
 }
 
-/// `absent_text` is said when settings.json names nobody.
+/// `absent_text` is the answer when settings.json does not define this login.
 void enter_by_login(const CallPointer& call, const std::optional<Login>& login,
                     std::string absent_text) {
     if (!login) return call->reply(412, std::move(absent_text));
@@ -100,7 +100,7 @@ void enter(const CallPointer& call) {
     const Credentials& credentials = call->service->environment.credentials;
     switch (call->route->access) {
         case Access::rest_user:
-            // The list has always complained about the wrong one.
+            // As in the original, the error for the list names the wrong login.
             return enter_by_login(call, credentials.rest_user,
                                   call->request.method == "GET" ? "Superuser not configured."
                                                                 : "REST user not configured.");

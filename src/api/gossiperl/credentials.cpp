@@ -11,7 +11,7 @@ namespace grapevine::api::gossiperl {
 bool equal_in_constant_time(std::string_view given, std::string_view expected) {
     unsigned difference = given.size() == expected.size() ? 0 : 1;
     for (std::size_t index = 0; index < given.size(); ++index) {
-        // The other text is read round and round, so that its length does not show either.
+        // The other text is read cyclically, so that the time does not reveal its length either.
         const char other = expected.empty() ? '\0' : expected[index % expected.size()];
         difference |= static_cast<unsigned>(static_cast<unsigned char>(given[index])) ^
                       static_cast<unsigned>(static_cast<unsigned char>(other));
@@ -34,7 +34,7 @@ std::optional<Login> basic_login(const Request& request) {
 bool is_login(const Request& request, const Login& expected) {
     const auto login = basic_login(request);
     if (!login) return false;
-    // Both are compared, so that nobody learns which of them was right.
+    // Both are compared, so that the time does not reveal which of them was right.
     const bool is_name = equal_in_constant_time(login->username, expected.username);
     const bool is_password = equal_in_constant_time(login->password, expected.password);
     return is_name && is_password;

@@ -23,7 +23,7 @@ namespace json = boost::json;
 constexpr std::string_view kRecipientIp = "recipient_ip";
 constexpr std::string_view kRecipientPort = "recipient_port";
 
-/// What the daemons and clients say among themselves, and the name of the envelope.
+/// The protocol's own messages between daemons and clients, and the name of the envelope.
 constexpr std::array<std::string_view, 12> kOwnMessages = {
     "digest",          "digestAck",          "digestSubscriptions", "digestExit",
     "digestSubscribe", "digestUnsubscribe",  "digestSubscribeAck",  "digestUnsubscribeAck",

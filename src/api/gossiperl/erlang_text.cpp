@@ -13,7 +13,7 @@ bool is_plain(std::string_view text) {
     return std::ranges::all_of(text, [](char letter) { return letter >= ' ' && letter <= '~'; });
 }
 
-/// Appends until the text is long enough; what comes after is not looked at.
+/// Appends until the text is long enough; the rest is ignored.
 class Printer {
 public:
     void print(const json::value& value) {

@@ -9,7 +9,7 @@
 #include "api/json_value.hpp"
 #include "api/text.hpp"
 
-// What each route does, once its caller was let in.
+// The handlers of the routes; they run after the caller was authenticated.
 namespace grapevine::api::gossiperl {
 namespace {
 
@@ -28,7 +28,7 @@ json::array to_array(const std::vector<std::string>& texts) {
     return array;
 }
 
-/// Ends an answer about one overlay as all of them end.
+/// Appends the fields that end every answer about one overlay.
 json::object finish(json::object body, const Call& call, std::string_view operation) {
     body["operation"] = operation;
     body["overlay"] = call.overlay;
@@ -40,7 +40,7 @@ void reply(const CallPointer& call, const PropertyRefusal& refusal) {
     call->reply(refusal.kind == PropertyRefusal::Kind::no_seeds ? 412 : 409, refusal.text);
 }
 
-/// The object of the body; answers and gives nothing if it is none.
+/// The body as a JSON object. Otherwise answers with 400 and returns nothing.
 std::optional<json::object> read_object(const CallPointer& call) {
     auto value = parse_json(call->request.body);
     if (value && value->is_object()) return std::move(value->get_object());
@@ -69,7 +69,7 @@ void create(const CallPointer& call, Settings settings) {
         if (is_conflict && (refusal.field == "name" || refusal.field == "overlay")) {
             return call->reply(409, kNameTaken);
         }
-        // Nothing else of a new overlay can be taken but its port. Scripts look for this word.
+        // Only the port of a new overlay can be in use. Scripts look for this word.
         call->refuse(refusal, 409,
                      is_conflict ? "Error while adding an overlay: eaddrinuse: "
                                  : "Error while adding an overlay: ");
@@ -125,7 +125,7 @@ void handle_configure(const CallPointer& call) {
     ask(call, settings_of, [call, settings = *std::move(settings)](const Settings& running) {
         if (!is_same_place(running, settings)) return call->reply(409, kPlaceChanged);
         Settings wanted = settings;
-        // Not the original's, so its scripts cannot mean to change them.
+        // The original does not have these settings, so its scripts cannot intend to change them.
         wanted.is_local_delivery = running.is_local_delivery;
         wanted.is_exit_announced = running.is_exit_announced;
         json::object body;
@@ -241,7 +241,7 @@ void handle_statistics(const CallPointer& call) {
             body["overlay"] = call->overlay;
             body["window"] = window;
             body["enabled"] = true;
-            // A text that holds JSON: so it has always been.
+            // A string that contains JSON, as in the original.
             body["statistics"] = json::serialize(statistics);
             body["ts"] = call->timestamp();
             call->reply(200, body);

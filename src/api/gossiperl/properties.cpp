@@ -20,8 +20,8 @@ namespace json = boost::json;
 using control::gossiperl::Multicast;
 using control::gossiperl::Settings;
 
-/// Seconds and bytes: 68 years in nanoseconds still fit a Duration, and 2 GiB is what a socket
-/// option can say.
+/// Seconds and bytes: 68 years in nanoseconds still fit a Duration, and 2 GiB is the maximum of a
+/// socket option.
 constexpr std::int64_t kNumberMax = std::numeric_limits<std::int32_t>::max();
 constexpr std::int64_t kPortMax = 65'535;
 constexpr std::int64_t kTtlMax = 255;
@@ -71,7 +71,7 @@ struct Range {
 };
 
 Property<std::int64_t> read_number(const json::value& value, Range range) {
-    // 5.0 was not an integer, and is none.
+    // As in the original, 5.0 is not an integer.
     if (!value.is_int64() && !value.is_uint64()) {
         return problematic(to_erlang(value), "not_integer");
     }
@@ -168,8 +168,8 @@ Property<void> store_racks(Settings& settings, std::string_view, const json::val
     return {};
 }
 
-/// What lasts no time at all would turn a loop into a storm, hence 1; where 0 says "never" or
-/// "without limit" it stays.
+/// Durations are at least 1, because 0 would cause a busy loop. 0 stays allowed where it means
+/// "never" or "without limit".
 constexpr std::array kEntries = {
     Entry{"member_name", store_text<&Settings::member_name>},
     Entry{"ip", store_ip<&Settings::ip>},

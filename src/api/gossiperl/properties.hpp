@@ -10,16 +10,16 @@
 #include "control/gossiperl.hpp"
 
 // The settings of an overlay as the old REST API writes and reads them. Every property is checked
-// as the old daemon did, in the order of the JSON text, and refused in its words; ranges, lengths
-// and what must not be missing are checked too, in words of the same form, where it went on and
-// failed later.
+// as the old daemon did, in the order of the JSON text, and refused with its error texts. Ranges,
+// lengths and required values are checked too, with texts of the same form; the old daemon accepted
+// such errors and failed later.
 namespace grapevine::api::gossiperl {
 
-/// A "no" in the old daemon's words.
+/// A refusal with the old daemon's error text.
 struct PropertyRefusal {
     enum class Kind : unsigned char {
-        problematic,  ///< 409: a property is not what it should be.
-        no_seeds,     ///< 412: the rack is none of the racks.
+        problematic,  ///< 409: a property is invalid.
+        no_seeds,     ///< 412: `rack_name` is not among the racks.
     };
     Kind kind = Kind::problematic;
     std::string text;  ///< Of the body: `Configuration property problematic CAUSE, CODE.`

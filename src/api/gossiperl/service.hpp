@@ -37,7 +37,7 @@ struct Route {
     void (*handler)(const CallPointer&);
 };
 
-/// One request on its way.
+/// One request while it is being handled.
 struct Call {
     std::shared_ptr<Service> service;
     const Route* route = nullptr;
@@ -90,7 +90,7 @@ void ask(const CallPointer& call, Question question, Then then) {
                               }));
 }
 
-/// Fills `call->overlays` and lets the tokens follow, then goes on. `all` has the names of overlays
+/// Fills `call->overlays`, updates the tokens, then calls `then`. `all` has the names of overlays
 /// of every protocol.
 void list_overlays(const CallPointer& call,
                    std::function<void(const std::vector<std::string>& all)> then);

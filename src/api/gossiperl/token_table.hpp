@@ -13,14 +13,15 @@
 
 namespace grapevine::api::gossiperl {
 
-/// The token of every overlay: a UUID of version 4, in memory only, gone with the overlay.
+/// The token of every overlay: a UUID of version 4, in memory only, removed with the overlay.
 ///
-/// Overlays come and go without us too (by the configuration file, the command line, version 1 of
-/// the API), so the table follows the lists that the daemon gives: `keep` makes a token for an
-/// overlay that it sees for the first time, and drops those of overlays that are gone. A list may
-/// be older than what has been done since it was asked for; tokens younger than the question stay.
+/// Overlays are also created and removed elsewhere (by the configuration file, the command line,
+/// version 1 of the API), so the table follows the lists that the daemon gives: `keep` makes a
+/// token for an overlay that it sees for the first time, and drops those of overlays that are gone.
+/// A list may be out of date when it arrives, so tokens made after it was requested stay.
 ///
-/// At most `kOverlaysMax` tokens: an overlay beyond gets none, and nobody in.
+/// At most `kOverlaysMax` tokens: a further overlay gets none, so all requests that need its token
+/// are refused.
 class TokenTable {
 public:
     /// That many bytes from the operating system's source.
@@ -32,11 +33,11 @@ public:
 
     explicit TokenTable(RandomBytes random);
 
-    /// A fresh token for an overlay that was created just now; one it had is gone.
+    /// A new token for an overlay that was just created; it replaces an earlier one.
     std::string make(const std::string& overlay);
     void drop(const std::string& overlay);
 
-    /// To be taken before a list of overlays is asked for.
+    /// Call it before requesting a list of overlays.
     [[nodiscard]] Moment moment();
     /// Follows the list that was asked for at `asked`.
     void keep(const std::vector<std::string>& overlays, Moment asked);

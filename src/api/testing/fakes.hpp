@@ -23,7 +23,7 @@
 // fuzz target. For the daemon see fake_control.hpp.
 namespace grapevine::api::testing {
 
-/// Takes everything and hands out nothing until told: `drain` plays the peer that reads.
+/// Accepts everything and keeps it pending until `drain`, which simulates a peer that reads.
 class FakeStream : public StreamSink {
 public:
     bool write(std::string chunk) override {
@@ -90,7 +90,7 @@ public:
     std::function<void(std::string)> received;
 };
 
-/// Keeps the one answer, and asserts that it is one.
+/// Keeps the answer, and asserts that there is only one.
 class FakeExchange : public Exchange {
 public:
     void reply(Response answer) override {
@@ -123,7 +123,7 @@ private:
     }
 };
 
-/// A book whose randomness counts up and whose hash is the text itself, turned round.
+/// A token book whose random bytes count up and whose hash is the reversed text.
 class FakeTokens {
 public:
     FakeTokens() : book(environment(), {}) {}

@@ -70,7 +70,7 @@ private:
         });
     }
 
-    /// Until one of `seeds` has answered and the daemon has company.
+    /// Until one of `seeds` has answered and the daemon knows another member.
     Attempt<void> await_answer(const std::string& name, const json::array& seeds) {
         if (*wait_seconds == 0) return {};
         const runtime::SteadyClock clock;

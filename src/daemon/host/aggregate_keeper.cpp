@@ -194,7 +194,7 @@ void AggregateKeeper::fail(Entry& entry, const Refusal& refusal) {
     entry.view.error = describe(refusal);
 }
 
-// -- Looking --
+// -- Reading --
 
 AggregateView AggregateKeeper::present(const Entry& entry) const {
     AggregateView view = entry.view;
@@ -320,7 +320,7 @@ void AggregateKeeper::begin_round() {
           [this, self = self_, jobs = std::move(jobs)](Outcome<TakenSnapshot> rows) mutable {
               if (*self == nullptr) return;
               if (rows) return compute(std::move(jobs), std::move(*rows));
-              // The overlay is not running; `refresh` says when it is.
+              // The overlay is not running; `refresh` is called when it runs again.
               is_computing_ = false;
           });
 }

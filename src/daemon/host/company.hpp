@@ -9,8 +9,8 @@
 
 namespace grapevine::daemon {
 
-/// Whether as many members as the setting `wait_for` says have been alive at the same time since
-/// the overlay started. It stays so when some leave or die later.
+/// Whether as many members as the setting `wait_for` requires have been alive at the same time
+/// since the overlay started. It stays so when some leave or die later.
 class Company {
 public:
     /// `members` includes this one.

@@ -11,8 +11,8 @@
 
 namespace grapevine::daemon {
 
-/// What is wrong now, and since when. The log says when a condition begins and ends. Whoever looks
-/// for conditions reports all that hold at once: so none can be forgotten here.
+/// The current conditions, and when each began. Logs when a condition begins and ends. The caller
+/// reports all current conditions at once, so no stale one can remain here.
 class ConditionBook {
 public:
     /// `present`: all that hold now; `since_ms` is set here. At most kConditionsMax are kept.

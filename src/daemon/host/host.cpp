@@ -19,7 +19,7 @@ namespace {
 /// Alive members whose addresses an invitation carries besides our own.
 constexpr std::size_t kInvitationPeersMax = 3;
 
-/// All overlays of a host are pumps, which also have what no user may see.
+/// All overlays of a host are pumps, which also give access to data that users must not see.
 const OverlayPump& pump_of(const control::Overlay& overlay) {
     return static_cast<const OverlayPump&>(overlay);
 }
@@ -126,7 +126,7 @@ void Host::tell_interest(const std::string& name) {
     });
 }
 
-// -- Looking --
+// -- Reading --
 
 control::InfoView Host::info() const {
     control::InfoView view;
@@ -330,7 +330,7 @@ std::vector<std::pair<std::string, std::uint64_t>> Host::queue_counters() const 
     };
 }
 
-// -- Doing --
+// -- Changing --
 
 void Host::add_seeds(const std::string& name, const std::vector<std::string>& seeds,
                      control::Reply<void> reply) {
@@ -363,7 +363,8 @@ void Host::join(const std::string& token, Shown reply) {
     if (found == entries_.end()) {
         return create(to_spec(*invitation), Origin::api, std::move(reply));
     }
-    // In it already, perhaps with another key: that would be another overlay of the same name.
+    // Already a member. With a different key, the invitation is for another overlay of the same
+    // name.
     const auto own_keys = found->second.spec.keys.value_or(std::vector<std::string>{});
     const bool is_same = std::ranges::any_of(invitation->keys, [&](const KeyText& key) {
         return std::ranges::find(own_keys, format_key(key)) != own_keys.end();
@@ -417,7 +418,7 @@ void Host::invite(const std::string& name, std::vector<std::string> seeds,
         name,
         [invitation](const control::Overlay& overlay) {
             Invitation whole = invitation;
-            // Those that are valid now: a rotation may have come further than the configuration.
+            // The keys that are valid now: a rotation may have replaced those of the configuration.
             whole.keys = pump_of(overlay).ring();
             if (!whole.seeds.empty()) return format_invitation(whole);
             // Ourselves, and a few others, because this host may be down when it is used.

@@ -37,8 +37,9 @@
 
 namespace grapevine::daemon {
 
-/// The daemon as a whole: its overlays, and what the outside may ask of them. Lives on the thread
-/// of the API; every question to an overlay travels to that overlay's thread and back.
+/// The daemon as a whole: its overlays, and the requests that clients can make. Lives on the thread
+/// of the API; each request to an overlay is posted to that overlay's thread, and the answer is
+/// posted back.
 class Host final : public control::Control {
 public:
     /// Takes the overlay as it is after a change.
@@ -70,8 +71,8 @@ public:
     /// Leaves every overlay, then calls `done`. Bounded by OverlayPump::kFarewellMax.
     void stop(std::function<void()> done);
 
-    /// Takes over what a new reading of the configuration says about overlays: new ones start,
-    /// those that are gone leave, changed ones change. Overlays made over the API stay as they are.
+    /// Applies the overlays of a reloaded configuration: starts new ones, leaves removed ones and
+    /// updates changed ones. Overlays made over the API stay as they are.
     void reload(Config config);
 
     // -- control::Control --
@@ -121,8 +122,8 @@ public:
 private:
     /// `failed`: could not be opened. It is tried again if the obstacle may pass, and at a reload.
     enum class State { starting, running, left, failed };
-    /// Who defined it, and so who may change it and how long it lives: `session` overlays came over
-    /// the old REST API and end with the daemon, as they did in the original.
+    /// Where it was defined, which decides who may change it and how long it lives: `session`
+    /// overlays came over the old REST API and end with the daemon, as they did in the original.
     enum class Origin { file, api, session };
     struct Entry {
         control::OverlaySpec spec;
@@ -180,7 +181,7 @@ private:
 
     /// Passes the topics that readers want to the overlay.
     void tell_interest(const std::string& name);
-    /// Samples what its overlay says, from now on; nothing if it does not run.
+    /// Starts the samples that the overlay's settings name; none if it does not run.
     void sample(const std::string& name);
     void keep_aggregates(const std::string& name);
     void keep_services(const std::string& name);
@@ -194,16 +195,15 @@ private:
     /// Ends the pump, with or without a farewell, then calls `done` here.
     enum class Farewell { yes, no };
     void close(const std::string& name, Farewell farewell, std::function<void()> done);
-    /// Called between closing an overlay and opening it again, with how to go on.
+    /// Called between closing an overlay and opening it again; `go_on` continues.
     using Closed = std::function<void(std::function<void()> go_on)>;
     void change(
         const std::string& name, const control::OverlaySpec& next, Shown reply,
         const Closed& closed = [](const auto& go_on) { go_on(); });
-    /// Makes an overlay what the configuration says of it; nothing: it is no longer there.
+    /// Applies the configuration to one overlay. Empty `listed`: it is no longer configured.
     void follow(const std::string& name, const std::optional<control::OverlaySpec>& listed,
                 const Closed& closed, Shown done);
-    /// Runs `step` when all that was begun with this overlay has ended, and gives its outcome to
-    /// `reply`.
+    /// Runs `step` after all earlier operations on this overlay, and passes its outcome to `reply`.
     void in_turn(const std::string& name, Shown reply, std::function<void(Shown)> step);
     /// For a reply that needs no view.
     static Shown without_view(control::Reply<void> reply);
@@ -260,7 +260,7 @@ private:
     bool is_network_changed_ = false;
     std::map<std::string, Entry> entries_;
     Turns turns_;  ///< Of what is done with each overlay.
-    /// Who waits for answers to which query; kGathersMax per overlay, as many as it has open.
+    /// The callback of each open query; at most kGathersMax per overlay.
     std::map<std::uint64_t, std::shared_ptr<control::QueryTaker>> queries_;
     std::uint64_t next_ticket_ = 1;
     bool is_started_ = false;
@@ -271,13 +271,13 @@ private:
     std::shared_ptr<WayBack> way_back_ = std::make_shared<WayBack>();
 };
 
-/// Whether waiting may help: a port in use, a missing address, a full disk.
+/// Whether a later attempt may succeed: a port in use, a missing address, a full disk.
 bool is_passing(const Refusal& refusal);
 
 /// What is kept for the subscribers of an overlay.
 client::EventLog::Limits retention_of(const control::OverlaySpec& spec);
 
-/// Prometheus text of what `views` and `info` say, and of other counters of the daemon.
+/// Prometheus text of `views`, `info` and the other counters of the daemon.
 std::string render_metrics(const std::vector<control::OverlayView>& views,
                            const control::InfoView& info,
                            const std::vector<std::pair<std::string, std::uint64_t>>& counters);

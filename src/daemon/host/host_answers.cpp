@@ -90,7 +90,7 @@ void Host::run_sql(const std::string& overlay, control::Statement statement,
         return reply(std::unexpected(started.error()));
     }
     ++sql_waiting_;
-    // Whatever happens, it is answered here once.
+    // Every outcome is answered here, exactly once.
     auto answered = [this, self = self_,
                      reply = std::move(reply)](Outcome<control::TableView> table) {
         if (*self == nullptr) return;

@@ -20,7 +20,7 @@ control::OverlaySpec spec_of(const std::string& name, control::gossiperl::Settin
     return spec;
 }
 
-/// Refuses what cannot be changed while the overlay runs, and takes over what was worked out.
+/// Refuses changes that a running overlay cannot apply, and copies the computed values.
 Outcome<void> keep_identity(control::gossiperl::Settings& next,
                             const control::gossiperl::Settings& running) {
     const auto fixed = [](bool is_same, std::string_view field) -> Outcome<void> {
@@ -61,7 +61,7 @@ void Host::change_gossiperl(const std::string& name, control::gossiperl::Setting
         }
         const auto refusals = check_gossiperl_settings(settings);
         if (!refusals.empty()) return done(std::unexpected(refusals.front()));
-        // Only the pump knows what was worked out: a made up name, a port that 0 became.
+        // Only the pump knows the computed values: a generated name, the port chosen for port 0.
         on(
             name,
             [](const control::GossiperlOverlay& overlay) { return overlay.gossiperl_settings(); },

@@ -12,17 +12,17 @@
 #include "runtime/log.hpp"
 #include "storage/overlay_image.hpp"
 
-// How overlays begin, change and end. What is done with one overlay is done in turn, so that no
-// step meets another one that is half done. Everything here happens on the thread of the API; pumps
-// are made and destroyed on their worker.
+// How overlays begin, change and end. Operations on one overlay run one after the other, so that
+// none sees another one half done. Everything here happens on the thread of the API; pumps are made
+// and destroyed on their worker.
 namespace grapevine::daemon {
 namespace {
 
-/// Overlays that are made without saying where take the first free port up to this one: a host can
+/// Overlays that are created without an address take the first free port up to this one: a host can
 /// be in many, and an invitation cannot know which ports it has left.
 constexpr std::uint16_t kDefaultPortLast = kDefaultOverlayPort + kOverlaysMax - 1;
 
-/// The definition goes first: without it nobody looks for the rest.
+/// Erases the definition first: without it the rest is never read.
 Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     GV_TRY_VOID(Definitions(store).erase(name));
     GV_TRY_VOID(store.erase(storage::bucket_of(name)));
@@ -190,7 +190,7 @@ void Host::make(control::OverlaySpec spec, Origin origin, Shown reply) {
     entries_[name].origin = origin;
     open(name, [this, name, spec, origin,
                 reply = std::move(reply)](const Outcome<control::OverlayView>& made) {
-        // On disk only what works: a definition that cannot be opened would fail at every start.
+        // Store only what works: a definition that cannot be opened would fail at every start.
         Outcome<void> saved;
         if (made && origin == Origin::api) saved = definitions_.save(spec);
         if (made && saved) {
@@ -279,7 +279,7 @@ void Host::change(const std::string& name, const control::OverlaySpec& next, Sho
         open(name,
              [this, name, before, keep, put_back](const Outcome<control::OverlayView>& opened) {
                  if (opened) return keep(opened);
-                 // What does not work must not replace what did.
+                 // The new settings do not work: restore the previous ones.
                  entries_.at(name).spec = before;
                  open(name, [put_back, refusal = opened.error()](
                                 const Outcome<control::OverlayView>&) { put_back(refusal); });
@@ -330,7 +330,7 @@ void Host::reload(Config config) {
         if (entry.origin == Origin::file) wanted[name] = std::nullopt;
     }
     for (const control::OverlaySpec& spec : config_.overlays) wanted[spec.name] = spec;
-    // First nothing is under way, so that no overlay is down while another one still starts.
+    // First wait until all overlays are idle, so that none is down while another still starts.
     const auto all_idle = std::make_shared<Barrier>(wanted.size());
     const auto all_closed = std::make_shared<Barrier>(wanted.size());
     const Closed closed = [all_closed](auto go_on) { all_closed->arrive(std::move(go_on)); };
@@ -397,8 +397,8 @@ void Host::close(const std::string& name, Farewell farewell, std::function<void(
     if (pump == nullptr) return closed();
     entry.worker->post_yielding([pump = std::move(pump), farewell, worker = entry.worker, closed] {
         const auto finish = [pump, worker, closed] {
-            // The pump ends on its own thread, and not while it is calling us. Only then its port
-            // is free, and all that it had to write is on the way to the disk.
+            // The pump ends on its own thread, and not while it is calling us. Only then is its
+            // port free, and all its writes are queued for the disk.
             worker->post_yielding([last = pump, closed]() mutable {
                 last.reset();
                 closed();

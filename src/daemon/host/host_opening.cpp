@@ -130,7 +130,7 @@ void Host::take_news(const std::string& name) {
     const auto found = entries_.find(name);
     if (found == entries_.end()) return;
     const Entry& entry = found->second;
-    // Whoever is woken may remove the overlay.
+    // Copies, because a woken reader may remove the overlay.
     const auto log = entry.log;
     const auto company = entry.company;
     const auto aggregates = entry.aggregates;
@@ -156,7 +156,7 @@ void Host::take_news(const std::string& name) {
 void Host::launch(const std::string& name, MakePump make, Shown reply) {
     Entry& entry = entries_.at(name);
     OverlayPump::Sinks sinks;
-    // Nothing of us: the pump can outlive us.
+    // Does not capture `this`: the pump can outlive the host.
     const auto persist = [&store = store_, way_back = way_back_, worker = entry.worker](
                              const auto& batch, control::Reply<void> done) {
         store.write(batch, [way_back, worker, done = std::move(done)](Outcome<void> written) {
@@ -209,7 +209,7 @@ void Host::launch(const std::string& name, MakePump make, Shown reply) {
         tell_interest(name);
         if (target.aggregates) target.aggregates->refresh();
         sample(name);
-        // It runs, even if nobody may ask it any more because the daemon is ending.
+        // It runs, even if requests to it are refused because the daemon is ending.
         show_overlay(name, [this, name, reply](Outcome<control::OverlayView> view) {
             const Entry& shown = entries_.at(name);
             if (view && shown.services) shown.services->start(*view);

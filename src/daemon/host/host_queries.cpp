@@ -107,7 +107,7 @@ void Host::tell_query(std::uint64_t ticket, Outcome<control::QueryItem> item) {
 void Host::end_query(const std::string& overlay, std::uint64_t ticket) {
     const auto found = queries_.find(ticket);
     if (found == queries_.end()) return;
-    // What it holds may end another one.
+    // Keep the callback past the erase: destroying its captures may end another query.
     const auto take = found->second;
     queries_.erase(found);
     const auto entry = entries_.find(overlay);

@@ -177,7 +177,7 @@ void LabPlayer::play_on() {
     timer_.arm(is_behind ? loop_.now() : std::max(frame_at_, now + kFrameInterval / 4));
 }
 
-// -- What is told --------------------------------------------------------------------------------
+// -- Messages ------------------------------------------------------------------------------------
 
 void LabPlayer::tell_frame() {
     tell_(lab::frame_json(run_->take_frame(), std::exchange(thinned_, 0)));

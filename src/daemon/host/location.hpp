@@ -22,7 +22,7 @@ struct Location {
 
 struct Surroundings {
     std::vector<runtime::Interface> interfaces;
-    /// What the resolver said of `names_to_resolve`.
+    /// The resolver's results for `names_to_resolve`.
     std::map<std::string, Outcome<std::vector<Endpoint>>> names{};
     /// Where the overlay runs. It stays there as long as `bind` allows that.
     Endpoint bound{};

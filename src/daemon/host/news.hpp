@@ -14,11 +14,11 @@ namespace grapevine::daemon {
 
 /// What happened in one overlay, on its way to the thread of the API. Any thread.
 ///
-/// At most kNewsWaitingMax items wait, with kNewsBytesMax. What comes above that is counted only,
-/// until all that waits is taken.
+/// At most kNewsWaitingMax items wait, with kNewsBytesMax. Further items are only counted, until
+/// the next `take`.
 class News {
 public:
-    /// False: somebody is on the way to take them already.
+    /// False: a call of `take` is already pending.
     [[nodiscard]] bool put(std::vector<control::LogItem> items) {
         const std::scoped_lock lock(mutex_);
         for (control::LogItem& item : items) {
@@ -38,7 +38,7 @@ public:
 
     struct Taken {
         std::vector<control::LogItem> items;
-        std::uint64_t lost = 0;  ///< After them.
+        std::uint64_t lost = 0;  ///< Items that were dropped after these.
     };
     [[nodiscard]] Taken take() {
         const std::scoped_lock lock(mutex_);

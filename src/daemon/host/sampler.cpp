@@ -119,7 +119,7 @@ struct Sampler::Bench {
         });
     }
 
-    /// `error` is empty if it was.
+    /// `error` is empty if the value was written.
     void written(const std::string& overlay, const std::string& key, const std::string& error) {
         const auto found = tasks.find(overlay);
         if (found == tasks.end()) return;

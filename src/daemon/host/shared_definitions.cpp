@@ -64,7 +64,7 @@ void SharedDefinitions::read(std::string after, std::map<std::string, std::strin
                 if (!page->next.empty()) return us.read(page->next, std::move(all));
             }
             us.is_reading_ = false;
-            // Refused: the overlay does not run yet, or not any more. The log says when it does.
+            // Refused: the overlay does not run yet, or not any more. The log reports when it runs.
             us.is_unread_ = !page;
             if (us.is_unread_) return;
             const bool is_other = all != us.texts_;

@@ -40,7 +40,7 @@ private:
     bool is_unread_ = false;  ///< The last reading was refused.
     std::map<std::string, std::string> texts_;
     std::function<void()> changed_;
-    /// Answers that come after our end find nobody.
+    /// Lets callbacks ignore answers that arrive after this object is destroyed.
     std::shared_ptr<SharedDefinitions*> self_;
 };
 

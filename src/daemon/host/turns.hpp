@@ -9,7 +9,7 @@
 
 namespace grapevine::daemon {
 
-/// Runs what is done with each name one after the other, in order. One thread.
+/// Runs the tasks of each name one after the other, in order. One thread.
 class Turns {
 public:
     /// Ends a task. Called once, within the task or later; then the next one runs.
@@ -46,7 +46,7 @@ private:
     std::map<std::string, std::deque<Task>> tasks_;
 };
 
-/// Lets several tasks go on when all of them have come this far. One thread.
+/// Lets several tasks continue when all of them have reached this point. One thread.
 class Barrier {
 public:
     explicit Barrier(std::size_t expected) : missing_(expected) {}

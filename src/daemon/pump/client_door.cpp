@@ -94,7 +94,7 @@ void ClientDoor::drain() {
     }
     for (runtime::UdpSocket& socket : sockets_) socket.flush();
     timer_.arm(port_->deadline());
-    // Publishing brings the event back to us as an input: not before we are drained.
+    // Publishing returns the event to us as an input, so publish only after draining.
     for (ClientPort::Publish& publish : published) {
         sinks_.publish(std::move(publish.topic), std::move(publish.payload));
     }

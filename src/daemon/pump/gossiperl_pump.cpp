@@ -116,7 +116,7 @@ Outcome<runtime::UdpSocket> GossiperlPump::bind(const runtime::UdpOptions& optio
     return runtime::UdpSocket::open(
         loop_, options,
         {[this, via](std::span<const runtime::Received> datagrams) { on_received(via, datagrams); },
-         // The old protocol has no use for it: silence is judged by time alone.
+         // The old protocol does not use it: only timeouts detect failures.
          {}});
 }
 
@@ -146,7 +146,7 @@ Outcome<void> GossiperlPump::open_sockets() {
     return {};
 }
 
-/// How often to look whether an interface has come or gone.
+/// Joins the group again, because interfaces may have been added or removed.
 void GossiperlPump::rejoin() {
     if (const auto joined = socket_->rejoin(); !joined) {
         runtime::log::warn("overlay", "'{}': {}", name_, describe(joined.error()));

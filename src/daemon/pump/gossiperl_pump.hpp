@@ -16,8 +16,8 @@ namespace grapevine::daemon {
 /// commands in; datagrams, saved sessions and news out.
 class GossiperlPump final : public OverlayPump, public control::GossiperlOverlay {
 public:
-    /// Binds, and logs what the old protocol cannot protect. `settings` is checked and complete but
-    /// for a made up member name and port 0, which become what they are.
+    /// Binds, and logs what the old protocol cannot protect. `settings` is checked and complete
+    /// except for a generated member name and port 0, which get their real values here.
     static Outcome<std::unique_ptr<OverlayPump>> open(runtime::Loop& loop, const std::string& name,
                                                       control::gossiperl::Settings settings,
                                                       std::vector<client::SavedSession> sessions,

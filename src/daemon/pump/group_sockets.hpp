@@ -20,8 +20,8 @@ extern const Endpoint kDefaultGroupV4;
 extern const Endpoint kDefaultGroupV6;
 
 /// What `text` ("on", "off", or "239.1.2.3:9470") means for an overlay that is bound to `bind`.
-/// "on" is the default group of each family that `bind` covers. Refused (field "multicast"): what
-/// is none of these, an address that is no group, port 0, an IPv6 group where only IPv4 is bound.
+/// "on" is the default group of each family that `bind` covers. Refused (field "multicast"): any
+/// other text, an address that is not a group, port 0, an IPv6 group where only IPv4 is bound.
 Outcome<std::vector<Endpoint>> parse_groups(const std::string& text, const Endpoint& bind);
 
 /// The sockets by which an overlay sends to its multicast groups and receives from them. Other
@@ -56,7 +56,7 @@ private:
     struct Group {
         Endpoint address;
         std::optional<runtime::UdpSocket> socket;
-        std::string trouble;  ///< What was said last in the log; empty if all is well.
+        std::string trouble;  ///< The last problem that was logged; empty if all is well.
     };
 
     Outcome<void> open(Group& group);

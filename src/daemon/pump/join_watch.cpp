@@ -77,7 +77,7 @@ SeedReport explain_seed(const Seeds::Report& seed, Obstacle obstacle) {
 
 std::optional<control::Condition> find_alone(Instant now, const overlay::Overlay& overlay,
                                              const Endpoint& bound) {
-    constexpr std::size_t kNamedMax = 4;  // The view of the overlay has all.
+    constexpr std::size_t kNamedMax = 4;  // The view of the overlay lists all seeds.
     std::vector<std::string> texts;
     std::vector<std::string> cures;
     std::vector<SeedReport> reports = seed_reports(now, overlay, bound);
@@ -98,7 +98,7 @@ std::optional<control::Condition> find_alone(Instant now, const overlay::Overlay
             "start another host with the same key and overlay name, on a network that passes "
             "multicast");
     }
-    if (texts.empty()) return std::nullopt;  // The first daemon of an overlay looks for nobody.
+    if (texts.empty()) return std::nullopt;  // An overlay's first daemon has no seeds.
     if (cures.empty()) cures.emplace_back("check that the network passes datagrams of 1,200 bytes");
     return control::Condition{
         "alone", overlay.settings().name, "warning",

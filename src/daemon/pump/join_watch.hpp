@@ -9,7 +9,7 @@
 // Explains to users why joining does not work, on both sides.
 namespace grapevine::daemon {
 
-/// What came of contacting each seed. `bound`: where the overlay listens.
+/// The result of contacting each seed. `bound`: where the overlay listens.
 std::vector<control::SeedReport> seed_reports(Instant now, const overlay::Overlay& overlay,
                                               const Endpoint& bound);
 
@@ -18,7 +18,7 @@ class JoinWatch {
 public:
     /// Hosts that start together need some seconds until all listen.
     static constexpr Duration kAlonePatience = std::chrono::seconds(10);
-    /// Longer than the pause between two attempts of a member with company.
+    /// Longer than the pause between two attempts of a member that is not alone.
     static constexpr Duration kRefusalLife = std::chrono::seconds(45);
 
     explicit JoinWatch(Instant now) : had_company_at_(now) {}

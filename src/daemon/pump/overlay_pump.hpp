@@ -35,8 +35,8 @@ public:
         /// What happened, in order, since the last call. Called at the end of an input, on this
         /// thread.
         std::function<void(std::vector<control::LogItem>)> news;
-        /// How much of it is to be kept for subscribers from now on: a roll-out can say something
-        /// else than the specification.
+        /// How much of it is to be kept for subscribers from now on: a roll-out can override the
+        /// specification.
         std::function<void(client::EventLog::Limits)> retain;
         /// What was counted in the last second; empty: nobody reads it.
         StatisticsFeed::Sink statistics;

@@ -16,13 +16,13 @@
 
 namespace grapevine::daemon {
 
-/// What stands between those who publish over the API and an overlay of which a member cannot keep
-/// up: requests wait their turn, in order, and are answered when their event is published.
+/// Queues the API's requests to publish while a member of the overlay cannot keep up: requests wait
+/// their turn, in order, and are answered when their event is published.
 ///
 /// Bounded: kPublishesWaitingMax requests, kPublishBytesWaitingMax of their payloads, and no longer
-/// than kWaitMax at the present rate. What is more is refused as busy, with the name of the slowest
-/// member, the rate that gets through to it, and the time after which to try again. So every
-/// publisher learns why it waits, and nothing is dropped.
+/// than kWaitMax at the present rate. Further requests are refused as busy, with the name of the
+/// slowest member, the rate that gets through to it, and the time after which to try again. So
+/// every publisher learns why it waits, and nothing is dropped.
 class PublishQueue {
 public:
     using Receipt = Outcome<control::PublishReceipt>;
@@ -34,7 +34,7 @@ public:
         /// A request has to wait, or is refused.
         std::function<void()> held_up;
         std::function<Receipt(control::Publish wanted)> publish;
-        /// Who slows us down, if it is a member and not our own network.
+        /// The member that slows us down; nothing if the cause is our own network.
         std::function<std::optional<control::PressureView>(Instant)> pressure;
     };
     struct Counters {

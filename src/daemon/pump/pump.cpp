@@ -91,8 +91,8 @@ void Pump::publish(control::Publish wanted, control::Reply<control::PublishRecei
     publishes_.publish(std::move(wanted), std::move(reply));
 }
 
-// Not before our own network has taken what we have given it: what does not fit into the queue of
-// the socket is lost, and repaired by others at their expense.
+// Waits until our own network has sent the queued datagrams. Those that do not fit into the queue
+// of the socket are lost, and other members must repair the loss.
 Instant Pump::publish_at(Instant now) {
     constexpr Duration kSendPause = std::chrono::milliseconds(2);
     if (socket_->waiting() > kSendQueueDatagramsMax / 2) return now + kSendPause;

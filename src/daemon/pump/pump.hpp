@@ -37,7 +37,7 @@ namespace grapevine::daemon {
 /// Lives on the thread of its loop; nothing in it is shared.
 class Pump final : public OverlayPump, public control::NativeOverlay {
 public:
-    /// Who of the applications with a client library of the old protocol is served, and how.
+    /// Which applications with a client library of the old protocol are served, and how.
     struct Clients {
         std::string symmetric_key;
         std::uint16_t port = 0;  ///< On loopback.
@@ -147,8 +147,8 @@ private:
     void drain();
     /// The same after a change that a user asked for.
     void drain_change();
-    /// Does what the overlay wants. What is to be sent or told waits for `settle`, which one batch
-    /// of datagrams needs only once.
+    /// Performs the overlay's actions. Datagrams and news wait for `settle`, which is needed only
+    /// once per batch of datagrams.
     void perform(Instant now);
     void settle();
     void arm();
@@ -173,7 +173,7 @@ private:
     void note_reload(const overlay::Overlay::StateReloaded& reloaded);
     void open_copies();
     Outcome<void> check_store();
-    /// Makes a change of the shared map, unless the disk takes nothing.
+    /// Changes the shared map, unless writes to the disk are failing.
     template <typename Write>
     std::invoke_result_t<Write, Instant> write_state(Write write);
     /// The same in several turns. Calls `done` when all steps are on the disk.
@@ -231,9 +231,9 @@ private:
     runtime::Timer farewell_timer_;
     std::vector<control::LogItem> news_;
     RecordAges record_ages_;
-    /// Who waits for the answers to which question; as many as the node has open.
+    /// The callback of each question that the node has open.
     std::map<std::uint64_t, control::Reply<Gathered>> gathering_;
-    /// Who waits for which estimate; kAggregateRunsMax.
+    /// A running estimate and its callback; at most kAggregateRunsMax.
     struct Estimating {
         control::EstimateView view;
         Instant begun{};
@@ -246,7 +246,7 @@ private:
     std::optional<Writes> writes_;
     LongTasks long_tasks_{loop_};
     WriteStep rest_of_change_;            ///< For the `when_written` that follows the change.
-    std::set<std::string> changed_sets_;  ///< Large ones that subscribers have not been told of.
+    std::set<std::string> changed_sets_;  ///< Large sets with changes not yet reported.
     std::string noted_set_;               ///< The last one of this pass through them.
     runtime::Timer changed_sets_timer_{loop_, [this] { note_large_set(); }};
     std::optional<StateCopies> copies_;

@@ -111,7 +111,7 @@ bool Pump::on_query_end(const Gathered& gathered) {
 
 void Pump::on_asked(overlay::Overlay::Asked asked) {
     auto query = protocol::decode_query(asked.body);
-    // One that breaks a rule draws no answer.
+    // An invalid query gets no answer.
     if (!query) return;
     if (is_built_in_query(query->name) && query->name != kServiceQuery) {
         const bool is_known =
@@ -134,7 +134,7 @@ void Pump::answer_query(MemberId to, std::uint64_t number, client::QueryDesk::Ve
     reply(to, number, {state_of(verdict), std::move(payload)});
 }
 
-/// An input of its own, so not within the one that brought the question.
+/// Posted as a separate input, so that it does not run within the one that brought the question.
 void Pump::reply(MemberId to, std::uint64_t number, const protocol::QueryReply& what) {
     loop_.post([self = self_, to, number, body = encode(what)]() mutable {
         if (*self == nullptr) return;

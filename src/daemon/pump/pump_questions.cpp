@@ -29,7 +29,7 @@ void Pump::on_gathered(Gathered gathered) {
     if (on_query_end(gathered)) return;
     const auto found = gathering_.find(gathered.number);
     if (found == gathering_.end()) return;
-    // What is called may ask again.
+    // The callback may ask another question.
     const auto reply = std::move(found->second);
     gathering_.erase(found);
     reply(std::move(gathered));

@@ -90,7 +90,7 @@ std::invoke_result_t<Write, Instant> Pump::write_state(Write write) {
     const Instant now = loop_.now();
     tell_wall(now);
     auto written = write(now);
-    // If the disk does not take it, it is refused, although other members have it already.
+    // If the disk write fails, the change is refused, although other members have it already.
     drain_change();
     return written;
 }
@@ -210,7 +210,7 @@ Outcome<void> Pump::publish_services(const ServiceEntries& entries) {
         }
         written.emplace_back(std::move(key), as_text(bytes));
     }
-    // Nobody waits for the disk: that a service has died must be known also while it is full.
+    // Do not wait for the disk: the death of a service must be published even if the disk is full.
     const Instant now = loop_.now();
     tell_wall(now);
     const protocol::Moment moment = overlay_->node().moment(now);
@@ -226,7 +226,7 @@ Outcome<void> Pump::publish_services(const ServiceEntries& entries) {
     return published;
 }
 
-/// While the disk takes nothing, neither do we: read-only.
+/// While writes to the disk fail, the map is read-only.
 Outcome<void> Pump::check_store() {
     if (!writes_->failure()) return {};
     // It may have room again: try a write that changes nothing.

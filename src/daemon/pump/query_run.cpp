@@ -40,8 +40,8 @@ Bytes bytes_of(const json::object& object) {
     return {view.begin(), view.end()};
 }
 
-/// How far its clock is ahead of ours: it was read somewhere between question and answer, so half
-/// of the round trip is what we can be wrong by.
+/// How far its clock is ahead of ours: it was read somewhere between question and answer, so the
+/// error is at most half of the round trip.
 Bytes clock_answer(const Bytes& payload, std::int64_t wall_zero_us,
                    const QueryRun::Answer& answer) {
     json::error_code error;
@@ -59,7 +59,7 @@ Bytes clock_answer(const Bytes& payload, std::int64_t wall_zero_us,
     return bytes_of(object);
 }
 
-/// Whom it reaches: how many in both directions, and the others by name.
+/// The members that it reaches: the number reached in both directions, and the others by name.
 Bytes reachability_answer(const protocol::Membership& membership,
                           const protocol::ReachAnswer& answer) {
     json::object object;

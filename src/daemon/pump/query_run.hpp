@@ -14,16 +14,18 @@
 
 namespace grapevine::daemon {
 
-/// One query of ours, from the question to its last answer: what members say, as users see it.
+/// One query of ours, from the question to its last answer: converts the members' answers for
+/// users.
 ///
 /// The answers of the built-in queries `clock` and `reachability` are completed here, because only
-/// who asks knows the round trip, and names. Reported on the thread of the overlay, as they come;
-/// the payloads are not kept. Above kQueryTotalBytesMax of them the rest is named "too_large".
+/// the asking member knows the round trip and the names. Reported on the thread of the overlay, as
+/// they come; the payloads are not kept. Above kQueryTotalBytesMax of them the rest is named
+/// "too_large".
 class QueryRun {
 public:
     using Answer = protocol::Gather::Answer;
 
-    /// `excluded`: whom the filter leaves out.
+    /// `excluded`: the members that the filter leaves out.
     QueryRun(std::uint64_t ticket, std::string name, Instant begun, std::vector<MemberId> excluded,
              control::QueryTaker take);
 

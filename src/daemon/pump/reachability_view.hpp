@@ -6,8 +6,8 @@
 
 namespace grapevine::daemon {
 
-/// The matrix that users see, out of what the members have answered. An answer that cannot be read
-/// counts as none.
+/// The matrix that users see, built from the members' answers. An answer that cannot be read counts
+/// as none.
 control::ReachabilityView reachability_view(const protocol::Gather::Gathered& gathered,
                                             const protocol::Membership& membership);
 

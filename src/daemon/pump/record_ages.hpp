@@ -11,13 +11,13 @@
 
 namespace grapevine::daemon {
 
-/// When each key of each member's record came here with the value that it has. The records
-/// themselves know versions only, because their protocol has no use for time.
+/// When each key of each member's record received its current value here. The records themselves
+/// know versions only, because their protocol does not use time.
 ///
 /// As many entries as the records have keys: see Records for their limits.
 class RecordAges {
 public:
-    /// What was there before the first change counts as come at `start`.
+    /// Keys that existed before the first change count as received at `start`.
     explicit RecordAges(Instant start) : start_(start) {}
 
     /// `items` of a member's record have changed now.

@@ -62,7 +62,7 @@ std::optional<Endpoint> StateCopies::bound() const {
     return listener_->bound();
 }
 
-// -- Giving --
+// -- Serving --
 
 void StateCopies::serve(runtime::PskStream stream) {
     sweep();
@@ -72,7 +72,7 @@ void StateCopies::serve(runtime::PskStream stream) {
     runtime::log::info("state", "'{}': {} copies the shared map", overlay_,
                        to_string(serving->stream->peer()));
     serving->stream->start({[this, serving](ByteView frame) { on_request(serving, frame); },
-                            // What ends is destroyed later: this is called from within it.
+                            // The stream is destroyed later, because it calls this itself.
                             [this, serving, alive = is_alive_](const Outcome<void>&) {
                                 serving->is_ended = true;
                                 loop_.post([this, alive] {
@@ -120,7 +120,7 @@ void StateCopies::send_page(const std::shared_ptr<Serving>& serving) {
     serving->stream->write(std::move(frame), [this, serving] { send_page(serving); });
 }
 
-// -- Taking --
+// -- Fetching --
 
 void StateCopies::fetch(std::vector<Endpoint> from) {
     fetching_.emplace(std::move(from));
@@ -172,14 +172,14 @@ void StateCopies::on_page(ByteView frame) {
     if (!flags || !next || !cells || !hooks_.take(*cells)) {
         runtime::log::warn("state", "'{}': a page of the shared map from {} is malformed", overlay_,
                            to_string(fetching_->stream->peer()));
-        // What it says after that does not count.
+        // Ignore any further frames.
         fetching_->stream.reset();
         loop_.post([this, alive = is_alive_] {
             if (*alive) on_fetch_ended({});
         });
         return;
     }
-    // It got somewhere: as many attempts again.
+    // The copy made progress: reset the count of attempts.
     fetching_->attempts = 0;
     fetching_->next = *next;
     fetching_->is_whole = *flags != kMore;
@@ -205,7 +205,7 @@ void StateCopies::finish(bool is_whole) {
 
 StateCopies::~StateCopies() {
     *is_alive_ = false;
-    // Each stream holds what calls us, and would outlive us with it.
+    // Each stream holds callbacks into this object, which would outlive it.
     for (const auto& serving : serving_) serving->cut();
 }
 

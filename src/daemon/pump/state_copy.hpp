@@ -38,18 +38,18 @@ public:
     /// Bytes per second that all copies from here have together.
     static constexpr std::uint64_t kRate = 8 * 1024 * 1024;
     static constexpr std::size_t kPageBytes = 16 * 1024;
-    /// How often a copy that broke off is taken up again before it counts as failed.
+    /// How often an interrupted copy is resumed before it counts as failed.
     static constexpr int kAttempts = 3;
 
     struct Hooks {
         std::function<protocol::SharedMap::CopyPage(const wire::StatePosition&, std::size_t)> page;
-        /// False: it is no page.
+        /// False: the bytes are not a valid page.
         std::function<bool(ByteView)> take;
         std::function<void(bool is_whole)> ended;
     };
 
-    /// Listens on the TCP port of `bind`'s number. If it is taken, copies can be had from others
-    /// and not from us; that is logged.
+    /// Listens on the TCP port of `bind`'s number. If it is taken, we can fetch copies but not
+    /// serve them; that is logged.
     StateCopies(runtime::Loop& loop, std::string overlay, const Endpoint& bind,
                 const std::vector<crypto::OverlayKey>& keys, Hooks hooks);
 
@@ -58,9 +58,9 @@ public:
     StateCopies& operator=(const StateCopies&) = delete;
 
     void use_keys(const std::vector<crypto::OverlayKey>& keys);
-    /// Where others can have copies from us; nothing if the port was taken.
+    /// Where others can fetch copies from us; nothing if the port was taken.
     [[nodiscard]] std::optional<Endpoint> bound() const;
-    /// One at a time. Ends in `ended`, never from within.
+    /// One at a time. Calls `ended` at the end, never from within this call.
     void fetch(std::vector<Endpoint> from);
 
 private:

@@ -18,9 +18,9 @@ struct Placed {
     std::optional<protocol::Place> place;
 };
 
-/// The picture of these members. Who watches whom follows from the ids alone (ring_order.hpp): on
-/// each of `ring_count` rings the predecessor watches its successor, among the members of one zone
-/// if `has_zones`. Zero rings: no links.
+/// The picture of these members. The ids alone determine which member watches which
+/// (ring_order.hpp): on each of `ring_count` rings the predecessor watches its successor, among the
+/// members of one zone if `has_zones`. Zero rings: no links.
 ///
 /// Places are laid flat by principal components: of all planes, the one in which they lie farthest
 /// apart. Two members that are near in it may be far in truth; the page says so. Equal input gives

@@ -13,7 +13,8 @@
 #include "protocol/membership/membership.hpp"
 #include "protocol/state/records.hpp"
 
-// What users see of what the protocol holds. The one place where the two vocabularies meet.
+// Converts the state of the protocol to the views that users see. The only place that uses the
+// terms of both.
 namespace grapevine::daemon {
 
 /// 16 hexadecimal digits.
@@ -31,7 +32,7 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
 /// The member that slows down our publishing; nothing while all keep up.
 std::optional<control::PressureView> pressure_of(const overlay::Overlay& overlay, Instant now);
 
-/// What of an OverlayView the overlay itself knows; the rest is filled in by the host.
+/// The fields of an OverlayView that the overlay itself knows; the host fills in the rest.
 control::OverlayView view_of(const overlay::Overlay& overlay);
 
 }  // namespace grapevine::daemon

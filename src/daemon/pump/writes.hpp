@@ -40,7 +40,7 @@ public:
     /// `on_written` is called when no flushed write is under way any more.
     Writes(runtime::Loop& loop, std::string overlay, Persist persist, PersistMap persist_map,
            Task on_written, Duration patience = kPatience);
-    /// Hands over what is left to be written.
+    /// Passes the remaining writes to the store.
     ~Writes();
     Writes(const Writes&) = delete;
     Writes& operator=(const Writes&) = delete;
@@ -60,7 +60,7 @@ public:
 
     /// Whether a datagram has to wait.
     [[nodiscard]] bool must_wait(bool is_dependent) const;
-    /// Calls `send` when nothing is to be waited for; never, if the first writes fail.
+    /// Calls `send` when it need not wait for a write any more; never, if the first writes fail.
     void hold(Task send);
 
     /// Why the last write failed, if it did.
@@ -105,7 +105,7 @@ private:
     bool is_collecting_ = false;
     std::vector<std::weak_ptr<Wanted>> waiting_;  ///< Answers.
     storage::BucketChanges changes_;              ///< Of the shared map.
-    Wanting wanting_;                             ///< Who waits for them.
+    Wanting wanting_;                             ///< Requests that wait for these changes.
     std::shared_ptr<storage::BucketChanges> writing_;
     runtime::Timer patience_;
     runtime::Timer retry_;

@@ -22,9 +22,9 @@ namespace grapevine::daemon {
 /// Each column of the one row that comes out is an attribute of the zone. Because a zone looks like
 /// a member, one statement serves all levels; a mean is a sum and record_number('members').
 ///
-/// A statement that fails (it meets `sql::Limits::of_certificate`, for instance) is told in
-/// `error`, and its attributes stay what they were in that zone. Of two statements that give one
-/// attribute that of the later name counts. NULLs are no attributes.
+/// A statement that fails (it meets `sql::Limits::of_certificate`, for instance) is reported in
+/// `error`, and its attributes keep their values in that zone. Of two statements that give one
+/// attribute that of the later name counts. NULLs are left out.
 ///
 /// Source: van Renesse, Birman, Vogels, "Astrolabe", TOCS 2003, section 3.2: aggregation functions.
 /// One thread at a time; takes at most 10 ms per statement and call.
@@ -34,7 +34,7 @@ public:
     explicit ZoneEvaluator(sql::Guard::Clock clock)
         : engine_(std::move(clock), sql::Typing::untyped) {}
 
-    /// Refused: what no zone can run.
+    /// Refuses a statement that no zone can run.
     Outcome<void> check(const std::string& sql);
 
     /// See overlay::Summarise.
@@ -53,7 +53,7 @@ public:
 
 private:
     using Columns = protocol::ZoneAttributes;
-    /// What it gave last, and why not since.
+    /// The last result of a statement, and the error if it has failed since.
     struct Last {
         Columns columns;
         std::string error;

@@ -36,7 +36,7 @@ public:
     /// Some of what the overlay reported was lost.
     void read_again();
 
-    /// Takes what the overlay reports. True: it concerns nobody else.
+    /// Handles a log item of the overlay. True: it is an entry of services, and only used here.
     bool note(const control::LogItem& item);
 
     /// Calls `changed` after a change of an entry of our own host: perhaps by somebody else.

@@ -109,7 +109,7 @@ void ServiceKeeper::load() {
             continue;
         }
         next_number_ = std::max(next_number_, saved->number + 1);
-        // After a restart of the machine nothing that was known of it holds.
+        // After a reboot of the machine the saved status is not valid.
         const auto last = saved->boot == boot_ ? std::optional(saved->status) : std::nullopt;
         add(entry.key, Own{*std::move(saved), false, {}, {}, {}}, last);
     }
@@ -196,7 +196,7 @@ Outcome<void> ServiceKeeper::check_rights(const ServiceSpec& spec,
     return {};
 }
 
-/// A new instance fits into the limits. Those that have ended for good give way.
+/// Checks that a new instance fits the limits. Removes permanently ended ones to make room.
 Outcome<void> ServiceKeeper::make_room(const ServiceSpec& spec) {
     const std::size_t size = published_size(spec);
     if (size > kServiceBytesMax) {
@@ -257,7 +257,7 @@ void ServiceKeeper::put(ServiceSpec spec, const control::Registrar& by, Reply<Ow
     }
     own.saved.spec = std::move(spec);
     add(id, std::move(own), std::nullopt);
-    // Published whatever the disk does. But who registers it learns if it is not safe.
+    // Published even if the write to the disk fails, but then the caller gets the error.
     drain();
     store(id, storage::Durability::flush,
           [this, id, reply = std::move(reply)](const Outcome<void>& stored) {

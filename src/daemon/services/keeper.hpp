@@ -38,9 +38,9 @@ public:
     /// The overlay runs (again).
     void start(const control::OverlayView& overlay);
     /// The daemon will end now and be started again: other hosts keep our services meanwhile. What
-    /// happens here from now on, such as the end of connections, says nothing about them.
+    /// happens here from now on, such as the end of connections, does not affect their status.
     void announce_restart();
-    /// Takes what the overlay reports. True: it concerns nobody else.
+    /// Handles a log item of the overlay. True: it is an entry of services, and only used here.
     bool note(const control::LogItem& item) { return directory_.note(item); }
     /// Some of what the overlay reported was lost.
     void read_again() { directory_.read_again(); }
@@ -97,7 +97,7 @@ private:
     void load();
     void add(const std::string& id, Own own, std::optional<service::Status> last);
     void remove(const std::string& id);
-    /// What a registrar may not ask for.
+    /// Refuses what this registrar may not ask for.
     [[nodiscard]] Outcome<void> check_rights(const control::ServiceSpec& spec,
                                              const control::Registrar& by) const;
     [[nodiscard]] Outcome<void> make_room(const control::ServiceSpec& spec);
@@ -150,7 +150,7 @@ private:
     bool is_publishing_ = false;
     std::vector<Reply<void>> publish_replies_;
 
-    /// Who waits for the results of checks.
+    /// A request that waits for the results of checks.
     struct Waiting {
         std::string id;
         Instant since{};

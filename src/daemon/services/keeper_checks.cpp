@@ -129,7 +129,7 @@ void ServiceKeeper::drain() {
                     runtime::log::info("services", "overlay '{}': '{}' is {}", overlay_,
                                        changed.service,
                                        to_string(health_.status_of(changed.service)));
-                    // Losing it with the power costs some seconds without a status.
+                    // If a power cut loses this write, the service has no status for some seconds.
                     store(changed.service, storage::Durability::lazy, [](const Outcome<void>&) {});
                 },
                 [&](const Health::Forgotten& gone) {
@@ -223,7 +223,7 @@ Bytes ServiceKeeper::published(const Own& own) {
     return encode(service::publication_of(own.saved.spec, own.saved.number));
 }
 
-/// What the overlay has already is left out: to register again costs nothing.
+/// Skips entries that the overlay has already, so registering again costs nothing.
 OverlayPump::ServiceEntries ServiceKeeper::take_unpublished() {
     const service::Catalogue& catalogue = directory_.catalogue();
     const auto held = catalogue.instances_of(directory_.self());

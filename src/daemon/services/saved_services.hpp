@@ -18,7 +18,7 @@ struct SavedService {
     control::ServiceSpec spec;
     std::uint32_t number = 0;
     service::Status status = service::Status::starting;
-    /// When the machine started in which it had this status.
+    /// The boot of the machine during which it had this status.
     std::string boot;
     std::optional<runtime::ProcessIdentity> process{};
     std::optional<std::string> maintenance{};

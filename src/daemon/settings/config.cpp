@@ -227,7 +227,8 @@ private:
         http.is_socket_required = is_socket_named || !http.socket_group.empty();
         for (std::string& name : http.host_names) boost::algorithm::to_lower(name);
         for (control::OverlaySpec& spec : config_.overlays) {
-            // Flags beside --join define the overlay of the invitation, which says the rest.
+            // Flags beside --join define the overlay of the invitation, which supplies the other
+            // settings.
             if (invitation_ && spec.name == invitation_->overlay && !spec.keys) {
                 spec = control::merged(to_spec(*invitation_), spec);
             }

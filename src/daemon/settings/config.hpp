@@ -71,7 +71,7 @@ struct DnsConfig {
     std::string overlay;            ///< Of names without an overlay. Empty: the only one.
     std::string domain;
     std::string second_domain;          ///< Empty: none.
-    std::vector<std::string> networks;  ///< "10.0.0.0/8": who may ask, beside this host.
+    std::vector<std::string> networks;  ///< "10.0.0.0/8": allowed clients, beside this host.
     std::uint32_t ttl_seconds = 0;
 };
 

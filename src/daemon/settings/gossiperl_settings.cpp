@@ -24,7 +24,7 @@ using control::gossiperl::Settings;
 constexpr const char* kGroupV4 = "239.255.94.72";
 constexpr const char* kGroupV6 = "ff15::5e48";
 
-/// Collects what `Settings` break.
+/// Collects the rules that `Settings` violate.
 struct Rules {
     void require(bool is_kept, std::string_view field, std::string problem, std::string cure) {
         if (is_kept) return;

@@ -108,7 +108,7 @@ public:
     }
 
 private:
-    /// Nobody reads more.
+    /// Users would not read more warnings than this.
     static constexpr std::size_t kWarningsMax = 32;
 
     const std::string& file_;
