@@ -12,7 +12,7 @@ inline constexpr std::size_t kOverlaysMax = 256;
 /// Racks of one overlay, and seeds of all its racks; more are refused. A round writes to one seed.
 inline constexpr std::size_t kOldRacksMax = 64;
 inline constexpr std::size_t kOldSeedsMax = 1024;
-/// A body for the old REST API: what the original took.
+/// A body for the old REST API: the limit of the original.
 inline constexpr std::size_t kOldRequestBodyBytesMax = 8 * 1024 * 1024;
 /// Path and query together. Names in paths are at most 64 bytes, thrice that percent-encoded.
 /// At the limit: refused.

@@ -10,8 +10,8 @@ namespace grapevine {
 /// (UDP) leaves 1,232; the rest is room for a tunnel's header.
 /// At the limit: longer ones are dropped.
 inline constexpr std::size_t kDatagramBytesMax = 1200;
-/// Random bytes that name an announcement, and with it its key: among 2^40 of them, more than any
-/// network hears in ten thousand years, two alike have a chance of 1 in 2^49.
+/// Random bytes that identify an announcement and its key. Among 2^40 announcements, more than any
+/// network carries in ten thousand years, the chance of a collision is 1 in 2^49.
 inline constexpr std::size_t kAnnouncementSaltBytes = 16;
 /// Bytes of the head of one HTTP request.
 /// At the limit: refused.
@@ -19,8 +19,8 @@ inline constexpr std::size_t kHttpHeaderBytesMax = 16 * 1024;
 /// The largest event payload in base64 is 1.4 MB; the rest is room for its JSON.
 /// At the limit: 413.
 inline constexpr std::size_t kHttpBodyBytesMax = 2 * 1024 * 1024;
-/// What may wait for one reader of a stream or WebSocket. One message larger than this is taken
-/// when nothing else waits, so that the largest event can pass.
+/// Bytes that may wait for one reader of a stream or WebSocket. One larger message is accepted when
+/// nothing else waits, so that the largest event can pass.
 /// At the limit: the stream continues when the reader has caught up.
 inline constexpr std::size_t kHttpPendingBytesMax = 256 * 1024;
 /// Bytes of the name of an overlay.
@@ -54,8 +54,8 @@ inline constexpr std::size_t kTopicBytesMax = 128;
 /// Bytes of one event. Use another system for bulk data.
 /// At the limit: refused with 413.
 inline constexpr std::size_t kEventPayloadBytesMax = 1024 * 1024;
-/// Events that one event can name as to be seen before it; a conversation has some eleven parts
-/// (Bailis et al. 2012), of which the newest few imply the others.
+/// Events that one event can depend on; a conversation has some eleven parts (Bailis et al. 2012),
+/// of which the newest few imply the others.
 /// At the limit: refused.
 inline constexpr std::size_t kDependenciesMax = 8;
 /// Patterns of topics whose events go to their subscribers only, of one publisher; more are
@@ -65,13 +65,13 @@ inline constexpr std::size_t kSubscriberTopicsMax = 16;
 inline constexpr std::size_t kStateValueBytesMax = 64 * 1024;
 /// Elements that one request changes, and that one answer lists of a set.
 inline constexpr std::size_t kStateElementsMax = 1024;
-/// Cells told as one event, and their bytes.
+/// Cells sent as one event, and their bytes.
 inline constexpr std::size_t kStateSpreadCellsMax = 1024;
 inline constexpr std::size_t kStateSpreadBytesMax = 128 * 1024;
 /// With its frame and number one part fits a datagram.
 /// At the limit: cannot be more.
 inline constexpr std::size_t kAnswerPartBytes = 1040;
-/// Of one member's answer: 65 KiB, so that the largest cell of the shared map is one.
+/// Parts of one member's answer: 65 KiB, so that the largest cell of the shared map fits.
 /// At the limit: cannot be more.
 inline constexpr std::size_t kAnswerPartsMax = 64;
 inline constexpr std::size_t kAnswerBytesMax = kAnswerPartsMax * kAnswerPartBytes;
@@ -84,7 +84,7 @@ inline constexpr std::size_t kQueryNameBytesMax = 64;
 /// With name, time and frame it fits a question, which fits a datagram.
 /// At the limit: refused.
 inline constexpr std::size_t kQueryPayloadBytesMax = 896;
-/// An answer less the byte that says what it is.
+/// An answer without the byte that gives its kind.
 /// At the limit: the application is refused.
 inline constexpr std::size_t kQueryAnswerBytesMax = kAnswerBytesMax - 1;
 /// Bytes of the attributes of one row.

@@ -4,7 +4,7 @@
 
 #include "base/time.hpp"
 
-// Limits of the page in the browser and of those who log in to it. The others are in limits.hpp.
+// Limits of the page in the browser and of its logins. The others are in limits.hpp.
 namespace grapevine {
 
 /// One-time codes that wait to be redeemed; the oldest makes room.
@@ -16,7 +16,7 @@ inline constexpr Duration kLoginCodeLife = std::chrono::minutes(5);
 /// Pages that are logged in; one more is refused.
 /// At the limit: refused; the page logs in again.
 inline constexpr std::size_t kLoginsMax = 64;
-/// A working day and some: whoever keeps the page open longer logs in again.
+/// A little more than a working day. A user who keeps the page open longer logs in again.
 /// At the limit: refused; the page logs in again.
 inline constexpr Duration kLoginLife = std::chrono::hours(12);
 

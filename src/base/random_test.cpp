@@ -8,8 +8,8 @@
 namespace grapevine::random_test {
 namespace {
 
-// Computed by an independent program from the definitions of splitmix64 and xoshiro256**. Whoever
-// breaks these breaks the replay of every recorded seed.
+// Computed by an independent program from the definitions of splitmix64 and xoshiro256**. A change
+// of these values breaks the replay of every recorded seed.
 TEST(Random, gives_the_known_numbers_of_its_seed) {
     Random zero(0);
     for (const std::uint64_t expected : {0x99ec5f36cb75f2b4ULL, 0xbf6e1f784956452aULL,

@@ -34,7 +34,7 @@ static_assert(!Addable<Incarnation, Incarnation> && !Addable<Incarnation, int>);
 static_assert(sizeof(MemberId) == 8 && sizeof(Incarnation) == 4 && sizeof(KeyId) == 1);
 static_assert(std::is_trivially_copyable_v<MemberId>);
 
-// Time is told, never read.
+// Time is passed in, never read from a clock.
 static_assert(!Readable<NodeClock>);
 
 TEST(Strong, starts_at_zero_and_counts_by_next) {

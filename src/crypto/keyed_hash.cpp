@@ -14,7 +14,7 @@ namespace grapevine::crypto {
 struct KeyedHash::State {
     EVP_MAC* algorithm = EVP_MAC_fetch(nullptr, "SIPHASH", nullptr);
     EVP_MAC_CTX* context = algorithm != nullptr ? EVP_MAC_CTX_new(algorithm) : nullptr;
-    std::optional<Key> key;  ///< That the context has.
+    std::optional<Key> key;  ///< The context's current key.
 
     State() = default;
     State(const State&) = delete;

@@ -8,12 +8,13 @@
 // limit:".
 namespace grapevine {
 
-/// Of all answers to one query: those of 20,000 members with 200 bytes each. What comes beyond is
-/// left out, and its member named. Eight queries of this size fit what may be gathered.
+/// Of all answers to one query: those of 20,000 members with 200 bytes each. Further answers are
+/// left out, and their members listed. Eight queries of this size fit what may be gathered.
 /// At the limit: further answers are left out, and their members listed as `too_large`.
 inline constexpr std::size_t kQueryTotalBytesMax = 4 * 1024 * 1024;
-/// Requests to publish that wait because a member cannot keep up. Full refuses the newest, as does
-/// what they hold, and a wait of more than two seconds.
+/// Requests to publish that wait because a member cannot keep up. The newest is refused if their
+/// number or their bytes reach the limit. A request is also refused after a wait of more than two
+/// seconds.
 /// At the limit: refused with 429.
 inline constexpr std::size_t kPublishesWaitingMax = 128;
 /// Bytes of these events.
@@ -22,11 +23,11 @@ inline constexpr std::size_t kPublishBytesWaitingMax = 8 * 1024 * 1024;
 /// A member name of ours in an overlay of the old protocol: with it every digestAck still fits what
 /// a local client can read.
 inline constexpr std::size_t kOldNameBytesMax = 256;
-/// What an application may put into one message: the largest datagram, less Base64 (3 bytes become
-/// 4), envelope, IV and padding.
+/// Bytes that an application may put into one message: the largest datagram, less Base64 (3 bytes
+/// become 4), envelope, IV and padding.
 inline constexpr std::size_t kOldPayloadBytesMax = 48'000;
 /// Points of statistics that wait for the database: with 30 series, five minutes of ten overlays,
-/// some 10 MB. Full refuses the newest.
+/// some 10 MB. If full, the newest is refused.
 inline constexpr std::size_t kInfluxQueueMax = 100'000;
 /// Points sent in one request, some 400 kB; the original's database took no more than a megabyte or
 /// so in good time.
@@ -49,11 +50,11 @@ inline constexpr std::size_t kSqlStateBytesMax = 32 * 1024 * 1024;
 /// Large requests to one overlay that advance side by side: twice the statements that can wait.
 /// At the limit: further ones wait after their first step.
 inline constexpr std::size_t kLongTasksMax = 64;
-/// Statements of users that wait for their turn; at a second each, half a minute. Full refuses the
-/// newest.
+/// Statements of users that wait for their turn; at a second each, half a minute. If full, the
+/// newest is refused.
 /// At the limit: 429.
 inline constexpr std::size_t kSqlQueueMax = 32;
-/// Aggregates of one overlay. Of more, those whose names come last in the alphabet are not
+/// Aggregates of one overlay. If there are more, the last ones in alphabetical order are not
 /// computed.
 /// At the limit: refused; of other members' aggregates the first ones in alphabetical order are
 /// computed.
@@ -67,20 +68,20 @@ inline constexpr std::size_t kSampleArgumentsMax = 32;
 /// Bytes of the text that defines a sample.
 /// At the limit: refused.
 inline constexpr std::size_t kSampleTextBytesMax = 1024;
-/// What is read of a program's output; more is an error, for a number is short.
+/// Bytes read of a program's output; more is an error, because a number is short.
 /// At the limit: an error of the sample.
 inline constexpr std::size_t kSampleOutputBytesMax = 4096;
-/// What happened in an overlay (events, changes of members and keys) and waits for the thread of
-/// the API: a minute of 1,000 events a second.
-/// At the limit: dropped; subscribers are told how many they missed.
+/// Items of an overlay (events, changes of members and keys) that wait for the thread of the API: a
+/// minute of 1,000 events a second.
+/// At the limit: dropped; subscribers get the number of missed items.
 inline constexpr std::size_t kNewsWaitingMax = 65'536;
 /// Bytes of these; one may be larger.
-/// At the limit: dropped; subscribers are told how many they missed.
+/// At the limit: dropped; subscribers get the number of missed items.
 inline constexpr std::size_t kNewsBytesMax = 64 * 1024 * 1024;
 /// Queries of members that wait for the thread of the API, of all overlays.
-/// At the limit: not answered; who asked counts this member among the silent ones.
+/// At the limit: not answered; the asker lists this member as silent.
 inline constexpr std::size_t kQueriesWaitingMax = 1024;
-/// Commands to a run of the lab that it has not begun to obey.
+/// Commands to a run of the lab that wait to be executed.
 /// At the limit: refused.
 inline constexpr std::size_t kLabCommandsWaitingMax = 64;
 /// Writes that wait for the disk. An overlay has one open write of its shared map, and one for each

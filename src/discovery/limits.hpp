@@ -6,8 +6,8 @@
 // limit:".
 namespace grapevine {
 
-/// Members that multicast has found and that we have not contacted yet; the newest is passed
-/// over, and will speak again.
+/// Members that multicast has found and that we have not contacted yet; the newest is ignored, and
+/// will announce itself again.
 /// At the limit: the newest is ignored.
 inline constexpr std::size_t kDiscoveredMax = 64;
 

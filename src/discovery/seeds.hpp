@@ -68,7 +68,7 @@ public:
     /// The network of this host has changed: what failed before may work now.
     void retry(Instant now);
 
-    /// What came of contacting a seed, if it was no `Obstacle`.
+    /// The result of contacting a seed, unless it is an `Obstacle`.
     enum class Reaction : std::uint8_t { silent, resolving, unknown_name, other_version, answered };
     using Finding = std::variant<Reaction, Obstacle>;
     /// Ignored unless `endpoint` belongs to a seed.

@@ -39,7 +39,7 @@ TEST(Hearsay, a_list_that_answers_nothing_is_believed_from_where_somebody_proved
     bench.digest(2, "a");
     bench.hear(host(2), DigestAck{"a", bench.clock(), "unasked", {{"b", ip(3), 1, bench.clock()}}});
     EXPECT_EQ(bench.names(), (Strings{"us", "a", "b"}));
-    // That somebody told of b proves nothing about who speaks there.
+    // A report about b proves nothing about the sender at that address.
     bench.hear(host(3), DigestAck{"b", bench.clock(), "unasked", {{"c", ip(4), 1, bench.clock()}}});
     EXPECT_EQ(bench.names(), (Strings{"us", "a", "b"}));
 }

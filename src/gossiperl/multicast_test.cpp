@@ -1,4 +1,5 @@
-// Overlays without seeds: every word to a host elsewhere goes to the group, and comes back to us.
+// Overlays without seeds: every message to a host elsewhere goes to the group, and comes back to
+// us.
 #include <gtest/gtest.h>
 
 #include "gossiperl/testing.hpp"

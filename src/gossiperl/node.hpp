@@ -37,8 +37,8 @@ struct NodeConfig {
     client::LivenessTimes times;
     client::RedeliveryRules redelivery;
     bool is_local_delivery = false;
-    /// Tell the peers when leaving. Off by default: an original daemon that has us among its seeds
-    /// would crash (see docs/guide/gossiperl.md).
+    /// Notify the peers when leaving. Off by default: an original daemon that has us among its
+    /// seeds would crash (see docs/guide/gossiperl.md).
     bool is_exit_announced = false;
 };
 

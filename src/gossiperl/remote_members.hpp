@@ -24,7 +24,7 @@ namespace grapevine::gossiperl {
 ///
 /// The problem is hearsay. A digestAck lists members with the time when they were last heard, in
 /// seconds of some clock: of the sender's clock if it heard them itself, otherwise of an earlier
-/// sender, because the original passes the number on unchanged. Nothing in the message tells which
+/// sender, because the original passes the number on unchanged. Nothing in the message shows which
 /// clock. If such numbers are believed, members flap when clocks differ. If they are read relative
 /// to the clock of the sender, dead members never end, because a daemon that is ahead by a minute
 /// gets its own old number back from an original and takes it for news.

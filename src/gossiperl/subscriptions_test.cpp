@@ -1,4 +1,4 @@
-// Who listens where, as the daemons tell each other.
+// The subscriptions that the daemons report to each other.
 #include "gossiperl/subscriptions.hpp"
 
 #include <gtest/gtest.h>
@@ -82,7 +82,7 @@ TEST(Subscriptions, names_whose_entries_are_half_way_stale) {
     EXPECT_EQ(store.ageing(Instant(11s), 1), Strings{"a"});
 }
 
-// -- What we tell --
+// -- What we send --
 
 std::vector<DigestSubscription> told_to(Bench& bench, std::uint8_t from, const std::string& name) {
     bench.clear();
@@ -92,7 +92,7 @@ std::vector<DigestSubscription> told_to(Bench& bench, std::uint8_t from, const s
     EXPECT_EQ(lists[0].first, host(from));
     EXPECT_EQ(lists[0].second.name, "us");
     EXPECT_EQ(lists[0].second.reply_id, "d-" + name);
-    // After the digestAck: who is not known yet must be known first.
+    // After the digestAck, because an unknown member must become known first.
     EXPECT_TRUE(std::holds_alternative<DigestAck>(bench.sends[0].letter.message));
     return lists[0].second.subscriptions;
 }

@@ -71,7 +71,7 @@ public:
         node.publish(now, wall(), std::move(letter));
         drain();
     }
-    /// Turns the wheel until `until`.
+    /// Advances the node until `until`.
     void run_until(Instant until) {
         while (node.deadline() <= until) {
             now = std::max(now, node.deadline());
@@ -106,7 +106,7 @@ public:
         }
     }
 
-    // -- What others say --
+    // -- Messages of others --
     void digest(std::uint8_t from, const std::string& name, std::int64_t skew = 0) {
         hear(host(from), Digest{name, 6666, clock() + skew, "d-" + name, kSecret});
     }

@@ -9,13 +9,15 @@
 #include "protocol/find.hpp"
 #include "wire/native/announcement.hpp"
 
-// What is told to the network around us, and what is heard there (FORMAT.md, section 9). When to
-// speak and whom to contact is decided by discovery::Announcer; what may be believed, here.
+// Sends and receives announcements on the local network (FORMAT.md, section 9).
+// discovery::Announcer decides when to announce and whom to contact; this file verifies the
+// announcements.
 namespace grapevine::overlay {
 namespace {
 
-/// Where the speaker may be reached. First where its voice came from, with the port that it listens
-/// on: that address lies on the network that we share, which of the others may not be true.
+/// The addresses at which the sender may be reached. The first is the source address of the
+/// datagram, with the port that the sender listens on: it is on the network that we share, and the
+/// others may not be.
 std::vector<Endpoint> candidates_of(const wire::MemberRecord& record, const Endpoint& from,
                                     const std::vector<Endpoint>& own) {
     std::vector<Endpoint> candidates;
@@ -30,7 +32,7 @@ std::vector<Endpoint> candidates_of(const wire::MemberRecord& record, const Endp
         same_family != record.addresses.end() ? same_family->port : record.addresses.front().port;
     add(heard);
     for (Endpoint address : record.addresses) {
-        // Which link it is on, the speaker cannot know of us; we heard it on one.
+        // The sender cannot know our number for the link, so use the link on which we received it.
         if (needs_scope(address)) address.scope = from.scope;
         if (needs_scope(address) && address.scope == 0) continue;
         add(address);
@@ -79,7 +81,7 @@ void Overlay::announcement(Instant now, const Endpoint& from, ByteView datagram)
     finish(now);
 }
 
-/// The record in an announcement of somebody else that is new and true; nothing, and counted, else.
+/// The record in a new and valid announcement of another member. Otherwise nothing, and counted.
 std::optional<wire::SharedRecord> Overlay::believed(Instant now, ByteView datagram) {
     const auto head = native::decode_announcement_head(datagram);
     if (!head || !announcements_.take(now))
@@ -99,7 +101,8 @@ std::optional<wire::SharedRecord> Overlay::believed(Instant now, ByteView datagr
     if (told.member == identity_.member()) return std::nullopt;  // Our own announcement.
     const protocol::Member* known = node_.membership().find(told.member);
     const bool is_outlived = known != nullptr && told.incarnation < known->record->incarnation;
-    // Before the signature, which costs more than all the rest: a replay is turned away cheaply.
+    // Checked before the signature, which costs more than all the rest, so replays are cheap to
+    // drop.
     if (is_outlived || told.leaving || !seen_.is_new(told.member, told.boot, body->told_at_ms) ||
         !crypto::verify(told.public_key, body->signed_part, body->signature))
         return drop_input(counters_.announcements_dropped, std::nullopt);

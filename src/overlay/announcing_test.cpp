@@ -255,7 +255,7 @@ TEST(Announcing, one_of_an_earlier_life_is_not_believed) {
     const Bytes earlier = std::ranges::find(lan.announced, 2, &Sent::from)->bytes;
     lan.remove(1);
     lan.remove(2);
-    lan.add(1);  // Has heard nothing of what was said before.
+    lan.add(1);  // Has received none of the earlier messages.
     lan.add(2);
     lan.run_for(2s);
     ASSERT_EQ(lan.alive(1), 2U);

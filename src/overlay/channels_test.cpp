@@ -29,7 +29,7 @@ struct Questions : ::testing::Test {
         ASSERT_TRUE(
             wire.node(host)->publish(wire.now(), WallTime{1}, topic, Bytes{1}, std::move(options)));
     }
-    /// The topics told at `host`, those flagged with a '?'.
+    /// The topics delivered at `host`, those flagged with a '?'.
     std::string told(int host) {
         std::string topics;
         for (const Overlay::Action& action : wire.actions(host)) {

@@ -117,7 +117,7 @@ void ClientPort::event(Instant now, const protocol::Event& event, Publisher publ
     assert(outbox_.is_empty());
     if (publisher == Publisher::client_here || !sessions_.wants(event.topic)) return;
     if (wire::gossiperl::is_internal_type(event.topic)) return drop_input(counters_.unsaid_type);
-    // Before a megabyte is turned into text in vain: Base64 alone makes it longer than it is.
+    // Check before encoding up to a megabyte in vain: Base64 only makes it longer.
     if (event.payload->size() - event.dependency_bytes > kOldDatagramBytesMax)
         return drop_input(counters_.unsaid_size);
     const Letter letter =
@@ -130,7 +130,7 @@ void ClientPort::event(Instant now, const protocol::Event& event, Publisher publ
 
 // -- Outputs --------------------------------------------------------------------------------------
 
-/// After each input of the sessions: they take the next only when they are empty.
+/// Call it after each input of the sessions: they accept the next only when they are drained.
 void ClientPort::drain() {
     protocol::drain(sessions_,
                     Overloaded{
@@ -145,7 +145,7 @@ void ClientPort::drain() {
 
 void ClientPort::transmit(const Endpoint& to, const Letter& letter) {
     Bytes datagram = envelopes_.seal(letter);
-    // The acknowledgement of a list that filled a datagram, under an id shorter than ours. Counted.
+    // Too long: acknowledges a list that filled a datagram and had a shorter id than ours. Counted.
     if (datagram.size() > kOldDatagramBytesMax) return;
     outbox_.push(Transmit{to, std::move(datagram)});
 }

@@ -57,7 +57,7 @@ public:
         std::string symmetric_key;  ///< Text, as clients are configured with it.
         client::SessionSettings sessions;
     };
-    /// What differs from start to start.
+    /// The inputs that differ at each start.
     struct Start {
         std::vector<client::SavedSession> sessions;  ///< As loaded.
         OldEnvelopes::Secret iv_secret{};            ///< Random.
@@ -80,13 +80,13 @@ public:
 
     struct Counters {
         std::uint64_t dropped_source = 0;  ///< Not from loopback: neither opened nor decoded.
-        std::uint64_t refused_topic = 0;   ///< Published by a client under a type that is no topic.
-        std::uint64_t unsaid_type = 0;     ///< Events called like a message of the old protocol.
+        std::uint64_t refused_topic = 0;   ///< Published by a client under an invalid topic.
+        std::uint64_t unsaid_type = 0;     ///< Events named like a message of the old protocol.
         std::uint64_t unsaid_size = 0;     ///< Events that fit no datagram.
     };
 
-    /// Whether an event began with a client of this port. The others have heard it then, if they
-    /// should, when it was published.
+    /// Whether a client of this port published the event. If so, the other clients that subscribed
+    /// to it received it when it was published.
     enum class Publisher : std::uint8_t { anybody, client_here };
 
     /// `self` is our own member, which is not reported to clients.
@@ -96,7 +96,7 @@ public:
     void receive(Instant now, WallTime wall, const Endpoint& from, ByteView datagram);
     /// Every change of the overlay's view, from the first on.
     void member_changed(Instant now, WallTime wall, const protocol::MemberChange& change);
-    /// An event of the overlay. One of a publisher that is no client goes to the clients that
+    /// An event of the overlay. Unless a client published it, it is sent to the clients that
     /// subscribed to exactly its topic, until they acknowledge.
     void event(Instant now, const protocol::Event& event, Publisher publisher);
     void advance(Instant now, WallTime wall);
@@ -132,8 +132,8 @@ private:
     Counters counters_;
 };
 
-/// The id under which every daemon hands this event to its old clients: a UUID by its form, the
-/// beginning of SHA-256 by its content.
+/// The id under which every daemon hands this event to its old clients: the first bytes of a
+/// SHA-256 hash, formatted as a UUID.
 std::string envelope_id(const protocol::Event& event);
 
 }  // namespace grapevine::overlay

@@ -1,4 +1,4 @@
-// What an outsider, who holds no key, can do by sending much.
+// What an outsider without a key can do by flooding.
 
 #include <gtest/gtest.h>
 

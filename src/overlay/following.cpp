@@ -14,7 +14,7 @@ namespace {
 constexpr Duration kStrangerPatience = std::chrono::seconds(60);
 
 }  // namespace
-// -- What the node wants --
+// -- Actions of the node --
 
 void Overlay::finish(Instant now) {
     do {
@@ -103,7 +103,7 @@ void Overlay::follow_record(const protocol::MemberChange& change) {
         peer->cookie.reset();
         guess_route(*peer, record);
     }
-    // Where it has proven to be outweighs what it says: it may be behind a NAT.
+    // Prefer its proven address to the addresses in its record: it may be behind a NAT.
     if (session != nullptr) peer->move_to(session->endpoint);
     if (is_among(record.addresses, peer->endpoint)) return;
     if (session == nullptr) return guess_route(*peer, record);

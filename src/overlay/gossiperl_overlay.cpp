@@ -27,8 +27,8 @@ void GossiperlOverlay::receive(Instant now, WallTime wall, Via via, const Endpoi
     }
     const std::string_view type = wire::gossiperl::payload_type(letter->message);
     const auto* message = std::get_if<wire::gossiperl::Application>(&letter->message);
-    // As the original counts: what it handles itself by the datagram, what it passes on by the
-    // text.
+    // Count like the original: datagram size for protocol messages, envelope size for forwarded
+    // ones.
     statistics_.count(now, type, Statistics::Direction::in,
                       message == nullptr ? datagram.size() : message->envelope->size());
     node_.receive(now, wall, via, from, std::move(*letter));

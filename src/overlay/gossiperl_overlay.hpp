@@ -16,8 +16,8 @@
 
 namespace grapevine::overlay {
 
-/// An overlay of the old protocol as seen from one host: a `gossiperl::Node` that speaks bytes.
-/// A machine (protocol/machine.hpp); the daemon and the simulator drive it alike.
+/// An overlay of the old protocol as seen from one host: a `gossiperl::Node` that sends and
+/// receives bytes. A machine (protocol/machine.hpp); the daemon and the simulator drive it alike.
 class GossiperlOverlay {
 public:
     using Via = gossiperl::Node::Via;
@@ -26,7 +26,7 @@ public:
         std::string symmetric_key;
         gossiperl::NodeConfig node;
     };
-    /// What differs from start to start.
+    /// The inputs that differ at each start.
     struct Start {
         std::vector<client::SavedSession> sessions;  ///< As loaded.
         std::array<std::uint8_t, 32> iv_secret{};    ///< Random.
@@ -51,7 +51,8 @@ public:
     /// Once, unacknowledged, to this address.
     void send_to(Instant now, const Endpoint& to, std::string type, Bytes payload);
     void advance(Instant now, WallTime wall);
-    /// A new key is valid at once, and the old one no more: peers and clients must switch together.
+    /// A new key is valid at once, and the old one becomes invalid: peers and clients must switch
+    /// together.
     void change(Instant now, Settings settings);
     void leave(Instant now, WallTime wall);
 
@@ -62,7 +63,7 @@ public:
     [[nodiscard]] const gossiperl::Node& node() const { return node_; }
     [[nodiscard]] const OldEnvelopes& envelopes() const { return envelopes_; }
     [[nodiscard]] const Statistics& statistics() const { return statistics_; }
-    /// For those who keep them elsewhere: what was counted since the last call.
+    /// The counts since the last call, for callers that store them elsewhere.
     [[nodiscard]] std::vector<control::gossiperl::Series> take_new_statistics() {
         return statistics_.take_new();
     }
@@ -75,7 +76,7 @@ private:
     Random random_;
     gossiperl::Node node_;
     Statistics statistics_;
-    Instant now_;  ///< Of the latest input: when what is polled happens.
+    Instant now_;  ///< Time of the latest input, and so of the polled actions.
 };
 
 }  // namespace grapevine::overlay

@@ -1,4 +1,4 @@
-// What somebody can do to members who holds the key of their overlay, and breaks every rule.
+// What an attacker that holds the overlay's key and breaks every rule can do to members.
 
 #include <gtest/gtest.h>
 #include <limits>

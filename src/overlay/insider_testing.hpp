@@ -10,27 +10,27 @@
 #include "wire/native/handshake.hpp"
 #include "wire/native/header.hpp"
 
-// Never included by what ships.
+// Production code never includes this file.
 namespace grapevine::overlay::testing {
 
-/// Holds the keys of a wire's overlay and follows no other rule. It speaks for any member in any
-/// life, from any address, with any counter.
+/// Holds the keys of a wire's overlay and follows no other rule. It can impersonate any member in
+/// any life, from any address, with any counter.
 class Insider {
 public:
     Insider(Wire& wire, MemberId member, Boot boot, const Endpoint& at)
         : wire_(&wire), member_(member), boot_(boot), at_(at) {}
 
-    /// In the name of this host, as it is now.
+    /// Impersonates this host in its current life.
     static Insider as(Wire& wire, int host, const Endpoint& at) {
         const auto& record = wire.at(host).node().membership().self_record();
         return {wire, record->member, record->boot, at};
     }
 
-    /// Of the keys 1 to 4, which it opens all.
+    /// One of the keys 1 to 4. The insider can open all of them.
     void seal_with(KeyId key) { key_ = key; }
     [[nodiscard]] const Endpoint& at() const { return at_; }
 
-    /// Data for `host`; what comes out of it in answer.
+    /// Sends data to `host` and returns its answers.
     std::vector<Datagram> say(int host, std::uint64_t counter, ByteView sections,
                               const std::optional<wire::native::Proof>& proof = {}) {
         const auto [member, boot] = life_of(host);
@@ -40,7 +40,8 @@ public:
                              seal(wire::native::DatagramKind::data, counter, member, boot, body));
     }
 
-    /// Says hello to `host` and returns the cookie of the challenge; nothing if none comes.
+    /// Sends a hello to `host` and returns the cookie of the challenge; nothing if no challenge
+    /// arrives.
     std::optional<wire::native::Proof> shake_hands(int host, std::uint64_t counter) {
         const auto answers =
             wire_->inject(at_, address_of(host),
@@ -53,7 +54,7 @@ public:
         return wire::native::Proof{challenge->cookie};
     }
 
-    /// The sections of a data datagram to a host or to itself; empty if it is none.
+    /// The sections of a data datagram to a host or to itself; empty for any other datagram.
     [[nodiscard]] Bytes read(const Datagram& datagram) const {
         std::pair<MemberId, Boot> receiver{member_, boot_};
         for (int host = 1; wire_->has(host); ++host) {

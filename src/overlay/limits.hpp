@@ -8,42 +8,43 @@
 // limit:".
 namespace grapevine {
 
-/// Members with whom we hold a key of the pair, 250 bytes each; full, the one agreed on longest ago
-/// is displaced, and agreed on again when it is needed.
+/// Members with whom we hold a key of the pair, 250 bytes each. If full, the oldest key is
+/// displaced, and agreed on again when it is needed.
 inline constexpr std::size_t kPairKeysMax = 4096;
 /// Addresses at which one member is tried: its four, the link-local ones on several interfaces.
 /// At the limit: the worst are left out.
 inline constexpr std::size_t kRoutesMax = 8;
 /// Key agreements at one moment: at some 35 us each they take less than a millisecond.
 inline constexpr std::size_t kAgreementsAtOnceMax = 24;
-/// Votes of others that are known to be true: three about each of a thousand members that fail
-/// together, with room for those that were there before. 2.5 MB when full.
+/// Verified votes of other members: three about each of a thousand members that fail together, with
+/// room for earlier votes. 2.5 MB when full.
 inline constexpr std::size_t kVotesVerifiedMax = 8192;
-/// Signatures that one member may make us check, at 65 to 100 us: in the long run a twentieth of a
-/// core, and at once all members of the largest overlay, for one who tells us of them when we join.
+/// Signatures per second that one member may make us check. At 65 to 100 us each, this is a
+/// twentieth of a core in the long run.
 /// At the limit: its datagrams are dropped, `dropped_limited`.
 inline constexpr double kSignaturesPerSecond = 500;
-/// The same at one moment: all members of the largest overlay, when we join.
+/// The same in one burst: enough for a member that sends us the records of all members of the
+/// largest overlay when we join.
 /// At the limit: its datagrams are dropped, `dropped_limited`.
 inline constexpr double kSignaturesAtOnceMax = kMembersMax;
 /// Our own votes with their signatures, 600 kB when full.
 inline constexpr std::size_t kOwnVotesMax = 4096;
-/// Statements that summarise, of one overlay. Of more, those whose names come last in the alphabet
-/// are not run.
+/// Summary statements of one overlay. If there are more, the last ones in alphabetical order are
+/// not run.
 /// At the limit: refused; of other members' statements the first ones in alphabetical order run.
 inline constexpr std::size_t kSummaryStatementsMax = 8;
-/// Values that a host gives to its zone only, beside its record.
+/// Values that a host sends to its zone only, in addition to its record.
 /// At the limit: refused.
 inline constexpr std::size_t kSummaryOwnMax = 32;
 /// Bytes of such a value.
 /// At the limit: refused.
 inline constexpr std::size_t kSummaryValueBytesMax = 256;
-/// Conversations about rows that are open at once. Full passes over the newest; the next round
-/// makes up for it.
+/// Exchanges of rows that are open at once. If full, the newest is skipped; the next round makes up
+/// for it.
 /// At the limit: left for the next round.
 inline constexpr std::size_t kSummaryTalksMax = 12;
-/// Members (with boots) of whom we remember the newest announcement, so that none is believed
-/// twice; the one heard of longest ago is displaced.
+/// Members (with boots) whose newest announcement we remember, so that none is accepted twice; the
+/// oldest entry is displaced.
 /// At the limit: the oldest is forgotten; costs a hello.
 inline constexpr std::size_t kAnnouncersMax = 1024;
 /// Kinds of messages of one overlay that are counted by name, in each direction; the rest are

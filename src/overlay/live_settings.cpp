@@ -16,7 +16,7 @@ namespace {
 using protocol::MongeringConfig;
 using protocol::ProtocolConfig;
 
-/// The times of that profile; what no profile decides stays.
+/// The times of that profile; settings outside profiles stay.
 void use_profile(ProtocolConfig& config, std::uint64_t value) {
     ProtocolConfig next =
         protocol::profile_config(static_cast<protocol::Profile>(value), config.detector);
@@ -59,7 +59,7 @@ void set_mongering(ProtocolConfig& config, std::uint64_t value) {
     assign(config.mongering.*Field, value);
 }
 
-/// How a running member takes over a setting, by the number that its row has.
+/// How a running member applies a setting, by the number of its row.
 struct Way {
     std::uint8_t rollout;
     void (*apply)(ProtocolConfig& config, std::uint64_t value);

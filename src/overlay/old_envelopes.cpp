@@ -41,7 +41,7 @@ Bytes OldEnvelopes::seal(const Letter& letter) {
     return datagram;
 }
 
-/// The first half of SHA-256(secret, count): without the secret no IV tells of another.
+/// The first half of SHA-256(secret, count): without the secret no IV helps to predict another.
 Cipher::Iv OldEnvelopes::next_iv() {
     Bytes input(secret_.begin(), secret_.end());
     ++sealed_;

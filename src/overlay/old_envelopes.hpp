@@ -12,10 +12,10 @@
 
 namespace grapevine::overlay {
 
-/// Datagrams of the old protocol: its cipher and its codec in one, with what it takes to seal (an
-/// IV that cannot be predicted, and that is never used twice) and a counter for each refusal.
+/// Seals and opens datagrams of the old protocol. Combines its cipher and its codec, generates IVs
+/// (unpredictable, and never used twice), and counts each kind of refusal.
 ///
-/// What opens proves nothing about its sender: see crypto/gossiperl/cipher.hpp.
+/// A datagram that opens proves nothing about its sender: see crypto/gossiperl/cipher.hpp.
 class OldEnvelopes {
 public:
     /// Random, and new at every start: all IVs come from it.
@@ -26,22 +26,22 @@ public:
         std::uint64_t bytes_received = 0;
         std::uint64_t datagrams_sent = 0;
         std::uint64_t bytes_sent = 0;
-        std::uint64_t dropped_size = 0;  ///< A length that no datagram has.
+        std::uint64_t dropped_size = 0;  ///< An impossible length.
         std::uint64_t dropped_undecodable =
             0;                       ///< Another key, or no message; this cannot be distinguished.
-        std::uint64_t oversize = 0;  ///< Ours that no datagram can carry.
+        std::uint64_t oversize = 0;  ///< Our letters that do not fit a datagram.
     };
 
     OldEnvelopes(std::string_view symmetric_key, const Secret& secret);
 
-    /// The letter in a datagram. An error has been counted, and nothing else has changed.
+    /// The letter in a datagram. An error is counted and changes nothing else.
     Result<wire::gossiperl::Letter> open(ByteView datagram);
 
     /// The datagram of a letter. It is longer than `kOldDatagramBytesMax` if the letter is too long
     /// for UDP: counted as `oversize` and not as sent, and the sender must check that.
     [[nodiscard]] Bytes seal(const wire::gossiperl::Letter& letter);
 
-    /// Opens and seals by this key from now on. The old protocol knows no overlap of two keys.
+    /// Opens and seals with this key from now on. The old protocol cannot use two keys at once.
     void set_key(std::string_view symmetric_key) {
         cipher_ = crypto::gossiperl::Cipher(symmetric_key);
     }

@@ -367,8 +367,8 @@ private:
     [[nodiscard]] bool has_own_vote(const wire::Section& section) const;
     void sign_own_votes(wire::Section& section);
 
-    // following.cpp, announcing.cpp: what the parts want
-    /// The end of an input: does what the parts want.
+    // following.cpp, announcing.cpp: the actions of the parts
+    /// Ends an input: executes the actions of the parts.
     void finish(Instant now);
     void apply(Instant now, protocol::Node::Action action);
     void follow_change(Instant now, const protocol::MemberChange& change);
@@ -425,7 +425,7 @@ private:
     wire::SharedRecord unsigned_self_;
     wire::SharedRecord signed_self_;
     OwnVotes own_votes_;
-    Instant next_report_{};  ///< No liar is reported before.
+    Instant next_report_{};  ///< No liar is reported before this time.
     std::optional<RefusedHello> refused_hello_;
     Endpoint asked_at_;  ///< Our address to which the datagram being handled was sent.
     Bytes plain_;  ///< Of the datagram being opened; reused, so that garbage allocates nothing.

@@ -48,14 +48,14 @@ public:
         PairKey* pair = keys_.find(member);
         return pair == nullptr || pair->boot != boot ? nullptr : pair;
     }
-    /// Null if we have no boot key, if `theirs` is of small order, and above the rate. A key that
-    /// was agreed on with another life of the member is displaced.
+    /// Null if we have no boot key, if `theirs` is of small order, or above the rate limit. A key
+    /// that was agreed on with another life of the member is displaced.
     PairKey* agree(Instant now, MemberId member, Boot boot, const crypto::BootKey::Public& theirs) {
         if (!own_ || !agreements_.take(now)) return nullptr;
         auto agreed = own_->agree(theirs);
         return agreed ? &keys_.put(member, {boot, *agreed, {}, {}}) : nullptr;
     }
-    /// Forgets what was derived: the ring has changed.
+    /// Forgets the derived keys, because the ring has changed.
     void forget_subkeys() {
         for (auto& [member, pair] : keys_) {  // order-free: every pair is treated alike
             pair.out.key_id.reset();

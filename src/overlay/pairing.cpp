@@ -9,8 +9,8 @@
 
 namespace grapevine::overlay {
 
-/// What we share with this life of a member. Null if one of us announces no boot key, if we hold no
-/// record of that life, and if too many keys were agreed on a moment ago.
+/// The key that we share with this life of a member. Null if one of us announces no boot key, if we
+/// hold no record of that life, or if too many keys were agreed on a moment ago.
 PairKey* Overlay::pair_with(Instant now, MemberId member, Boot boot) {
     if (PairKey* pair = pairs_.find(member, boot)) return pair;
     const protocol::Member* known = node_.membership().find(member);
@@ -42,8 +42,8 @@ const crypto::SubKey* Overlay::key_from(PairKey& pair, KeyId key, MemberId sende
     return &pair.in.key;
 }
 
-/// What sealing nothing gives, with `covered` as associated data too. Its nonce is the counter of
-/// the datagram, under which nothing else is sealed with the key of the pair.
+/// The tag of an empty plaintext, with `covered` as further associated data. Its nonce is the
+/// counter of the datagram, under which nothing else is sealed with the key of the pair.
 Bytes Overlay::pair_tag(const crypto::SubKey& key, std::uint64_t counter,
                         const native::AssociatedData& associated, ByteView covered) {
     Bytes all(associated.begin(), associated.end());
@@ -53,7 +53,7 @@ Bytes Overlay::pair_tag(const crypto::SubKey& key, std::uint64_t counter,
     return tag;
 }
 
-/// Looks at the tag at the end of the body that is in `plain_`.
+/// Checks the tag at the end of the body in `plain_`.
 bool Overlay::is_tagged(Instant now, ByteView datagram, const native::DatagramHeader& header) {
     const auto parts = native::split_pair_tag(plain_);
     if (!parts) return false;
@@ -78,8 +78,8 @@ Overlay::Speaker Overlay::speaker_of(Instant now, ByteView datagram,
     return is_pairing ? Speaker::unknown : Speaker::another;
 }
 
-/// Whether the sender shows that it has been started again: by its signed record of this life,
-/// later than the one that we hold.
+/// Whether the sender proves a restart: it sends its signed record of this life, which is newer
+/// than the one that we hold.
 bool Overlay::begins_life(const native::DatagramHeader& header, ByteView sections) {
     const wire::MemberRecord& held = *node_.membership().find(header.sender)->record;
     const auto decoded = native::decode(sections, *records_);
@@ -95,9 +95,9 @@ bool Overlay::begins_life(const native::DatagramHeader& header, ByteView section
     });
 }
 
-/// Tells one whom we do not believe what it lacks to be believed: our record, so that it can make
-/// the key of the pair; or its own of another life, above which it has to raise its incarnation.
-/// What is signed may be told to anybody, and changes nothing here.
+/// Sends an unauthenticated sender what it needs to authenticate: our record, so that it can derive
+/// the key of the pair; or its own record of another life, above which it must raise its
+/// incarnation. Signed records may be sent to anybody, and sending them changes nothing here.
 void Overlay::tell_record(Instant now, const Endpoint& to, const native::DatagramHeader& header) {
     if (!strangers_.admit(now, to, false)) return;
     const auto& membership = node_.membership();

@@ -1,4 +1,4 @@
-// Members that announce boot keys: nobody else speaks for them.
+// Members that announce boot keys: nobody can impersonate them.
 
 #include <algorithm>
 #include <gtest/gtest.h>
@@ -45,7 +45,7 @@ protected:
         ASSERT_EQ(Wire::alive(wire_.at(1)), 3U);
     }
 
-    /// An event that nobody has published, told in the name of the second.
+    /// An event that nobody has published, sent in the name of the second.
     std::vector<Datagram> lie(Insider& insider, const std::optional<wire::native::Proof>& proof) {
         wire::EventFragment fragment;
         fragment.stream.publisher = record_of(wire_, 2)->member;

@@ -7,7 +7,7 @@
 #include "protocol/find.hpp"
 
 namespace grapevine::overlay {
-// -- A datagram comes --
+// -- Receiving a datagram --
 
 void Overlay::receive(Instant now, const Endpoint& from, ByteView datagram, const Endpoint& to) {
     asked_at_ = to;
@@ -47,8 +47,7 @@ bool Overlay::holds_key(KeyId key) const {
     return std::ranges::find(ring_.keys(), key, &crypto::OverlayKey::id) != ring_.keys().end();
 }
 
-/// Whether we look at a datagram without a session: not if we do not hold its key, or if too many
-/// come.
+/// Whether we open a datagram without a session: not if we lack its key, or if too many arrive.
 bool Overlay::is_admitted(Instant now, const Endpoint& from, const native::DatagramHeader& header) {
     if (!holds_key(header.key)) return drop_input(counters_.dropped_key, false);
     if (strangers_.admit(now, from, is_at_home(header.sender, from))) return true;
@@ -56,7 +55,7 @@ bool Overlay::is_admitted(Instant now, const Endpoint& from, const native::Datag
     return false;
 }
 
-/// What such a datagram is sealed with, if it is admitted.
+/// The key of such a datagram, if it is admitted.
 std::optional<crypto::SubKey> Overlay::stranger_key(Instant now, const Endpoint& from,
                                                     const native::DatagramHeader& header) {
     if (!is_admitted(now, from, header)) return std::nullopt;
@@ -73,8 +72,8 @@ bool Overlay::open(ByteView datagram, const native::DatagramHeader& header,
     return opened.has_value();
 }
 
-/// What a data datagram of this kind, sender and life is sealed with; nothing, and counted, if we
-/// cannot have it.
+/// The key of a data datagram of this kind, sender and life; nothing, and counted, if it is not
+/// available.
 std::optional<crypto::SubKey> Overlay::key_of(Instant now, const native::DatagramHeader& header,
                                               Session* session) {
     if (header.kind == native::DatagramKind::paired) {
@@ -111,9 +110,9 @@ MemberId Overlay::member_at(const Endpoint& endpoint) const {
     return found;
 }
 
-/// Whether a member speaks from where its record says it is, in the life that this names, while we
-/// write to another place or life: it uses another of its networks, or has returned, or somebody
-/// else has proven that address in its name.
+/// Whether a member sends from an address in its record, in the life that the record names, while
+/// we write to another address or life. Then it uses another of its networks, or has returned, or
+/// an impostor has proven that other address in its name.
 bool Overlay::is_back_home(const native::DatagramHeader& header, const Endpoint& from,
                            const Peer& peer) const {
     if (peer.endpoint == from && peer.boot == header.boot) return false;
@@ -148,7 +147,8 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
                                  : is_vouched(from, header);
     if (!is_expected && !is_proven) {
         ++counters_.dropped_unproven;
-        // The counter of a member stays new, so that this can come again: as often as strangers do.
+        // The counter is not marked as seen, so a member's datagram can repeat: limit it like
+        // strangers.
         if (session == nullptr || strangers_.admit(now, from, false)) {
             challenge(now, from, header, header.counter, datagram.size());
         }
@@ -192,7 +192,7 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
     }
 }
 
-/// The session of a life that speaks to us for the first time; null, and counted, if there are too
+/// The session of a life that contacts us for the first time; null, and counted, if there are too
 /// many strangers.
 Session* Overlay::begin_session(Instant now, const Endpoint& from,
                                 const native::DatagramHeader& header, bool is_proven) {
@@ -272,11 +272,11 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
     const auto message = native::decode_challenge(plain_);
     if (!message) return drop_input(counters_.dropped_malformed);
     const auto sent = std::ranges::find(unanswered_, message->nonce, &Unanswered::nonce);
-    // Old, or never asked for: somebody replays it.
+    // Old, or never requested: a replay.
     if (sent == unanswered_.end() || now - sent->sent > kUnansweredLife)
         return drop_input(counters_.dropped_unproven);
     const bool is_hello = sent->boot == Boot{};
-    // Data opens at nobody else: the counter was guessed.
+    // Only its receiver can open data, so the counter was guessed.
     if (!is_hello && (sent->to != header.sender || sent->boot != header.boot))
         return drop_input(counters_.dropped_unproven);
     if (is_hello) seeds_.note(now, sent->at, discovery::Seeds::Reaction::answered);
@@ -286,8 +286,8 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
         if (raced != nullptr && raced->boot == header.boot) return win_race(*raced, sent);
     }
     const Bytes sections = std::move(sent->sections);
-    // Anybody may have sent the challenge on. Our answer goes to where the nonce went, which has
-    // proven that place, or to where the member's record says it is.
+    // Anybody may have forwarded the challenge. So we answer to the address to which we sent the
+    // nonce, which is now proven, or to an address in the member's record.
     const bool is_home = is_at_home(header.sender, from);
     const Endpoint at = is_home ? from : sent->at;
     unanswered_.erase(sent);
@@ -303,10 +303,10 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
         peer.is_guess = false;
     }
     peer.is_confirmed = false;
-    peer.paired_boot = Boot{};  // Who challenges may have forgotten us, and our record.
+    peer.paired_boot = Boot{};  // A challenger may have forgotten us and our record.
     peer.cookie = message->cookie;
     peer.cookie_expires = now + kCookieLife;
-    // First our record, or the answer to what follows could not show the key of the pair.
+    // Send our record first, or the answer to what follows could not prove the key of the pair.
     node_.introduce(now, header.sender);
     finish(now);
     Peer* challenger = sessions_.find(header.sender);
@@ -315,8 +315,8 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
     }
 }
 
-/// The session of one that has challenged us. A challenge counts once, because its nonce does; so
-/// its own counter is of no concern, but where the window of a stranger has to begin.
+/// The session of a member that has challenged us. A challenge is accepted only once, because its
+/// nonce is. So its own counter is not checked; it only sets where the window of a stranger begins.
 Session& Overlay::session_of_challenger(Instant now, const Endpoint& from,
                                         const native::DatagramHeader& header, Nonce nonce) {
     Session* session = sessions_.find_session(header.sender, header.boot);
@@ -325,14 +325,15 @@ Session& Overlay::session_of_challenger(Instant now, const Endpoint& from,
         const bool is_known = known != nullptr && known->record->boot == header.boot;
         session = &sessions_.open(now, header.sender, header.boot, from);
         ++counters_.sessions_opened;
-        // Whose record we hold is told ours before anything that it would answer.
+        // If we hold its record, we send it ours before anything that it would answer.
         if (!is_known) session->pairing_until = now + kPairingPatience;
-        // Nobody who has guessed a counter decides what we hear of a life that a record vouches
-        // for.
+        // An attacker that guessed a counter must not set the window of a life that a record
+        // vouches for.
         const bool is_vouched = is_known && sessions_.may_be_vouched(header.sender, header.boot);
         if (nonce == Nonce::random || !is_vouched) session->window.start_at(header.counter);
     } else if (nonce == Nonce::random && session->window.is_behind(header.counter)) {
-        // It has counted no further than this, a moment ago: what the window holds was not its own.
+        // This was its highest counter a moment ago, so the higher ones in the window were not its
+        // own.
         session->window.start_at(header.counter);
     }
     session->last_heard = now;

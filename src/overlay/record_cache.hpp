@@ -20,11 +20,12 @@ namespace grapevine::overlay {
 ///
 /// Refuses a record whose id is not the hash of its key (malformed "record.member") or whose
 /// signature is false (unauthenticated "record.signature"). Bounded by kRecordCacheMax, oldest
-/// displaced first; a displaced record lives on in the tables that hold it, and is verified again
-/// when it comes again.
+/// displaced first; a displaced record stays in the tables that hold it, and is verified again when
+/// it arrives again.
 class RecordCache final : public wire::native::RecordIntern {
 public:
-    /// Three times the members of the largest overlay: each may be on the way in two lives at once.
+    /// Three times the members of the largest overlay: records of two lives of each may be in
+    /// transit at once.
     /// At the limit: the oldest is verified again when it arrives.
     static constexpr std::size_t kRecordCacheMax = 3 * kMembersMax;
 

@@ -12,8 +12,8 @@
 
 namespace grapevine::overlay {
 
-/// What a notice of rotation says: the ring that every member must have. Complete in itself, so
-/// that one who has slept through earlier stages needs none of them.
+/// The content of a rotation notice: the ring that every member must have. It is self-contained, so
+/// a member that missed earlier stages does not need them.
 struct RingPlan {
     enum class Stage : std::uint8_t {
         install = 1,  ///< All members hold the new key; none seals with it.
@@ -30,20 +30,20 @@ struct RingPlan {
 /// "install", "use", "remove".
 std::string_view to_string(RingPlan::Stage stage);
 
-/// Of `ring`, whose first key seals, and a new key: the plan to begin with.
+/// The first stage of a rotation from `ring`, whose first key seals, to a new key.
 RingPlan first_plan(std::vector<crypto::OverlayKey> ring, crypto::OverlayKey fresh);
 /// The stage after that of `plan`, which is not the last.
 RingPlan next_plan(const RingPlan& plan);
 
-/// The body of a notice: FORMAT.md, section 7.2. A plan that keeps its rules.
+/// The body of a notice: FORMAT.md, section 7.2. The plan must be valid.
 Bytes encode_ring_plan(const RingPlan& plan);
 /// Truncated, malformed, over_limit, or unsupported for a form that we do not know.
 Result<RingPlan> decode_ring_plan(ByteView body);
 
-/// What a member says that it has done, in its record of keys.
+/// The progress of a member in a rotation, as it reports in its record of keys.
 struct KeyState {
     std::uint64_t epoch = 0;
-    std::uint64_t digest = 0;  ///< Of the plan: two of one epoch are not the same.
+    std::uint64_t digest = 0;  ///< Of the plan: distinguishes two plans of one epoch.
     KeyId uses;
     std::vector<KeyId> holds;
 
@@ -51,11 +51,12 @@ struct KeyState {
 };
 
 std::uint64_t digest_of_plan(ByteView body);
-/// Names a secret without telling it.
+/// Identifies a secret without revealing it.
 std::uint64_t fingerprint_of(const crypto::OverlayKey& key);
 
 std::string to_text(const KeyState& state);
-/// Malformed for what is no such text, over_limit for too many keys: other members wrote it.
+/// The text comes from another member. Errors: malformed for invalid text, over_limit for too many
+/// keys.
 Result<KeyState> parse_key_state(std::string_view text);
 
 }  // namespace grapevine::overlay

@@ -1,4 +1,4 @@
-// What is set for the whole overlay: proposing it, taking it over, and its next stage. See
+// Settings of the whole overlay: proposing them, applying them, and issuing the next stage. See
 // rollout.hpp.
 
 #include <utility>
@@ -35,7 +35,7 @@ void Overlay::follow_rollout(Instant now) {
     outbox_.push(changed);
 }
 
-/// From the last stage to the first, because each carries the signatures of those behind it.
+/// From the last stage to the first, because each carries the signatures of the later ones.
 Outcome<std::uint64_t> Overlay::propose_settings(Instant now, const RolloutOrder& order,
                                                  const crypto::Signer& signer) {
     RolloutPlan plan = GV_TRY(rollout_.begin(order, node_));
@@ -61,7 +61,7 @@ Outcome<void> Overlay::take_settings_back(Instant now) {
 
 void Overlay::look_at_rollout(Instant now) {
     auto next = rollout_.look(now, node_);
-    // Another member may have been faster: then its notice is what counts, and it is the same.
+    // Another member may have been faster: then its notice counts, which is the same.
     if (next) (void)node_.notices(now)->propose(std::move(*next));
     finish(now);
 }

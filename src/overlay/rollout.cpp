@@ -14,7 +14,7 @@ using protocol::Member;
 using Health = RolloutState::Health;
 using Reason = RolloutState::Reason;
 
-/// For each member the time to read its state, so that watching costs a tenth of a core at most.
+/// The time per member to read its state, so that watching costs a tenth of a core at most.
 constexpr Duration kRolloutLookPerMember = std::chrono::microseconds(20);
 
 }  // namespace
@@ -38,7 +38,7 @@ Rollout::Rollout(MemberId self, const protocol::ProtocolConfig& configured,
     has_changed_ = false;
 }
 
-// -- What is set ---------------------------------------------------------------------------------
+// -- Settings ------------------------------------------------------------------------------------
 
 void Rollout::take(const wire::Notice& notice) {
     const auto plan = decode_rollout_plan(notice.epoch, notice.body);
@@ -47,7 +47,7 @@ void Rollout::take(const wire::Notice& notice) {
     RolloutState state;
     state.running = state_.running;
     if (!plan) {
-        // Of a form that is not known here: it is held and told on, and changes nothing.
+        // An unknown form: the notice is held and forwarded, and changes nothing.
         plan_.reset();
         state.epoch = notice.epoch / kRolloutStages;
         state.health = Health::refused;
@@ -69,7 +69,7 @@ void Rollout::take(const wire::Notice& notice) {
     follow();
 }
 
-/// What is to run here, by the plan and by how we do.
+/// Chooses the settings to run here, from the plan and our own health.
 void Rollout::follow() {
     const bool is_out = state_.health == Health::unwell || state_.health == Health::refused;
     std::uint64_t epoch = is_out ? plan_->base_epoch : plan_->epoch_for(self_);
@@ -195,7 +195,7 @@ std::optional<RolloutState> Rollout::state_of(const protocol::Node& node, Member
     if (text == nullptr) return std::nullopt;
     const auto state = parse_rollout_state(*text);
     if (!state || state->epoch != state_.epoch) return std::nullopt;
-    // One that cannot even read it does not know which one of its epoch it is.
+    // A member that cannot decode the roll-out does not know its digest.
     const bool is_unread = state->health == Health::refused && state->digest == 0;
     const bool is_ours = is_unread || state->digest == state_.digest;
     return is_ours ? std::optional(*state) : std::nullopt;
@@ -288,7 +288,7 @@ Rollout::Verdict Rollout::fail(Reason reason) {
     return Verdict::failed;
 }
 
-/// What members say of themselves; also notes who is a canary.
+/// Collects the states that members report; also notes which members are canaries.
 bool Rollout::has_somebody_failed(Instant now, const protocol::Node& node) {
     bool has_failed = false;
     const bool is_early = now - *taken_at_ <= plan_->health_interval;

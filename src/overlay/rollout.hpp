@@ -17,9 +17,10 @@
 
 namespace grapevine::overlay {
 
-/// What an operator wants to be set in the whole overlay, and how carefully.
+/// The settings that an operator requests for the whole overlay, and how cautiously to roll them
+/// out.
 struct RolloutOrder {
-    /// By the id of the setting; nothing: as each member's own configuration says.
+    /// By the id of the setting; nothing: each member uses its own configuration.
     std::map<std::uint8_t, std::optional<std::uint64_t>> changes;
     std::uint16_t canary_share = 100;  ///< Of 1000.
     Duration health_interval = std::chrono::seconds(10);
@@ -62,7 +63,7 @@ struct RolloutOrder {
 class Rollout {
 public:
     static constexpr std::uint32_t kHealthyIntervals = 3;
-    /// Canaries that neither prove themselves nor fail: three times as long as it should take.
+    /// How long canaries may neither succeed nor fail: three times the expected duration.
     /// At the limit: all members return to the old settings.
     static constexpr int kPatienceIntervals = 10;
     static constexpr int kLooksPerInterval = 4;
@@ -72,13 +73,13 @@ public:
     struct Standing {
         MemberId id;
         const protocol::Member* member = nullptr;  ///< Until the next input of the node.
-        /// What it says of the present roll-out; nothing if it has not heard of it.
+        /// Its state in the present roll-out; nothing if it has reported none.
         std::optional<RolloutState> state;
         bool is_canary = false;
     };
 
-    /// `configured`: the user's. `notice`: as restored. `last`: what our record said when we were
-    /// stopped.
+    /// `configured`: the user's. `notice`: as restored. `last`: the state in our record when we
+    /// were stopped.
     Rollout(MemberId self, const protocol::ProtocolConfig& configured, const wire::Notice* notice,
             const std::optional<RolloutState>& last);
 
@@ -86,7 +87,7 @@ public:
     /// The configuration epoch that we run; 0: our own configuration alone.
     [[nodiscard]] std::uint64_t running() const { return state_.running; }
     [[nodiscard]] const RolloutState& state() const { return state_; }
-    /// What is set by it, for this member.
+    /// The settings of that epoch for this member.
     [[nodiscard]] const LiveValues& values() const { return values_; }
     [[nodiscard]] protocol::ProtocolConfig config() const {
         return with_values(configured_, values_);
@@ -100,25 +101,25 @@ public:
     /// The plan of the next roll-out, unsigned. Refused (conflict) while one is under way,
     /// (invalid) if it changes nothing or no share of the members can be chosen.
     Outcome<RolloutPlan> begin(const RolloutOrder& order, const protocol::Node& node) const;
-    /// It has been proposed from here.
+    /// Notes that this member has proposed it.
     void proposed(const RolloutPlan& plan);
-    /// The notice that takes the present roll-out back; refused (conflict) if there is none.
+    /// The notice that undoes the present roll-out; refused (conflict) if there is none.
     [[nodiscard]] Outcome<wire::Notice> take_back() const;
 
     /// All members that have not left, ourselves included.
     [[nodiscard]] std::vector<Standing> standings(const protocol::Node& node) const;
 
-    /// The notice of the next stage, if it is time for it. To be called at `deadline`.
+    /// The notice of the next stage, if it is due. Call it at `deadline`.
     [[nodiscard]] std::optional<wire::Notice> look(Instant now, const protocol::Node& node);
     [[nodiscard]] Instant deadline() const { return next_look_; }
 
-    /// Whether what is set has changed since the last call.
+    /// Whether the settings have changed since the last call.
     [[nodiscard]] bool take_change() { return std::exchange(has_changed_, false); }
     /// For our record, if it has changed since the last call; empty while there was no roll-out.
     [[nodiscard]] std::optional<std::string> take_state();
 
 private:
-    /// What watching the others says.
+    /// The result of watching the other members.
     enum class Verdict : std::uint8_t { wait, proven, failed };
 
     void take(const wire::Notice& notice);
@@ -147,9 +148,9 @@ private:
 
     std::optional<Instant> born_;  ///< When we were first woken.
     std::optional<Trial> trial_;
-    std::optional<Instant> taken_at_;  ///< When we have first looked at this roll-out.
+    std::optional<Instant> taken_at_;  ///< When we first checked this roll-out.
     std::size_t company_ = 0;          ///< The most members that we have seen since then.
-    /// Canaries that we have seen alive: whether at its beginning.
+    /// Canaries that we have seen alive. The value: whether we saw it at the start of the roll-out.
     std::map<MemberId, bool> canaries_;
     bool had_early_ = false;
 

@@ -15,11 +15,11 @@
 
 namespace grapevine::overlay {
 
-/// How far a roll-out is. Each stage is a notice of its own, and the notices of one configuration
+/// The stage of a roll-out. Each stage is a notice of its own, and the notices of one configuration
 /// epoch p have the epochs 3p, 3p + 1 and 3p + 2: a later stage outranks an earlier one, a return
 /// outranks all, and the next roll-out begins above.
 enum class RolloutStage : std::uint8_t {
-    canary = 0,      ///< The canaries run it, the others what was before.
+    canary = 0,      ///< The canaries run it; the others run the previous configuration.
     everywhere = 1,  ///< All run it.
     returned = 2,    ///< No member runs it: all run the configuration from before.
 };
@@ -44,18 +44,19 @@ inline constexpr Duration kHealthIntervalMax = std::chrono::hours(1);
 /// At the limit: refused.
 inline constexpr std::size_t kRolloutValuesMax = 24;
 
-/// What a notice of configuration says. Complete in itself: one who was away needs no earlier one.
+/// The content of a configuration notice. It is self-contained, so a member that was away needs no
+/// earlier one.
 struct RolloutPlan {
     std::uint64_t epoch = 0;  ///< Of the configuration: 1 and up.
     RolloutStage stage = RolloutStage::canary;
     std::uint16_t canary_share = 0;  ///< Of 1000.
     Duration health_interval{};      ///< Whole milliseconds.
-    std::uint64_t salt = 0;          ///< Chooses who is a canary, with the epoch and its id.
-    std::uint64_t base_epoch = 0;    ///< What was before; 0: each member's own configuration.
+    std::uint64_t salt = 0;          ///< Selects the canaries, with the epoch and the member's id.
+    std::uint64_t base_epoch = 0;    ///< The previous epoch; 0: each member's own configuration.
     LiveValues base;
     LiveValues next;
-    /// Of the notices of the stages that come after this one: signed at the same time, so that any
-    /// member can issue them, and who has signed need not be asked again.
+    /// Signatures of the notices of the later stages. They are made at the same time, so that any
+    /// member can issue those notices without asking the signer again.
     std::vector<wire::Signature> following;
 
     friend bool operator==(const RolloutPlan&, const RolloutPlan&) = default;
@@ -65,7 +66,7 @@ struct RolloutPlan {
     [[nodiscard]] bool is_canary(MemberId member) const;
     /// The epoch of the settings that `member` must use: those of `next` or of `base`.
     [[nodiscard]] std::uint64_t epoch_for(MemberId member) const;
-    /// Of what all its stages have in common: two roll-outs of one epoch are not the same.
+    /// Digest of what all its stages have in common: distinguishes two roll-outs of one epoch.
     [[nodiscard]] std::uint64_t digest() const;
     /// The same roll-out at a later stage.
     [[nodiscard]] RolloutPlan at_stage(RolloutStage later) const;
@@ -78,10 +79,10 @@ Result<RolloutPlan> decode_rollout_plan(std::uint64_t notice_epoch, ByteView bod
 /// The state of a member in the last roll-out that it knows, as it reports in its record.
 struct RolloutState {
     enum class Health : std::uint8_t {
-        steady,   ///< There is nothing to watch: it is no canary, or the trial is over.
-        well,     ///< A canary, well since it runs the epoch.
-        unwell,   ///< A canary that wants it to end.
-        refused,  ///< It does not understand it, and has changed nothing.
+        steady,   ///< Nothing to watch: it is no canary, or the trial is over.
+        well,     ///< A canary, healthy since it applied the epoch.
+        unwell,   ///< A canary that asks to end the roll-out.
+        refused,  ///< It does not understand the roll-out and changed nothing.
     };
     enum class Reason : std::uint8_t {
         none,
@@ -90,13 +91,13 @@ struct RolloutState {
         deaths,       ///< ... or die.
         suspected,    ///< It is suspected itself more than before.
         lost_events,  ///< Its subscribers lose events.
-        restarted,    ///< It was restarted since it runs the epoch.
-        unknown,      ///< The roll-out names what it does not know.
+        restarted,    ///< It was restarted after it applied the epoch.
+        unknown,      ///< The roll-out contains a setting that it does not know.
         vanished,     ///< It sees that a canary is dead,
-        stuck,        ///< or that the trial comes to no end.
+        stuck,        ///< or that the trial does not end.
     };
     std::uint64_t running = 0;  ///< The configuration epoch that it runs.
-    std::uint64_t epoch = 0;    ///< Of the roll-out that it speaks of,
+    std::uint64_t epoch = 0;    ///< Of the roll-out that this state is about,
     std::uint64_t digest = 0;   ///< and which one of that epoch.
     Health health = Health::steady;
     Reason reason = Reason::none;
@@ -112,9 +113,9 @@ inline constexpr std::array<std::string_view, 10> kRolloutReasonNames = {
 std::string_view to_string(RolloutState::Health health);
 std::string_view to_string(RolloutState::Reason reason);
 
-/// Six words with blanks between: FORMAT.md, section 7.2.
+/// Six words separated by spaces: FORMAT.md, section 7.2.
 std::string to_text(const RolloutState& state);
-/// Malformed for what is no such text: other members wrote it.
+/// The text comes from another member. Returns malformed for invalid text.
 Result<RolloutState> parse_rollout_state(std::string_view text);
 
 }  // namespace grapevine::overlay

@@ -24,8 +24,8 @@ const crypto::SubKey& Overlay::own_key(KeyId key) {
     return own_keys_.emplace_back(key, *derived).second;
 }
 
-/// The first of the ring, but for a newcomer in the middle of a rotation: it knows only the key
-/// that it was invited with, and is answered under that until it has confirmed the ring.
+/// The first key of the ring, except for a newcomer during a rotation. It knows only the key of its
+/// invitation, so we answer with that key until it has confirmed the ring.
 KeyId Overlay::key_for(MemberId to, const Peer& peer) const {
     const KeyId sending = ring_.sending();
     const bool is_held =
@@ -37,7 +37,8 @@ KeyId Overlay::key_for(MemberId to, const Peer& peer) const {
     return holds_ours ? sending : *peer.heard_under;
 }
 
-/// Who does not know us yet may be behind us in a rotation, or ahead: each key has its turn.
+/// A member that does not know us yet may be at an earlier or later stage of a rotation, so we use
+/// each key in turn.
 KeyId Overlay::key_for_hello() {
     if (!rotation_.plan()) return ring_.sending();
     return ring_.keys()[hello_turn_++ % ring_.keys().size()].id;
@@ -91,7 +92,7 @@ wire::Notice Overlay::sign_notice(wire::Notice notice, const crypto::Signer& aut
 void Overlay::take_notice(Instant now, const wire::Notice& notice) {
     if (!notice.name.empty()) return;
     if (is_kind(notice, wire::NoticeKind::rotation)) {
-        // Of a form that we do not know, or a bad one: held, told on, and not confirmed.
+        // An unknown form, or invalid: held and forwarded, but not confirmed.
         if (!rotation_.obey(now, notice)) return;
         is_key_state_due_ = true;
     }
@@ -120,7 +121,7 @@ Outcome<void> Overlay::rotate_keys(Instant now, const RotationOrder& order) {
     RingPlan plan = GV_TRY(rotation_.begin(order.key, order.fresh));
     const crypto::Signer& author = order.signer != nullptr ? *order.signer : identity_;
     std::uint64_t epoch = node_.notices().next_epoch(wire::NoticeKind::rotation);
-    // All stages are signed at once: who signs need not be asked again, and is not kept.
+    // All stages are signed at once, so the signer is not needed again and is not kept.
     std::vector<wire::Notice> notices;
     if (!is_new) plan = next_plan(plan);
     for (;;) {
@@ -145,7 +146,7 @@ Outcome<void> Overlay::rotate_keys(Instant now, const RotationOrder& order) {
 
 void Overlay::look_at_rotation(Instant now) {
     const auto next = rotation_.look(now, node_);
-    // Another driver may have been faster: then its notice is what counts.
+    // Another driver may have been faster: then its notice counts.
     if (next) (void)node_.notices(now)->propose(*next);
     finish(now);
 }

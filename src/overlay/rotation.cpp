@@ -15,8 +15,8 @@
 namespace grapevine::overlay {
 namespace {
 
-/// How often the driver looks whether everybody has confirmed: short against a round, and for each
-/// member the time to read its state 100 times.
+/// How often the driver checks whether all members have confirmed: short compared with a round, and
+/// per member 100 times the time to read its state.
 constexpr Duration kLookInterval = std::chrono::milliseconds(200);
 constexpr Duration kRotationLookPerMember = std::chrono::microseconds(100);
 
@@ -34,7 +34,7 @@ Rotation::Rotation(std::vector<crypto::OverlayKey> configured, storage::Rotation
                    const wire::Notice* notice)
     : configured_(std::move(configured)), image_(std::move(image)) {
     ring_ = configured_;
-    // What lingered is gone: whoever needed it has had the time of our restart.
+    // Lingering keys are not restored: members that needed them had the time of our restart.
     if (notice != nullptr && take_plan(*notice)) rebuild();
     next_look_ = image_.is_driving ? Instant{} : kNever;
     has_ring_changed_ = false;
@@ -73,7 +73,7 @@ Result<void> Rotation::take_plan(const wire::Notice& notice) {
     epoch_ = notice.epoch;
     digest_ = digest_of_plan(notice.body);
     if (plan_->stage == RingPlan::Stage::install) return {};
-    // They are on their way out: from here on a file that names one is a file of yesterday.
+    // These keys are being removed: from now on, a file that names one is out of date.
     for (const crypto::OverlayKey& key : plan_->keys) {
         if (key.id != plan_->target) retire(key);
     }
@@ -196,9 +196,9 @@ bool Rotation::do_the_living_use_it(const protocol::Node& node) const {
     });
 }
 
-// -- The way -------------------------------------------------------------------------------------
+// -- Driving a rotation --------------------------------------------------------------------------
 
-/// Above that which seals: ids count up with the rotations, and begin again after 255.
+/// Above the id of the sealing key: ids count up with the rotations, and wrap around after 255.
 KeyId Rotation::free_id() const {
     KeyId id = ring_.front().id;
     do {

@@ -60,11 +60,11 @@ class Rotation {
 public:
     static constexpr Duration kLinger = std::chrono::seconds(30);
 
-    /// What one member has done about the present stage.
+    /// The progress of one member in the present stage.
     enum class Step : std::uint8_t {
         done,     ///< It has confirmed it.
         behind,   ///< It has confirmed an earlier one.
-        unknown,  ///< It has confirmed nothing since it came.
+        unknown,  ///< It has confirmed nothing since it joined.
         waived,   ///< It is not waited for.
     };
     struct Standing {
@@ -79,9 +79,9 @@ public:
     Rotation(std::vector<crypto::OverlayKey> configured, storage::RotationImage image,
              const wire::Notice* notice);
 
-    /// What is valid; the first seals.
+    /// The valid keys; the first seals.
     [[nodiscard]] const std::vector<crypto::OverlayKey>& ring() const { return ring_; }
-    /// What was configured and is not valid, because a rotation has come further.
+    /// Configured keys that are not valid, because a rotation has replaced them.
     [[nodiscard]] std::vector<KeyId> overruled() const;
     [[nodiscard]] const std::optional<RingPlan>& plan() const { return plan_; }
     [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
@@ -89,19 +89,19 @@ public:
     [[nodiscard]] std::string own_state() const;
 
     void configure(std::vector<crypto::OverlayKey> configured);
-    /// The notice of rotation that is held; malformed ones are not obeyed.
+    /// The notice of rotation that is held; malformed ones are not applied.
     Result<void> obey(Instant now, const wire::Notice& notice);
 
     /// The plan of the first stage of a rotation to `secret`; refused (conflict) while another is
-    /// under way, and (over_limit) if the ring is full. The plan that is under way, if `secret` is
-    /// absent or its target: to continue it.
+    /// under way, and (over_limit) if the ring is full. If `secret` is absent or is the target of
+    /// the current plan, returns that plan, to continue it.
     Outcome<RingPlan> begin(const std::optional<crypto::Secret<32>>& secret,
                             const crypto::Secret<32>& fresh) const;
     /// Whether every stage of the plan has been begun; then the next rotation may begin.
     [[nodiscard]] bool is_over() const { return !plan_ || plan_->stage == RingPlan::Stage::remove; }
 
-    /// We make the steps from now on. `pending`: the notices of this stage and those that follow,
-    /// signed.
+    /// We drive the rotation from now on. `pending`: the notices of this stage and those that
+    /// follow, signed.
     void drive(Instant now, const protocol::Node& node, std::vector<wire::Notice> pending,
                std::vector<MemberId> without);
     [[nodiscard]] bool is_driving() const { return image_.is_driving; }
@@ -116,12 +116,12 @@ public:
     [[nodiscard]] static std::optional<KeyState> state_of(const protocol::Node& node,
                                                           MemberId member);
 
-    /// The notice of the next stage, if we drive and everybody has confirmed the present one; also
-    /// lets go of what lingers. To be called at `deadline`.
+    /// The notice of the next stage, if we drive and all members have confirmed the present one.
+    /// Also drops lingering keys. Call it at `deadline`.
     [[nodiscard]] std::optional<wire::Notice> look(Instant now, const protocol::Node& node);
     [[nodiscard]] Instant deadline() const { return next_look_; }
 
-    /// What must survive, if it has changed since the last call.
+    /// The state to store, if it has changed since the last call.
     [[nodiscard]] std::optional<storage::RotationImage> take_changes();
     /// Whether the ring has changed since the last call.
     [[nodiscard]] bool take_ring_change() { return std::exchange(has_ring_changed_, false); }

@@ -69,7 +69,7 @@ void Overlay::guess_route(Peer& peer, const wire::MemberRecord& record) {
     peer.is_guess = routes.size() > 1;
 }
 
-/// Says hello at all addresses of a member, unless that was done within `pause`.
+/// Sends a hello to all addresses of a member, unless that was done within `pause`.
 void Overlay::race(Instant now, MemberId member, Peer& peer, Duration pause) {
     if (peer.raced_at != kNever && now - peer.raced_at < pause) return;
     peer.raced_at = now;

@@ -10,10 +10,9 @@
 
 namespace grapevine::overlay {
 
-/// The newest announcement that was believed of each life of each member, so that none is believed
-/// twice: one that was recorded and sent again is older. Holds kAnnouncersMax lives, and displaces
-/// the one that was first heard of longest ago; what that costs is one hello (FORMAT.md, section
-/// 9).
+/// The newest accepted announcement of each life of each member, so that none is accepted twice: a
+/// replayed one is not newer. Holds kAnnouncersMax lives, and displaces the one that was added
+/// first, which costs one hello (FORMAT.md, section 9).
 class SeenAnnouncements {
 public:
     [[nodiscard]] bool is_new(MemberId member, Boot boot, std::uint64_t told_at_ms) {
@@ -21,7 +20,7 @@ public:
         return newest == nullptr || told_at_ms > *newest;
     }
 
-    /// `is_new` has said yes, and the signature is that of the member.
+    /// Call it after `is_new` returned true and the member's signature was verified.
     void remember(MemberId member, Boot boot, std::uint64_t told_at_ms) {
         newest_.put(life_of(member, boot), told_at_ms);
     }

@@ -12,7 +12,8 @@
 namespace grapevine::overlay {
 namespace {
 
-/// Part of the detection of failures. These say nothing of ourselves that a restart must remember.
+/// Whether a section belongs to failure detection. These contain nothing about us that must survive
+/// a restart.
 bool is_probe(const wire::Section& section) {
     return std::visit(
         []<typename T>(const T&) {
@@ -26,14 +27,14 @@ bool is_probe(const wire::Section& section) {
 
 }  // namespace
 
-// -- A datagram goes --
+// -- Sending a datagram --
 
 void Overlay::challenge(Instant now, const Endpoint& to, const native::DatagramHeader& header,
                         std::uint64_t nonce, std::size_t asked_bytes) {
     native::Challenge message;
     message.nonce = nonce;
     message.cookie = cookies_.make(now, header.sender, header.boot, to);
-    // Under the key that it was asked with: whoever asks may hold no other.
+    // Use the key of the request: the sender may hold no other.
     Bytes bytes = seal(header.key, native::DatagramKind::challenge, header.sender, header.boot,
                        ++counter_, native::encode_challenge(message));
     if (GV_MUTANT(answer_more_than_asked)) bytes.resize(asked_bytes + 1);
@@ -104,8 +105,8 @@ void Overlay::send(Instant now, MemberId to, const wire::Packet& packet) {
         counters_.bytes_sent - bytes;
 }
 
-/// While a write is under way, probes go in a datagram of their own: whoever waits for an answer
-/// must not wait for our disk. All else may depend on the write.
+/// While a write is under way, probes go in a datagram of their own: a member that waits for an
+/// answer must not wait for our disk. All else may depend on the write.
 void Overlay::send_apart(Instant now, MemberId to, Peer& peer, const wire::Packet& packet) {
     wire::Packet probes;
     wire::Packet others;
@@ -127,7 +128,7 @@ void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView secti
         seek(now, to, peer);
         race(now, to, peer, kSilentRacePause);
     }
-    // Who has shown the key of the pair can open it, unless it has forgotten us since.
+    // A peer that has proven the key of the pair can open it, unless it has forgotten us since.
     const PairKey* pair = pair_with(now, to, peer.boot);
     const bool is_paired = pair != nullptr && peer.is_confirmed && peer.paired_boot == peer.boot;
     std::optional<native::Proof> proof;
@@ -158,13 +159,13 @@ void Overlay::remember_unanswered(Unanswered sent) {
     unanswered_.push_back(std::move(sent));
 }
 
-/// Says hello to a member that is silent while datagrams in its name are older than its window: the
-/// answer shows how far it has counted, and where it is.
+/// Sends a hello to a member that is silent while datagrams in its name are older than its window.
+/// The answer shows its counter and its address.
 void Overlay::seek(Instant now, MemberId member, Peer& peer) {
     Session* session = sessions_.find_session(member, peer.boot);
     const protocol::Member* known = node_.membership().find(member);
     if (session == nullptr || !session->is_behind || known == nullptr) return;
-    session->is_behind = false;  // Once, until another comes.
+    session->is_behind = false;  // Once, until another such datagram arrives.
     for (const Endpoint& address : routes_to(known->record->addresses, settings_.subnets))
         say_hello(now, address, member);
 }

@@ -13,15 +13,15 @@
 #include "wire/size.hpp"
 #include "wire/testing/samples.hpp"
 
-// Never included by what ships.
+// Production code never includes this file.
 namespace grapevine::overlay::testing {
 
-/// Whole sessions of somebody who holds the key of an overlay, and is its operator too, against two
-/// members that live their lives: handshakes, sections of every kind, what members have said to
-/// each other said again with other words in it, votes, records, notices and pages of copies. No
-/// member may fail an assertion or break an invariant.
+/// Fuzzes whole sessions. An insider that holds the key of an overlay, and is its operator too,
+/// talks to two normally running members. It sends handshakes, sections of every kind, altered
+/// copies of the members' own messages, votes, records, notices and pages of copies. No member may
+/// fail an assertion or break an invariant.
 ///
-/// All of it follows from `program`, one byte after the other; it ends where that does.
+/// The bytes of `program` determine the run, one after the other. The run ends with the last byte.
 class SessionFuzz {
 public:
     explicit SessionFuzz(ByteView program) : program_(program), random_(next()) {
@@ -108,7 +108,7 @@ private:
     const wire::SharedRecord& self(int host) {
         return wire_.at(host).node().membership().self_record();
     }
-    /// Near `usual`, or at the ends of what there is.
+    /// Near `usual`, or at the ends of the range.
     template <typename Number>
     Number near(Number usual) {
         const auto step = next();
@@ -121,7 +121,7 @@ private:
         return {any_member(), Epoch(near(wire_.at(host).node().epoch().value())), next() % 4U};
     }
 
-    /// Gives names and numbers of a random value the meaning that they can have here.
+    /// Replaces names and numbers in a random value by ones that are meaningful here.
     template <typename Part>
     void ground(Part& part) {
         if constexpr (requires { part.member = MemberId(); }) part.member = any_member();
@@ -180,7 +180,7 @@ private:
         wire_.carried().insert(wire_.carried().end(), answers.begin(), answers.end());
     }
 
-    /// What members have said to each other or to us, with some bytes and names exchanged.
+    /// Earlier messages of the members to each other or to us, with some bytes and names replaced.
     void say_again() {
         if (wire_.carried().empty()) return;
         const std::size_t back = next() % std::min<std::size_t>(wire_.carried().size(), 200);
@@ -281,7 +281,7 @@ private:
             encoded(wire::RumorPush{0, {std::make_shared<const wire::Notice>(std::move(notice))}}));
     }
 
-    /// Pages of the shared map, as the driver would carry them from somebody who lies.
+    /// Pages of the shared map, as the driver would transfer them from a lying member.
     void copy() {
         const int host = any_host();
         const wire::StatePosition start{Stamp(near(std::uint64_t{0})), near(std::uint64_t{0})};

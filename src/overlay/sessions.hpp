@@ -24,25 +24,25 @@ inline std::uint64_t life_of(MemberId member, Boot boot) {
     return mix64(member.value() ^ mix64(boot.value()));
 }
 
-/// What we remember of one life (boot) of a member that has spoken to us, so that nothing it said
-/// can be said again by somebody else.
+/// The state of one life (boot) of a member that has sent us datagrams. It prevents replays of
+/// them.
 struct Session {
     Boot boot;
-    /// Where it has proven to be. Datagrams from elsewhere are challenged.
+    /// Its proven address. Datagrams from elsewhere are challenged.
     Endpoint endpoint;
     std::optional<KeyId> key_id;  ///< Of `key`; nothing after the ring has changed.
     crypto::SubKey key;
     crypto::ReplayWindow window;
-    /// Something came that is older than the window. Somebody replays it, or the window was pushed
-    /// on by one who is not the member.
+    /// A datagram older than the window has arrived. Either it is a replay, or an impostor has
+    /// advanced the window.
     bool is_behind = false;
-    /// Until then, or until it first shows the key of the pair, it is believed without: it began as
-    /// a stranger, and may not hold our record yet.
+    /// Its data is accepted without the key of the pair until this time, or until it first proves
+    /// that key: it began as a stranger, and may not hold our record yet.
     Instant pairing_until{};
     Instant last_heard{};
 };
 
-/// One member as the other end of datagrams: where to send, and what has come.
+/// One member as the other end of datagrams: where to send, and what was received.
 struct Peer {
     Boot boot;          ///< The life that we write to: a datagram opens in no other.
     Endpoint endpoint;  ///< Where we write to.
@@ -52,16 +52,16 @@ struct Peer {
     bool awaits_ack = false;  ///< Our last ping has no answer yet.
     Instant raced_at = kNever;
     Boot record_boot;  ///< Of the record last seen, to notice a restart that we hear of by gossip.
-    /// It has answered in this life, so it knows us. Until then what we send may draw a challenge,
-    /// and carries the cookie of the last one.
+    /// It has answered in this life, so it knows us. Until then our datagrams may get a challenge,
+    /// and carry the cookie of the last one.
     bool is_confirmed = false;
-    /// The life in which it has shown the key of the pair, so that it holds our record.
+    /// The life in which it has proven the key of the pair, which shows that it holds our record.
     Boot paired_boot;
     std::uint8_t unheard_count = 0;  ///< Datagrams sent to it since it was last heard.
     std::optional<crypto::Cookie> cookie;
     Instant cookie_expires{};
-    std::optional<KeyId> heard_under;  ///< What it last sealed with.
-    TokenBucket signatures{kSignaturesPerSecond, kSignaturesAtOnceMax};  ///< To be checked for it.
+    std::optional<KeyId> heard_under;  ///< The key of its last datagram.
+    TokenBucket signatures{kSignaturesPerSecond, kSignaturesAtOnceMax};  ///< Checks that it causes.
     std::vector<Session> sessions;  ///< Newest last, at most kLivesMax.
 
     void move_to(const Endpoint& next) {
@@ -74,9 +74,9 @@ struct Peer {
 ///
 /// Why must a session be removed with care? An attacker that recorded a datagram could replay it to
 /// a fresh window. So a (member, boot) whose session was thrown away is remembered as retired, and
-/// can only come back by a handshake, which starts the window above every counter of before. The
-/// memory of the retired is bounded (kRetiredMax); when it is full, records vouch for nobody any
-/// more and every newcomer must shake hands, which is always safe.
+/// can only come back by a handshake, which starts the window above every earlier counter. The list
+/// of retired lives is bounded (kRetiredMax); when it is full, signed records no longer suffice and
+/// every newcomer needs a handshake, which is always safe.
 class Sessions {
 public:
     /// Lives of one member held at once: the present one, and the one before it while its last
@@ -85,7 +85,7 @@ public:
     /// Ended boots that are remembered.
     /// At the limit: from then on every new member needs a handshake.
     static constexpr std::size_t kRetiredMax = 65'536;
-    /// Peers without a member record: strangers that have shaken hands and not joined yet.
+    /// Peers without a member record: strangers that have completed a handshake and not joined yet.
     /// At the limit: refused.
     static constexpr std::size_t kStrangersMax = 1024;
 
@@ -96,7 +96,7 @@ public:
     /// yet.
     Session& open(Instant now, MemberId member, Boot boot, const Endpoint& endpoint);
 
-    /// Whether a signed record is enough to believe that this life has not spoken to us before.
+    /// Whether a signed record is enough to assume that this life has sent us nothing before.
     [[nodiscard]] bool may_be_vouched(MemberId member, Boot boot) const;
 
     void retire(MemberId member);
@@ -105,7 +105,7 @@ public:
     /// Our address may have changed, so that every peer asks for a proof of the new one.
     void expect_challenges();
 
-    /// Retires strangers that have been silent since `before`. `is_member` says who is a member.
+    /// Retires strangers that have been silent since `before`. `is_member` identifies the members.
     template <typename IsMember>
     void sweep(Instant before, IsMember is_member) {
         std::vector<MemberId> silent;

@@ -1,4 +1,4 @@
-// Who speaks for a member: not everybody who holds the key of the overlay.
+// Holding the key of the overlay is not enough to impersonate a member.
 
 #include "overlay/sessions.hpp"
 
@@ -18,8 +18,8 @@ using testing::Wire;
 constexpr std::uint64_t kFarAhead = std::uint64_t{1} << 60U;
 const Endpoint kElsewhere = Endpoint::v4(192, 0, 2, 66, 4444);
 
-/// Members of the first release, which announce no boot keys: nothing tells them from an insider
-/// but where they are.
+/// Members of the first release, which announce no boot keys: only their address distinguishes them
+/// from an insider.
 class Two : public ::testing::Test {
 protected:
     void SetUp() override {

@@ -58,7 +58,7 @@ struct Settings {
         summarise_later;
 };
 
-/// What differs from start to start.
+/// The inputs that differ at each start.
 struct Start {
     storage::OverlayImage image;                    ///< As loaded; empty at the first start.
     storage::StateImage state;                      ///< The shared map, as loaded.

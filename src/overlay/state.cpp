@@ -1,4 +1,4 @@
-// The shared map between a node and what carries and keeps it. See protocol/state/map.hpp.
+// Connects a node's shared map with its transfer and storage. See protocol/state/map.hpp.
 
 #include <algorithm>
 #include <utility>

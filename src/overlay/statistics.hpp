@@ -16,32 +16,32 @@
 
 namespace grapevine::overlay {
 
-/// What passes in an overlay, by kind of message and direction, in the windows that the old REST
-/// API knows: from the last minute to the last day, and since the start.
+/// Counts the messages of an overlay by kind and direction, in the windows of the old REST API:
+/// from the last minute to the last day, and since the start.
 ///
 /// A window is a sum of buckets on a ring: of one second for the minute, of one minute for up to an
-/// hour, of five minutes for up to a day. The bucket at hand is not complete, so a window reaches
-/// back by its length less one bucket at least, and never further than its length.
+/// hour, of five minutes for up to a day. The current bucket is not complete, so a window covers at
+/// least its length minus one bucket, and at most its length.
 ///
-/// A kind takes 6.5 kB from its first message on. Kinds are named by others, so there are at most
-/// `kStatisticsSeriesMax` in each direction; what comes after is counted as "other". Counting is
-/// one lookup and no allocation.
+/// A kind takes 6.5 kB from its first message on. Other hosts choose the names of kinds, so there
+/// are at most `kStatisticsSeriesMax` in each direction; further kinds are counted as "other".
+/// Counting is one lookup and no allocation.
 class Statistics {
 public:
     enum class Direction : std::uint8_t { in, out };
 
-    /// A message of this kind passed. `now` does not go back; if it does, the latest counts.
+    /// Counts a message of this kind. If `now` goes back, the latest time so far is used.
     void count(Instant now, std::string_view kind, Direction direction, std::size_t bytes);
-    /// Something failed, which has a count and no size. `series` is a name of ours, and few.
+    /// Counts a failure, which has no size. `series` is one of a few names of our own.
     void count_failure(Instant now, std::string_view series);
 
-    /// By name ("digest-in", "digestAck-out", "message-failed-decode-in"), also those in which
-    /// nothing passed in this window. Nothing if it is none of `control::gossiperl::kWindows`.
+    /// By name ("digest-in", "digestAck-out", "message-failed-decode-in"), including series without
+    /// messages in this window. Nothing if the window is not in `control::gossiperl::kWindows`.
     [[nodiscard]] std::optional<std::vector<control::gossiperl::Series>> view(
         Instant now, std::string_view window) const;
 
-    /// What was counted since the last call, by name, without series that have nothing new: for
-    /// those who keep it elsewhere.
+    /// The counts since the last call, by name, without unchanged series. For callers that store
+    /// them elsewhere.
     [[nodiscard]] std::vector<control::gossiperl::Series> take_new();
 
 private:
@@ -63,7 +63,7 @@ private:
     };
     struct Counter {
         Sum total;
-        Sum taken;  ///< Of the total, what `take_new` has given.
+        Sum taken;  ///< The part of the total that `take_new` has returned.
         Ring<60, 1> seconds;
         Ring<60, 60> minutes;
         Ring<288, 300> five_minutes;
@@ -84,7 +84,7 @@ private:
     Instant latest_{};
 };
 
-/// As users see it. Refuses a window that is none.
+/// The statistics as users see them. Refuses an invalid window.
 [[nodiscard]] Outcome<control::gossiperl::StatisticsView> view_of(const Statistics& statistics,
                                                                   Instant now,
                                                                   const std::string& window);

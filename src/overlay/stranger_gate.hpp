@@ -12,19 +12,18 @@
 namespace grapevine::overlay {
 
 /// First datagrams that we are ready to open per second: hellos, challenges, and data of members
-/// that have no session here yet. Each costs a key derivation and a look at the seal, some 7 us, so
-/// a flood costs less than a tenth of a core. A megabit per second of the smallest datagrams is
+/// that have no session here yet. Each costs a key derivation and a check of the seal, some 7 us,
+/// so a flood costs less than a tenth of a core. A megabit per second of the smallest datagrams is
 /// 2,800 of them: no stranger is shut out.
 inline constexpr double kStrangersPerSecond = 10'000;
-/// ... from one network, so that what comes from there, at whatever rate, harms no other.
+/// ... from one network, so that a flood from there, at any rate, harms no other network.
 inline constexpr double kStrangersPerNetwork = 4000;
-/// ... and beside these from addresses that stand in the record of the member that they name: when
-/// we come back, all members write to us at once, whatever else does.
+/// ... and, in addition, from addresses that are in the record of the member that the datagram
+/// names. When we return, all members write to us at once, and other traffic must not block them.
 inline constexpr double kKnownPerSecond = 2000;
 
-/// Decides whose first datagrams are looked at when too many come. Who sends them from forged
-/// addresses of many networks, and above kStrangersPerSecond, still delays strangers, but not
-/// members.
+/// Decides which first datagrams are opened when too many arrive. An attacker that forges addresses
+/// of many networks and exceeds kStrangersPerSecond still delays strangers, but not members.
 ///
 /// Networks (`network_of`) share 256 buckets by a secret hash. 10 kB.
 class StrangerGate {

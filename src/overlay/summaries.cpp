@@ -19,11 +19,11 @@ namespace {
 
 using protocol::Astrolabe;
 
-/// Every so many rounds we speak to somebody from the view, row or no row.
+/// Once in this many rounds we contact a member from the view, even if we have rows.
 constexpr std::uint32_t kMeetRounds = 8;
 constexpr Duration kPatienceMin = std::chrono::seconds(2);
 constexpr std::string_view kUnlabelled = "none";
-/// What a host says of itself besides its values.
+/// The attributes of a host besides its values.
 constexpr std::string_view kNameKey = "name";
 
 std::vector<std::string> split(std::string_view path) {
@@ -36,7 +36,7 @@ std::vector<std::string> split(std::string_view path) {
     return names;
 }
 
-/// Of what a host is asked: in seconds, and shorter than it takes for the answer to be old.
+/// How long we wait for the answer of a host: seconds, but less than it takes to become stale.
 Duration patience_of(Duration interval) {
     return std::max(2 * interval, kPatienceMin);
 }
@@ -159,7 +159,7 @@ Outcome<wire::Notice> Summaries::make_notice(protocol::SummaryStatement statemen
     return protocol::notice_of(statement);
 }
 
-/// True if others are to be run than before.
+/// True if the set of statements to run has changed.
 bool Summaries::find_statements(Instant now, const protocol::Node& node) {
     auto found = held_statements(node.notices());
     const auto wall = node.moment(now).unix_ms;
@@ -224,7 +224,7 @@ void Summaries::meet_somebody() {
         if (is_wanted(level)) wanted.push_back(level);
     }
     if (wanted.empty()) return;
-    // Of each level one, drawn from all of them as they pass.
+    // One member per level, drawn at random in a single pass over all members.
     std::vector<MemberId> drawn(zones_->depth() + 1, kNobody);
     std::vector<std::size_t> seen(zones_->depth() + 1, 0);
     membership_.for_each([&](const protocol::Member& member) {

@@ -19,21 +19,21 @@ namespace grapevine::overlay {
 
 struct Settings;
 
-/// The zones within zones of one overlay, summarised (protocol/aggregate/astrolabe.hpp): it knows
-/// where we are, what we say of ourselves, which statements are valid, and whom to ask.
+/// Summarises the nested zones of one overlay (protocol/aggregate/astrolabe.hpp). It determines our
+/// position, our own row, the valid statements, and the members to ask.
 ///
-/// *Where*: by the labels that `summary_path` names, from the top; a member without one of them is
-/// in the zone "none". The leaf is the member itself, under its id.
+/// *Position*: given by the labels that `summary_path` names, from the top; a member without one of
+/// them is in the zone "none". The leaf is the member itself, under its id.
 ///
-/// *What*: our record, our name, and values that are given to the zone only (`set_own`), which
-/// therefore cost nothing outside of it. Those are not kept over a restart.
+/// *Own row*: our record, our name, and values that are sent to the zone only (`set_own`), which
+/// therefore cost nothing outside of it. These values do not survive a restart.
 ///
-/// *By what*: statements that operators have signed, one notice each (notices.hpp). They are
-/// evaluated by `Settings::summarise`; without it zones are counted, and nothing more.
+/// *Statements*: signed by operators, one notice each (notices.hpp). They are evaluated by
+/// `Settings::summarise`; without it zones are counted, and nothing more.
 ///
-/// *Whom*: rows name their representatives. Where a table has none but ours, and now and then
-/// otherwise, somebody is picked from the view, which knows everybody: so a first row is found, and
-/// zones that have lost each other find each other again.
+/// *Members to ask*: rows name their representatives. If a table has only our row, and occasionally
+/// otherwise, a member is picked from the view, which contains all members. This finds a first row,
+/// and reconnects zones that have lost each other.
 ///
 /// Exchanges are questions and answers (protocol/query/gather.hpp), which repeat what is lost.
 /// Off, with no cost, without `summary_path`. Bounds: kSummaryTalksMax questions open.
@@ -41,7 +41,7 @@ class Summaries {
 public:
     struct Counters {
         std::uint64_t talks = 0;        ///< Questions of ours about rows.
-        std::uint64_t passed_over = 0;  ///< Not put, since too many were open.
+        std::uint64_t passed_over = 0;  ///< Not asked, because too many were open.
         std::uint64_t malformed = 0;    ///< Questions and answers that could not be read.
         std::uint64_t bytes_sent = 0;   ///< Of bodies, without headers.
     };
@@ -53,7 +53,7 @@ public:
 
     void advance(Instant now, protocol::Node& node);
     [[nodiscard]] Instant deadline() const;
-    /// False if it is no business of ours.
+    /// False if it does not concern summaries.
     bool handle(Instant now, protocol::Node& node, const protocol::Gather::Asked& asked);
     bool handle(Instant now, protocol::Node& node, const protocol::Gather::Gathered& gathered);
     /// The result of `Settings::summarise_later`.
@@ -61,15 +61,15 @@ public:
         zones_->evaluated(evaluation, std::move(attributes));
     }
 
-    /// A value that our zone is told, from the next round on. Refused: a key of a rule or limit
-    /// broken, kSummaryOwnMax keys, an overlay without summaries.
+    /// Sets a value that is sent to our zone from the next round on. Refused: a key that breaks a
+    /// rule or limit, kSummaryOwnMax keys, an overlay without summaries.
     Outcome<void> set_own(std::string_view key, std::string_view value);
     /// Refused (not_found) if there is none.
     Outcome<void> erase_own(std::string_view key);
     [[nodiscard]] const protocol::ZoneAttributes& own() const { return own_; }
 
     /// The notice that sets or (with an empty text) removes a statement. Refused: a text or a name
-    /// of a limit broken, one statement too many, nothing to remove.
+    /// that breaks a limit, one statement too many, nothing to remove.
     [[nodiscard]] Outcome<wire::Notice> make_notice(protocol::SummaryStatement statement,
                                                     const protocol::Node& node) const;
 
@@ -105,13 +105,13 @@ private:
     std::optional<protocol::Astrolabe> zones_;
     protocol::ZoneAttributes own_;
     std::vector<protocol::SummaryStatement> statements_;
-    Bytes told_;  ///< What we have said of ourselves last.
+    Bytes told_;  ///< Our own row as last set.
     std::set<std::uint64_t> talks_;
     std::uint32_t rounds_ = 0;
     Counters counters_;
 };
 
-/// The statements that an overlay holds, run or not, those that were removed left out; by name.
+/// The statements that an overlay holds, running or not, by name. Removed ones are left out.
 std::vector<protocol::SummaryStatement> held_statements(const protocol::Notices& notices);
 
 }  // namespace grapevine::overlay

@@ -11,7 +11,7 @@
 #include "overlay/overlay.hpp"
 #include "overlay/record_cache.hpp"
 
-// What the tests of the overlay share. Never included by what ships.
+// Shared by the tests of the overlay. Production code never includes this file.
 namespace grapevine::overlay::testing {
 
 inline Endpoint address_of(int host, std::uint8_t network = 0) {
@@ -100,7 +100,7 @@ public:
         now_ = end;
     }
 
-    /// Puts a datagram on the wire by hand and returns what came out in answer to it.
+    /// Injects a datagram into the wire and returns the answers to it.
     std::vector<Datagram> inject(const Endpoint& from, const Endpoint& to, ByteView bytes) {
         const std::size_t before = queue_.size();
         for (const auto& [host, overlay] : hosts_) {

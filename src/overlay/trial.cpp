@@ -6,7 +6,7 @@
 namespace grapevine::overlay {
 namespace {
 
-/// Times the pace of the life before.
+/// The tolerated multiple of the rate before the trial.
 constexpr double kOrdinary = 2;
 
 }  // namespace

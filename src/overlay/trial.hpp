@@ -8,7 +8,7 @@
 
 namespace grapevine::overlay {
 
-/// Shows whether a member is well: counters of its whole life, and how it is now.
+/// Shows whether a member is well: counters of its whole life, and its current state.
 struct Vitals {
     std::uint64_t suspicions = 0;   ///< Of others, begun here or heard of.
     std::uint64_t deaths = 0;       ///< Of others, declared here or heard of.
@@ -18,12 +18,12 @@ struct Vitals {
 };
 Vitals vitals_of(const protocol::Node& node);
 
-/// A canary's watch over itself.
+/// Checks the health of a canary, on the canary itself.
 ///
-/// The problem: some trouble is ordinary, and a trial that ends for it never succeeds; and what is
-/// ordinary differs from overlay to overlay. The idea: what a counter has risen by since the trial
-/// began is held against what it would have risen by at the pace of the life before it. Twice that
-/// and a few more (`kSuspicionsAllowed` ...) are let pass.
+/// The problem: some trouble is normal, and a trial that ends on any trouble never succeeds. What
+/// is normal differs between overlays. The idea: compare the increase of a counter since the trial
+/// began with the increase expected from its rate before the trial. Twice the expected increase and
+/// a few more (`kSuspicionsAllowed` ...) are tolerated.
 ///
 /// Source: none. The numbers: a single crash elsewhere is one suspicion and one death, and must
 /// not end a trial; two at once may. Events are lost so rarely that each counts.
@@ -33,14 +33,14 @@ public:
     static constexpr std::uint64_t kDeathsAllowed = 1;
     static constexpr std::uint64_t kRefutationsAllowed = 1;
     static constexpr std::uint64_t kLostEventsAllowed = 0;
-    /// Of 8: all timeouts are five times as long. At two looks in a row.
+    /// Out of 8: all timeouts are five times as long. Must be seen in two checks in a row.
     static constexpr std::uint32_t kLocalHealthMax = 4;
 
     /// `life`: how long the counters had run when the trial began; shorter ones than `interval`
     /// count as that.
     Trial(Instant begun, const Vitals& before, Duration life, Duration interval);
 
-    /// What is wrong; none if nothing is.
+    /// The reason why the canary is unwell; none if it is well.
     RolloutState::Reason judge(Instant now, const Vitals& vitals);
     [[nodiscard]] Instant begun() const { return begun_; }
 

@@ -17,17 +17,17 @@
 namespace grapevine::overlay {
 
 /// Verifies votes once: an accusation reaches every member over several paths, and a signature
-/// costs 65 to 100 us, a look into the cache less than one. Votes, and what their signature is
-/// over: wire/native/FORMAT.md, section 7.1.
+/// costs 65 to 100 us, a cache lookup less than one. Votes, and what their signature covers:
+/// wire/native/FORMAT.md, section 7.1.
 ///
-/// Only what has proven true is remembered, so that forgeries displace nothing. Bounded by
+/// Only valid votes are remembered, so that forgeries displace nothing. Bounded by
 /// kVotesVerifiedMax, the oldest displaced; it is verified again when it comes again. Shared like
 /// the RecordCache that it belongs to: one per overlay in the daemon, one per world in the
 /// simulator.
 class VoteCache {
 public:
     /// Whether `vote`, about `member` in the life `incarnation`, was signed with the key that
-    /// belongs to `voter_key`. That this is the key of `vote.voter` is the caller's to know.
+    /// belongs to `voter_key`. The caller must ensure that this is the key of `vote.voter`.
     bool verify(const wire::PublicKey& voter_key, MemberId member, Incarnation incarnation,
                 const wire::Vote& vote);
 
@@ -50,7 +50,7 @@ private:
     std::uint64_t verification_count_ = 0;
 };
 
-/// Our own votes as they leave us, each signed once. Bounded by kOwnVotesMax, the oldest displaced.
+/// Our own outgoing votes, each signed once. Bounded by kOwnVotesMax; the oldest is displaced.
 class OwnVotes {
 public:
     /// `is_refused`: see wire::Vote.

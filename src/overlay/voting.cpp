@@ -3,9 +3,8 @@
 #include "overlay/overlay.hpp"
 #include "protocol/find.hpp"
 
-// Votes are true, or they do not reach the node; and ours are signed when they leave it. What a
-// vote is: wire/native/FORMAT.md, section 7.1; what it is worth:
-// protocol/membership/membership.hpp.
+// Verifies incoming votes before they reach the node, and signs our outgoing ones. Format of a
+// vote: wire/native/FORMAT.md, section 7.1; its weight: protocol/membership/membership.hpp.
 namespace grapevine::overlay {
 namespace {
 
@@ -20,8 +19,8 @@ bool is_blank(const wire::Vote& vote) {
 
 // -- Votes of others -----------------------------------------------------------------------------
 
-/// Takes out of the packet what was not proven: votes of those whom we do not know, and sections in
-/// which a signature is false. Whoever sends these has not verified them, or made them itself.
+/// Removes unproven data from the packet: votes of unknown members, and sections with a false
+/// signature. The sender of these has not verified them, or has forged them.
 void Overlay::check_votes(Instant now, MemberId from, wire::Packet& packet) {
     std::size_t false_count = 0;
     std::erase_if(packet, [&](wire::Section& section) {
@@ -66,7 +65,7 @@ Overlay::Truth Overlay::check_vote(const wire::Packet& packet, MemberId member,
     return is_true ? Truth::proven : Truth::lie;
 }
 
-/// Somebody we know, or get to know by this very packet. Valid while neither changes.
+/// The record of a known member, or one in this packet. Valid while neither changes.
 const wire::MemberRecord* Overlay::voter_of(const wire::Packet& packet, MemberId voter) const {
     if (const protocol::Member* known = node_.membership().find(voter)) return known->record.get();
     for (const wire::Section& section : packet) {

@@ -30,7 +30,7 @@ Notices trusting() {
     return Notices([](const wire::Notice&) { return Verdict::good; });
 }
 
-/// What both tell each other until neither has anything to say.
+/// The messages that both exchange until neither has more to send.
 void exchange(Notices& one, Notices& other) {
     const auto first = other.compare(one.digest(false));
     for (const auto& told : first.lacking) one.handle(told);

@@ -10,7 +10,7 @@
 #include "protocol/machine.hpp"
 #include "wire/messages.hpp"
 
-// What the tests of the machines share. Never included by what ships.
+// Shared by the tests of the machines. Production code never includes this file.
 namespace grapevine::protocol::testing {
 
 /// A record as it could have come over the wire: complete, with a signature of its own.

@@ -10,32 +10,34 @@ namespace grapevine {
 /// dominates), smaller ones wake the loop more often.
 /// At the limit: the rest is read next.
 inline constexpr std::size_t kDatagramBatch = 32;
-/// What the datagrams of one batch may take, at least one of them: a socket for datagrams of 64 KiB
+/// Bytes for the datagrams of one batch, which has at least one: a socket for datagrams of 64 KiB
 /// reads four at a time. The memory is only touched as far as datagrams reach into it.
 /// At the limit: smaller batches.
 inline constexpr std::size_t kReceiveBatchBytesMax = 256 * 1024;
 /// Batches read before other work of the loop has its turn.
 /// At the limit: the rest waits in the kernel.
 inline constexpr std::size_t kReceiveBatchesPerWake = 4;
-/// Datagrams that wait while the kernel has no room: 1.2 MB of ours. Full refuses the newest.
+/// Datagrams that wait while the kernel has no room: 1.2 MB of ours. If full, the newest is
+/// refused.
 /// At the limit: the newest is dropped and counted.
 inline constexpr std::size_t kSendQueueDatagramsMax = 1024;
-/// Their bytes, for sockets whose datagrams are larger than ours. Full refuses the newest.
+/// Their bytes, for sockets whose datagrams are larger than ours. If full, the newest is refused.
 /// At the limit: the newest is dropped and counted.
 inline constexpr std::size_t kSendQueueBytesMax = 4 * 1024 * 1024;
 /// Interfaces on which a socket joins its group, those with the lowest numbers. Linux allows 20
 /// memberships per socket (net.ipv4.igmp_max_memberships).
 /// At the limit: those with higher numbers are left out.
 inline constexpr std::size_t kMulticastInterfacesMax = 16;
-/// What one frame of a byte stream between members carries.
+/// Bytes that one frame of a byte stream between members carries.
 /// At the limit: the stream ends.
 inline constexpr std::size_t kPskFrameBytesMax = 128 * 1024;
-/// Such streams of one listener that are open. Full refuses the newest: a full copy is a rare
-/// thing.
+/// Such streams of one listener that are open. If full, the newest is refused: full copies are
+/// rare.
 /// At the limit: refused, tried again later.
 inline constexpr std::size_t kPskStreamsMax = 4;
-/// Connections to it that have not proven yet that they hold the key, some 50 kB each. Full ends
-/// the oldest of the network that has most of them: who holds the key needs two round trips.
+/// Connections to it that have not proven yet that they hold the key, some 50 kB each. If full, the
+/// oldest of the network with the most connections is closed: a holder of the key needs only two
+/// round trips.
 /// At the limit: the oldest one from the network with the most connections is closed.
 inline constexpr std::size_t kPskHandshakesMax = 16;
 /// How often a datagram waits 10 ms for room in the queue of its interface. After that time the

@@ -1,4 +1,5 @@
-// Members that hear little, racks that fail at once, groups that start: what users are told of it.
+// Members that receive badly, racks that fail at once, groups that start: how they are reported to
+// users.
 #include <gtest/gtest.h>
 #include <set>
 
@@ -50,8 +51,8 @@ std::uint64_t ignored_words_of_the_deaf(protocol::DetectorKind detector, std::ui
     return ignored;
 }
 
-// With the rings its word alone is no quorum, with SWIM it would be believed if it were not known
-// for being refuted.
+// With the rings its vote alone is no quorum. With SWIM it would be believed if it did not count as
+// unreliable.
 TEST(HalfReachable, a_member_that_hears_little_does_not_poison_the_group) {
     for_each_seed(1, [](std::uint64_t seed) {
         ignored_words_of_the_deaf(protocol::DetectorKind::rings, seed);
@@ -121,7 +122,7 @@ TEST(Flapping, what_a_member_did_before_a_restart_is_not_held_against_it) {
     });
 }
 
-/// A rack of 10 among 50 fails; how many of the survivors are told so by one item.
+/// A rack of 10 among 50 fails; how many of the survivors get this as one item.
 std::size_t told_as_one(std::uint64_t seed) {
     World world(world_config(50, kFast, seed));
     EXPECT_TRUE(start_and_converge(world));

@@ -1,4 +1,4 @@
-// The message bus over a bad network: each event once, in order, and what cannot be had is said.
+// The message bus over a bad network: each event once, in order, and lost events are reported.
 // Order, repetition and content are watched by `Checkers` at every delivery.
 #include <gtest/gtest.h>
 

@@ -9,11 +9,11 @@ namespace grapevine {
 /// Members that a page of the lab draws one by one.
 /// At the limit: pages show numbers instead.
 inline constexpr std::size_t kLabDrawnMax = 1000;
-/// Of whole overlays, whose members cost a hundred times as much.
+/// Members of a run with whole overlays, which cost a hundred times as much.
 /// At the limit: refused.
 inline constexpr std::size_t kLabOverlayMembersMax = 1000;
-/// What is done to a run while it lasts, and the text that says so with all settings. Full refuses
-/// the newest.
+/// Actions during one run, and the text that lists them with all settings. If full, the newest is
+/// refused.
 /// At the limit: refused.
 inline constexpr std::size_t kLabActionsMax = 1000;
 /// Datagrams and notes that one frame lists one by one; the others are counted.

@@ -93,7 +93,8 @@ TEST(Multicast, one_that_comes_later_is_let_in_within_three_seconds) {
     });
 }
 
-// Each side has declared the other dead and forgotten it, so nothing but the group tells of it.
+// Each side has declared the other dead and forgotten it, so they can find each other only through
+// the group.
 TEST(Multicast, two_groups_that_have_forgotten_each_other_meet_again) {
     for_each_seed(10, [](std::uint64_t seed) {
         World world(lan_config(6, seed));

@@ -1,5 +1,6 @@
 // How fast the death of a member is known to all with the default detector, and what that costs;
-// with bounds from both sides. Times are until users are told, not until the view has changed.
+// with bounds from both sides. Times are until users get the report, not until the view has
+// changed.
 #include <algorithm>
 #include <gtest/gtest.h>
 

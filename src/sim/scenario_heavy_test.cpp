@@ -53,8 +53,8 @@ void rumors_hold(const std::string& name, std::uint64_t seeds) {
     });
 }
 
-/// The properties that hold at all times, and that all agree in the end, whoever finds the failed.
-/// How soon is another matter, and not asked.
+/// The properties that hold at all times, and that all agree in the end, with any detector. Speed
+/// is not checked.
 void holds_with(protocol::DetectorKind detector, const std::string& name, std::uint64_t seeds) {
     Scenario scenario = load(name);
     scenario.expect = {};

@@ -1,4 +1,4 @@
-// What an operator has wiped does not come back, whoever still had it.
+// Data that an operator has wiped does not return from any member that still had it.
 #include <gtest/gtest.h>
 #include <set>
 #include <string>

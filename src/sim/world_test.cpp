@@ -75,8 +75,8 @@ TEST(World, a_member_without_its_disk_comes_back_as_somebody_else) {
     EXPECT_EQ(violations_of(world), "");
 }
 
-// Both sides of a partition declare each other dead and are told to forget. After healing, the
-// forgotten still live in an incarnation that the floor refuses.
+// Both sides of a partition declare each other dead and get the command to forget. After healing,
+// the forgotten still live in an incarnation that the floor refuses.
 TEST(World, members_that_were_forgotten_and_live_are_taken_back) {
     for_each_seed(10, [](std::uint64_t seed) {
         World world(world_config(4, kFast, seed));

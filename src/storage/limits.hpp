@@ -6,11 +6,11 @@
 // limit:".
 namespace grapevine {
 
-/// Keys that rotations have taken away, so that they are not taken for new ones when a file still
+/// Keys that rotations have removed, so that they are not mistaken for new ones when a file still
 /// names them; the oldest is displaced. A rotation a week fills it in more than a year.
 /// At the limit: the oldest is forgotten.
 inline constexpr std::size_t kRetiredKeysMax = 64;
-/// Peers remembered on disk for the day on which every seed is gone.
+/// Peers remembered on disk in case all seeds are gone.
 /// At the limit: a random choice is kept.
 inline constexpr std::size_t kPeerCacheMax = 128;
 

@@ -9,7 +9,7 @@
 // limit:".
 namespace grapevine {
 
-/// Smaller than this no sealed datagram of ours can be: header 28 and tag 16.
+/// The smallest sealed datagram: header 28 and tag 16.
 /// At the limit: shorter ones are dropped.
 inline constexpr std::size_t kDatagramBytesMin = 44;
 /// Header 28 and tag 16: what sealing adds to a packet.
@@ -24,13 +24,13 @@ inline constexpr std::size_t kPacketBytesMax = kDatagramBytesMax - kSealBytes;
 /// A hello is padded to this, so that its answer is always the smaller one (no amplification).
 /// At the limit: any other size is malformed.
 inline constexpr std::size_t kHelloDatagramBytes = 160;
-/// Version, kind, key and flags, the salt, and the tag: less no announcement can be.
+/// The smallest announcement: version, kind, key and flags, the salt, and the tag.
 /// At the limit: shorter ones are dropped.
 inline constexpr std::size_t kAnnouncementBytesMin = 4 + kAnnouncementSaltBytes + 16;
 /// Sections of one packet. Probes are 5 bytes, so garbage could claim hundreds.
 /// At the limit: the datagram is dropped.
 inline constexpr std::size_t kSectionsMax = 64;
-/// Pings answered per datagram (memberlist issue 371: 255 pings in one packet drew 255 acks).
+/// Pings answered per datagram (memberlist issue 371: 255 pings in one packet caused 255 acks).
 /// At the limit: the datagram is dropped.
 inline constexpr std::size_t kPingsPerDatagramMax = 4;
 /// Bytes of the value of a label.
@@ -47,7 +47,7 @@ inline constexpr std::size_t kRecordExtensionBytesMax = 48;
 /// A member's record as it travels, signature included; `wire/native` checks the arithmetic.
 /// At the limit: refused.
 inline constexpr std::size_t kEncodedRecordBytesMax = 900;
-/// Voters that one accusation names: two make a quorum, one more is for good measure.
+/// Voters that one accusation names: two make a quorum, the third is a reserve.
 inline constexpr std::size_t kVotesMax = 3;
 /// Counters in one packet of the heartbeat detector: 12 bytes each.
 inline constexpr std::size_t kHeartbeatsPerPacketMax = 90;
@@ -55,16 +55,16 @@ inline constexpr std::size_t kHeartbeatsPerPacketMax = 90;
 /// At the limit: refused.
 inline constexpr std::size_t kStateCellsMax = 2'000'000;
 /// Ranges in one section. Those that ask for a list take three bytes each, so without a limit 380
-/// of them could draw 90 kB.
+/// of them could cause 90 kB of answers.
 /// At the limit: the rest goes into another; more are malformed.
 inline constexpr std::size_t kStateRangesMax = 128;
-/// Ids in one range; nine fill a datagram less with ids of 8 bytes.
+/// Ids in one range. With 8 bytes each, they nearly fill a datagram.
 /// At the limit: the range is cut; more are malformed.
 inline constexpr std::size_t kStateIdsMax = 128;
-/// Those names as they stand in front of a payload: a count, and of each publisher, epoch, channel
-/// and sequence at their longest.
+/// The dependencies in front of a payload: a count, and for each its publisher, epoch, channel and
+/// sequence at their longest.
 inline constexpr std::size_t kDependencyBlockBytesMax = 1 + kDependenciesMax * (8 + 4 + 5 + 10);
-/// What travels of one event.
+/// The bytes sent for one event: payload and dependencies.
 inline constexpr std::size_t kEventBytesMax = kEventPayloadBytesMax + kDependencyBlockBytesMax;
 /// Payload bytes in one fragment: a packet less the frame of an event section with the longest
 /// topic.
@@ -77,38 +77,38 @@ inline constexpr std::size_t kFragmentsMax =
 /// Fragments asked for in one request section, and in flight per stream.
 /// At the limit: the rest is asked for later.
 inline constexpr std::size_t kRequestRangesMax = 32;
-/// Rumors answered for in one section: at most 29 bytes each.
+/// Rumors in one section of feedback: at most 29 bytes each.
 /// At the limit: the rest goes into another.
 inline constexpr std::size_t kEventFeedbackMax = 32;
 /// A larger cell does not travel in a section, but is asked for by a question.
 inline constexpr std::size_t kStateInlineBytesMax = 1024;
-/// Of large cells, those asked for at once; the rest in the next exchange.
+/// Large cells that are requested at once; the rest follows in the next exchange.
 inline constexpr std::size_t kStateFetchesMax = 8;
-/// Raises of the floor that a member remembers and tells (state/floor.hpp).
+/// Raises of the floor that a member remembers and sends (state/floor.hpp).
 inline constexpr std::size_t kFloorRaisesMax = 12;
 /// Of the body of a question: with its frame it fits a datagram.
 /// At the limit: refused.
 inline constexpr std::size_t kQuestionBytesMax = 1024;
-/// Instances of one count, each begun by another member; three are meant to be.
+/// Instances of one count, each begun by another member; three are intended.
 /// At the limit: those with the highest ids are left out.
 inline constexpr std::size_t kAggregateInstancesMax = 8;
-/// Numbers in one message beside them.
+/// Numbers in one message, in addition to the instances.
 /// At the limit: those with the highest ids are left out.
 inline constexpr std::size_t kAggregateValuesMax = 8;
 /// Minima in one message, if it has any: 1 kB, and an error of 6%.
 /// At the limit: cannot be more.
 inline constexpr std::size_t kAggregateMinima = 256;
-/// Of one run; among a million members it has 69.
+/// Rounds of one run; among a million members it has 69.
 /// At the limit: cannot be more.
 inline constexpr std::size_t kAggregateRoundsMax = 100;
-/// Records that everybody holds (protocol/notices.hpp), one per kind and name; a new name on top is
+/// Records that all members hold (protocol/notices.hpp), one per kind and name; a further name is
 /// refused. One packet lists them all.
 /// At the limit: a new one is refused, `notices_dropped_full`.
 inline constexpr std::size_t kNoticesMax = 32;
 /// Bytes of the name of a notice.
 /// At the limit: refused.
 inline constexpr std::size_t kNoticeNameBytesMax = 64;
-/// With name, author and signature it fits one datagram beside what else is in it.
+/// With name, author and signature it fits one datagram together with its other content.
 /// At the limit: refused.
 inline constexpr std::size_t kNoticeBodyBytesMax = 700;
 /// Entries of a membership or subscription list and of a list of event types in one message. A

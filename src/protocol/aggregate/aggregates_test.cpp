@@ -268,7 +268,7 @@ TEST(Aggregates, drop_steps_that_fit_no_run) {
     step.values = {1, 2, 3};
     aggregates.handle(Instant{}, MemberId(2), step);
     EXPECT_EQ(aggregates.counters().dropped, 2U);
-    // A run of ours that we do not know (any more) is none that we join.
+    // We do not join a run of ours that we do not know (any more).
     step.run = *run + 1;
     aggregates.handle(Instant{}, MemberId(2), step);
     EXPECT_EQ(aggregates.run_count(), 1U);

@@ -113,7 +113,7 @@ TEST(Astrolabe, everybody_comes_to_the_same_tables_over_loss) {
 
 TEST(Astrolabe, a_zone_that_dies_vanishes_and_the_sum_follows) {
     Tree tree(3, 2, 2, 2);
-    // Refreshes: the living are issued anew.
+    // Refreshes: living hosts issue their rows again.
     for (auto& host : tree.hosts) {
         Astrolabe::Config config;
         config.round = Tree::kRound;

@@ -22,7 +22,7 @@ ProtocolConfig usual_config() {
     return config;
 }
 
-/// Member 1, which knows 2 .. count; who is in `silent` never answers, all others do so at once.
+/// Member 1, which knows 2 .. count; members in `silent` never answer, all others do so at once.
 struct Watching {
     ProtocolConfig config;
     AccrualDetector detector;

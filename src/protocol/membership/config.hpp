@@ -146,8 +146,8 @@ struct ProtocolConfig {
     /// The number of links outside the tree that carry announcements of events, and how long
     /// announcements are collected.
     std::uint8_t lazy_links = 2;
-    /// One tree for all publishers instead of one for each: for many that publish rarely, whose own
-    /// trees would be forgotten before they pay.
+    /// One tree for all publishers instead of one for each. Use it if many members publish rarely:
+    /// their own trees would be forgotten before they pay off.
     bool is_tree_shared = false;
     /// Whether members compare at intervals which events they have. Without it, something else must
     /// notice that events are missing.

@@ -85,7 +85,7 @@ public:
     /// What arrives meanwhile waits in the member's socket; its timers fire late.
     void stop(std::size_t index, Duration duration) { at(index).stopped_until = now_ + duration; }
 
-    /// Something was said to the member from outside.
+    /// The member has received a message from outside.
     void poke(std::size_t index) { settle(index); }
 
     void run_for(Duration duration) {

@@ -4,7 +4,7 @@
 
 // How long gossip takes to carry one heartbeat to everybody, as van Renesse, Minsky and Hayden
 // compute it: "A Gossip-Style Failure Detection Service", Middleware 1998, section 3 and appendix
-// A. Pure functions; nothing here is drawn.
+// A. Pure functions; nothing here is random.
 //
 // A round is the time in which every member gossips once. A member is mistaken when a heartbeat of
 // a live member has not reached it in the rounds that it waits.

@@ -157,7 +157,8 @@ TEST(LifeguardPaper, an_accuser_that_nobody_knows_confirms_nothing) {
     EXPECT_FALSE(view.accuse(Instant{}, 2)) << "nobody confirms its own suspicion";
 }
 
-// Section IV-C (Buddy System): the suspect learns of its suspicion from whoever suspects it.
+// Section IV-C (Buddy System): the suspect learns of its suspicion from each member that suspects
+// it.
 TEST(LifeguardPaper, a_suspect_is_told_at_once) {
     View view(8, config_of(5, 6, 3));
     view.membership.missed(Instant{}, MemberId(2));

@@ -33,8 +33,9 @@ public:
         const auto floor = floors_.find(member);
         return floor != floors_.end() && incarnation <= floor->second;
     }
-    /// What an accusation amounts to by its votes; nothing if nobody whom we know has voted. Who is
-    /// unreliable or new is asked of the machine itself, for the twin is about merging.
+    /// What an accusation amounts to by its votes; nothing if no known member has voted. The
+    /// machine itself decides which members are unreliable or new, because the twin checks only
+    /// merging.
     [[nodiscard]] std::optional<Claim> weigh(Instant now, const Membership& machine,
                                              const wire::Accusation& accusation) const {
         std::set<MemberId> voters;
@@ -132,7 +133,7 @@ private:
     void hear_accusation(MemberId from, MemberId member, Claim claim) {
         wire::Accusation accusation{member, claim.first, claim.second, from, {}};
         for (auto count = random_.below(kVotesMax + 1); count > 0; --count) {
-            // Ourselves, members, those who are none yet; the accused too.
+            // Ourselves, members, future members, and the accused too.
             const wire::Vote vote{MemberId(1 + random_.below(kMembers + 2))};
             const auto twin = std::ranges::find(accusation.votes, vote.voter, &wire::Vote::voter);
             if (twin == accusation.votes.end()) accusation.votes.push_back(vote);

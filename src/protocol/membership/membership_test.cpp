@@ -125,7 +125,7 @@ TEST(Membership, the_dead_return_with_a_higher_incarnation_only) {
     View view;
     view.kill(2);
     EXPECT_FALSE(view.record(2, record_of(MemberId(2), 5)));
-    // It is told, so that it can refute.
+    // It is informed, so that it can refute.
     const auto told = only<Membership::Tell>(drain(view.membership));
     ASSERT_EQ(told.size(), 1U);
     EXPECT_EQ(told[0].to, MemberId(2));

@@ -301,7 +301,7 @@ TEST(Flapping, who_keeps_coming_back_is_suspected_for_longer_and_not_declared_de
     EXPECT_EQ(view.membership.deadline(), view.now + Flaps::kFirstHold);
 }
 
-// Who hears little answers late or not at all; it does not refuse.
+// A member that receives badly answers late or not at all, but does not refuse datagrams.
 TEST(Flapping, whose_host_says_that_nobody_listens_is_dead_at_once) {
     View view(20);
     const Incarnation incarnation(come_back(view, 2, 4, 5));

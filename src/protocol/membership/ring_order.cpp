@@ -9,7 +9,7 @@
 namespace grapevine::protocol {
 namespace {
 
-/// How far `to` lies behind `from` on a circle of 2^64 places.
+/// How far `to` lies after `from` on a circle of 2^64 places.
 constexpr std::uint64_t way(std::uint64_t from, std::uint64_t to) {
     return to - from;
 }

@@ -28,7 +28,7 @@ std::chrono::milliseconds RingPhases::heard(Instant now, std::uint8_t ring) {
     assert(ring < ring_count_);
     const Instant next = now + period_;
     Duration before = period_;  // From the nearest ping before ours to ours.
-    Duration farthest{};        // From the farthest before ours, which is also the next behind it.
+    Duration farthest{};        // From the farthest before ours, which is also the next after it.
     bool has_others = false;
     for (std::uint8_t other = 0; other < ring_count_; ++other) {
         const Slot& slot = slots_[other];

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 
 constexpr Duration kPeriod = 600ms;
 
-/// A subject and its observers, which do as they are told unless the ack is lost.
+/// A subject and its observers, which apply its shifts unless the ack is lost.
 struct Circle {
     RingPhases phases;
     std::vector<Instant> next;

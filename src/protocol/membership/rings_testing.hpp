@@ -12,7 +12,7 @@
 namespace grapevine::protocol::testing {
 
 /// Member 1 with its rings, and others that answer it at once: all pings but those to the silent,
-/// and requests for bursts as `witness` says. Never included by what ships.
+/// and requests for bursts as `witness` says. Production code never includes this file.
 struct Stage {
     enum class Witness { mute, says_alive, says_dead };
 
@@ -33,7 +33,7 @@ struct Stage {
     Stage(const Stage&) = delete;
     Stage& operator=(const Stage&) = delete;
 
-    /// One input, and all that follows from the answers it draws.
+    /// One input, and all that follows from the answers to it.
     void settle() {
         rings.check_invariants();
         for (Detector::Action& action : drain(rings)) {

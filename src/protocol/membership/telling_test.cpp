@@ -13,7 +13,7 @@ using testing::drain;
 using testing::record_of;
 using Kind = MemberChange::Kind;
 
-/// What was told: "died 2+3", "joined 4", "view 7".
+/// What was reported: "died 2+3", "joined 4", "view 7".
 struct Bench {
     Telling telling;
     Instant now = Instant{} + 10s;

@@ -101,7 +101,7 @@ ProbeSequence sequence_of(const std::string& word) {
                          number(word.substr(slash + 1)));
 }
 
-/// "ping", "ack", "nack", "ping-req", "burst", "alive" and "dead", as they are told and heard.
+/// "ping", "ack", "nack", "ping-req", "burst", "alive" and "dead", as they are sent and received.
 ProbeMessage message_of(const Words& words) {
     const ProbeSequence sequence = sequence_of(words.value("seq", "0"));
     const MemberId target(words.number("target", 0));
@@ -170,7 +170,7 @@ std::string text_of_action(const Detector::Action& action) {
                        confirmed.is_alive ? "alive" : "dead");
 }
 
-/// What all detectors understand; `Machine` is told how to be made.
+/// What all detectors understand; the caller specifies how to make `Machine`.
 template <typename Machine>
 class DetectorTeller {
 public:
@@ -283,7 +283,7 @@ private:
     }
 
     /// "from 2 record 3 incarnation=4 boot=1 leaving", "from 2 suspect 3 incarnation=4 by=5", "from
-    /// 2 dead 3 by=5 votes=4,5"; the vote of the accuser unless told otherwise.
+    /// 2 dead 3 by=5 votes=4,5"; the vote of the accuser by default.
     bool hear(Instant now, const Words& words) {
         const MemberId from = member_of(words[2]);
         const MemberId member = member_of(words[4]);

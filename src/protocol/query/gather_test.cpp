@@ -62,7 +62,7 @@ public:
     }
 
     std::size_t answer_bytes = 100;
-    std::set<MemberId> mute;  ///< Who does not know the answer.
+    std::set<MemberId> mute;  ///< A member that does not know the answer.
     std::size_t asked_count = 0;
     std::vector<Gather::Send> sent;
     std::vector<Gather::Answer> answered;

@@ -56,7 +56,7 @@ struct Fixture {
         now += duration;
         causal.advance(now);
     }
-    /// "2.1 3.4? 2.2-5": what has been told, with flags and gaps.
+    /// "2.1 3.4? 2.2-5": what was delivered, with flags and gaps.
     std::string told() {
         std::string text;
         for (const auto& action : drain(causal)) {
@@ -243,7 +243,7 @@ TEST(Dependencies, have_one_order_and_name_somebody) {
 
 using test::EventNetwork;
 
-/// Where an event stands in what a member was told; nothing if it was not.
+/// The position of an event among those delivered to a member; nothing if it was not delivered.
 std::optional<std::size_t> place_of(const EventNetwork::Told& told, const EventKey& wanted) {
     for (std::size_t place = 0; place < told.events.size(); ++place) {
         const Event& event = *told.events[place];
@@ -253,7 +253,8 @@ std::optional<std::size_t> place_of(const EventNetwork::Told& told, const EventK
 }
 
 /// Three members answer each other in turn, each as soon as it sees what it answers, while every
-/// datagram takes up to half a second. Returns how many answers were told before their question.
+/// datagram takes up to half a second. Returns how many answers were delivered before their
+/// question.
 struct ChainResult {
     std::size_t told = 0;
     std::size_t flagged = 0;

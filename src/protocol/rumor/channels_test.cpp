@@ -118,7 +118,7 @@ private:
     }
 };
 
-/// The sequences of one publisher's events, as they were told.
+/// The sequences of one publisher's events, in the order of delivery.
 std::vector<std::uint64_t> told_of(const Host& host, std::uint64_t publisher) {
     std::vector<std::uint64_t> sequences;
     for (const SharedEvent& event : host.told) {

@@ -6,9 +6,9 @@
 // members hit it in that round; and the counter counts *consecutive* useless contacts. (The
 // textbook reading, "the first wins, no reset", leaves twice the residue.)
 //
-// Our machine differs from the paper's in that it does not tell those that are known to know; with
-// 1,000 members and four such places that changes nothing that these tolerances see. Its ceiling of
-// tells is not reached either.
+// Our machine differs from the paper's in that it skips members that are known to have the rumor;
+// with 1,000 members and four such places, the effect is within these tolerances. Its limit of
+// sends is not reached either.
 
 #include <algorithm>
 #include <cmath>

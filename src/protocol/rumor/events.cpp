@@ -312,7 +312,7 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
         // A fragment does not show which earlier events its sender retains: begin at 1, and skip to
         // the first retained event when a frontier shows it.
         if (replay_ == Replay::none) first = offer ? offer->highest.value() + 1 : sequence;
-        // Without digests, whoever offers an event has seen that we lack it.
+        // Without digests, a member that offers an event has seen that we lack it.
         if (offer && !config_.has_frontier_digests) first = std::max<std::uint64_t>(known, 1);
         if (replay_ == Replay::retained && offer) first = offer->lowest.value();
         const Duration quiet = kCatchUpIntervals * config_.frontier_interval;

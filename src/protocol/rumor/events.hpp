@@ -94,19 +94,19 @@ namespace grapevine::protocol {
 /// Deviation from Bimodal Multicast: the lowest sequence is requested first, because
 /// subscribers wait for it.
 ///
-/// An offered event can be had: events leave the frontier a little before they are dropped (see
-/// Retention), and a gap is reported only when the event after it is here (see Stream). So a
-/// member that was away for longer than the retention reports one gap per publisher, with the
-/// right limits.
+/// An offered event is available: events leave the frontier a little before they are dropped (see
+/// Retention), and a gap is reported only when the event after it is here (see Stream). So a member
+/// that was away for longer than the retention reports one gap per publisher, with the right
+/// limits.
 ///
 /// Gathering. With `event_gather`, copies wait for others to the same member. They are sent
 /// when the first of all has waited for that time; above kGatheredMax, at once.
 ///
 /// Back-pressure (pressure.hpp). A member that gets a stream more slowly than it is published
-/// tells its parent in the tree every half `frontier_interval`. Each member on the way passes
-/// on the worst report that it got, and at the publisher `publish_at` says when the next event
-/// may be sent. This is advice: `publish` accepts each event, and the driver decides what to do
-/// with those that come too early.
+/// reports this to its parent in the tree every half `frontier_interval`. Each member on the way
+/// passes on the worst report that it got, and at the publisher `publish_at` says when the next
+/// event may be sent. This is advice: `publish` accepts each event, and the driver decides what to
+/// do with those that come too early.
 ///
 /// Memory: kStreamsMax streams, `retention_bytes`, kWaitingBytesMax, kAssembliesMax,
 /// kPressuredStreamsMax, kGatheredMax. A machine (protocol/machine.hpp).

@@ -200,7 +200,7 @@ TEST(EventsNetwork, a_partition_longer_than_retention_gives_one_gap_per_publishe
 }
 
 // The same, but the publishers fall silent before the cut is healed and nothing of it is retained
-// any more. The loss is told all the same: frontiers outlive what they speak of.
+// any more. The loss is still reported, because frontiers are kept longer than their events.
 TEST(EventsNetwork, a_loss_is_told_even_if_nothing_is_retained_any_more) {
     ProtocolConfig config;
     config.retention_age = 10s;
@@ -243,7 +243,7 @@ TEST(EventsNetwork, a_publisher_that_dies_leaves_no_difference_behind) {
         network.run_for(1s);
         for (int i = 0; i < 5; ++i) network.publish(1, "last", payload_of(30, 0));
         network.crash(MemberId{1});
-        // Whatever is open is settled within the patience for one who is out of reach.
+        // All open holes are closed within the patience for an unreachable publisher.
         network.run_for(Events::kUnreachablePatience * network.config.gap_patience + 10s);
         const std::uint64_t summary = network.at(2).events->summary();
         const std::size_t count = network.at(2).told.events.size();

@@ -1,4 +1,4 @@
-// How many rounds until everybody knows, if all keep telling (Demers et al. 1987, section 1.3: push
+// How many rounds until everybody knows, if all keep sending (Demers et al. 1987, section 1.3: push
 // takes log2 n + ln n + O(1) rounds, Pittel), by fan-out, number of members and loss. Decided by
 // the rules that our members follow.
 
@@ -73,7 +73,8 @@ double deviation_of(const std::vector<double>& values) {
     return std::sqrt(sum / static_cast<double>(values.size()));
 }
 
-// The table draws partners independently, so that a member may tell the same one twice in a round.
+// The table draws partners independently, so that a member may send to the same one twice in a
+// round.
 TEST(MongeringPaper, rounds_until_everybody_knows) {
     constexpr std::array<int, 4> kQuick = {400, 150, 20, 0};
     for (const Row& row : kTable) {

@@ -238,7 +238,7 @@ TEST_F(MongeringTest, a_receiver_says_whether_it_knew_for_an_interval) {
     make();
     add(1, MemberId{5});
     auto answers = answers_in(wake());
-    EXPECT_TRUE(answers.empty());  // The first wake tells it on.
+    EXPECT_TRUE(answers.empty());  // The first wake-up forwards it.
     now += config.interval / 2;
     again(1, MemberId{6});
     now += config.interval;

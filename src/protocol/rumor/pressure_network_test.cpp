@@ -1,4 +1,5 @@
-// A member whose link cannot carry a stream: its publisher is told, slows down, and loses nothing.
+// A member whose link cannot carry a stream: its publisher gets a report, slows down, and loses
+// nothing.
 
 #include <algorithm>
 #include <chrono>

@@ -37,7 +37,7 @@ struct Fixture {
         EXPECT_TRUE(stream.learn(part.sequence.value()));
         return stream.accept(part, kNobody, load, completed);
     }
-    /// "1 2 [3-5] 6": deliveries and gaps in the order in which they are told.
+    /// "1 2 [3-5] 6": deliveries and gaps in the order in which they are reported.
     std::string take() {
         std::string told;
         while (auto ready = stream.take(load)) {

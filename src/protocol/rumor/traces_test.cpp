@@ -125,7 +125,7 @@ TEST(TraceBodies, values_that_cannot_be_are_refused) {
 
 // -- Reports --
 
-/// Answers as members would give them who learned of an event of member 7.
+/// The answers of members that received an event of member 7.
 struct Scene {
     Gather::Gathered gathered;
     Duration round_trip = 2ms;

@@ -35,7 +35,7 @@ void Tree::added(Instant now, const Arrival& arrival) {
         branch.newest = arrival.event.sequence;
         branch.hops = arrival.hops;
         branch.first_at = now;
-        // In the tree of all, what we publish takes the same way back.
+        // In the shared tree, our own events use this link in the other direction.
         if (config_.is_tree_shared && !is_pruned) {
             if (Link* parent = make_link(branch, arrival.from, true)) parent->is_eager = true;
         }
@@ -178,7 +178,7 @@ void Tree::peer_left(Instant now, MemberId member) {
 }
 
 void Tree::forget(const wire::StreamId& stream) {
-    // The tree of all has another name, and stays.
+    // The shared tree has another id, and stays.
     branches_.erase(stream);
     pending_.erase(stream);
     if (pending_.empty()) announce_at_ = kNever;

@@ -121,8 +121,8 @@ private:
     };
     using Branches = std::map<wire::StreamId, Branch>;
 
-    /// Whose tree events of a stream take: its own, or that of all. A publisher that reaches all
-    /// members itself needs no tree.
+    /// The tree that the events of a stream use: its own, or the shared one. A publisher that
+    /// reaches all members itself needs no tree.
     [[nodiscard]] wire::StreamId tree_of(const wire::StreamId& stream) const {
         if (!config_.is_tree_shared || is_star_) return stream;
         return {kNobody, Epoch{}, stream.channel};

@@ -1,4 +1,4 @@
-// One `Tree`, fed by hand: who gets a copy, who is told to stop, and what is bounded.
+// One `Tree`, fed by hand: which members get a copy, which are asked to stop, and what is bounded.
 
 #include "protocol/rumor/tree.hpp"
 

@@ -61,8 +61,9 @@ public:
     void restore(FloorView view);
 
     [[nodiscard]] Verdict compare(const FloorView& theirs) const;
-    /// From now on we take what they hold: their raises that we lack, and the age of their map. If
-    /// ours holds nothing older than our first contact, it is as far behind as theirs.
+    /// Call it when we start to accept their cells. Adopts their raises that we lack, and the age
+    /// of their map. If our map holds nothing older than our first contact, it is as far behind as
+    /// theirs.
     void follow(const FloorView& theirs);
     /// Forgets our raises, because our map is now empty.
     void reset();
@@ -92,7 +93,7 @@ private:
 
     std::uint64_t grace_ms_;
     FloorView view_;
-    Stamp source_birth_ = wire::kUnborn;  ///< Of the oldest map that ours has taken from.
+    Stamp source_birth_ = wire::kUnborn;  ///< Of the oldest map that ours took cells from.
     Stamp seen_at_{};                     ///< When the newest raise was made or taken here.
 };
 

@@ -29,7 +29,7 @@ SharedMap::SharedMap(MemberId self, Duration interval, Duration grace, Hash hash
 void SharedMap::restore(const Bytes& bytes) {
     const auto cell = decode_cell(bytes);
     if (!cell) return drop_input(counters_.dropped_malformed);
-    // We ended in the middle of a wipe.
+    // The process ended in the middle of a wipe.
     if (is_wiped(*cell)) return outbox_.push(Persist{{{encode(cell->id), std::nullopt}}});
     // Deletions may have taken the map above its limit.
     constexpr std::size_t kBytesMax = kStateBytesMax + kStateCellsMax * kStateCellFrameMax;

@@ -16,8 +16,8 @@ using std::chrono::hours;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-/// Keys are written once and deleted once. Whoever has seen one deleted must never see it again,
-/// unless it has thrown its copy away since.
+/// Keys are written once and deleted once. A member that has seen one deleted must never see it
+/// again, unless it has thrown its copy away since.
 class Graveyard {
 public:
     explicit Graveyard(MapNetwork& net) : net_(net) {}

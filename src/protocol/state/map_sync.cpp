@@ -35,7 +35,7 @@ constexpr Duration kUpkeep = std::chrono::seconds(5);
 /// Between two steps of a long task: about as long as a step.
 constexpr Duration kStepPause = std::chrono::microseconds(250);
 /// `synced` changes with every ping. To spare the disk it is written at this interval, and when it
-/// passes the newest raise: only before that it shortens the time for which we may be away.
+/// passes the newest raise: only an earlier value shortens the time for which we may be away.
 constexpr std::uint64_t kStoreSyncedMs = 3'600'000;
 
 }  // namespace

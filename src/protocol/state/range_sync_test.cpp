@@ -222,7 +222,7 @@ TEST(RangeSync, a_newcomer_learns_from_the_first_reply_that_it_lacks_all) {
     EXPECT_EQ(exchange.differing_estimate(pair.asker), 20'000U);
 }
 
-// The totals are equal, so it is the counts of the ranges that tell.
+// The totals are equal, so only the counts of the ranges show the difference.
 TEST(RangeSync, one_who_was_away_learns_from_the_second_reply_that_much_was_rewritten) {
     Random random(1);
     Pair pair;

@@ -70,7 +70,7 @@ TEST(RangeTree, sums_carry_from_the_low_half_to_the_high) {
     EXPECT_EQ(sum, (StateHash{1, 0}));
 }
 
-// XOR would not tell an entry that is there twice from one that is not there at all.
+// XOR would not distinguish an entry that is there twice from one that is not there at all.
 TEST(RangeTree, a_fingerprint_is_of_the_sum_and_the_count) {
     const RangeSum one{1, {3, 4}};
     EXPECT_EQ(fingerprint_of(one), fingerprint_of(one));

@@ -48,7 +48,7 @@ Outcome<void> check_item(std::string_view key, std::string_view value) {
 
 struct Size {
     std::size_t keys = 0;
-    std::size_t bytes = 0;  ///< Of keys and values of what is not deleted.
+    std::size_t bytes = 0;  ///< Of keys and values that are not deleted.
 };
 
 enum class Of : std::uint8_t { all, users };

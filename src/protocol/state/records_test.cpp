@@ -230,7 +230,7 @@ TEST(Records, one_who_has_seen_the_tombstone_needs_no_reset_and_learns_of_the_co
 
 // The copy is in the middle of a cut reset (version 1 of 6, collected 5). Somebody who has not
 // heard of the collection holds the key that was set at 2 and deleted at 5, but not yet its
-// deletion. His delta must not bring the key back: the tombstone is gone, nobody could delete it
+// deletion. That delta must not bring the key back: the tombstone is gone, nobody could delete it
 // here again.
 TEST(Records, a_half_finished_reset_takes_nothing_from_before_the_collection) {
     Records owner = make(kOwner, 10s);

@@ -39,7 +39,7 @@ inline constexpr int kTheoryKMax = 10;
 /// simulation and no random numbers.
 ///
 /// Source: the model of Demers et al. 1987, section 1.4, written in rounds; their differential
-/// equation lets a contact be useful to the first of several tellers only, and leaves more behind:
+/// equation lets a contact be useful to the first of several senders only, and leaves more behind:
 /// s = exp(-(k + 1)(1 - s)).
 class RoundsModel {
 public:

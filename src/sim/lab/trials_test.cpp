@@ -117,7 +117,7 @@ TEST(LabTrials, two_members_need_one_exchange) {
 // -- Whole overlays ------------------------------------------------------------------------------
 
 State state_of(Run& run, HostIndex member) {
-    // A frame tells what has changed: the last that was told holds.
+    // A frame contains what has changed: the last reported value is valid.
     for (const auto& changed : run.take_frame().changed) {
         if (changed.member == member) return changed.state;
     }

@@ -204,7 +204,8 @@ TEST(GossiperlWorld, ours_and_two_originals_do_not_storm) {
         world.run_for(30s);
         EXPECT_EQ(world.copies(0, id), 4U);
         for (HostIndex host = 1; host < 3; ++host) EXPECT_EQ(received(world, host, id), 1U);
-        // Each original tells the other and our two other daemons, and hears of it from the other.
+        // Each original sends it to the other and to our two other daemons, and receives it from
+        // the other.
         for (HostIndex host = 3; host < 5; ++host) {
             EXPECT_LE(world.original(host).forwarded(), 8U);
         }

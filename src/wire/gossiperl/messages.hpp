@@ -136,7 +136,7 @@ using Message = std::variant<Digest, DigestAck, DigestSubscriptions, DigestExit,
                              DigestUnsubscribe, DigestSubscribeAck, DigestUnsubscribeAck,
                              DigestEvent, DigestForwardedAck, DigestError, Application>;
 
-/// The payload types that daemons and clients speak among themselves, in the order of `Message`,
+/// The payload types that daemons and clients use among themselves, in the order of `Message`,
 /// whose last alternative is everything else.
 inline constexpr std::array<std::string_view, 11> kInternalTypes = {
     "digest",          "digestAck",          "digestSubscriptions", "digestExit",

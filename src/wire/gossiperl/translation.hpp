@@ -15,8 +15,8 @@
 #include "wire/gossiperl/thrift/gossiperl_types.h"
 #include "wire/limits.hpp"
 
-// Between the structs that thrift-compiler makes and ours. Included by the codec and by nobody
-// else, so that libthrift stays in this folder. `fields` names the fields of each message once;
+// Translates between the structs that thrift-compiler makes and ours. Only the codec includes it,
+// so that libthrift stays in this folder. `fields` names the fields of each message once;
 // `FromThrift` and `ToThrift` are the two directions.
 namespace grapevine::wire::gossiperl {
 

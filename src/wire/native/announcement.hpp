@@ -11,9 +11,9 @@
 #include "wire/messages.hpp"
 #include "wire/native/header.hpp"
 
-// What a member tells a whole network by multicast: that it is here, and where. Specification:
-// FORMAT.md, section 9. A datagram of its own form, because who holds no key must not learn who
-// speaks, and an ordinary header would say so.
+// The multicast message by which a member announces itself and its addresses to a whole network.
+// Specification: FORMAT.md, section 9. It has its own form of datagram, because an ordinary header
+// would reveal the sender to listeners without the key.
 namespace grapevine::wire::native {
 
 /// The kind of datagram, at the place where every other has its own (`DatagramKind`).

@@ -60,7 +60,7 @@ void address_fields(auto& coder, Of<Endpoint> auto& address) {
     coder.require(kField, address.port != 0 && !address.is_unspecified());
 }
 
-/// What the signature of a record is over.
+/// The fields that the signature of a record covers.
 void signed_fields(auto& coder, Of<MemberRecord> auto& record) {
     coder.constant("record.tag", native::kRecordTag);
     coder.fixed("record.member", record.member);
@@ -97,7 +97,7 @@ void fields(auto& coder, Of<MemberRecord> auto& record) {
 
 // -- Notices --
 
-/// What the signature of a notice is over, behind its tag and the overlay.
+/// The fields that the signature of a notice covers, after its tag and the overlay.
 void signed_fields(auto& coder, Of<Notice> auto& notice) {
     coder.fixed("notice.kind", notice.kind);
     coder.require("notice.kind", notice.kind != 0);

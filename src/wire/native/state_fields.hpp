@@ -84,7 +84,7 @@ void content_fields(auto& /*coder*/, auto& /*content*/) {}
 
 /// A range that begins at `lower`.
 void range_fields(auto& coder, Of<StateRange> auto& range, const StatePosition& lower) {
-    // Kinds are numbered as the alternatives stand.
+    // Kinds are numbered in the order of the alternatives.
     auto kind = static_cast<std::uint8_t>(range.content.index());
     bound_fields(coder, kind, range.upper, lower);
     coder.require("state.bound", kind < std::variant_size_v<StateRange::Content>);
@@ -150,7 +150,7 @@ void fields(auto& coder, Of<StateHello> auto& hello) {
         coder.fixed("state_hello.by", raise.by);
         coder.varint("state_hello.members", raise.members, kMembersMax);
     });
-    // Strictly: each raise stands once.
+    // Strictly: each raise appears once.
     const auto& raises = hello.floor.raises;
     coder.require("state_hello.raises",
                   std::ranges::adjacent_find(raises, std::ranges::greater_equal{}) == raises.end());

@@ -308,7 +308,7 @@ inline AnswerPart sample_answer(Random& random, std::size_t budget_bytes) {
     return part;
 }
 
-/// After `lower`, at a distance that its encoding makes much or little of.
+/// After `lower`, at a distance with a long or a short encoding.
 inline StatePosition sample_bound(Random& random, const StatePosition& lower) {
     StatePosition bound = lower;
     if (random.chance(0.3)) {

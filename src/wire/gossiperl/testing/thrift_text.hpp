@@ -23,7 +23,7 @@ enum class Type : std::uint8_t {
     list = 15,
 };
 
-/// Appends what it is told to, right or wrong.
+/// Appends the given values without checking them.
 class ThriftText {
 public:
     ThriftText& number(std::int64_t value, int size) {
