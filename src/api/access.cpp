@@ -243,7 +243,7 @@ Checked<void> authorize(const Caller& caller, const Route& route, std::string_vi
 
 Checked<void> check_site(const Request& request, Access access) {
     constexpr std::string_view kCure =
-        "send the request from a page of this host, or from a program that is no browser; "
+        "send the request from a page of this host, or from a program other than a browser; "
         "the key http.origins allows other sites";
     const auto site = GV_TRY(single_header(request, "sec-fetch-site"));
     const bool is_foreign = site && *site != "same-origin" && *site != "none";

@@ -129,7 +129,8 @@ void add_fields(AnswerFields& to, const control::TraceView& view) {
     to.add("publisher", view.event.publisher);
     to.add("nodes", view.nodes, {"In the order in which they received it, the publisher first."});
     to.add("edges", edges);
-    to.add("untraced", view.untraced, {"Have the event, but no record of how it came."});
+    to.add("untraced", view.untraced,
+           {"Members that have the event, but no record of how it arrived."});
     to.add("lacking", view.lacking, {"Answered that they do not have it."});
     to.add("silent", view.silent, {"Did not answer in time."});
     to.add("duplicates", view.duplicates);
@@ -158,7 +159,7 @@ Outcome<EventBody> read_event(const Call& call) {
         if (!topic && !has_more) return decode<EventBody>(call.request.body);
         if (!topic) {
             return std::unexpected(Refusal{Refusal::Code::invalid,
-                                           "a JSON body says itself how it is published",
+                                           "a JSON body cannot be combined with this parameter",
                                            "put \"trace\" and \"after\" into the JSON",
                                            call.query_value("trace") ? "trace" : "after"});
         }

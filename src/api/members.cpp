@@ -172,7 +172,7 @@ Outcome<MemberFilter> parse_member_filter(const Call& call) {
     for (const std::string& status : filter.statuses) {
         if (std::ranges::find(kStatuses, status) != kStatuses.end()) continue;
         return std::unexpected(Refusal{Refusal::Code::invalid,
-                                       fmt::format("\"{}\" is no status", status),
+                                       fmt::format("\"{}\" is not a valid status", status),
                                        nearest_cure(status, kStatuses), "status"});
     }
     filter.labels =
@@ -180,7 +180,7 @@ Outcome<MemberFilter> parse_member_filter(const Call& call) {
     if (const auto sort = call.query_value("sort")) {
         if (std::ranges::find(kOrders, *sort) == kOrders.end()) {
             return std::unexpected(Refusal{Refusal::Code::invalid,
-                                           fmt::format("\"{}\" is no order", *sort),
+                                           fmt::format("\"{}\" is not a valid order", *sort),
                                            nearest_cure(*sort, kOrders), "sort"});
         }
         filter.is_by_rtt = *sort == "rtt";

@@ -120,7 +120,7 @@ void add_fields(AnswerFields& to, const control::PressureView& pressure) {
 
 void add_fields(AnswerFields& to, const control::SeedReport& report) {
     to.name("SeedReport",
-            "What came of contacting a seed. A member with company rarely does that.");
+            "The result of contacting a seed. A member that knows others rarely contacts seeds.");
     to.add("seed", report.seed);
     to.add("result", report.result,
            {.one_of = {"answered", "silent", "resolving", "unknown_name", "port_closed",

@@ -112,7 +112,7 @@ Outcome<InstanceFilter> read_filter(const Call& call) {
             continue;
         }
         return std::unexpected(Refusal{Refusal::Code::invalid,
-                                       fmt::format("\"{}\" is no status", status),
+                                       fmt::format("\"{}\" is not a valid status", status),
                                        nearest_cure(status, control::kServiceStatuses), "status"});
     }
     filter.tags = call.query_values("tag");
@@ -120,7 +120,7 @@ Outcome<InstanceFilter> read_filter(const Call& call) {
         const std::size_t equals = label.find('=');
         if (equals == std::string::npos || equals == 0) {
             return std::unexpected(Refusal{Refusal::Code::invalid,
-                                           fmt::format("\"{}\" is no key=value", label),
+                                           fmt::format("\"{}\" is not key=value", label),
                                            "write it as label=rack=r1", "label"});
         }
         filter.labels.emplace_back(label.substr(0, equals), label.substr(equals + 1));

@@ -67,7 +67,7 @@ Outcome<void> check_without(const JsonReader& reader, std::string_view type) {
     return {};
 }
 
-/// Every message of the daemon that is no StreamItem.
+/// Every message of the daemon other than a StreamItem.
 struct SocketReply {
     std::string_view type;
     std::optional<std::string_view> id{};
@@ -78,7 +78,7 @@ struct SocketReply {
 void add_fields(AnswerFields& to, const SocketReply& reply) {
     const bool is_published = reply.receipt.has_value();
     const control::PublishReceipt receipt = reply.receipt.value_or(control::PublishReceipt());
-    to.name("SocketReply", "A message from the daemon that is no StreamItem.");
+    to.name("SocketReply", "A message from the daemon other than a StreamItem.");
     to.add("type", reply.type,
            {.one_of = {"subscribed", "unsubscribed", "published", "error", "heartbeat"}});
     to.add_optional("id", reply.id);

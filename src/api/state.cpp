@@ -215,7 +215,7 @@ Outcome<StateChange> read_change(const Call& call) {
     const bool is_json = call.body_type() == "application/json";
     if (is_json && call.query_value("ttl_ms")) {
         return std::unexpected(Refusal{Refusal::Code::invalid,
-                                       "a JSON body says itself how long it lives",
+                                       "a JSON body cannot be combined with this parameter",
                                        "put \"ttl_ms\" into the JSON", "ttl_ms"});
     }
     if (!is_json) {

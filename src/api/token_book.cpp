@@ -46,7 +46,7 @@ Outcome<void> check_overlays(const std::vector<std::string>& overlays) {
         const bool is_name = !overlay.empty() && overlay.size() <= kOverlayNameBytesMax &&
                              is_utf8(overlay) && !has_control_character(overlay);
         if (is_name) continue;
-        return invalid("overlays", "has an entry that is no overlay name",
+        return invalid("overlays", "has an entry that is not a valid overlay name",
                        fmt::format("a name has 1 to {} bytes of text", kOverlayNameBytesMax));
     }
     return {};

@@ -68,7 +68,8 @@ Outcome<Scope> decode_scope(std::string_view name, std::string_view field) {
     for (const Scope scope : {Scope::read, Scope::publish, Scope::admin}) {
         if (name == to_string(scope)) return scope;
     }
-    return invalid(field, fmt::format("\"{}\" is no scope", name), nearest_cure(name, kScopes));
+    return invalid(field, fmt::format("\"{}\" is not a valid scope", name),
+                   nearest_cure(name, kScopes));
 }
 
 void add_fields(AnswerFields& to, const TokenEntry& entry) {

@@ -48,7 +48,7 @@ Outcome<MemberFilter::Condition> MemberFilter::parse_one(const std::string& text
     }
     const std::size_t equals = text.find('=');
     if (equals == std::string::npos) {
-        return refuse(fmt::format("\"{}\" is no condition", text),
+        return refuse(fmt::format("\"{}\" is not a valid condition", text),
                       "write KEY=VALUE or KEY!=VALUE, such as dc=ams or name=web-*");
     }
     Condition condition;

@@ -69,7 +69,7 @@ Outcome<void> check_name(const std::string& name) {
         });
     if (is_right) return {};
     return refuse(
-        "name", fmt::format("\"{}\" is no name for a service", name),
+        "name", fmt::format("\"{}\" is not a valid service name", name),
         "use letters, digits, '-', '_' and '.', and begin and end with a letter or digit");
 }
 
@@ -99,7 +99,7 @@ Outcome<void> complete_http(ServiceCheck& check, const ServiceSpec& spec, const 
         return refuse(at + ".target", "has a blank", "write it as %20");
     }
     if (!std::ranges::all_of(check.method, is_letter_or_digit)) {
-        return refuse(at + ".method", fmt::format("\"{}\" is no method", check.method),
+        return refuse(at + ".method", fmt::format("\"{}\" is not a valid method", check.method),
                       "leave it out for GET");
     }
     if (is_path && spec.port == 0) {
@@ -111,7 +111,7 @@ Outcome<void> complete_http(ServiceCheck& check, const ServiceSpec& spec, const 
 
 Outcome<void> complete_type(ServiceCheck& check, const ServiceSpec& spec, const std::string& at) {
     if (std::ranges::find(kCheckTypes, check.type) == std::ranges::end(kCheckTypes)) {
-        return refuse(at + ".type", fmt::format("\"{}\" is no type of check", check.type),
+        return refuse(at + ".type", fmt::format("\"{}\" is not a valid type of check", check.type),
                       nearest_cure(check.type, kCheckTypes));
     }
     if (check.type == "http") return complete_http(check, spec, at);
@@ -197,7 +197,8 @@ Outcome<ServiceSpec> completed(ServiceSpec spec) {
     if (spec.id.empty()) spec.id = spec.name;
     GV_TRY_VOID(check_text("id", spec.id, kServiceTextBytesMax));
     // Browsers and HTTP clients treat these as relative path segments.
-    if (spec.id == "." || spec.id == "..") return refuse("id", "is no id", "choose another one");
+    if (spec.id == "." || spec.id == "..")
+        return refuse("id", "is not a valid id", "choose another one");
     GV_TRY_VOID(check_address(spec.address));
     GV_TRY_VOID(check_range("port", spec.port, 0, kPortMax));
     GV_TRY_VOID(check_range("weight", spec.weight, 1, kWeightMax));

@@ -78,7 +78,7 @@ Outcome<KeyRing> KeyRing::make(std::string overlay_name, std::vector<OverlayKey>
     if (keys.size() > kKeysMax) {
         return refuse(
             Code::over_limit, "keys", fmt::format("{} keys are given", keys.size()),
-            fmt::format("keep at most {}: remove those that nobody sends with", kKeysMax));
+            fmt::format("keep at most {}: remove keys that no member sends with", kKeysMax));
     }
     std::bitset<256> seen;
     for (const OverlayKey& key : keys) {

@@ -100,7 +100,7 @@ Adapter::Reply Adapter::answer(Instant now, const Message& request) {
 
 Adapter::Reply Adapter::init(Instant now, const Message& request) {
     if (events_) {
-        return refused(Failure::Code::precondition_failed, "init came twice");
+        return refused(Failure::Code::precondition_failed, "init was received twice");
     }
     const json::value* self = request.body.if_contains("node_id");
     const json::value* list = request.body.if_contains("node_ids");

@@ -139,7 +139,7 @@ TEST_F(AdapterTest, bad_requests_are_refused_with_the_reason) {
                        kMalformed, "\"delta\" is not a whole number from 0 up");
     }
     expect_refused(say(R"({"type":"init","msg_id":2,"node_id":"n1","node_ids":["n1"]})"),
-                   kPrecondition, "init came twice");
+                   kPrecondition, "init was received twice");
     EXPECT_EQ(node.counter(), 0U);
 }
 

@@ -273,7 +273,7 @@ void HttpConnection::refuse_request(error_code reason) {
     }
     ++counters.refused_malformed;
     refuse_and_linger(
-        problem(400, fmt::format("this is no HTTP/1.1 request: {}", reason.message())));
+        problem(400, fmt::format("this is not an HTTP/1.1 request: {}", reason.message())));
 }
 
 HttpRequest HttpConnection::take_request() {

@@ -157,7 +157,7 @@ Refusal Session::explain(std::string_view message) const {
             fmt::format("write texts in single quotes; the columns are: {}", column_names()));
     }
     if (message == "ambiguous column name: " + own) {
-        return refuse("label(key) and record(key) do not say of whom",
+        return refuse("label(key) and record(key) do not name a member",
                       "if members is in FROM twice, write label(a.id, 'dc')");
     }
     if (message.ends_with("may not be modified")) {

@@ -226,7 +226,7 @@ TEST(Hostile, mistakes_are_told_with_what_would_be_right) {
     EXPECT_TRUE(is_refused("select * from member", "no table member"));
     EXPECT_TRUE(is_refused("select quantil(1, 2)", "no function quantil"));
     EXPECT_TRUE(is_refused("select label('dc') from labels", "need the table members"));
-    EXPECT_TRUE(is_refused("select label('dc') from members a, members b", "do not say of whom"));
+    EXPECT_TRUE(is_refused("select label('dc') from members a, members b", "do not name a member"));
     EXPECT_TRUE(is_refused("select 'a", "quote does not end"));
     EXPECT_TRUE(is_refused("select label('dc' from members", "bracket is not closed"));
     EXPECT_TRUE(is_refused("select 1 /* x", "comment does not end"));

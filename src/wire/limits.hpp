@@ -93,7 +93,7 @@ inline constexpr std::size_t kQuestionBytesMax = 1024;
 /// At the limit: those with the highest ids are left out.
 inline constexpr std::size_t kAggregateInstancesMax = 8;
 /// Numbers in one message, in addition to the instances.
-/// At the limit: those with the highest ids are left out.
+/// At the limit: a message with more is refused.
 inline constexpr std::size_t kAggregateValuesMax = 8;
 /// Minima in one message, if it has any: 1 kB, and an error of 6%.
 /// At the limit: cannot be more.

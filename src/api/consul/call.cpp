@@ -107,13 +107,13 @@ Attempt<void> read_blocking(Query& query) {
     if (const std::string text = query.value("index"); !text.empty() && text != "-1") {
         const auto index = parse_whole(text);
         if (!index)
-            return invalid("index", "is no whole number",
+            return invalid("index", "is not a whole number",
                            "send the X-Consul-Index of the last answer");
         query.index = *index;
     }
     const std::string text = query.value("wait");
     const auto wait_ms = control::parse_go_duration_ms(text.empty() ? "0" : text);
-    if (!wait_ms) return invalid("wait", "is no duration", "write it like 30s or 5m");
+    if (!wait_ms) return invalid("wait", "is not a duration", "write it like 30s or 5m");
     query.wait = std::chrono::milliseconds(*wait_ms == 0 ? kWaitDefaultMs
                                                          : std::min(*wait_ms, kWaitLongestMs));
     return {};
@@ -188,12 +188,12 @@ Attempt<bool> Query::truth(std::string_view key) const {
     const std::string text = to_lower(value(key));
     if (text.empty() || text == "1" || text == "t" || text == "true") return has(key);
     if (text == "0" || text == "f" || text == "false") return false;
-    return invalid(key, fmt::format("\"{}\" is no truth value", text), "write true or false");
+    return invalid(key, fmt::format("\"{}\" is not a boolean", text), "write true or false");
 }
 
 Attempt<control::ServiceHost> Call::own_host() const {
     if (auto host = lookup().own_host()) return *std::move(host);
-    return fail(503, "this daemon is no member of the overlay now; ask again in a moment");
+    return fail(503, "this daemon is not a member of the overlay now; ask again in a moment");
 }
 
 // -- Answers --

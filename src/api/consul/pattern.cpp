@@ -171,7 +171,7 @@ private:
             const std::uint8_t first = GV_TRY(literal());
             std::uint8_t last = first;
             if (!rest_.starts_with("-]") && take("-")) last = GV_TRY(literal());
-            if (last < first || last >= 0x80) return wrong("a class that is no range of ASCII");
+            if (last < first || last >= 0x80) return wrong("a class that is not an ASCII range");
             bytes |= range(first, last);
         } while (!take("]"));
         return is_negated ? ~bytes : bytes;

@@ -166,7 +166,7 @@ Read<std::map<std::int64_t, Field>> read_fields(const json::array& array) {
             return unfit(fmt::format("Field id {} is not from 1 to {}.", id, kFieldIdMax));
         }
         if (!fields.emplace(id, Field{type, &named.value()}).second) {
-            return unfit(fmt::format("Field id {} stands there more than once.", id));
+            return unfit(fmt::format("Field id {} occurs more than once.", id));
         }
     }
     return fields;
@@ -206,7 +206,7 @@ Read<std::optional<std::string>> read_recipient(const json::object& object) {
     const bool is_v6 = host.find(':') != std::string_view::npos;
     const auto endpoint = Endpoint::parse(is_v6 ? fmt::format("[{}]:{}", host, number)
                                                 : fmt::format("{}:{}", host, number));
-    if (!endpoint) return unfit(fmt::format("{} is no IP address.", to_erlang(*ip)));
+    if (!endpoint) return unfit(fmt::format("{} is not an IP address.", to_erlang(*ip)));
     return to_string(*endpoint);
 }
 

@@ -92,7 +92,7 @@ private:
             (*take)(std::unexpected(
                 Refusal{Refusal::Code::busy,
                         fmt::format("{} commands wait for this run", kLabCommandsWaitingMax),
-                        "wait for what comes of them", "", 1}));
+                        "wait for their results", "", 1}));
         });
     }
 

@@ -30,7 +30,7 @@ std::string sentence_of(protocol::ReachTrouble::Kind kind, const std::string& fr
             return fmt::format("{} and {} do not reach each other", from, to);
         case Kind::doubtful:
             return fmt::format(
-                "something is wrong between {} and {}; what they say does not tell "
+                "something is wrong between {} and {}; their reports do not show "
                 "in which direction",
                 from, to);
     }

@@ -34,8 +34,9 @@ StateCopies::StateCopies(runtime::Loop& loop, std::string overlay, const Endpoin
     if (listener) {
         listener_.emplace(*std::move(listener));
     } else {
-        runtime::log::warn("state", "'{}': nobody can copy the shared map from here: {}", overlay_,
-                           describe(listener.error()));
+        runtime::log::warn("state",
+                           "'{}': other members cannot copy the shared map from this one: {}",
+                           overlay_, describe(listener.error()));
     }
 }
 

@@ -45,7 +45,7 @@ bool is_key(const std::string& name) {
 }
 
 Refusal no_columns(const std::string& name) {
-    return {Refusal::Code::invalid, fmt::format("'{}' is no name of an attribute", name),
+    return {Refusal::Code::invalid, fmt::format("'{}' is not a valid attribute name", name),
             "name each column by \"as NAME\", with no blank in it", "sql"};
 }
 

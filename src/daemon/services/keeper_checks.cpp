@@ -29,9 +29,9 @@ Outcome<OwnService> ServiceKeeper::report(const std::string& id, const std::stri
     const auto parsed = service::parse_status(status);
     const bool is_result = parsed && *parsed <= Status::critical;
     if (!is_result) {
-        return std::unexpected(Refusal{Refusal::Code::invalid,
-                                       fmt::format("\"{}\" is no result of a check", status),
-                                       "report passing, warning or critical", "status"});
+        return std::unexpected(Refusal{
+            Refusal::Code::invalid, fmt::format("\"{}\" is not a valid result of a check", status),
+            "report passing, warning or critical", "status"});
     }
     if (!health_.reported(loop_.now(), id, check, {*parsed, output})) {
         return std::unexpected(

@@ -167,7 +167,7 @@ const OwnKey kDaemonKeys[] = {
     own("dns.second_domain", at<&Config::dns, &DnsConfig::second_domain>, KeyType::text, {},
         "Another domain with the same names, such as consul."),
     own("dns.networks", at<&Config::dns, &DnsConfig::networks>, KeyType::list, {0, kDnsNetworksMax},
-        "Networks whose hosts may ask, such as 10.0.0.0/8. Over UDP they are told to ask again "
+        "Networks whose hosts may ask, such as 10.0.0.0/8. Over UDP they are asked to retry "
         "over TCP.",
         {.default_words = "only this host"}),
     own("dns.ttl", at<&Config::dns, &DnsConfig::ttl_seconds>, KeyType::duration,

@@ -40,7 +40,8 @@ Outcome<std::vector<std::string>> take_overlays(toml::table& root, std::string_v
                               return each.is_string();
                           });
     if (!is_right) {
-        return refuse_file(path, "overlays", "is no list of names", "write overlays = [\"prod\"]");
+        return refuse_file(path, "overlays", "is not a list of names",
+                           "write overlays = [\"prod\"]");
     }
     for (const toml::node& name : *list) overlays.push_back(*name.value<std::string>());
     root.erase("overlays");

@@ -57,7 +57,7 @@ TEST_F(ServiceFiles, refusals_name_file_and_key) {
     EXPECT_EQ(refusal("name = \"x\"\nprt = 1\n"), path + ": prt: unknown key");
     EXPECT_EQ(refusal("name = x\n").find(path + ": line 1: "), 0U);
     EXPECT_EQ(refusal("name = \"x\"\noverlays = \"a\"\n"),
-              path + ": overlays: is no list of names");
+              path + ": overlays: is not a list of names");
     EXPECT_EQ(refusal("").find(path + ": name: "), 0U);
 }
 
