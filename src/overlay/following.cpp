@@ -40,7 +40,7 @@ void Overlay::apply(Instant now, protocol::Node::Action action) {
         },
         [&](Node::PersistIncarnation& told) {
             if (GV_MUTANT(skip_incarnation_persist)) return;
-            persist(storage::save_incarnation(settings_.name, told.incarnation));
+            persist_incarnation(told.incarnation);
         },
         [&](Node::PersistRecord& told) {
             if (GV_MUTANT(skip_record_persist)) return;

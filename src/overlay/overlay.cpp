@@ -23,9 +23,12 @@ crypto::Identity identity_of(const Start& start) {
                                                                 : start.fresh_identity);
 }
 
+/// Above the stored one: members would drop the events of a second start within one second, or
+/// after the clock was set back, as duplicates.
 Epoch first_epoch(const Start& start) {
     const std::int64_t seconds = start.started.unix_ms / 1000;
-    const std::uint32_t next = start.image.incarnation.next().value();
+    const std::uint32_t next =
+        std::max(start.image.incarnation.next().value(), start.image.epoch.next().value());
     if (!std::in_range<std::uint32_t>(seconds)) return Epoch(next);
     return Epoch(std::max(static_cast<std::uint32_t>(seconds), next));
 }
@@ -76,8 +79,14 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
     if (!start.image.has_identity) {
         persist(storage::save_identity(settings_.name, start.fresh_identity));
     }
-    persist(
-        storage::save_incarnation(settings_.name, node_.membership().self_record()->incarnation));
+    persist_incarnation(node_.membership().self_record()->incarnation);
+}
+
+void Overlay::persist_incarnation(Incarnation incarnation) {
+    storage::Batch batch = storage::save_incarnation(settings_.name, incarnation);
+    // The epoch changes only together with the incarnation.
+    batch.writes.push_back(storage::save_epoch(settings_.name, node_.epoch()));
+    persist(std::move(batch));
 }
 
 Rotation Overlay::restored_rotation(const Start& start) {

@@ -374,6 +374,7 @@ private:
     void follow_change(Instant now, const protocol::MemberChange& change);
     void follow_record(const protocol::MemberChange& change);
     void persist_state(const protocol::Node::PersistState& changed);
+    void persist_incarnation(Incarnation incarnation);
     void persist(storage::Batch batch);
     void drain_seeds(Instant now);
     void drain_announcer(Instant now);

@@ -191,7 +191,23 @@ TEST_F(Trio, a_member_comes_back_by_its_peer_cache_when_the_seed_is_gone) {
     EXPECT_EQ(Wire::alive(wire_.at(2)), 2U);
 }
 
+TEST_F(Trio, events_arrive_after_restarts_within_one_second_and_with_a_clock_set_back) {
+    std::uint64_t published = 0;
+    for (const std::int64_t second : {1000, 1000, 1001, 1000}) {
+        wire_.set_clock(WallTime{second * 1000});
+        wire_.remove(3);
+        wire_.add(3, {"10.0.0.1:9471"});
+        wire_.run_for(3s);
+        ASSERT_TRUE(wire_.node(3)->publish(wire_.now(), WallTime{}, "life", Bytes{1}));
+        wire_.run_for(1s);
+        EXPECT_EQ(wire_.at(1).node().events().counters().delivered, ++published);
+    }
+}
+
 TEST_F(Trio, events_after_a_restored_snapshot_are_no_old_ones) {
+    wire_.set_clock(WallTime{1'000'000});  // It stands still, so each start takes the next epoch.
+    wire_.remove(3);
+    wire_.add(3, {"10.0.0.1:9471"});
     const storage::OverlayImage snapshot = wire_.image(3);
     for (int life = 0; life < 3; ++life) {
         wire_.remove(3);

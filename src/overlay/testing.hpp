@@ -60,6 +60,7 @@ public:
         settings.is_written_later = is_written_later;
         Start start;
         start.image = images_[host];
+        start.started = started_;
         start.fresh_identity.fill(static_cast<std::uint8_t>(host));
         start.boot = Boot(++boots_);
         start.cookie_secret.fill(static_cast<std::uint8_t>(boots_));
@@ -72,6 +73,8 @@ public:
         return *slot;
     }
 
+    /// The civil time of all later starts.
+    void set_clock(WallTime started) { started_ = started; }
     const storage::OverlayImage& image(int host) { return images_[host]; }
     void restore(int host, const storage::OverlayImage& image) { images_[host] = image; }
     void remove(int host) { hosts_.erase(host); }
@@ -165,6 +168,7 @@ private:
     }
 
     Instant now_{};
+    WallTime started_;
     std::uint64_t boots_ = 0;
     std::map<int, std::unique_ptr<Overlay>> hosts_;
     std::map<int, std::vector<Overlay::Action>> actions_;

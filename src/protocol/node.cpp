@@ -372,8 +372,11 @@ void Node::follow_own_record(const wire::MemberRecord& record) {
     // disk. Membership has raised the incarnation above all earlier ones. The stream begins again,
     // because the clock, which should have given it a new epoch, may have been old too.
     if (record.incarnation < born_as_) return;
+    // Each start that the copy does not know may have taken the next epoch.
+    const std::uint32_t starts = std::max(own.incarnation.value() - born_as_.value(), 1U);
     born_as_ = own.incarnation;
-    epoch_ = std::max(epoch_.next(), Epoch(own.incarnation.value()));
+    epoch_ =
+        std::max({epoch_.next(), Epoch(epoch_.value() + starts), Epoch(own.incarnation.value())});
     events_.begin_life(epoch_);
     channels_.begin_life(epoch_);
     state_events_.begin_life(epoch_);

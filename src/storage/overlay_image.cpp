@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::string_view kIdentityKey = "identity";
 constexpr std::string_view kIncarnationKey = "incarnation";
+constexpr std::string_view kEpochKey = "epoch";
 constexpr std::string_view kVersionKey = "record";
 constexpr std::string_view kPeersKey = "peers";
 constexpr std::string_view kItemPrefix = "record/";
@@ -100,6 +101,7 @@ Result<void> load_entry(const Entry& entry, OverlayImage& image) {
     if (entry.key.starts_with(kItemPrefix)) return load_item(entry.key, value, image);
     if (entry.key.starts_with(kNoticePrefix)) return load_notice(value, image);
     if (entry.key == kIncarnationKey) return load_numbers("incarnation", value, image.incarnation);
+    if (entry.key == kEpochKey) return load_numbers("epoch", value, image.epoch);
     if (entry.key == kVersionKey) {
         return load_numbers("record", value, image.own_version, image.own_collected);
     }
@@ -122,10 +124,17 @@ std::string bucket_of(std::string_view overlay) {
     return fmt::format("overlay/{}", overlay);
 }
 
-OverlayImage load_overlay(const std::vector<Entry>& entries) {
+std::string epoch_bucket_of(std::string_view overlay) {
+    return fmt::format("epoch/{}", overlay);
+}
+
+OverlayImage load_overlay(const std::vector<Entry>& entries,
+                          const std::vector<Entry>& epoch_entries) {
     OverlayImage image;
-    for (const Entry& entry : entries) {
-        if (!load_entry(entry, image)) ++image.damaged_entries;
+    for (const auto* bucket : {&entries, &epoch_entries}) {
+        for (const Entry& entry : *bucket) {
+            if (!load_entry(entry, image)) ++image.damaged_entries;
+        }
     }
     // If the version entry is lost, versions of the items must not be used again.
     for (const wire::StateItem& item : image.own_items) {
@@ -140,6 +149,10 @@ Batch save_identity(std::string_view overlay, const std::array<std::uint8_t, 32>
 
 Batch save_incarnation(std::string_view overlay, Incarnation incarnation) {
     return {{write(overlay, kIncarnationKey, save_numbers(incarnation))}, Durability::flush};
+}
+
+Write save_epoch(std::string_view overlay, Epoch epoch) {
+    return checked_write(epoch_bucket_of(overlay), std::string(kEpochKey), save_numbers(epoch));
 }
 
 Batch save_own_items(std::string_view overlay, const std::vector<wire::StateItem>& items,

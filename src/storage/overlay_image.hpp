@@ -37,6 +37,7 @@ struct OverlayImage {
     bool has_identity = false;
     std::array<std::uint8_t, 32> identity_seed{};
     Incarnation incarnation;  ///< The highest ever used.
+    Epoch epoch;              ///< Of our last stream of events; 0 if the first release ran last.
     std::vector<wire::StateItem> own_items;
     Version own_version;
     Version own_collected;
@@ -48,12 +49,17 @@ struct OverlayImage {
 
 /// The bucket of an overlay: "overlay/NAME".
 std::string bucket_of(std::string_view overlay);
+/// "epoch/NAME". A bucket of its own, because the first release reports unknown keys as damaged.
+std::string epoch_bucket_of(std::string_view overlay);
 
-OverlayImage load_overlay(const std::vector<Entry>& entries);
+/// Takes the entries of the two buckets.
+OverlayImage load_overlay(const std::vector<Entry>& entries,
+                          const std::vector<Entry>& epoch_entries = {});
 
 // Each returns the writes for one change. The runtime applies them in order.
 Batch save_identity(std::string_view overlay, const std::array<std::uint8_t, 32>& seed);
 Batch save_incarnation(std::string_view overlay, Incarnation incarnation);
+Write save_epoch(std::string_view overlay, Epoch epoch);
 Batch save_own_items(std::string_view overlay, const std::vector<wire::StateItem>& items,
                      Version version, Version collected);
 Batch save_peers(std::string_view overlay, const std::vector<CachedPeer>& peers);

@@ -26,6 +26,7 @@ constexpr std::uint16_t kDefaultPortLast = kDefaultOverlayPort + kOverlaysMax - 
 Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     GV_TRY_VOID(Definitions(store).erase(name));
     GV_TRY_VOID(store.erase(storage::bucket_of(name)));
+    GV_TRY_VOID(store.erase(storage::epoch_bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::state_bucket_of(name)));
     GV_TRY_VOID(erase_services(store, name));
     return store.erase(sessions_bucket_of(name));

@@ -27,7 +27,8 @@ Outcome<Host::Stored> read_stored(StoreGate& store, const std::string& name) {
         }
     };
     Host::Stored stored;
-    stored.image = storage::load_overlay(GV_TRY(store.list(storage::bucket_of(name))));
+    const auto epoch = GV_TRY(store.list(storage::epoch_bucket_of(name)));
+    stored.image = storage::load_overlay(GV_TRY(store.list(storage::bucket_of(name))), epoch);
     report(stored.image.damaged_entries, "entries");
     stored.state = storage::load_state(GV_TRY(store.list(storage::state_bucket_of(name))));
     report(stored.state.damaged_entries, "cells of the shared map (other members have them)");
