@@ -10,7 +10,7 @@ import threading
 import unittest
 import urllib.request
 
-from daemons import Daemon, end_with_parent, taken_port, until
+from daemons import Daemon, end_with_parent, until
 
 GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/guide/services.md"
 
@@ -62,16 +62,18 @@ class Prometheus(unittest.TestCase):
     def test_it_scrapes_what_is_registered(self):
         code, _, err = self.daemon.run("service", "register", "web", "--port", self.port)
         self.assertEqual(code, 0, err)
-        socket, port = taken_port()
-        self.address = f"127.0.0.1:{port}"
-        socket.close()
+        log = self.folder / "log"
         process = subprocess.Popen(
             ["prometheus", f"--config.file={self.configuration()}",
-             f"--storage.tsdb.path={self.folder}", f"--web.listen-address={self.address}"],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=end_with_parent)
+             f"--storage.tsdb.path={self.folder}", "--web.listen-address=127.0.0.1:0"],
+            stderr=self.enterContext(log.open("w")), preexec_fn=end_with_parent)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
-        self.assertTrue(until(lambda: self.jobs() == {("web", "up")}), "it is not scraped")
+        listening = until(lambda: re.search(r'"Listening on".* address=(\S+)\s', log.read_text()))
+        self.assertTrue(listening, log.read_text())
+        self.address = listening[1]
+        self.assertTrue(until(lambda: self.jobs() == {("web", "up")}),
+                        f"it is not scraped: {self.ask('targets')}\n{log.read_text()}")
         value = until(lambda: self.ask('query?query=requests_total{job="web"}')["result"])
         self.assertEqual(value[0]["value"][1], "7")
         self.daemon.run("service", "deregister", "web")
