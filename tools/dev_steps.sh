@@ -57,12 +57,23 @@ skip_step() {
     exit 0
 }
 
+# skip_if_unchanged FILE...: for a step whose result depends only on these files. If SKIP_UNCHANGED
+# is set, ends it when it has passed with the same files before.
+skip_if_unchanged() {
+    local inputs=$LOG_FOLDER/$STEP.inputs
+    { sha1sum "$@" && env | sed -n '/^GRAPEVINE_/p'; } | sort >"$inputs"
+    if [[ -n ${SKIP_UNCHANGED:-} ]] && cmp -s "$inputs" "$LOG_FOLDER/$STEP.passed"; then
+        skip_step "unchanged since it passed; to run it: ./dev test $STEP"
+    fi
+    rm -f "$LOG_FOLDER/$STEP.passed"
+}
+
 # run_steps NAME...: all of them, also after one that failed.
 run_steps() {
     local index=0 name
     mkdir -p "$LOG_FOLDER"
     for name in "$@"; do
-        rm -f "$LOG_FOLDER/$name".{ctest,skipped,command,result}
+        rm -f "$LOG_FOLDER/$name".{ctest,skipped,command,result,inputs}
         : >"$LOG_FOLDER/$name.txt"
     done
     BACKGROUND_STEPS=() BACKGROUND_PID=''
@@ -166,8 +177,10 @@ finish_step() {
         note=$(cat "$LOG_FOLDER/$name.skipped")
     else
         result=passed
+        [[ ! -f $LOG_FOLDER/$name.inputs ]] || mv "$LOG_FOLDER/$name".{inputs,passed}
     fi
-    [[ " ${BACKGROUND_STEPS[*]} " != *" $name "* ]] || note+="${note:+, }beside other steps"
+    [[ $result == skipped || " ${BACKGROUND_STEPS[*]} " != *" $name "* ]] ||
+        note+="${note:+, }beside other steps"
     STEP_ROWS+=("$name|$result|$seconds|$note")
     printf '%s %s: %s in %s%s\n' "$number" "${name//_/ }" "$(coloured "$result")" \
         "$(minutes_and_seconds "$seconds")" "${note:+ ($note)}"

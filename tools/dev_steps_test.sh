@@ -8,13 +8,14 @@ trap 'rm -rf "$FOLDER"' EXIT
 
 # run_in_shell STEP...: what a caller of ./dev sees, with the same options of the shell.
 run_in_shell() {
-    (cd "$FOLDER" && rm -rf build && bash -c '
+    (cd "$FOLDER" && rm -f build/computed && bash -c '
         set -euo pipefail
         shopt -s nullglob
         source "$0"
         step_plain() { run_logged true; }
         step_broken() { run_logged false; }
         step_skipping() { skip_step "no network"; }
+        step_pure() { skip_if_unchanged input; grep -q good input; }
         step_careless() { false; true; }
         step_killed() { kill -KILL 0; }
         # These two end only if they run at the same time.
@@ -55,3 +56,12 @@ expect 1 '0 passed, 1 failed' careless
 expect 0 '20000 passed, 0 failed, beside other steps' waiting computing tested
 expect 1 '20000 passed, 2 failed' waiting computing broken careless tested
 expect 1 '0 passed, 2 failed' waiting computing killed tested
+
+echo good >"$FOLDER/input"
+SKIP_UNCHANGED=1 expect 0 'pure: passed' pure
+SKIP_UNCHANGED=1 expect 0 'pure: skipped' pure
+expect 0 'pure: passed' pure
+SKIP_UNCHANGED=1 GRAPEVINE_SEED=2 expect 0 'pure: passed' pure
+echo bad >"$FOLDER/input"
+SKIP_UNCHANGED=1 expect 1 'pure: failed' pure
+SKIP_UNCHANGED=1 expect 1 'pure: failed' pure
