@@ -106,13 +106,14 @@ def test_a_second_signal_ends_it_at_once():
             Disk(pathlib.Path(folder), cluster(1)["d1"]) as disk:
         agent = disk.agent
         disk.flag.touch()
-        # A write that waits for the disk, and an overlay whose start waits for that write.
+        # An overlay whose first write waits for the disk, and a change that waits behind it. In
+        # the other order the overlay could not read its state, and would be refused.
         asked = [threading.Thread(target=ask_in_vain, args=(agent, *request)) for request in (
-            ("PUT", "/v1/overlays/demo/record/k", {"value": "1"}),
-            ("POST", "/v1/overlays", {"name": "new", "bind": "127.0.0.1:0"}))]
-        for thread in asked:
-            thread.start()
+            ("POST", "/v1/overlays", {"name": "new", "bind": "127.0.0.1:0"}),
+            ("PUT", "/v1/overlays/demo/record/k", {"value": "1"}))]
+        asked[0].start()
         wait_until(lambda: len(agent.ask("GET", "/v1/overlays").json["overlays"]) == 2, 2, "start")
+        asked[1].start()
         begun = time.monotonic()
         while agent.process.poll() is None and time.monotonic() - begun < END_MAX:
             agent.process.send_signal(signal.SIGTERM)
