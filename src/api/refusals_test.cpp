@@ -151,7 +151,7 @@ TEST(Refusals, of_json) {
         {"POST", "/v1/tokens", R"({"scopes":["read"],"overlays":["*","a"]})", 400, "overlays",
          "alone"},
         {"POST", "/v1/tokens", R"({"scopes":["read"],"overlays":[""]})", 400, "overlays",
-         "no overlay name"},
+         "not a valid overlay name"},
         {"POST", "/v1/tokens", R"({"scopes":["read"],"name":"a\nb"})", 400, "name", "control"},
         {"GET", "/v1/info", "{}", 400, "body", "takes no body"},
     });
