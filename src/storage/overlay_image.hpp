@@ -37,7 +37,7 @@ struct OverlayImage {
     bool has_identity = false;
     std::array<std::uint8_t, 32> identity_seed{};
     Incarnation incarnation;  ///< The highest ever used.
-    Epoch epoch;              ///< Of our last stream of events; 0 if the first release ran last.
+    Epoch epoch;              ///< The highest that was stored; the first release stores none.
     std::vector<wire::StateItem> own_items;
     Version own_version;
     Version own_collected;
