@@ -301,6 +301,48 @@ def file_differences(name: str, old: Json, new: Json) -> Iterator[str]:
         yield from value_differences(old, new, name)
 
 
+def field_differences(place: str, old: Json, new: Json) -> Iterator[str]:
+    """Of two results of `surface.fields`. Fields inside one that is gone are not listed."""
+    gone: tuple[str, ...] = ()
+    for path, types in sorted(old.items()):
+        if path.startswith(gone):
+            continue
+        if path not in new:
+            gone += (f"{path}.", f"{path}[")
+            yield f"{place}: {path} is gone"
+        elif not set(new[path]) <= set(types):
+            yield f"{place}: the type of {path} was {_words(types)}, now {_words(new[path])}"
+
+
+def consul_differences(old: Json, new: Json) -> Iterator[str]:
+    """Of two results of `consul_answers.answers` for the same requests."""
+    for request, answer in old.items():
+        place, other = f"Consul's {request}", new[request]
+        if other["status"] != answer["status"]:
+            yield f"{place}: the status was {answer['status']}, now {other['status']}"
+            continue
+        for header in answer["headers"]:
+            if header not in other["headers"]:
+                yield f"{place}: the header {header} is gone"
+        yield from field_differences(place, answer["fields"], other["fields"])
+
+
+def render_differences(old: Json, new: Json) -> Iterator[str]:
+    """Of two results of `rendering.results`, each with the `keys` of `rendering.keys`."""
+    yield from value_differences(old["keys"], new["keys"], "render")
+    for name, error in new["refused"].items():
+        yield f"render/{name}: this file is refused now: {error}"
+    yield from field_differences("the model of templates", old["model"], new["model"])
+    yield from value_differences(old["files"], new["files"], "render/model.toml")
+
+
+def library_differences(old: Json, new: Json) -> Iterator[str]:
+    """Of two results of `library_names.public_names`."""
+    for language, names in old.items():
+        for name in sorted(set(names) - set(new.get(language, []))):
+            yield f"clients/{language}: {name}: this is gone"
+
+
 def value_differences(old: Any, new: Any, place: str) -> Iterator[str]:
     """Of two values, such as answers: fields may be added, and items to lists."""
     if isinstance(old, dict) and isinstance(new, dict):
@@ -325,6 +367,8 @@ def value_differences(old: Any, new: Any, place: str) -> Iterator[str]:
 def _identity(item: Any) -> str:
     """What tells an item of a list from the others; empty: nothing does."""
     if isinstance(item, dict):
+        if isinstance(item.get("service"), dict):
+            return f"service {item['service'].get('id')!r}"
         for field in ("key", "name", "part", "id"):
             if field in item:
                 return f"{field} {item[field]!r}"

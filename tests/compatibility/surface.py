@@ -25,6 +25,8 @@ Json = dict[str, Any]
 CONFIGURATION_PAGE = "docs/reference/configuration.md"
 # Where descriptions begin in the help.
 HELP_COLUMN = 30
+JSON_TYPES = {dict: "object", list: "array", str: "string", int: "number", float: "number",
+              bool: "boolean", type(None): "null"}
 
 
 # -- A folder that a daemon has written --
@@ -47,6 +49,13 @@ def wait_until_settled(agent: Agent) -> None:
                 bool(aggregates) and all(each["state"] != "waiting" for each in aggregates))
     wait_until(is_settled, 20, "all overlays run, and the aggregates are computed")
 
+    def are_services_listed(overlay: str) -> bool:
+        local = agent.ask_overlay("GET", "/local-services", overlay=overlay).json["services"]
+        listed = agent.ask_overlay("GET", "/services", overlay=overlay).json["services"]
+        return {each["service"]["name"] for each in local} <= {each["name"] for each in listed}
+    wait_until(lambda: are_services_listed("main") and are_services_listed("kept"), 20,
+               "the services of this host are in the lists")
+
 
 def api(agent: Agent) -> Json:
     return agent.ask("GET", "/v1/openapi.json").json
@@ -64,6 +73,20 @@ def metrics(agent: Agent) -> Json:
             for label in re.findall(r'(\w+)="', line):
                 if label not in found[name]["labels"]:
                     found[name]["labels"].append(label)
+    return found
+
+
+def fields(value: Any, path: str = "$") -> dict[str, list[str]]:
+    """The JSON types of everything in a value, by a path such as `$[].Service.Port`."""
+    found = {path: [JSON_TYPES[type(value)]]}
+    inner: list[tuple[str, Any]] = []
+    if isinstance(value, dict):
+        inner = [(f"{path}.{name}", item) for name, item in value.items()]
+    elif isinstance(value, list):
+        inner = [(f"{path}[]", item) for item in value]
+    for place, item in inner:
+        for name, types in fields(item, place).items():
+            found[name] = sorted({*found.get(name, []), *types})
     return found
 
 
@@ -194,6 +217,18 @@ def effective(program: str, file: pathlib.Path) -> Json:
     with contextlib.suppress(tomllib.TOMLDecodeError):
         return tomllib.loads(out.replace(f"{file.parent}/", "FOLDER/"))
     return {"refused": f"what --check prints is not TOML: {out}"}
+
+
+def service_keys_lacking(folder: pathlib.Path, openapi: Json) -> set[str]:
+    """The keys that no service file in the folder uses. Files have the keys of the API."""
+    schemas = openapi["components"]["schemas"]
+    lacking = {"overlays", *schemas["ServiceSpec"]["properties"],
+               *(f"checks.{key}" for key in schemas["ServiceCheck"]["properties"])}
+    for file in folder.glob("*.toml"):
+        service = tomllib.loads(file.read_text())
+        lacking -= {*service, *(f"checks.{key}" for check in service.get("checks", [])
+                                for key in check)}
+    return lacking
 
 
 def keys_used(file: pathlib.Path) -> set[str]:
