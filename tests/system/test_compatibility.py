@@ -1,13 +1,15 @@
 """Everything that a release offered, with the program of today: tests/compatibility/README.md.
 
 A copy of each recorded state folder is opened, and what is there is compared with what the release
-showed. The API, the commands, the metrics and the configuration may have more than then, not less.
+showed. The APIs, the commands, the metrics, the configuration, the model of templates and the
+client libraries may have more than then, not less.
 """
 
 import copy
 import functools
 import json
 import pathlib
+import shutil
 import sys
 import tempfile
 import time
@@ -18,7 +20,10 @@ COMPATIBILITY = pathlib.Path(__file__).resolve().parent.parent / "compatibility"
 sys.path.insert(0, str(COMPATIBILITY))
 
 # pylint: disable=wrong-import-position
+import consul_answers                               # noqa: E402
 import differences as compare                       # noqa: E402
+import library_names                                # noqa: E402
+import rendering                                    # noqa: E402
 import surface                                      # noqa: E402
 from client import Client                           # noqa: E402
 from daemons import BINARY, run                     # noqa: E402
@@ -57,7 +62,21 @@ def difference_texts(release, agent):
         *compare.key_differences(keys["keys"],
                                  surface.configuration(page, commands["agent"]["flags"]))]
     for name, before in keys["files"].items():
-        texts += compare.file_differences(name, before, surface.effective(BINARY, release / name))
+        # The copy, whose modes do not depend on the umask of the checkout.
+        now = surface.effective(BINARY, agent.folder / name)
+        texts += compare.file_differences(name, before, now)
+    # The first release had none of these.
+    if (release / "consul.json").exists():
+        consul = read(release, "consul.json")
+        texts += compare.consul_differences(consul["answers"],
+                                            consul_answers.answers(agent, consul["requests"]))
+    if (release / "render.json").exists():
+        render_keys = rendering.keys((surface.ROOT / rendering.PAGE).read_text())
+        texts += compare.render_differences(read(release, "render.json"),
+                                            {"keys": render_keys, **rendering.results(agent)})
+    if (release / "libraries.json").exists():
+        texts += compare.library_differences(read(release, "libraries.json"),
+                                             library_names.public_names(surface.ROOT / "clients"))
     return list(dict.fromkeys(texts))
 
 
@@ -162,11 +181,12 @@ def changed(document, path, value=None):
 class Comparison(unittest.TestCase):
     """It finds what it is there for: a later program is made by taking something from a release."""
 
-    RELEASE = RELEASES[0]
+    RELEASE = COMPATIBILITY / "eab10b4"
+    WITH_SERVICES = COMPATIBILITY / "3e04c9e"
 
     def test_there_is_something_to_compare_with(self):
         names = [release.name for release in RELEASES]
-        self.assertIn("eab10b4", names)
+        self.assertLessEqual({"eab10b4", "3e04c9e"}, set(names))
         for entry in CORRECTIONS:
             self.assertIn(entry["release"], names, "corrections.toml names no such release")
 
@@ -270,12 +290,83 @@ class Comparison(unittest.TestCase):
                     (*entries, color, "value"), "red",
                     f"GET: {entries[0]}: entries: key 'color': value: was 'green', now 'red'")
 
+    def test_of_stored_services(self):
+        path = "/v1/overlays/main/local-services"
+        answer = read(self.WITH_SERVICES, "expected.json")["answers"][path]
+        at = {each["service"]["id"]: index for index, each in enumerate(answer["services"])}
+        for name, field, value, text in (
+                ("drained", ("maintenance",), None, "maintenance is gone, was 'new disk'"),
+                ("db-1", ("origin",), "api", "origin: was 'file', now 'api'"),
+                ("checked", ("service", "checks", 1, "fall"), 3,
+                 "service: checks: name 'port': fall: was 4, now 3")):
+            with self.subTest(name=name):
+                self.expect(functools.partial(compare.value_differences, place="GET"), answer,
+                            ("services", at[name], *field), value,
+                            f"GET: services: service {name!r}: {text}")
+
+    def test_of_consuls_api(self):
+        answers = read(self.WITH_SERVICES, "consul.json")["answers"]
+        request = "GET health/service/web"
+        for path, value, text in (
+                (("status",), 501, "the status was 200, now 501"),
+                (("headers", 0), None, "the header x-consul-index is gone"),
+                (("fields", "$[].Service.Weights"), None, "$[].Service.Weights is gone"),
+                (("fields", "$[].Service.Tags"), ["array", "null"],
+                 "the type of $[].Service.Tags was array, now array or null")):
+            with self.subTest(path=path):
+                self.expect(compare.consul_differences, answers, (request, *path), value,
+                            f"Consul's {request}: {text}")
+
+    def test_of_the_renderer(self):
+        render = read(self.WITH_SERVICES, "render.json")
+        for path, value, text in (
+                (("keys", "group.splay"), None,
+                 "render: group.splay is gone, was {'default': '0s'}"),
+                (("keys", "group.interval", "default"), "9s",
+                 "render: group.interval: default: was '5s', now '9s'"),
+                (("refused", "model.toml"), "why",
+                 "render/model.toml: this file is refused now: why"),
+                (("model", "$.instances[].endpoint"), None,
+                 "the model of templates: $.instances[].endpoint is gone"),
+                (("files", "text.txt"), "",
+                 f"render/model.toml: text.txt: was {render['files']['text.txt']!r}, now ''")):
+            with self.subTest(path=path):
+                self.expect(compare.render_differences, render, path, value, text)
+
+    def test_of_the_libraries(self):
+        """A copy of the sources gets one optional and one incompatible change in each language."""
+        clients = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="gv-system-")))
+        shutil.copytree(surface.ROOT / "clients", clients, dirs_exist_ok=True,
+                        ignore=shutil.ignore_patterns("node_modules", "dist", "target", ".*",
+                                                      "__pycache__"))
+        before = library_names.public_names(clients)
+        for name, old, new in (
+                ("python/grapevine/testing.py", "def kill(self,", "def kill(self, how,"),
+                ("python/grapevine/_client.py", "def members(self", "def members(self, more=0"),
+                ("typescript/src/testing.ts", "kill(index", "kill(how: string, index"),
+                ("typescript/src/client.ts", "async members(", "async members(more?: number"),
+                ("go/grapevinetest/group.go", ") Kill(", ") kill("),
+                ("go/values.go", "type Gap struct {", "type Gap struct {\n\tMore int"),
+                ("java/src/main/java/grapevine/Health.java", "WARNING,", "MORE,"),
+                ("java/src/main/java/grapevine/Item.java", "long last", "long last, int more")):
+            text = (clients / name).read_text()
+            self.assertIn(old, text, name)
+            (clients / name).write_text(text.replace(old, new))
+        self.assertEqual(
+            list(compare.library_differences(before, library_names.public_names(clients))),
+            ["clients/python: grapevine.testing.Group.kill(index): this is gone",
+             "clients/typescript: testing.Group.kill(_): this is gone",
+             "clients/go: grapevinetest.Group.Kill(int): this is gone",
+             "clients/java: grapevine.Health.WARNING: this is gone"])
+
     def test_of_additions_nothing_is_reported(self):
         api = read(self.RELEASE, "openapi.json")
         later = changed(api, ("paths", "/v2/new"), {"get": api["paths"]["/v1/info"]["get"]})
         later = changed(later, ("components", "schemas", "Member", "properties", "new"), {})
         self.assertEqual(list(compare.api_differences(api, later)), [])
         self.assertEqual(list(compare.value_differences({"a": [1]}, {"a": [2, 1], "b": 1}, "")), [])
+        old, new = surface.fields([{"a": 1}]), surface.fields([{"a": 2, "b": None}])
+        self.assertEqual(list(compare.field_differences("", old, new)), [])
 
 
 if __name__ == "__main__":
