@@ -1,10 +1,12 @@
 """Daemons of a release and of today in one overlay: tests/compatibility/README.md.
 
-Runs in `./dev soak`, or when a test is named: the released program must be built first, which takes
-long. GRAPEVINE_RELEASED names one that exists already; GRAPEVINE_BINARY is the program of today.
+Runs in `./dev soak`, or when a test is named: the released programs must be built first, which
+takes long. Each test runs with every recorded release. GRAPEVINE_ONLY_RELEASE=COMMIT selects one,
+and GRAPEVINE_RELEASED can then name its program. GRAPEVINE_BINARY is the program of today.
 """
 
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -12,26 +14,50 @@ import signal
 import subprocess
 import sys
 import tempfile
+from collections.abc import Callable
+from typing import NamedTuple
 from unittest import mock
 
 import daemons
 from harness import (BINARY, SOAK, Agent, Failed, Follower, all_see, check, end, main, tell,
                      wait_until)
 
-RELEASE = "eab10b4"
 COMPATIBILITY = pathlib.Path(__file__).resolve().parent.parent / "compatibility"
+RELEASES = sorted(path.parent.name for path in COMPATIBILITY.glob("*/expected.json"))
+# Its members pass services on, but cannot register or list them.
+RELEASE_WITHOUT_SERVICES = "eab10b4"
 EVENTS = 200
 
 
-def released_program():
-    if program := os.environ.get("GRAPEVINE_RELEASED"):
-        return program
-    tell(f"building {RELEASE}, once: this takes some minutes")
-    done = subprocess.run([COMPATIBILITY / "build_release.sh", RELEASE], text=True, check=False,
+class Release(NamedTuple):
+    commit: str
+    program: str
+
+
+@functools.cache
+def selected_releases() -> list[Release]:
+    only, program = os.environ.get("GRAPEVINE_ONLY_RELEASE"), os.environ.get("GRAPEVINE_RELEASED")
+    if (only or program) and only not in RELEASES:
+        raise Failed(f"set GRAPEVINE_ONLY_RELEASE to one of {', '.join(RELEASES)}")
+    return [Release(commit, program or build(commit)) for commit in ([only] if only else RELEASES)]
+
+
+def build(commit: str) -> str:
+    tell(f"building {commit}, once: this takes some minutes")
+    done = subprocess.run([COMPATIBILITY / "build_release.sh", commit], text=True, check=False,
                           stdout=subprocess.PIPE)
     if done.returncode != 0:
-        raise Failed(f"{RELEASE} could not be built; or name its program in GRAPEVINE_RELEASED")
+        raise Failed(f"{commit} could not be built; or set GRAPEVINE_ONLY_RELEASE={commit} and "
+                     "name its program in GRAPEVINE_RELEASED")
     return done.stdout.strip()
+
+
+def with_each_release(test: Callable[[Release], None]) -> Callable[[], None]:
+    def run() -> None:
+        for release in selected_releases():
+            tell(f"with the release {release.commit}")
+            test(release)
+    return run
 
 
 class Member(Agent):
@@ -61,9 +87,8 @@ class Member(Agent):
 
 
 @contextlib.contextmanager
-def mixture():
+def mixture(released):
     """Two members of each program, by name; the released one made the overlay and invited."""
-    released = released_program()
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-")))
         members = {}
@@ -142,7 +167,7 @@ def check_records(members, story):
     check(True, f"{story}: everybody knows all records")
 
 
-def check_services(members):
+def check_services_pass_through(members):
     """Members of the release carry services, and do not know them."""
     members["new1"].ok("service", "register", "web", "--port", "80")
     wait_until(lambda: members["new2"].ask_overlay("GET", "/services/web").json["instances"], 20,
@@ -153,14 +178,61 @@ def check_services(members):
     check(True, "services pass through members of the release")
 
 
+def wait_for_instances(members: dict[str, Member], service: str, available: list[str],
+                       missing: dict[str, str] | None = None) -> None:
+    """Until all list the service on these hosts, and on the `missing` ones with this status."""
+    def is_listed(reader: Member) -> bool:
+        answer = reader.ask_overlay("GET", f"/services/{service}").json
+        return (sorted(each["host"] for each in answer["instances"]) == sorted(available) and
+                {each["host"]: each["status"] for each in answer["missing"]} == (missing or {}))
+    for name, member in members.items():
+        wait_until(functools.partial(is_listed, member), 20,
+                   f"{name} lists {service} on {available}, and misses {missing}")
+
+
+def check_services(members: dict[str, Member], service: str) -> None:
+    """Each registers an instance, and all follow its checks, its maintenance and its removal."""
+    names = list(members)
+    for name, member in members.items():
+        answer = member.ask_overlay("PUT", f"/services/{service}", {
+            "port": 80, "tags": [name], "metadata": {"by": name}, "weight": 3,
+            "checks": [{"type": "ttl", "ttl_ms": 3_600_000}]})
+        check(answer.status < 300, f"{name} registers {service}", answer.text)
+        member.ok("service", "report", service)
+    wait_for_instances(members, service, names)
+    for reader in members.values():
+        for each in reader.ask_overlay("GET", f"/services/{service}").json["instances"]:
+            host = each["host"]
+            if [each[field] for field in ("port", "tags", "metadata", "weight")] != [
+                    80, [host], {"by": host}, 3]:
+                raise Failed(f"{reader.name} shows {each}")
+            answer = reader.ask_overlay("GET", f"/local-services/{service}?host={host}")
+            if answer.status != 200 or answer.json["checks"][0]["status"] != "passing":
+                raise Failed(f"{reader.name} asks {host} for its checks: {answer.text}")
+    for name, member in members.items():
+        others = [other for other in names if other != name]
+        member.ask_overlay("POST", f"/services/{service}/report", {"status": "critical"})
+        wait_for_instances(members, service, others, {name: "critical"})
+        member.ok("service", "report", service)
+        member.ok("service", "drain", service)
+        wait_for_instances(members, service, others, {name: "maintenance"})
+        member.ok("service", "restore", service)
+        wait_for_instances(members, service, names)
+    for member in members.values():
+        member.ok("service", "deregister", service)
+    wait_for_instances(members, service, [])
+    check(True, f"{service}: all see the instances of all, with status and maintenance")
+
+
 def check_all(members, story):
     check_events(members, story)
     check_map(members, story)
     check_records(members, story)
 
 
-def test_old_and_new_members_understand_each_other():
-    with mixture() as members:
+@with_each_release
+def test_old_and_new_members_understand_each_other(release):
+    with mixture(release.program) as members:
         check_all(members, "mixed")
         for driver, held in (("old1", [2]), ("new1", [3])):
             answer = json.loads(members[driver].ok("keys", "rotate", "--wait", "--json"))
@@ -169,7 +241,10 @@ def test_old_and_new_members_understand_each_other():
                 wait_until(lambda of=member: of.ask_overlay("GET", "/keys").json["held"] == held,
                            20, f"{name} holds only the new key")
         check_events(members, "rotated")
-        check_services(members)
+        if release.commit == RELEASE_WITHOUT_SERVICES:
+            check_services_pass_through(members)
+        else:
+            check_services(members, "web")
         answers = members["new1"].ok("query", "version", "--json").splitlines()
         check(json.loads(answers[-1])["complete"], "all answer a query", answers)
         for name, member in members.items():
@@ -177,14 +252,15 @@ def test_old_and_new_members_understand_each_other():
                 check(member.counters()[counter] == 0, f"{name}: no {counter}")
 
 
-def test_each_notices_the_death_of_the_other():
+@with_each_release
+def test_each_notices_the_death_of_the_other(release):
     def wait_for_death(members, victim):
         for name, member in members.items():
             if name != victim:
                 wait_until(lambda of=member: of.status_of(victim) == "dead", 20,
                            f"{name} notices that {victim} is dead")
 
-    with mixture() as members:
+    with mixture(release.program) as members:
         for victim in ("old2", "new2"):
             members[victim].kill()
             wait_for_death(members, victim)
@@ -200,12 +276,18 @@ def test_each_notices_the_death_of_the_other():
             check(True, f"{victim} is silent, held dead by all, and comes back")
 
 
-def test_an_upgrade_in_place_and_the_way_back():
-    with mixture() as members:
+@with_each_release
+def test_an_upgrade_in_place_and_the_way_back(release):
+    with mixture(release.program) as members:
         old, released = members["old1"], members["old1"].program
         identity = old.view()["id"]
         old.ok("state", "put", "kept", "through all of it")
         old.ok("record", "set", "kept", "too")
+        has_services = release.commit != RELEASE_WITHOUT_SERVICES
+        if has_services:
+            old.ok("service", "register", "kept", "--port", "80")
+            old.ok("service", "register", "drained", "--port", "81")
+            old.ok("service", "drain", "drained")
         # Nobody invited it, so it finds the others by what it has stored of them, every 10 s.
         wait_until(lambda: old.ask("GET", "/v1/info").json["uptime_ms"] > 12_000, 20, "12 s of age")
         for program, story in ((BINARY, "upgraded"), (released, "returned"), (BINARY, "again")):
@@ -224,10 +306,16 @@ def test_an_upgrade_in_place_and_the_way_back():
             wait_until(lambda: (old.entry("missed") or {}).get("value") == story and
                        old.entry("short") is None, 20, "what happened meanwhile is known")
             check_all(members, story)
+            if has_services:
+                old.ok("service", "results", "kept")
+                wait_for_instances(members, "kept", ["old1"])
+                wait_for_instances(members, "drained", [], {"old1": "maintenance"})
+                check(True, f"{story}: all list its services as before")
 
 
-def test_the_way_back_needs_no_other_member():
-    released = released_program()
+@with_each_release
+def test_the_way_back_needs_no_other_member(release):
+    released = release.program
     for programs in ((released, BINARY, released, BINARY), (BINARY, released, BINARY)):
         with contextlib.ExitStack() as stack:
             folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-"))

@@ -1,4 +1,7 @@
-"""Five daemons under events are upgraded one by one, and taken back. Runs in `./dev soak`."""
+"""Five daemons under events are upgraded one by one, and taken back. Runs in `./dev soak`.
+
+It starts from each release in turn; test_mixture.py says how to select one.
+"""
 
 import concurrent.futures
 import contextlib
@@ -8,7 +11,7 @@ import threading
 from pathlib import Path
 
 from harness import BINARY, KEY, Follower, all_see, check, end, free_port, main, wait_until
-from test_mixture import Member, released_program
+from test_mixture import Member, Release, with_each_release
 
 
 class Host:
@@ -58,8 +61,9 @@ def change_each(hosts: list[Host], programs: list[str]) -> None:
         wait_until(lambda: len(host.accepted) > enough, 30, "it publishes again")
 
 
-def test_five_hosts_are_upgraded_one_by_one_and_taken_back() -> None:
-    released = released_program()
+@with_each_release
+def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> None:
+    released = release.program
     addresses = [f"127.0.0.1:{free_port()}" for _ in range(5)]
     with contextlib.ExitStack() as stack:
         hosts = []
