@@ -4,9 +4,9 @@
 #include <fmt/core.h>
 #include <optional>
 
-#include "api/access.hpp"
+#include "api/auth/access.hpp"
+#include "api/auth/origins.hpp"
 #include "api/limits.hpp"
-#include "api/origins.hpp"
 #include "api/problem.hpp"
 #include "api/routes.hpp"
 #include "api/service.hpp"

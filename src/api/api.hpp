@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "api/auth/token_book.hpp"
 #include "api/http.hpp"
 #include "api/limits.hpp"
-#include "api/token_book.hpp"
 #include "base/time.hpp"
 #include "control/control.hpp"
 

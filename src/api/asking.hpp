@@ -5,8 +5,8 @@
 #include <utility>
 #include <variant>
 
-#include "api/decode.hpp"
-#include "api/encode.hpp"
+#include "api/json/decode.hpp"
+#include "api/json/encode.hpp"
 #include "api/service.hpp"
 
 // Passes the request of a route to the daemon, and the answer back.

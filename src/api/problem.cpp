@@ -3,7 +3,7 @@
 #include <array>
 #include <cassert>
 
-#include "api/answer_fields.hpp"
+#include "api/json/answer_fields.hpp"
 
 namespace grapevine::api {
 namespace {

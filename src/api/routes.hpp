@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-#include "api/answer_fields.hpp"
-#include "api/body_fields.hpp"
+#include "api/json/answer_fields.hpp"
+#include "api/json/body_fields.hpp"
+#include "api/json/schema.hpp"
 #include "api/problem.hpp"
-#include "api/schema.hpp"
 
 // The routes, as one table. The dispatcher, the checks of scopes and query keys, the OpenAPI
 // document and the tests all read it, so they cannot differ.

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "api/openapi.hpp"
+#include "api/json/openapi.hpp"
 #include "api/testing/bench.hpp"
 #include "api/testing/schema_check.hpp"
 

@@ -5,7 +5,7 @@
 #include <fmt/core.h>
 
 #include "api/limits.hpp"
-#include "api/session.hpp"
+#include "api/sessions/session.hpp"
 #include "api/text.hpp"
 #include "base/limits.hpp"
 

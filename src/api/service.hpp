@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
-#include "api/access.hpp"
 #include "api/api.hpp"
+#include "api/auth/access.hpp"
+#include "api/auth/logins.hpp"
 #include "api/limits.hpp"
-#include "api/logins.hpp"
 #include "api/problem.hpp"
 #include "api/routes.hpp"
-#include "api/stream.hpp"
+#include "api/streams/stream.hpp"
 #include "api/text.hpp"
 #include "control/control.hpp"
 

@@ -16,7 +16,7 @@
 #include <utility>
 
 #include "api/api.hpp"
-#include "api/token_book.hpp"
+#include "api/auth/token_book.hpp"
 #include "base/size.hpp"
 #include "crypto/hash.hpp"
 #include "daemon/consul_listener.hpp"

@@ -3,7 +3,7 @@
 #include <memory>
 #include <string>
 
-#include "api/token_book.hpp"
+#include "api/auth/token_book.hpp"
 #include "base/error.hpp"
 #include "daemon/store_gate.hpp"
 

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "api/gossiperl/testing/bench.hpp"
-#include "api/json_value.hpp"
+#include "api/json/json_value.hpp"
 
 // A request for the old REST API, as text, by somebody who knows every password and token:
 //

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "api/access.hpp"
+#include "api/auth/access.hpp"
 #include "api/consul/call.hpp"
 #include "api/text.hpp"
 #include "base/random.hpp"

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "api/auth/token_book.hpp"
 #include "api/consul/limits.hpp"
 #include "api/http.hpp"
-#include "api/token_book.hpp"
 #include "base/time.hpp"
 #include "control/control.hpp"
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <optional>
 
-#include "api/json_value.hpp"
+#include "api/json/json_value.hpp"
 #include "api/text.hpp"
 #include "base/nearest.hpp"
 #include "control/go_duration.hpp"

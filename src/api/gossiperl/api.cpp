@@ -7,7 +7,7 @@
 #include <cassert>
 #include <fmt/core.h>
 
-#include "api/access.hpp"
+#include "api/auth/access.hpp"
 #include "api/gossiperl/service.hpp"
 #include "api/limits.hpp"
 #include "api/text.hpp"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "api/access.hpp"
+#include "api/auth/access.hpp"
 #include "base/bytes.hpp"
 
 namespace grapevine::api::gossiperl {

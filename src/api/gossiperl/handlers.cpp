@@ -6,7 +6,7 @@
 #include "api/gossiperl/digest_body.hpp"
 #include "api/gossiperl/properties.hpp"
 #include "api/gossiperl/service.hpp"
-#include "api/json_value.hpp"
+#include "api/json/json_value.hpp"
 #include "api/text.hpp"
 
 // The handlers of the routes; they run after the caller was authenticated.

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "api/api.hpp"
+#include "api/auth/token_book.hpp"
 #include "api/http.hpp"
 #include "api/testing/fake_control.hpp"
-#include "api/token_book.hpp"
 #include "base/bytes.hpp"
 
 // A stand-in for the HTTP server, which keeps what it is given, for the tests of the API and its

@@ -5,7 +5,7 @@
 #include <boost/json/value.hpp>
 #include <gtest/gtest.h>
 
-#include "api/openapi.hpp"
+#include "api/json/openapi.hpp"
 
 namespace grapevine::api::testing {
 namespace {

@@ -4,8 +4,8 @@
 #include <fmt/core.h>
 #include <utility>
 
-#include "api/decode.hpp"
-#include "api/encode.hpp"
+#include "api/json/decode.hpp"
+#include "api/json/encode.hpp"
 #include "daemon/limits.hpp"
 #include "daemon/settings/refuse.hpp"
 #include "runtime/log.hpp"

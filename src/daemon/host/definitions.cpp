@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/decode.hpp"
-#include "api/encode.hpp"
+#include "api/json/decode.hpp"
+#include "api/json/encode.hpp"
 #include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "daemon/settings/protocol_settings.hpp"

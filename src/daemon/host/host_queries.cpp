@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/encode.hpp"
+#include "api/json/encode.hpp"
 #include "base/query_names.hpp"
 #include "daemon/host/host.hpp"
 

@@ -2,8 +2,8 @@
 
 #include <boost/json.hpp>
 
-#include "api/decode.hpp"
-#include "api/encode.hpp"
+#include "api/json/decode.hpp"
+#include "api/json/encode.hpp"
 
 namespace grapevine::daemon {
 namespace {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "api/decode.hpp"
+#include "api/json/decode.hpp"
 #include "base/limits.hpp"
 #include "daemon/host/definitions.hpp"
 #include "daemon/settings/config.hpp"

@@ -5,8 +5,8 @@
 #include <boost/json/serialize.hpp>
 #include <gtest/gtest.h>
 
-#include "api/decode.hpp"
-#include "api/openapi.hpp"
+#include "api/json/decode.hpp"
+#include "api/json/openapi.hpp"
 
 namespace grapevine::daemon::overlay_spec_test {
 namespace {

@@ -10,7 +10,7 @@
 #include <toml++/toml.h>
 #include <unistd.h>
 
-#include "api/decode.hpp"
+#include "api/json/decode.hpp"
 #include "daemon/limits.hpp"
 #include "runtime/files.hpp"
 

@@ -8,7 +8,7 @@
 #include <fmt/core.h>
 #include <initializer_list>
 
-#include "api/json_value.hpp"
+#include "api/json/json_value.hpp"
 #include "base/bytes.hpp"
 #include "base/limits.hpp"
 #include "base/nearest.hpp"

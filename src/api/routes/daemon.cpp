@@ -1,0 +1,201 @@
+#include <algorithm>
+#include <array>
+#include <fmt/format.h>
+#include <ranges>
+
+#include "api/asking.hpp"
+#include "api/json/decode.hpp"
+#include "api/json/encode.hpp"
+#include "api/json/openapi.hpp"
+#include "api/routes.hpp"
+#include "api/service.hpp"
+#include "api/text.hpp"
+#include "base/nearest.hpp"
+#include "control/reported_conditions.hpp"
+
+// The daemon itself.
+namespace grapevine::api {
+
+namespace json = boost::json;
+
+namespace {
+
+struct Health {};
+struct Readiness {
+    std::vector<std::string> conditions;
+};
+
+void add_fields(AnswerFields& to, const Health&) {
+    to.name("Health");
+    to.add_constant("status", "alive");
+}
+
+void add_fields(AnswerFields& to, const Readiness& readiness) {
+    to.name("Readiness");
+    to.add_constant("is_ready", true);
+    to.add("conditions", readiness.conditions,
+           {"The names of conditions that hold now. `getInfo` explains them."});
+}
+
+struct ReportedCondition : control::Condition {};
+void add_fields(BodyFields& from, ReportedCondition& condition) {
+    from.name("ReportedCondition");
+    from.add("name", condition.name, {.one_of = control::kReportedConditions});
+    from.add("subject", condition.subject, {.max = control::kConditionTextBytesMax});
+    from.add("text", condition.text, {.max = control::kConditionTextBytesMax});
+    from.add("cure", condition.cure, {.max = control::kConditionTextBytesMax});
+}
+
+struct ConditionReport {
+    std::string reporter;
+    std::vector<ReportedCondition> conditions;
+};
+void add_fields(BodyFields& from, ConditionReport& report) {
+    from.name("ConditionReport");
+    from.add("reporter", report.reporter,
+             {.max = control::kConditionTextBytesMax, .example = R"("render-1")"});
+    from.add_objects("conditions", report.conditions, {.max = control::kReportedConditionsMax});
+}
+
+json::object metrics_schema(Schemas& schemas) {
+    return schemas.add(
+        "Metrics", {{"type", "string"}, {"description", "The text format 0.0.4 of Prometheus."}});
+}
+
+json::object document_schema(Schemas& schemas) {
+    return schemas.add(
+        "OpenApiDocument",
+        {{"type", "object"}, {"required", json::array{"openapi", "info", "paths", "components"}}});
+}
+
+}  // namespace
+
+void add_fields(AnswerFields& to, const control::InfoView& info) {
+    to.name("Info");
+    to.add("version", info.version);
+    to.add("node_name", info.node_name);
+    to.add("uptime_ms", info.uptime_ms);
+    to.add("resident_bytes", info.resident_bytes);
+    to.add("overlays", info.overlays, {"The number of running overlays."});
+    to.add("state_folder", info.state_folder);
+    to.add("config_file", info.config_file, {"Empty if there is none."});
+    to.add("is_ready", info.is_ready);
+    to.add("conditions", info.conditions, {"What is wrong now, errors first."});
+}
+
+void add_fields(AnswerFields& to, const control::Condition& condition) {
+    to.name("Condition", "Something that is wrong with the daemon, or with what it looks after.");
+    to.add("name", condition.name, {"For programs, such as disk_failing."});
+    to.add_optional("subject", condition.subject, {"An overlay, or overlay/service."});
+    to.add("severity", condition.severity, {.one_of = {"warning", "error"}});
+    to.add("text", condition.text);
+    to.add("cure", condition.cure);
+    to.add("since_ms", condition.since_ms, {"Since 1970."});
+}
+
+namespace {
+
+void handle_health(Service&, const CallPointer& call) {
+    call->reply(encode(Health()));
+}
+
+/// Everybody may ask, so it names conditions without their subjects.
+void handle_ready(Service& service, const CallPointer& call) {
+    const control::InfoView info = service.control().info();
+    const std::vector<std::string> strict = call->query_values("without");
+    Readiness readiness;
+    bool is_refused = false;
+    for (const control::Condition& condition : info.conditions) {
+        is_refused |= std::ranges::find(strict, condition.name) != strict.end();
+        if (std::ranges::find(readiness.conditions, condition.name) != readiness.conditions.end()) {
+            continue;
+        }
+        readiness.conditions.push_back(condition.name);
+    }
+    if (info.is_ready && !is_refused) return call->reply(encode(readiness));
+    const std::string why = readiness.conditions.empty()
+                                ? ""
+                                : fmt::format(": {}", fmt::join(readiness.conditions, ", "));
+    call->refuse(Refusal{Refusal::Code::unavailable, "the daemon is not ready" + why,
+                         "ask again in a second; 'grapevine info' explains conditions", ""});
+}
+
+void handle_info(Service& service, const CallPointer& call) {
+    call->reply(encode(service.control().info()));
+}
+
+Outcome<void> take_condition_report(Service& service, const Call& call) {
+    constexpr std::size_t kMax = control::kConditionTextBytesMax;
+    ConditionReport report = GV_TRY(decode<ConditionReport>(call.request.body));
+    GV_TRY_VOID(check_size("reporter", report.reporter.size(), kMax));
+    const std::string& overlay = call.path_value("overlay");
+    std::vector<control::Condition> conditions;
+    for (control::Condition& condition : report.conditions) {
+        GV_TRY_VOID(check_size("conditions.subject", condition.subject.size(), kMax));
+        GV_TRY_VOID(check_size("conditions.text", condition.text.size(), kMax));
+        GV_TRY_VOID(check_size("conditions.cure", condition.cure.size(), kMax));
+        condition.subject = fmt::format("{}/{}", overlay, condition.subject);
+        condition.severity = condition.name.ends_with("_failing") ? "error" : "warning";
+        conditions.push_back(std::move(condition));
+    }
+    return service.control().report_conditions(overlay, report.reporter, std::move(conditions));
+}
+
+void handle_condition_report(Service& service, const CallPointer& call) {
+    const auto taken = take_condition_report(service, *call);
+    if (!taken) return call->refuse(taken.error());
+    call->reply({});
+}
+
+void handle_metrics(Service& service, const CallPointer& call) {
+    service.control().metrics(answer(call, [](const Call& asked, std::string& text) {
+        Response response;
+        response.headers.emplace_back("content-type", "text/plain; version=0.0.4; charset=utf-8");
+        response.headers.emplace_back("cache-control", "no-store");
+        response.body = std::move(text);
+        asked.exchange->reply(std::move(response));
+    }));
+}
+
+void handle_openapi(Service&, const CallPointer& call) {
+    call->reply(openapi_document());
+}
+
+}  // namespace
+
+Routes daemon_routes() {
+    return {
+        Route("GET /v1/health", "getHealth", Access::open, handle_health)
+            .about("Is the daemon alive?", "Answers 200 while the daemon runs.")
+            .answers<Health>(),
+        Route("GET /v1/ready", "getReadiness", Access::open, handle_ready)
+            .about("Is the daemon ready?",
+                   "Answers 200 when all overlays of the configuration run, otherwise 503.")
+            .keys("without", "Not ready either while this condition holds. May be repeated.")
+            .answers<Readiness>()
+            .fails_with({ProblemKind::unavailable}),
+        Route("GET /v1/info", "getInfo", handle_info)
+            .about("Show the daemon", "Its version, name, memory, files and age.")
+            .on(Reach::any_overlay)
+            .answers<control::InfoView>()
+            .fails_with({ProblemKind::unavailable}),
+        Route("PUT /v1/overlays/{overlay}/conditions", "reportConditions", Access::publish,
+              handle_condition_report)
+            .about("Report the conditions of a renderer",
+                   "Replaces those of the same reporter. They end after 30 seconds unless they "
+                   "are reported again.")
+            .takes<ConditionReport>(),
+        Route("GET /metrics", "getMetrics", Access::metrics, handle_metrics)
+            .about("Metrics for Prometheus",
+                   "All counters and gauges, in the text format of Prometheus. Requests over "
+                   "loopback need no token, unless the configuration requires one.")
+            .on(Reach::all_overlays)
+            .answers_as("text/plain; version=0.0.4; charset=utf-8", metrics_schema)
+            .fails_with({ProblemKind::unavailable}),
+        Route("GET /v1/openapi.json", "getOpenApi", Access::open, handle_openapi)
+            .about("This document", "The OpenAPI 3.1 document of this API.")
+            .answers_as("application/json", document_schema),
+    };
+}
+
+}  // namespace grapevine::api

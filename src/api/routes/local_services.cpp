@@ -1,0 +1,339 @@
+#include <fmt/core.h>
+
+#include "api/asking.hpp"
+#include "api/json/decode.hpp"
+#include "api/json/encode.hpp"
+#include "api/routes.hpp"
+#include "api/streams/hold_stream.hpp"
+#include "base/query_names.hpp"
+
+// Services of this host: registration, checks, maintenance.
+namespace grapevine::api {
+
+using control::OwnService;
+using control::ServiceCheck;
+using control::ServiceSpec;
+
+// -- Bodies --
+
+void add_fields(BodyFields& from, ServiceCheck& check) {
+    from.name("ServiceCheck");
+    from.add("type", check.type, {.one_of = control::kCheckTypes, .example = R"("http")"});
+    from.add_optional("name", check.name, {"Unique in the service. Default: the type."});
+    from.add_optional("target", check.target,
+                      {"http: a path or URL. tcp: a port, or an address with a port; default: the "
+                       "port of the service."});
+    from.add_optional("method", check.method, {.about = "http.", .default_json = R"("GET")"});
+    from.add_optional("headers", check.headers, {.about = "http.", .max = kServiceTagsMax});
+    from.add_optional("insecure", check.is_certificate_ignored, {"https: accept any certificate."});
+    from.add_optional("command", check.command,
+                      {.about = "script: the program and its arguments. Only in files of the host.",
+                       .max = kServiceTagsMax});
+    from.add_optional("interval_ms", check.interval_ms, {.default_json = "2000"});
+    from.add_optional("timeout_ms", check.timeout_ms,
+                      {.about = "At most the interval.", .default_json = "1000"});
+    from.add_optional(
+        "ttl_ms", check.ttl_ms,
+        {.about = "ttl: the longest time between two reports.", .default_json = "30000"});
+    from.add_optional("rise", check.rise,
+                      {.about = "Good results in a row until it passes.", .default_json = "2"});
+    from.add_optional("fall", check.fall,
+                      {.about = "Bad results in a row until it is critical.", .default_json = "3"});
+    from.add_optional("remove_after_ms", check.remove_after_ms,
+                      {.about = "Deregister the instance when the check has been critical for this "
+                                "time. 0: never.",
+                       .default_json = "0"});
+}
+
+void add_fields(BodyFields& from, ServiceSpec& spec) {
+    from.name("ServiceSpec");
+    from.add_optional("id", spec.id, {"Unique on the host. Default: the id in the path."});
+    from.add_optional("name", spec.name,
+                      {"The same for all instances, such as web. Default: the id."});
+    from.add_optional("address", spec.address, {"Default: that of the host."});
+    from.add_optional("port", spec.port);
+    from.add_optional("tags", spec.tags, {.max = kServiceTagsMax});
+    from.add_optional("metadata", spec.metadata, {.max = kServiceTagsMax});
+    from.add_optional("weight", spec.weight,
+                      {.about = "Of its share of requests.", .default_json = "1"});
+    from.add_objects(
+        "checks", spec.checks,
+        {.about = "None: it passes as long as its host is there.", .max = kServiceChecksMax});
+}
+
+namespace {
+
+struct ReportBody {
+    std::string check;
+    std::string status = "passing";
+    std::string output;
+};
+void add_fields(BodyFields& from, ReportBody& body) {
+    from.name("ServiceReport");
+    from.add_optional("check", body.check,
+                      {"The name of a check of type ttl. Default: the first."});
+    from.add_optional(
+        "status", body.status,
+        {.one_of = {"passing", "warning", "critical"}, .default_json = R"("passing")"});
+    from.add_optional("output", body.output, {"An explanation for people."});
+}
+
+struct MaintenanceBody {
+    control::Maintenance wanted;
+};
+void add_fields(BodyFields& from, MaintenanceBody& body) {
+    from.name("MaintenanceBody");
+    from.add_optional("reason", body.wanted.reason);
+    from.add_optional("drain_ms", body.wanted.drain_ms,
+                      {.about = "After this time connected applications are asked to end.",
+                       .max = 24 * 3600 * 1000,
+                       .default_json = "0"});
+}
+
+}  // namespace
+
+// -- Answers --
+
+void add_fields(AnswerFields& to, const ServiceCheck& check) {
+    to.name("ServiceCheckView");
+    to.add("type", check.type, {.one_of = control::kCheckTypes});
+    to.add("name", check.name);
+    to.add_optional("target", check.target);
+    to.add_optional("method", check.method);
+    to.add_optional("headers", check.headers);
+    to.add_optional("insecure", check.is_certificate_ignored);
+    to.add_optional("command", check.command);
+    to.add("interval_ms", check.interval_ms);
+    to.add("timeout_ms", check.timeout_ms);
+    to.add("ttl_ms", check.ttl_ms);
+    to.add("rise", check.rise);
+    to.add("fall", check.fall);
+    to.add_if(check.remove_after_ms != 0, "remove_after_ms", check.remove_after_ms);
+}
+
+void add_fields(AnswerFields& to, const ServiceSpec& spec) {
+    to.name("ServiceDefinition");
+    to.add("id", spec.id);
+    to.add("name", spec.name);
+    to.add("address", spec.address, {"Empty: that of the host."});
+    to.add("port", spec.port);
+    to.add("tags", spec.tags);
+    to.add("metadata", spec.metadata);
+    to.add("weight", spec.weight);
+    to.add("checks", spec.checks);
+}
+
+void add_fields(AnswerFields& to, const control::CheckChange& change) {
+    to.name("CheckChange");
+    to.add("status", change.status);
+    to.add("output", change.output);
+    to.add("age_ms", change.age_ms);
+}
+
+void add_fields(AnswerFields& to, const control::CheckView& view) {
+    to.name("CheckState");
+    to.add("check", view.check);
+    to.add("status", view.status, {.one_of = {"passing", "warning", "critical", "starting"}});
+    to.add("output", view.output, {"Of the last run."});
+    to.add_optional("age_ms", view.age_ms, {"Of the last result. Absent: there is none."});
+    to.add("history", view.history, {"Changes of its status, the newest first."});
+}
+
+void add_fields(AnswerFields& to, const OwnService& service) {
+    to.name("LocalService", "An instance on the host of this daemon, with its checks.");
+    to.add("service", service.spec);
+    to.add("status", service.status, {.one_of = control::kServiceStatuses});
+    to.add("origin", service.origin, {.one_of = {"api", "file"}});
+    to.add_optional("maintenance", service.maintenance, {"Why an operator has taken it out."});
+    to.add("checks", service.checks);
+}
+
+void add_fields(AnswerFields& to, const std::vector<OwnService>& services) {
+    to.name("LocalServiceList");
+    to.add("services", services);
+}
+
+namespace {
+
+/// The data of the events of a held connection.
+boost::json::object held_schema(Schemas& /*schemas*/) {
+    return {{"type", "object"}};
+}
+
+void handle_put_service(Service& service, const CallPointer& call) {
+    auto spec = decode<ServiceSpec>(call->request.body);
+    if (!spec) return call->refuse(spec.error());
+    const std::string& id = call->path_value("service");
+    if (spec->id.empty()) spec->id = id;
+    if (spec->name.empty()) spec->name = id;
+    if (spec->id != id) {
+        return call->refuse(Refusal{Refusal::Code::invalid,
+                                    fmt::format("the path names \"{}\"", id),
+                                    "leave the id out of the body", "id"});
+    }
+    const auto services = services_of(service, *call);
+    if (services) services->put(*std::move(spec), registrar_of(*call), answer(call));
+}
+
+void handle_erase_service(Service& service, const CallPointer& call) {
+    const auto services = services_of(service, *call);
+    if (services) services->erase(call->path_value("service"), answer(call));
+}
+
+void handle_list_own(Service& service, const CallPointer& call) {
+    const auto services = services_of(service, *call);
+    if (services) call->reply(encode(services->list_own()));
+}
+
+/// A request to another host about its service. Ends itself with the answer.
+struct RemoteLook {
+    CallPointer call;
+    std::string answer;
+    std::shared_ptr<void> query;
+
+    void take(const Outcome<control::QueryItem>& item) {
+        if (!item) return call->refuse(item.error());
+        if (const auto* const one = std::get_if<control::QueryAnswer>(&*item)) {
+            answer = as_text(one->payload);
+            return;
+        }
+        if (!answer.empty()) return call->reply(answer);
+        call->refuse(Refusal{Refusal::Code::not_found,
+                             "this host has no such service, or is silent",
+                             "'grapevine service show NAME' lists hosts and ids", "host"});
+    }
+};
+
+void handle_show_own(Service& service, const CallPointer& call) {
+    const auto services = services_of(service, *call);
+    if (!services) return;
+    const std::string& id = call->path_value("service");
+    const auto host = call->query_value("host");
+    if (!host) return answer(call)(services->find_own(id));
+    const ByteView payload = as_bytes(id);
+    control::AskQuery ask{
+        std::string(kServiceQuery), Bytes(payload.begin(), payload.end()), {"name=" + *host}};
+    const auto look = std::make_shared<RemoteLook>(RemoteLook{call, {}, {}});
+    look->query = service.control().query(
+        call->path_value("overlay"), std::move(ask),
+        [look](const Outcome<control::QueryItem>& item) {
+            const bool is_end = !item || std::holds_alternative<control::QueryEnd>(*item);
+            look->take(item);
+            if (is_end) look->query.reset();
+        });
+}
+
+void handle_check(Service& service, const CallPointer& call) {
+    const auto services = services_of(service, *call);
+    if (services) services->check_now(call->path_value("service"), answer(call));
+}
+
+void handle_report(Service& service, const CallPointer& call) {
+    const std::string& text = call->request.body;
+    const auto body = text.empty() ? ReportBody() : decode<ReportBody>(text);
+    if (!body) return call->refuse(body.error());
+    const auto services = services_of(service, *call);
+    if (!services) return;
+    answer(call)(
+        services->report(call->path_value("service"), body->check, body->status, body->output));
+}
+
+void handle_hold(Service& service, const CallPointer& call) {
+    const auto services = services_of(service, *call);
+    if (!services) return;
+    const std::string& id = call->path_value("service");
+    if (const auto known = services->find_own(id); !known) return call->refuse(known.error());
+    if (const auto room = service.check_room_for_stream(); !room) return call->refuse(room.error());
+    const auto stream = std::make_shared<HoldStream>(call->path_value("overlay"),
+                                                     call->caller.token_id(), call->start_events());
+    service.add_stream(call->now, stream);
+    stream->start([&](control::Services::TellHolder tell) {
+        return services->hold(id, std::move(tell)).value_or(nullptr);
+    });
+}
+
+void maintain(Service& service, const CallPointer& call, const std::string& id, bool is_on) {
+    std::optional<control::Maintenance> wanted;
+    if (is_on) {
+        const std::string& text = call->request.body;
+        auto body = text.empty() ? MaintenanceBody() : decode<MaintenanceBody>(text);
+        if (!body) return call->refuse(body.error());
+        wanted = std::move(body->wanted);
+    }
+    const auto services = services_of(service, *call);
+    if (services) services->maintain(id, std::move(wanted), answer(call));
+}
+void handle_maintain(Service& service, const CallPointer& call) {
+    maintain(service, call, call->path_value("service"), true);
+}
+void handle_end_maintenance(Service& service, const CallPointer& call) {
+    maintain(service, call, call->path_value("service"), false);
+}
+void handle_maintain_host(Service& service, const CallPointer& call) {
+    maintain(service, call, "", true);
+}
+void handle_end_host_maintenance(Service& service, const CallPointer& call) {
+    maintain(service, call, "", false);
+}
+
+}  // namespace
+
+Routes local_service_routes() {
+    return {
+        Route("PUT /v1/overlays/{overlay}/services/{service}", "putService", Access::publish,
+              handle_put_service)
+            .about("Register an instance on this host",
+                   "Adds it, or replaces the one with this id. To repeat it is harmless. Answers "
+                   "when all members are about to know it.")
+            .takes<ServiceSpec>()
+            .answers<OwnService>(),
+        Route("DELETE /v1/overlays/{overlay}/services/{service}", "eraseService", Access::publish,
+              handle_erase_service)
+            .about("Deregister an instance of this host", "By its id."),
+        Route("POST /v1/overlays/{overlay}/services/{service}/check", "checkService",
+              Access::publish, handle_check)
+            .about("Run the checks of an instance of this host now", "Answers with their results.")
+            .answers<OwnService>(),
+        Route("POST /v1/overlays/{overlay}/services/{service}/report", "reportService",
+              Access::publish, handle_report)
+            .about("Report how an instance is",
+                   "For its check of type ttl. Without a body: it passes.")
+            .takes<ReportBody>(Body::optional_json)
+            .answers<OwnService>(),
+        Route("GET /v1/overlays/{overlay}/services/{service}/hold", "holdService", Access::publish,
+              handle_hold)
+            .never_ends()
+            .about("Hold a connection for an instance of this host",
+                   "For its check of type connection: it passes while a connection is open. "
+                   "Server-sent events: held, drain (end when you have finished) and ended "
+                   "(connect again).")
+            .answers_as("text/event-stream", held_schema),
+        Route("PUT /v1/overlays/{overlay}/services/{service}/maintenance", "maintainService",
+              Access::publish, handle_maintain)
+            .about("Take an instance of this host out of all lists",
+                   "Its checks go on. Applications that hold a connection are asked to end after "
+                   "drain_ms.")
+            .takes<MaintenanceBody>(Body::optional_json),
+        Route("DELETE /v1/overlays/{overlay}/services/{service}/maintenance",
+              "endServiceMaintenance", Access::publish, handle_end_maintenance)
+            .about("Put an instance back into the lists", ""),
+        Route("PUT /v1/overlays/{overlay}/maintenance", "maintainHost", Access::admin,
+              handle_maintain_host)
+            .about("Take all instances of this host out of all lists", "As for one.")
+            .takes<MaintenanceBody>(Body::optional_json),
+        Route("DELETE /v1/overlays/{overlay}/maintenance", "endHostMaintenance", Access::admin,
+              handle_end_host_maintenance)
+            .about("Put the instances of this host back into the lists",
+                   "But those that were taken out by themselves."),
+        Route("GET /v1/overlays/{overlay}/local-services", "listLocalServices", handle_list_own)
+            .about("List the services of this host", "With their checks and their last results.")
+            .answers<std::vector<OwnService>>(),
+        Route("GET /v1/overlays/{overlay}/local-services/{service}", "getLocalService",
+              handle_show_own)
+            .about("Show a service of this host", "By its id, with its checks and their results.")
+            .key("host", "Ask the member with this name about its service instead.")
+            .answers<OwnService>(),
+    };
+}
+
+}  // namespace grapevine::api

@@ -1,0 +1,344 @@
+#include <cmath>
+#include <fmt/core.h>
+#include <utility>
+
+#include "api/asking.hpp"
+#include "api/json/body_fields.hpp"
+#include "api/json/decode.hpp"
+#include "api/json/encode.hpp"
+#include "api/limits.hpp"
+#include "api/routes.hpp"
+#include "api/service.hpp"
+#include "api/text.hpp"
+#include "base/limits.hpp"
+#include "base/size.hpp"
+
+// The map that all members of an overlay share.
+namespace grapevine::api {
+namespace {
+
+/// A year. A key that must live longer gets no lifetime and never expires.
+constexpr std::uint64_t kStateLifetimeMaxMs = std::uint64_t{366} * 24 * 3600 * 1000;
+
+/// The requested change of one key.
+struct StateChange {
+    struct Value {
+        std::string bytes;
+        std::optional<std::uint64_t> lifetime_ms;
+    };
+    struct Add {
+        std::int64_t change = 0;
+    };
+    struct Elements {
+        std::vector<std::string> added;
+        std::vector<std::string> removed;
+    };
+    std::variant<Value, Add, Elements> what;
+};
+
+constexpr std::uint64_t kStepMax = std::uint64_t{1} << 52U;
+
+/// The body of a PUT. Only one of the changes is allowed; `has_` says which are there.
+struct ChangeFields {
+    Bytes value;
+    bool has_value = false;
+    std::optional<std::uint64_t> ttl_ms;
+    std::optional<std::uint64_t> add;
+    std::optional<std::uint64_t> subtract;
+    std::optional<std::vector<std::string>> added;
+    std::optional<std::vector<std::string>> removed;
+};
+void add_fields(BodyFields& from, ChangeFields& body) {
+    from.name("StateChange",
+              "One of value, value_base64, add, subtract, and the two lists of elements.");
+    body.has_value = from.add_optional_bytes(
+        "value", body.value, {.about = "At most 64 KiB.", .max = kStateValueBytesMax});
+    from.add_optional("ttl_ms", body.ttl_ms, {.min = 1, .max = kStateLifetimeMaxMs});
+    from.add_optional("add", body.add, {.max = kStepMax});
+    from.add_optional("subtract", body.subtract, {.max = kStepMax});
+    from.add_optional("elements_add", body.added, {.max = kStateElementsMax});
+    from.add_optional("elements_remove", body.removed, {.max = kStateElementsMax});
+}
+
+/// An entry of a dump.
+struct LoadedEntry {
+    std::string key;
+    Bytes value;
+    bool has_value = false;
+    std::optional<std::uint64_t> expires_at_ms;
+    std::optional<double> count;
+    std::optional<std::vector<std::string>> elements;
+};
+void add_fields(BodyFields& from, LoadedEntry& entry) {
+    constexpr double kTimeMaxMs = (std::uint64_t{1} << 48U) - 1;  // What a cell can hold.
+    from.name("StateLoadEntry", "One of value, value_base64, count and elements.");
+    from.add("key", entry.key, {.example = R"("color")"});
+    entry.has_value = from.add_optional_bytes(
+        "value", entry.value, {.about = "At most 64 KiB.", .max = kStateValueBytesMax});
+    from.add_optional("expires_at_ms", entry.expires_at_ms,
+                      {.about = "Since 1970. A value whose end has passed is left out.",
+                       .min = 1,
+                       .max = kTimeMaxMs});
+    from.add_optional("count", entry.count,
+                      {.about = "The counter is set to this whole number.",
+                       .min = -double{kStepMax},
+                       .max = kStepMax});
+    from.add_optional("elements", entry.elements,
+                      {.about = "They are added to the set.", .max = kStateElementsMax});
+}
+
+struct LoadBody {
+    control::Labels values;
+    std::vector<LoadedEntry> entries;
+    bool is_dry_run = false;
+};
+void add_fields(BodyFields& from, LoadBody& body) {
+    from.name("StateLoad", "Either values or entries.");
+    from.add_optional("values", body.values, {.min = 1, .max = kStateSpreadCellsMax});
+    from.add_objects("entries", body.entries, {.min = 1, .max = kStateSpreadCellsMax});
+    from.add_optional("dry_run", body.is_dry_run,
+                      {.about = "Only check keys, types and elements."});
+}
+
+Outcome<control::StateEntryView> view_of_loaded(LoadedEntry entry) {
+    const std::string field = "entries." + entry.key;
+    const int kinds =
+        int{entry.has_value} + int{entry.count.has_value()} + int{entry.elements.has_value()};
+    if (kinds != 1 || (entry.expires_at_ms && !entry.has_value)) {
+        return invalid(
+            field, kinds == 1 ? "only values have an end" : "is not of one type",
+            "give one of value (with expires_at_ms if wanted), value_base64, count and elements");
+    }
+    if (entry.count && std::trunc(*entry.count) != *entry.count) {
+        return invalid(field, "the count has a fraction", "give a whole number");
+    }
+    control::StateEntryView view;
+    view.key = std::move(entry.key);
+    view.type = entry.has_value ? "value" : entry.count ? "counter" : "set";
+    view.value = as_text(entry.value);
+    view.expires_at_ms = static_cast<std::int64_t>(entry.expires_at_ms.value_or(0));
+    view.count = static_cast<std::int64_t>(entry.count.value_or(0));
+    if (entry.elements) view.elements = *std::move(entry.elements);
+    return view;
+}
+
+}  // namespace
+
+Outcome<StateChange> decode_state_change(std::string_view json) {
+    ChangeFields body = GV_TRY(decode<ChangeFields>(json));
+    const bool is_set = body.added || body.removed;
+    const int kinds = int{body.has_value} + int{body.add.has_value()} +
+                      int{body.subtract.has_value()} + int{is_set};
+    if (kinds != 1 || (body.ttl_ms && !body.has_value)) {
+        return invalid(
+            "value", kinds == 1 ? "only values have a lifetime" : "is not one change",
+            "give one of value (with ttl_ms if wanted), value_base64, add, subtract, and "
+            "elements_add with elements_remove");
+    }
+    using Texts = std::vector<std::string>;
+    if (is_set) {
+        return StateChange{StateChange::Elements{std::move(body.added).value_or(Texts()),
+                                                 std::move(body.removed).value_or(Texts())}};
+    }
+    if (body.has_value) {
+        return StateChange{StateChange::Value{std::string(as_text(body.value)), body.ttl_ms}};
+    }
+    const auto step = static_cast<std::int64_t>(body.add ? *body.add : *body.subtract);
+    return StateChange{StateChange::Add{body.add ? step : -step}};
+}
+
+Outcome<control::LoadState> decode_state_load(std::string_view json) {
+    LoadBody body = GV_TRY(decode<LoadBody>(json));
+    if (body.values.empty() == body.entries.empty()) {
+        return invalid(
+            "values",
+            body.values.empty() ? "is missing or empty" : "does not go together with entries",
+            "give either {\"values\": {\"key\": \"value\"}} or entries");
+    }
+    control::LoadState load{{}, body.is_dry_run};
+    for (auto& [key, value] : body.values) {
+        GV_TRY_VOID(check_size("values." + key, value.size(), kStateValueBytesMax));
+        control::StateEntryView& entry = load.entries.emplace_back();
+        entry.key = std::move(key);
+        entry.type = "value";
+        entry.value = std::move(value);
+    }
+    for (LoadedEntry& entry : body.entries)
+        load.entries.push_back(GV_TRY(view_of_loaded(std::move(entry))));
+    return load;
+}
+
+void add_fields(AnswerFields& to, const control::StateEntryView& entry) {
+    const bool is_value = entry.type == "value";
+    const bool is_set = entry.type == "set";
+    to.name("StateEntry", "One key of the shared map, as this daemon has it.");
+    to.add("key", entry.key);
+    to.add("type", entry.type, {.one_of = {"value", "counter", "set"}});
+    to.add("version", entry.version, {"Two versions are equal or not. They have no order."});
+    to.add_bytes_if(is_value, "value", entry.value);
+    to.add_if(is_value, "writer", entry.writer, {"The id of the member that wrote the value."});
+    to.add_if(is_value && entry.expires_at_ms != 0, "expires_at_ms", entry.expires_at_ms,
+              {"Since 1970. Absent: the value does not expire."});
+    to.add_if(entry.type == "counter", "count", entry.count);
+    to.add_if(is_set, "elements", entry.elements, {"Sorted; at most 1024 of them."});
+    to.add_if(is_set, "element_count", entry.element_count);
+}
+
+void add_fields(AnswerFields& to, const control::StatePage& page) {
+    const auto next = page.next.empty() ? std::nullopt : std::optional(page.next);
+    to.name("StatePage");
+    to.add("entries", page.entries);
+    to.add("next", next, {"The `after` of the next request. Null: this is the last page."});
+}
+
+namespace {
+
+constexpr std::size_t kLimitDefault = 100;
+constexpr std::string_view kReserved = ".grapevine/";
+
+void reply_entry(const Call& call, const control::StateEntryView& entry) {
+    call.reply(encode(entry), {{"etag", fmt::format("\"{}\"", entry.version)}});
+}
+
+/// What the daemon itself keeps in the map has commands of its own.
+Outcome<void> check_key(const std::string& key) {
+    if (!key.starts_with(kReserved)) return {};
+    return std::unexpected(
+        Refusal{Refusal::Code::invalid,
+                fmt::format("keys that begin with \"{}\" are the daemon's own", kReserved),
+                "choose another key", "key"});
+}
+
+/// What a PUT of `key` changes, from the body and the query.
+Outcome<StateChange> read_change(const Call& call) {
+    GV_TRY_VOID(check_key(call.path_value("key")));
+    const bool is_json = call.body_type() == "application/json";
+    if (is_json && call.query_value("ttl_ms")) {
+        return std::unexpected(Refusal{Refusal::Code::invalid,
+                                       "a JSON body cannot be combined with this parameter",
+                                       "put \"ttl_ms\" into the JSON", "ttl_ms"});
+    }
+    if (!is_json) {
+        return StateChange{
+            StateChange::Value{call.request.body, GV_TRY(call.query_number("ttl_ms"))}};
+    }
+    StateChange change = GV_TRY(decode_state_change(call.request.body));
+    if (call.query_value("version") && !std::holds_alternative<StateChange::Value>(change.what)) {
+        return std::unexpected(
+            Refusal{Refusal::Code::invalid, "only values are written against a version",
+                    "counters and sets merge: leave \"version\" out", "version"});
+    }
+    return change;
+}
+
+void handle_get_state(Service& service, const CallPointer& call) {
+    ask(
+        service, call,
+        [key = call->path_value("key"), after = call->query_value("elements_after").value_or("")](
+            control::NativeOverlay& overlay) { return overlay.state(key, after); },
+        reply_entry);
+}
+
+void handle_list_state(Service& service, const CallPointer& call) {
+    const auto limit = call->query_number("limit");
+    if (!limit) return call->refuse(limit.error());
+    ask(service, call,
+        [list = control::ListState{call->query_value("prefix").value_or(""),
+                                   call->query_value("after").value_or(""),
+                                   to_size(limit->value_or(kLimitDefault))}](
+            control::NativeOverlay& overlay, control::Reply<control::StatePage> reply) {
+            overlay.list_state(list, std::move(reply));
+        });
+}
+
+void handle_load_state(Service& service, const CallPointer& call) {
+    auto load = decode_state_load(call->request.body);
+    if (!load) return call->refuse(load.error());
+    for (const control::StateEntryView& entry : load->entries) {
+        if (const auto checked = check_key(entry.key); !checked)
+            return call->refuse(checked.error());
+    }
+    ask(service, call,
+        [wanted = *std::move(load)](control::NativeOverlay& overlay,
+                                    control::Reply<void> reply) mutable {
+            overlay.load_state(std::move(wanted), std::move(reply));
+        });
+}
+
+void handle_put_state(Service& service, const CallPointer& call) {
+    auto change = read_change(*call);
+    if (!change) return call->refuse(change.error());
+    const std::string& key = call->path_value("key");
+    const auto put = [&](auto question) { ask(service, call, std::move(question), reply_entry); };
+    if (const auto* value = std::get_if<StateChange::Value>(&change->what)) {
+        const control::PutState wanted{key, value->bytes, value->lifetime_ms,
+                                       call->query_value("version")};
+        return put([wanted](control::NativeOverlay& map) { return map.put_state(wanted); });
+    }
+    if (const auto* add = std::get_if<StateChange::Add>(&change->what)) {
+        return put([key, by = add->change](control::NativeOverlay& map) {
+            return map.count_state(key, by);
+        });
+    }
+    auto& elements = std::get<StateChange::Elements>(change->what);
+    put([wanted =
+             control::ChangeStateSet{key, std::move(elements.added), std::move(elements.removed)}](
+            control::NativeOverlay& map, control::Reply<control::StateEntryView> reply) mutable {
+        map.change_state_set(std::move(wanted), std::move(reply));
+    });
+}
+
+void handle_erase_state(Service& service, const CallPointer& call) {
+    const std::string& key = call->path_value("key");
+    if (const auto checked = check_key(key); !checked) return call->refuse(checked.error());
+    ask(service, call,
+        [key, expected = call->query_value("version")](control::NativeOverlay& overlay) {
+            return overlay.erase_state(key, expected);
+        });
+}
+
+}  // namespace
+
+Routes state_routes() {
+    constexpr std::string_view kVersion =
+        "The version that the key must have, or nothing (`?version=`) if it must not exist. This "
+        "daemon compares it with what it has. It does not see a write on another member that has "
+        "not arrived yet; of the two the later one wins.";
+    return {
+        Route("GET /v1/overlays/{overlay}/state", "listState", handle_list_state)
+            .about("List the shared map",
+                   "By key. This daemon lists what it has; changes reach all members within "
+                   "moments.")
+            .key("prefix", "Only keys that begin with this.")
+            .key("after", "Only keys after this one: `next` of the previous page.")
+            .number("limit", 1, kPageItemsMax, "Maximum length of the page; 100 when not given.")
+            .answers<control::StatePage>(),
+        Route("POST /v1/overlays/{overlay}/state", "loadState", Access::publish, handle_load_state)
+            .about("Write many values of the shared map",
+                   "At most 1024 texts, or entries of any type. All are checked before the first "
+                   "is written. Readers can see some before the others.")
+            .takes<LoadBody>(),
+        Route("GET /v1/overlays/{overlay}/state/{key}", "getState", handle_get_state)
+            .about("Show one key of the shared map",
+                   "A value, a counter or a set. Write a slash in the key as %2F.")
+            .key("elements_after", "Of a set, list the elements after this one.")
+            .answers<control::StateEntryView>(),
+        Route("PUT /v1/overlays/{overlay}/state/{key}", "putState", Access::publish,
+              handle_put_state)
+            .about("Write one key of the shared map",
+                   "JSON sets a value, adds to a counter, or adds and removes elements of a set. "
+                   "Any other body is the value itself, at most 64 KiB.")
+            .number("ttl_ms", 1, kStateLifetimeMaxMs,
+                    "All members delete the key after this time. For a body that is the value.")
+            .key("version", kVersion)
+            .takes<ChangeFields>(Body::value)
+            .answers<control::StateEntryView>(),
+        Route("DELETE /v1/overlays/{overlay}/state/{key}", "eraseState", Access::publish,
+              handle_erase_state)
+            .about("Delete one key of the shared map",
+                   "On all members. A member that was away does not bring it back.")
+            .key("version", kVersion),
+    };
+}
+
+}  // namespace grapevine::api

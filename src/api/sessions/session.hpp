@@ -1,0 +1,78 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "api/http.hpp"
+#include "api/streams/outlet.hpp"
+#include "api/streams/stream.hpp"
+
+namespace grapevine::api {
+
+/// One thing that a session carries: a subscription, a lookup, a registration or a query handler.
+class SessionPart {
+public:
+    virtual ~SessionPart() = default;
+    /// About `bytes_max` bytes of waiting items, formatted by `session_item`; may be empty.
+    [[nodiscard]] virtual std::string read(std::size_t /*bytes_max*/) { return {}; }
+    /// Called once in each `kHeartbeatPeriod`.
+    virtual void advance() {}
+    /// The id of the instance that it holds; or empty.
+    [[nodiscard]] virtual std::string_view held_instance() const { return {}; }
+};
+
+/// One line of JSON as a server-sent event.
+[[nodiscard]] std::string session_item(std::string_view json);
+
+/// The one stream of an application (docs/reference/sessions.md). Requests add and remove its
+/// parts while it stays open, because to open it again would look like a crash of the application.
+/// All parts end with the connection.
+///
+/// Bounds: `kSessionPartsMax`. Parts are read in turns while the outlet has room. The session ends
+/// if more than `kSocketUnsentBytesMax` wait when `send` is called.
+class Session final : public Stream {
+public:
+    Session(control::Control& control, std::shared_ptr<control::Log> log, std::string overlay,
+            std::string token_id, std::shared_ptr<StreamSink> sink);
+
+    /// Once, after construction.
+    void start();
+
+    [[nodiscard]] bool is_open() const { return !is_closed_ && !is_ended_; }
+    [[nodiscard]] const std::shared_ptr<control::Log>& log() const { return log_; }
+    [[nodiscard]] bool holds(std::string_view instance) const;
+
+    /// Refuses a new name at the limit.
+    [[nodiscard]] Outcome<void> check_room(const std::string& name) const;
+    /// A part with the same name ends after the new one has begun.
+    void put(const std::string& name, std::shared_ptr<SessionPart> part);
+    /// Null if there is no such part.
+    std::shared_ptr<SessionPart> take_out(const std::string& name);
+
+    /// Sends an item that cannot be read later.
+    void send(std::string_view json);
+    /// A function that makes the session read its parts. It may outlive the session.
+    [[nodiscard]] std::function<void()> waker();
+
+    void advance() override;
+    void end(std::string_view reason) override;
+
+private:
+    void pump() override;
+    void read_parts();
+
+    control::Control& control_;
+    std::shared_ptr<control::Log> log_;
+    Outlet<StreamSink> outlet_;
+    std::shared_ptr<void> append_handle_;
+    std::map<std::string, std::shared_ptr<SessionPart>> parts_;
+    std::string last_read_;  ///< The name of the part that had the last turn.
+    bool is_pumping_ = false;
+    bool is_ended_ = false;
+};
+
+}  // namespace grapevine::api

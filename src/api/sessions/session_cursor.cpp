@@ -1,0 +1,82 @@
+#include "api/sessions/session_cursor.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <optional>
+#include <vector>
+
+#include "api/json/decode.hpp"
+#include "api/limits.hpp"
+
+namespace grapevine::api {
+namespace {
+
+std::optional<control::EventId> parse_stream_entry(std::string_view entry) {
+    const std::size_t colon = entry.find(':');
+    const std::size_t dash = entry.rfind('-');
+    if (colon == entry.npos || dash > colon) return std::nullopt;
+    const std::string_view channel = entry.substr(dash + 1, colon - dash - 1);
+    std::string text = fmt::format("{}-{}", entry.substr(0, dash), entry.substr(colon + 1));
+    if (channel != "0") text += fmt::format("-{}", channel);
+    const auto id = control::parse_event_id(text, "cursor");
+    return id ? std::optional(*id) : std::nullopt;
+}
+
+}  // namespace
+
+Outcome<SessionCursor> SessionCursor::parse(std::string_view text) {
+    const auto refusal = invalid("cursor", "not the cursor of a subscription",
+                                 "give back a cursor as you got it, or leave it out");
+    SessionCursor cursor;
+    std::optional<Cursor> position;
+    for (const std::string_view entry : split_list(text)) {
+        if (entry.starts_with("at:")) {
+            position = GV_TRY(parse_cursor(entry.substr(3), "cursor"));
+        } else if (const auto id = parse_stream_entry(entry)) {
+            cursor.pass(*id);
+        } else {
+            return refusal;
+        }
+    }
+    if (!position) return refusal;
+    cursor.at = *position;
+    return cursor;
+}
+
+std::uint64_t SessionCursor::pass(const control::EventId& id) {
+    // In a gossiperl overlay sequences count what one daemon has seen, and name no event.
+    if (id.epoch == 0) return 0;
+    Passed& passed = streams_[{id.epoch, id.publisher, id.channel}];
+    const std::uint64_t before = passed.sequence;
+    passed = {std::max(before, id.sequence), at.offset};
+    if (streams_.size() > kCursorStreamsMax) forget_idle_streams();
+    return before;
+}
+
+/// A quarter at once, so that the cost of sorting is shared by many new streams.
+void SessionCursor::forget_idle_streams() {
+    std::vector<std::pair<std::uint64_t, StreamName>> by_age;
+    for (const auto& [name, passed] : streams_) by_age.emplace_back(passed.offset, name);
+    std::ranges::sort(by_age);
+    by_age.resize(kCursorStreamsMax / 4);
+    for (const auto& [offset, name] : by_age) streams_.erase(name);
+}
+
+std::string SessionCursor::text() const {
+    std::string all = change();
+    for (const auto& [name, passed] : streams_) {
+        const auto& [epoch, publisher, channel] = name;
+        all += fmt::format(",{}-{}-{}:{}", publisher, epoch, channel, passed.sequence);
+    }
+    return all;
+}
+
+std::string SessionCursor::change() const {
+    return "at:" + to_string(at);
+}
+
+std::string SessionCursor::change(const control::EventId& id) const {
+    return fmt::format("{},{}-{}-{}:{}", change(), id.publisher, id.epoch, id.channel, id.sequence);
+}
+
+}  // namespace grapevine::api

@@ -1,0 +1,273 @@
+#include <fmt/core.h>
+
+#include "api/asking.hpp"
+#include "api/sessions/session.hpp"
+#include "api/sessions/session_lookup.hpp"
+#include "api/sessions/session_subscription.hpp"
+
+// Sessions: one stream for all that an application follows and holds.
+namespace grapevine::api {
+
+void add_fields(BodyFields& from, SessionLookup::Wanted& wanted) {
+    from.name("LookupBody");
+    from.add("name", wanted.name, {.about = "Of the service.", .example = R"("web")"});
+    from.check(check_size("name", wanted.name.size(), kServiceTextBytesMax));
+    from.add_optional("tags", wanted.tags, {.about = "All must match.", .max = kServiceTagsMax});
+    for (const std::string& tag : wanted.tags) {
+        from.check(check_size("tags", tag.size(), kServiceTextBytesMax));
+    }
+}
+
+namespace {
+
+/// The check that has the health which the application reports.
+constexpr const char* kApplicationCheck = "application";
+/// The session repeats the report with each heartbeat. Only a stopped daemon is this late.
+constexpr std::uint64_t kApplicationTtlMs = 3'600'000;
+
+// -- Bodies and items --
+
+struct RegistrationBody {
+    control::ServiceSpec spec;
+    std::string status = "passing";
+    std::string output;
+};
+void add_fields(BodyFields& from, RegistrationBody& body) {
+    from.name("RegistrationBody", "The name is required. The id is NAME-PORT when not given.");
+    api::add_fields(from, body.spec);
+    from.add_optional("status", body.status, {.one_of = {"passing", "warning", "critical"}});
+    from.add_optional("output", body.output, {"An explanation of the status for people."});
+    if (body.output.size() > kCheckOutputBytesMax) body.output.resize(kCheckOutputBytesMax);
+}
+
+struct HandlerBody {
+    std::string name;
+};
+void add_fields(BodyFields& from, HandlerBody& body) {
+    from.name("HandlerBody");
+    from.add("name", body.name, {.about = "Of the queries to answer.", .example = R"("disk")"});
+}
+
+struct SubscriptionStart {
+    std::string cursor;
+};
+void add_fields(AnswerFields& to, const SubscriptionStart& start) {
+    to.name("SubscriptionStart");
+    to.add("cursor", start.cursor, {"The position before its first item."});
+}
+
+struct SessionNotice {
+    std::string_view type;
+    std::string_view subscription{};
+    std::string_view id{};
+    std::optional<control::QueryCall> query{};
+};
+void add_fields(AnswerFields& to, const SessionNotice& notice) {
+    to.name("SessionNotice");
+    to.add("type", notice.type, {.one_of = {"session", "query", "drain", "removed"}});
+    to.add_optional("subscription", notice.subscription, {"The name of the part."});
+    to.add_optional("id", notice.id, {"Of the session, in its first item."});
+    to.add_optional("query", notice.query);
+}
+
+boost::json::object session_item_schema(Schemas& schemas) {
+    boost::json::array kinds{schema_of_answer<SessionNotice>(schemas), stream_item_schema(schemas),
+                             position_item_schema(schemas), instances_item_schema(schemas)};
+    return schemas.add("SessionItem", {{"oneOf", std::move(kinds)}});
+}
+
+// -- Parts without items to read --
+
+struct HandlerPart final : SessionPart {
+    std::shared_ptr<void> serving;
+};
+
+struct RegistrationPart final : SessionPart {
+    std::shared_ptr<control::Services> services;
+    RegistrationBody body;
+    std::shared_ptr<void> hold;
+    bool is_removed = false;
+
+    Outcome<control::OwnService> report() const {
+        return services->report(body.spec.id, kApplicationCheck, body.status, body.output);
+    }
+    void advance() override {
+        // Refused: another registration has replaced the instance, and it is not ours any more.
+        if (!is_removed && !report()) is_removed = true;
+    }
+    std::string_view held_instance() const override {
+        return is_removed ? std::string_view() : body.spec.id;
+    }
+};
+
+// -- Handlers --
+
+void handle_open_session(Service& service, const CallPointer& call) {
+    const std::string& overlay = call->path_value("overlay");
+    auto log = service.control().log(overlay);
+    if (!log) return call->refuse(no_overlay(overlay));
+    if (const auto room = service.check_room_for_stream(); !room) return call->refuse(room.error());
+    const auto session = std::make_shared<Session>(service.control(), std::move(log), overlay,
+                                                   call->caller.token_id(), call->start_events());
+    const std::string id = service.add_session(call->now, session);
+    session->start();
+    session->send(encode(SessionNotice{.type = "session", .id = id}));
+}
+
+/// The session of the path, if it has room for the part of the path.
+Outcome<std::shared_ptr<Session>> session_with_room(const Service& service, const Call& call) {
+    auto session = GV_TRY(service.session_of(call));
+    GV_TRY_VOID(session->check_room(call.path_value("part")));
+    return session;
+}
+
+Outcome<SubscriptionStart> put_subscription(Service& service, const Call& call) {
+    auto wanted = GV_TRY(decode<SubscribeMessage>(call.request.body));
+    const auto session = GV_TRY(session_with_room(service, call));
+    wanted.id = call.path_value("part");
+    const auto part = GV_TRY(SessionSubscription::open(session->log(), std::move(wanted)));
+    SubscriptionStart start{part->cursor()};
+    session->put(call.path_value("part"), part);
+    return start;
+}
+
+Outcome<void> put_lookup(Service& service, const Call& call) {
+    auto wanted = GV_TRY(decode<SessionLookup::Wanted>(call.request.body));
+    const auto session = GV_TRY(session_with_room(service, call));
+    auto services = GV_TRY(service.control().services(session->overlay()));
+    const std::string& name = call.path_value("part");
+    session->put(name, std::make_shared<SessionLookup>(service.control(), std::move(services),
+                                                       *session, name, std::move(wanted)));
+    return {};
+}
+
+Outcome<void> put_handler(Service& service, const Call& call) {
+    const auto body = GV_TRY(decode<HandlerBody>(call.request.body));
+    const auto session = GV_TRY(session_with_room(service, call));
+    const std::string& name = call.path_value("part");
+    const auto pass_on = [weak = std::weak_ptr(session), name](const control::QueryCall& query) {
+        if (const auto open = weak.lock())
+            open->send(encode(SessionNotice{"query", name, {}, query}));
+    };
+    const auto part = std::make_shared<HandlerPart>();
+    part->serving = GV_TRY(service.control().serve(session->overlay(), body.name, pass_on));
+    session->put(name, part);
+    return {};
+}
+
+template <auto Put>
+void handle_put_part(Service& service, const CallPointer& call) {
+    answer(call)(Put(service, *call));
+}
+
+Outcome<std::shared_ptr<RegistrationPart>> read_registration(Service& service, const Call& call) {
+    auto part = std::make_shared<RegistrationPart>();
+    part->body = GV_TRY(decode<RegistrationBody>(call.request.body));
+    const auto session = GV_TRY(session_with_room(service, call));
+    part->services = GV_TRY(service.control().services(session->overlay()));
+    control::ServiceSpec& spec = part->body.spec;
+    if (spec.id.empty()) {
+        spec.id = spec.port == 0 ? spec.name : fmt::format("{}-{}", spec.name, spec.port);
+    }
+    spec.checks.push_back({.type = "connection"});
+    spec.checks.push_back({.type = "ttl", .name = kApplicationCheck, .ttl_ms = kApplicationTtlMs});
+    return part;
+}
+
+Outcome<void> hold_registration(const Service& service, const Call& call,
+                                const std::shared_ptr<RegistrationPart>& part) {
+    // Again, because the session may have ended while the registration was stored.
+    const auto session = GV_TRY(session_with_room(service, call));
+    const std::string& name = call.path_value("part");
+    const auto pass_on = [weak = std::weak_ptr(session), weak_part = std::weak_ptr(part),
+                          name](control::HoldNews news) {
+        const auto open = weak.lock();
+        const auto held = weak_part.lock();
+        if (!open || !held) return;
+        if (news == control::HoldNews::removed) held->is_removed = true;
+        open->send(encode(SessionNotice{held->is_removed ? "removed" : "drain", name}));
+    };
+    // The report first, so that an instance that is critical is never listed.
+    GV_TRY(part->report());
+    part->hold = GV_TRY(part->services->hold(part->body.spec.id, pass_on));
+    session->put(name, part);
+    return {};
+}
+
+void handle_put_registration(Service& service, const CallPointer& call) {
+    const auto read = read_registration(service, *call);
+    if (!read) return call->refuse(read.error());
+    const auto registered = [weak = service.weak_from_this(), call,
+                             part = *read](const Outcome<control::OwnService>& own) {
+        // It works without the disk, and the application registers again after a restart.
+        const bool is_in_memory = own || own.error().code == Refusal::Code::internal ||
+                                  own.error().code == Refusal::Code::unavailable;
+        if (!is_in_memory) return call->refuse(own.error());
+        if (const auto api = weak.lock()) return answer(call)(hold_registration(*api, *call, part));
+        call->refuse(Refusal{Refusal::Code::unavailable, "the daemon is shutting down",
+                             "try again when it has started", ""});
+    };
+    const RegistrationPart& part = **read;
+    const auto own = part.services->find_own(part.body.spec.id);
+    const auto spec = control::completed(part.body.spec);
+    // A report of health alone needs no write to the disk.
+    const bool is_known =
+        own && spec && own->spec == *spec && (*service.session_of(*call))->holds(spec->id);
+    if (is_known) return registered(own);
+    part.services->put(part.body.spec, registrar_of(*call), registered);
+}
+
+void handle_erase_part(Service& service, const CallPointer& call) {
+    const auto session = service.session_of(*call);
+    if (!session) return call->refuse(session.error());
+    // Kept until the instance is erased, which would otherwise be critical for a moment.
+    const auto part = (*session)->take_out(call->path_value("part"));
+    const std::string instance(part ? part->held_instance() : "");
+    // A successor with the same id may have started already.
+    if (instance.empty() || service.is_held((*session)->overlay(), instance))
+        return call->reply({});
+    if (const auto services = services_of(service, *call)) services->erase(instance, answer(call));
+}
+
+}  // namespace
+
+Routes session_routes() {
+    return {
+        Route("POST /v1/overlays/{overlay}/sessions", "openSession", Access::any,
+              handle_open_session)
+            .never_ends()
+            .on_both_protocols()
+            .about("Open a session",
+                   "Server-sent events with the items of all its parts. The first has the id of "
+                   "the session. It ends with the connection. See docs/reference/sessions.md.")
+            .answers_as("text/event-stream", session_item_schema),
+        Route("PUT /v1/overlays/{overlay}/sessions/{session}/subscriptions/{part}",
+              "putSubscription", Access::read, handle_put_part<put_subscription>)
+            .on_both_protocols()
+            .about("Follow events and changes in a session",
+                   "Its cursor is valid after restarts, and overrides `from`. After the item "
+                   "`paused`, put it again with its cursor.")
+            .takes<SubscribeMessage>()
+            .answers<SubscriptionStart>(),
+        Route("PUT /v1/overlays/{overlay}/sessions/{session}/lookups/{part}", "putLookup",
+              Access::read, handle_put_part<put_lookup>)
+            .about("Follow the available instances of a service in a session",
+                   "First all of them, then the differences.")
+            .takes<SessionLookup::Wanted>(),
+        Route("PUT /v1/overlays/{overlay}/sessions/{session}/registrations/{part}",
+              "putRegistration", Access::publish, handle_put_registration)
+            .about("Register an instance that a session holds",
+                   "It fails when the session ends. Put it again to report another status.")
+            .takes<RegistrationBody>(),
+        Route("PUT /v1/overlays/{overlay}/sessions/{session}/handlers/{part}", "putHandler",
+              Access::publish, handle_put_part<put_handler>)
+            .about("Receive queries in a session", "Answer them with answerQuery.")
+            .takes<HandlerBody>(),
+        Route("DELETE /v1/overlays/{overlay}/sessions/{session}/parts/{part}", "erasePart",
+              Access::any, handle_erase_part)
+            .about("End a part of a session",
+                   "Deregisters the instance of a registration, unless another one holds it."),
+    };
+}
+
+}  // namespace grapevine::api

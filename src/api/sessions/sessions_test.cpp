@@ -1,0 +1,189 @@
+#include <boost/json/parse.hpp>
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+#include <sstream>
+
+#include "api/sessions/session_cursor.hpp"
+#include "api/testing/bench.hpp"
+#include "api/testing/schema_check.hpp"
+
+namespace grapevine::api::testing::sessions_test {
+namespace {
+
+namespace json = boost::json;
+using control::LogItem;
+using Texts = std::vector<std::string>;
+
+const std::string kPublisher = "00000000000000aa";
+
+struct Sessions : ::testing::Test {
+    Sessions() { open(); }
+
+    void open() {
+        stream = bench.ask("POST", "/v1/overlays/a/sessions")->stream;
+        path = "/v1/overlays/a/sessions/" + take("id").at(0) + "/";
+    }
+    int put(const std::string& part, const std::string& body) {
+        return bench.ask("PUT", path + part, body)->response->status;
+    }
+    int resume(const std::string& cursor) {
+        return put("subscriptions/1", R"({"topics":["t"],"cursor":")" + cursor + R"("})");
+    }
+    /// One field of each new item. `items` has all of them.
+    Texts take(const char* field = "type") {
+        while (stream->pending > 0) stream->drain();
+        items.clear();
+        Texts values;
+        std::istringstream lines(stream->take());
+        for (std::string line; std::getline(lines, line);) {
+            if (!line.starts_with("data: ")) continue;
+            EXPECT_EQ(violation(line.substr(6), "SessionItem"), "");
+            items.push_back(json::parse(line.substr(6)));
+            values.emplace_back(items.back().at(field).as_string());
+        }
+        return values;
+    }
+    void append(std::uint64_t sequence, const char* topic = "t") {
+        log.append(LogItem::Event{kPublisher, 3, sequence, {}, topic, nullptr});
+    }
+
+    Bench bench;
+    FakeLog& log = *bench.control.current_log;
+    FakeServices& services = *bench.control.current_services;
+    std::shared_ptr<FakeStream> stream;
+    std::string path;
+    std::vector<json::value> items;
+};
+
+TEST_F(Sessions, after_a_restart_passed_events_are_left_out) {
+    for (const std::uint64_t sequence : {1U, 2U, 3U}) append(sequence);
+    resume("at:old-9," + kPublisher + "-3-0:2");
+    ASSERT_EQ(take(), (Texts{"missed", "event"}));
+    EXPECT_EQ(items[1].at("sequence"), 3);
+}
+
+TEST_F(Sessions, a_jump_is_a_gap_whose_cursor_is_before_the_event) {
+    append(7);
+    resume("at:old-9," + kPublisher + "-3-0:2");
+    const Texts cursors = take("cursor");
+    EXPECT_EQ(items.at(1).at("first"), 3);
+    EXPECT_EQ(items.at(1).at("last"), 6);
+    resume(cursors[1]);
+    EXPECT_EQ(take(), Texts{"event"});
+}
+
+TEST_F(Sessions, a_gap_does_not_name_events_that_the_reader_has) {
+    log.append(LogItem::Gap{kPublisher, 3, 1, 2});
+    log.append(LogItem::Gap{kPublisher, 3, 3, 9});
+    resume("at:life1-1," + kPublisher + "-3-0:4");
+    ASSERT_EQ(take(), Texts{"gap"});
+    EXPECT_EQ(items[0].at("first"), 5);
+}
+
+TEST_F(Sessions, other_topics_are_no_gap_and_move_the_cursor_with_a_heartbeat) {
+    append(1);
+    put("subscriptions/1", R"({"topics":["t"]})");
+    append(2, "other");
+    append(3);
+    append(4, "other");
+    EXPECT_EQ(take(), Texts{"event"});
+    bench.api.advance(bench.now + kHeartbeatPeriod);
+    EXPECT_EQ(take("cursor"), Texts{"at:life1-5," + kPublisher + "-3-0:4"});
+}
+
+TEST_F(Sessions, members_that_died_together_come_one_by_one) {
+    put("subscriptions/1", R"({"members":true})");
+    control::MemberView member;
+    member.status = "dead";
+    log.append(LogItem::Members{"died", {member, member}});
+    EXPECT_EQ(take("cursor"), (Texts{"at:life1-1", "at:life1-2"}));
+}
+
+TEST_F(Sessions, a_subscription_pauses_after_its_window_and_others_continue) {
+    put("subscriptions/1", R"({"topics":["t"]})");
+    log.append_event("t", std::string(kSubscriptionWindowBytes, 'x'));
+    ASSERT_EQ(take(), (Texts{"event", "paused"}));
+    const std::string cursor(items[1].at("cursor").as_string());
+    put("subscriptions/2", R"({"topics":["t"]})");
+    append(2);
+    EXPECT_EQ(take("subscription"), Texts{"2"});
+    resume(cursor);
+    EXPECT_EQ(take("subscription"), Texts{"1"});
+}
+
+TEST_F(Sessions, wrong_cursors_and_patterns_are_refused) {
+    for (const char* cursor : {"", "life1-1", "at:", "at:l-1,x", "at:l-1,a-1-0:1", "at:l-1,:-"}) {
+        EXPECT_EQ(resume(cursor), 400) << cursor;
+    }
+    EXPECT_EQ(put("subscriptions/1", R"({"topics":["a*"]})"), 400);
+}
+
+TEST_F(Sessions, parts_have_a_limit) {
+    for (std::size_t part = 0; part <= kSessionPartsMax; ++part) {
+        ASSERT_EQ(put(fmt::format("subscriptions/{}", part), "{}"),
+                  part < kSessionPartsMax ? 200 : 422);
+    }
+    EXPECT_EQ(put("subscriptions/0", "{}"), 200);
+    bench.ask("DELETE", path + "parts/0");
+    EXPECT_EQ(put("subscriptions/" + std::string(kSocketIdBytesMax + 1, 'x'), "{}"), 422);
+    EXPECT_EQ(put("subscriptions/" + std::string(kSocketIdBytesMax, 'x'), "{}"), 200);
+}
+
+TEST_F(Sessions, only_its_token_can_change_a_session) {
+    const std::string other = bench.tokens.make({Scope::admin});
+    EXPECT_EQ(bench.ask_as(other, "DELETE", path + "parts/1")->response->status, 404);
+}
+
+TEST_F(Sessions, all_parts_end_with_the_connection) {
+    put("registrations/1", R"({"name":"web","port":80,"status":"warning"})");
+    put("handlers/2", R"({"name":"disk"})");
+    EXPECT_EQ(services.registered->id, "web-80");
+    EXPECT_EQ(services.reported, "warning");
+    EXPECT_EQ(services.holders, 1);
+    stream->disconnect();
+    EXPECT_EQ(services.holders, 0);
+    EXPECT_EQ(bench.control.servers_ended, 1U);
+    EXPECT_EQ(put("subscriptions/1", "{}"), 404);
+}
+
+TEST_F(Sessions, a_client_that_does_not_read_its_queries_is_ended) {
+    put("handlers/1", R"({"name":"disk"})");
+    control::QueryCall query;
+    query.payload.assign(kSocketUnsentBytesMax, 'x');
+    bench.control.server(query);
+    EXPECT_EQ(bench.control.servers_ended, 0U);
+    bench.control.server({});
+    EXPECT_EQ(bench.control.servers_ended, 1U);
+}
+
+TEST_F(Sessions, a_lookup_waits_for_settled_lists_and_then_sends_differences) {
+    services.has_settled = false;
+    put("lookups/1", R"({"name":"web"})");
+    EXPECT_EQ(take(), Texts{});
+    services.has_settled = true;
+    services.change();
+    take();
+    EXPECT_EQ(items.at(0).at("is_whole"), true);
+    EXPECT_EQ(items.at(0).at("changed").as_array().size(), 1U);
+    services.change();
+    EXPECT_EQ(take(), Texts{});
+    services.view.instances[0].is_available = false;
+    services.change();
+    take();
+    EXPECT_EQ(items.at(0).at_pointer("/removed/0"), "00000000000000aa/web-1");
+}
+
+TEST(SessionCursors, idle_streams_are_forgotten_above_the_limit) {
+    SessionCursor cursor;
+    for (std::uint32_t epoch = 1; epoch <= kCursorStreamsMax; ++epoch) {
+        cursor.pass({kPublisher, epoch, 5});
+    }
+    ++cursor.at.offset;
+    EXPECT_EQ(cursor.pass({kPublisher, 1, 6}), 5U);
+    cursor.pass({kPublisher, kCursorStreamsMax + 1, 1});
+    EXPECT_EQ(cursor.pass({kPublisher, 1, 7}), 6U);
+    EXPECT_EQ(cursor.pass({kPublisher, 2, 6}), 0U);
+}
+
+}  // namespace
+}  // namespace grapevine::api::testing::sessions_test

@@ -1,0 +1,158 @@
+#include <algorithm>
+#include <boost/json/parse.hpp>
+#include <fmt/core.h>
+
+#include "api/json/decode.hpp"
+#include "api/json/encode.hpp"
+#include "api/limits.hpp"
+#include "api/routes.hpp"
+#include "api/text.hpp"
+
+// The messages of a WebSocket, in both directions.
+namespace grapevine::api {
+
+namespace json = boost::json;
+
+void add_fields(BodyFields& from, SubscribeMessage& message) {
+    bool has_events = true;
+    from.add_optional("topics", message.topics, {.max = kStreamTopicsMax});
+    from.add_optional("members", message.with_members);
+    from.add_optional("records", message.with_records);
+    from.add_optional("state", message.state_prefixes,
+                      {.about = "Prefixes of keys of the shared map.", .max = kStreamTopicsMax});
+    from.add_optional("services", message.services,
+                      {.about = "Names of services; * for all.", .max = kStreamTopicsMax});
+    from.add_optional("events", has_events);
+    from.add_optional("cursor", message.cursor);
+    from.add_optional("from", message.from, {.one_of = {"oldest", "now"}});
+    const Events events = has_events ? Events::wanted : Events::unwanted;
+    from.set(message.topics, check_topics(message.topics, events, "topics"));
+}
+
+namespace {
+
+struct SocketType {
+    std::string type;
+};
+void add_fields(BodyFields& from, SocketType& body) {
+    from.add("type", body.type,
+             {.one_of = {"subscribe", "unsubscribe", "publish"}, .example = R"("subscribe")"});
+}
+
+/// All keys of all types, for the schema and the refusal of unknown keys.
+struct SocketRequest {
+    SocketType type;
+    std::string id;
+    SubscribeMessage subscribe;
+    EventBody publish;
+};
+void add_fields(BodyFields& from, SocketRequest& request) {
+    from.name("SocketRequest", "A message from the client of a WebSocket.");
+    add_fields(from, request.type);
+    from.add_optional("id", request.id,
+                      {.about = "Chosen by the client. Names the request or the subscription.",
+                       .max = kSocketIdBytesMax});
+    add_fields(from, request.subscribe);
+    from.add_optional("topic", request.publish.topic);
+    add_content(from, request.publish);
+}
+
+/// Refuses the keys of another type of message.
+template <typename Other>
+Outcome<void> check_without(const JsonReader& reader, std::string_view type) {
+    for (const std::string_view key : keys_of<Other>()) {
+        if (!reader.has(key)) continue;
+        return invalid(key, fmt::format("does not belong in a {} message", type), "leave it out");
+    }
+    return {};
+}
+
+/// Every message of the daemon other than a StreamItem.
+struct SocketReply {
+    std::string_view type;
+    std::optional<std::string_view> id{};
+    std::optional<std::string_view> cursor{};
+    std::optional<control::PublishReceipt> receipt{};
+    std::optional<std::string_view> problem{};  ///< As JSON.
+};
+void add_fields(AnswerFields& to, const SocketReply& reply) {
+    const bool is_published = reply.receipt.has_value();
+    const control::PublishReceipt receipt = reply.receipt.value_or(control::PublishReceipt());
+    to.name("SocketReply", "A message from the daemon other than a StreamItem.");
+    to.add("type", reply.type,
+           {.one_of = {"subscribed", "unsubscribed", "published", "error", "heartbeat"}});
+    to.add_optional("id", reply.id);
+    to.add_optional("cursor", reply.cursor);
+    to.add_if(is_published, "publisher", receipt.publisher);
+    to.add_if(is_published, "epoch", receipt.epoch);
+    to.add_if(is_published, "sequence", receipt.sequence);
+    to.add_optional("channel", receipt.channel);
+    to.add_if(is_published, "event_id", event_id(receipt));
+    to.add_json("problem", reply.problem, {.schema = "Problem"});
+}
+
+}  // namespace
+
+Outcome<std::vector<std::string>> check_topics(std::vector<std::string> topics, Events events,
+                                               std::string_view field) {
+    if (events == Events::unwanted) {
+        if (topics.empty()) return topics;
+        return invalid(field, "topics are given, but events are not wanted",
+                       "leave out the topics, or events");
+    }
+    if (topics.empty()) return std::vector<std::string>{">"};
+    if (topics.size() > kStreamTopicsMax) {
+        return over_limit(field, fmt::format("has {} patterns", topics.size()),
+                          fmt::format("give at most {}, or a wider one", kStreamTopicsMax));
+    }
+    for (const std::string& topic : topics) GV_TRY_VOID(check_topic(topic, field));
+    return topics;
+}
+
+Outcome<SocketMessage> decode_socket_message(std::string_view json, std::string& id_out) {
+    const JsonReader reader = GV_TRY(JsonReader::parse(json, keys_of<SocketRequest>()));
+    const std::string id = GV_TRY(reader.text("id")).value_or("");
+    GV_TRY_VOID(check_size("id", id.size(), kSocketIdBytesMax));
+    id_out = id;
+    const std::string type = GV_TRY(decode<SocketType>(reader)).type;
+    if (type == "subscribe") {
+        GV_TRY_VOID(check_without<EventBody>(reader, type));
+        SubscribeMessage message = GV_TRY(decode<SubscribeMessage>(reader));
+        message.id = id;
+        return message;
+    }
+    GV_TRY_VOID(check_without<SubscribeMessage>(reader, type));
+    if (type == "publish") return PublishMessage{id, GV_TRY(decode<EventBody>(reader))};
+    GV_TRY_VOID(check_without<EventBody>(reader, type));
+    return UnsubscribeMessage{id};
+}
+
+std::string encode_heartbeat() {
+    return encode(SocketReply{"heartbeat"});
+}
+
+std::string encode_subscribed(std::string_view id, std::string_view cursor) {
+    return encode(SocketReply{.type = "subscribed", .id = id, .cursor = cursor});
+}
+
+std::string encode_unsubscribed(std::string_view id) {
+    return encode(SocketReply{.type = "unsubscribed", .id = id});
+}
+
+std::string encode_published(std::string_view id, const control::PublishReceipt& receipt) {
+    return encode(SocketReply{.type = "published", .id = id, .receipt = receipt});
+}
+
+std::string encode_error(std::string_view id, std::string_view problem) {
+    return encode(SocketReply{.type = "error", .id = id, .problem = problem});
+}
+
+json::object socket_request_schema(Schemas& schemas) {
+    return schema_of_body<SocketRequest>(schemas);
+}
+
+json::object socket_reply_schema(Schemas& schemas) {
+    return schema_of_answer<SocketReply>(schemas);
+}
+
+}  // namespace grapevine::api
