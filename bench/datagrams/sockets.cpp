@@ -17,11 +17,11 @@
 #include "base/limits.hpp"
 #include "daemon/pump/pump.hpp"
 #include "datagrams/members.hpp"
-#include "runtime/file_descriptor.hpp"
+#include "runtime/files/file_descriptor.hpp"
 #include "runtime/limits.hpp"
 #include "runtime/loop.hpp"
-#include "runtime/resolver.hpp"
-#include "runtime/socket_address.hpp"
+#include "runtime/net/resolver.hpp"
+#include "runtime/net/socket_address.hpp"
 
 namespace grapevine::bench {
 namespace {

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "daemon/settings/config.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 namespace grapevine::cli {
 

@@ -9,7 +9,7 @@
 #include "cli/remote.hpp"
 #include "cli/testing.hpp"
 #include "daemon/operator_key.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 namespace grapevine::cli::daemon_commands_test {
 namespace {

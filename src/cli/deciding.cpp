@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "control/operator.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 namespace grapevine::cli {
 

@@ -11,8 +11,8 @@
 #include "base/time.hpp"
 #include "cli/failure.hpp"
 #include "cli/remote.hpp"
-#include "runtime/files.hpp"
-#include "runtime/process.hpp"
+#include "runtime/files/files.hpp"
+#include "runtime/process/process.hpp"
 
 namespace grapevine::cli {
 

@@ -9,7 +9,7 @@
 #include "base/endpoint.hpp"
 #include "cli/json.hpp"
 #include "daemon/settings/config.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 namespace grapevine::cli {
 namespace {

@@ -15,8 +15,8 @@
 
 #include "cli/json.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/files.hpp"
-#include "runtime/server_owner.hpp"
+#include "runtime/files/files.hpp"
+#include "runtime/net/server_owner.hpp"
 
 namespace grapevine::cli {
 

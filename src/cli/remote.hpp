@@ -11,7 +11,7 @@
 #include "cli/event_lines.hpp"
 #include "cli/failure.hpp"
 #include "cli/local_daemon.hpp"
-#include "runtime/http_client.hpp"
+#include "runtime/http/http_client.hpp"
 
 namespace grapevine::cli {
 

@@ -6,9 +6,9 @@
 #include "cli/source_commit.hpp"
 #include "cli/testing.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "runtime/files.hpp"
-#include "runtime/process.hpp"
-#include "runtime/process_output.hpp"
+#include "runtime/files/files.hpp"
+#include "runtime/process/process.hpp"
+#include "runtime/process/process_output.hpp"
 
 namespace grapevine::cli::run_test {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cli/run.hpp"
-#include "runtime/http_server.hpp"
+#include "runtime/http/http_server.hpp"
 
 // For tests: commands with their output, and a daemon with answers that the test sets.
 namespace grapevine::cli {

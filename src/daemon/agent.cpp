@@ -26,13 +26,13 @@
 #include "daemon/old_rest.hpp"
 #include "daemon/page_assets.hpp"
 #include "daemon/token_store.hpp"
-#include "runtime/files.hpp"
-#include "runtime/host_names.hpp"
-#include "runtime/http_server.hpp"
+#include "runtime/files/files.hpp"
+#include "runtime/http/http_server.hpp"
 #include "runtime/log.hpp"
 #include "runtime/memory.hpp"
-#include "runtime/process.hpp"
-#include "runtime/service_manager.hpp"
+#include "runtime/net/host_names.hpp"
+#include "runtime/process/process.hpp"
+#include "runtime/process/service_manager.hpp"
 #include "runtime/time_leap.hpp"
 
 namespace grapevine::daemon {

@@ -6,7 +6,7 @@
 
 #include "api/consul/api.hpp"
 #include "daemon/served_overlay.hpp"
-#include "runtime/http_server.hpp"
+#include "runtime/http/http_server.hpp"
 
 namespace grapevine::daemon {
 

@@ -6,7 +6,7 @@
 
 #include "daemon/served_overlay.hpp"
 #include "dns/responder.hpp"
-#include "runtime/dns_server.hpp"
+#include "runtime/net/dns_server.hpp"
 
 namespace grapevine::daemon {
 

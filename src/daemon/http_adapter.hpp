@@ -6,7 +6,7 @@
 #include "api/api.hpp"
 #include "api/gossiperl/api.hpp"
 #include "api/pages.hpp"
-#include "runtime/http_server.hpp"
+#include "runtime/http/http_server.hpp"
 #include "runtime/loop.hpp"
 
 namespace grapevine::daemon {

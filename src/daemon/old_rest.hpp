@@ -8,7 +8,7 @@
 #include "control/control.hpp"
 #include "daemon/settings/config.hpp"
 #include "daemon/settings/settings_json.hpp"
-#include "runtime/http_server.hpp"
+#include "runtime/http/http_server.hpp"
 #include "runtime/loop.hpp"
 
 namespace grapevine::daemon {

@@ -9,7 +9,7 @@
 
 #include "base/error.hpp"
 #include "base/time.hpp"
-#include "runtime/store.hpp"
+#include "runtime/files/store.hpp"
 #include "storage/batch.hpp"
 
 namespace grapevine::daemon {

@@ -9,7 +9,7 @@
 #include <semaphore>
 
 #include "daemon/limits.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 #include "runtime/threads.hpp"
 
 namespace grapevine::daemon::store_gate_test {

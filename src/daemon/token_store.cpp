@@ -7,7 +7,7 @@
 #include "base/reader.hpp"
 #include "crypto/hash.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
 

@@ -11,8 +11,8 @@
 #include "maelstrom/limits.hpp"
 #include "maelstrom/modes.hpp"
 #include "maelstrom/report.hpp"
-#include "runtime/line_pipe.hpp"
 #include "runtime/os_random.hpp"
+#include "runtime/process/line_pipe.hpp"
 
 namespace grapevine::maelstrom {
 namespace {

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "runtime/clock.hpp"
-#include "runtime/line_queue.hpp"
+#include "runtime/process/line_queue.hpp"
 #include "runtime/text.hpp"
 
 namespace grapevine::runtime::log {

@@ -3,7 +3,7 @@
 #include "cli/command.hpp"
 #include "daemon/pump/interfaces.hpp"
 #include "daemon/settings/config.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 // How the resolver of a host passes our domain to the daemon.
 namespace grapevine::cli {

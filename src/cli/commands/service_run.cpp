@@ -10,8 +10,8 @@
 #include "cli/daemon_command.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/process.hpp"
-#include "runtime/process_watch.hpp"
+#include "runtime/process/process.hpp"
+#include "runtime/process/process_watch.hpp"
 
 // Runs a program as a service: registered while it works, out of all lists before it ends.
 namespace grapevine::cli {

@@ -1,7 +1,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "cli/daemon_command.hpp"
-#include "runtime/process.hpp"
+#include "runtime/process/process.hpp"
 
 namespace grapevine::cli {
 

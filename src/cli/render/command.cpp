@@ -5,10 +5,10 @@
 #include "daemon/settings/config_values.hpp"
 #include "render/limits.hpp"
 #include "render/program.hpp"
-#include "runtime/files.hpp"
-#include "runtime/foreign_files.hpp"
+#include "runtime/files/files.hpp"
+#include "runtime/files/foreign_files.hpp"
 #include "runtime/log.hpp"
-#include "runtime/process.hpp"
+#include "runtime/process/process.hpp"
 
 namespace grapevine::cli {
 namespace {

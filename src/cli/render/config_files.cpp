@@ -13,9 +13,9 @@
 #include "control/services.hpp"
 #include "render/limits.hpp"
 #include "render/serf.hpp"
-#include "runtime/files.hpp"
-#include "runtime/http_client.hpp"
-#include "runtime/process.hpp"
+#include "runtime/files/files.hpp"
+#include "runtime/http/http_client.hpp"
+#include "runtime/process/process.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::cli {

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "render/program.hpp"
-#include "runtime/process.hpp"
+#include "runtime/process/process.hpp"
 
 namespace grapevine::cli {
 

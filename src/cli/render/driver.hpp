@@ -5,7 +5,7 @@
 
 #include "cli/render/local_system.hpp"
 #include "render/renderer.hpp"
-#include "runtime/service_manager.hpp"
+#include "runtime/process/service_manager.hpp"
 
 namespace grapevine::cli {
 

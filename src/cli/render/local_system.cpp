@@ -6,10 +6,10 @@
 
 #include "base/limits.hpp"
 #include "render/limits.hpp"
-#include "runtime/files.hpp"
-#include "runtime/foreign_files.hpp"
+#include "runtime/files/files.hpp"
+#include "runtime/files/foreign_files.hpp"
 #include "runtime/log.hpp"
-#include "runtime/program_run.hpp"
+#include "runtime/process/program_run.hpp"
 #include "runtime/system_refusal.hpp"
 #include "runtime/threads.hpp"
 

@@ -31,7 +31,7 @@
 #include "daemon/workers.hpp"
 #include "protocol/limits.hpp"
 #include "runtime/loop.hpp"
-#include "runtime/resolver.hpp"
+#include "runtime/net/resolver.hpp"
 #include "storage/overlay_image.hpp"
 #include "storage/state_image.hpp"
 

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "daemon/operator_key.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 #include "runtime/threads.hpp"
 
 using namespace std::chrono_literals;

@@ -12,7 +12,7 @@
 #include "base/limits.hpp"
 #include "daemon/limits.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/http_client.hpp"
+#include "runtime/http/http_client.hpp"
 #include "runtime/log.hpp"
 #include "runtime/threads.hpp"
 

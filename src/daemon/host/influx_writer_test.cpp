@@ -10,7 +10,7 @@
 
 #include "daemon/limits.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/http_server.hpp"
+#include "runtime/http/http_server.hpp"
 #include "runtime/log.hpp"
 #include "runtime/loop.hpp"
 

@@ -7,7 +7,7 @@
 #include "base/error.hpp"
 #include "base/subnet.hpp"
 #include "control/overlay_spec.hpp"
-#include "runtime/interfaces.hpp"
+#include "runtime/net/interfaces.hpp"
 
 // What `bind` and `advertise` of a native overlay mean on this host now. No system calls.
 namespace grapevine::daemon {

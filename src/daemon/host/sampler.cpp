@@ -7,7 +7,7 @@
 #include "daemon/settings/refuse.hpp"
 #include "runtime/host_gauges.hpp"
 #include "runtime/log.hpp"
-#include "runtime/process_output.hpp"
+#include "runtime/process/process_output.hpp"
 #include "runtime/threads.hpp"
 #include "sql/snapshot.hpp"
 

@@ -10,7 +10,7 @@
 #include "base/error.hpp"
 #include "overlay/client_port.hpp"
 #include "runtime/loop.hpp"
-#include "runtime/udp_socket.hpp"
+#include "runtime/net/udp_socket.hpp"
 #include "storage/batch.hpp"
 
 namespace grapevine::daemon {

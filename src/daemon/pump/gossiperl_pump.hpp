@@ -8,7 +8,7 @@
 #include "daemon/pump/overlay_pump.hpp"
 #include "overlay/gossiperl_overlay.hpp"
 #include "runtime/loop.hpp"
-#include "runtime/udp_socket.hpp"
+#include "runtime/net/udp_socket.hpp"
 
 namespace grapevine::daemon {
 

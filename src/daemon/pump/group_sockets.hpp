@@ -9,7 +9,7 @@
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
 #include "runtime/loop.hpp"
-#include "runtime/udp_socket.hpp"
+#include "runtime/net/udp_socket.hpp"
 
 namespace grapevine::daemon {
 

@@ -6,7 +6,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include "runtime/socket_address.hpp"
+#include "runtime/net/socket_address.hpp"
 
 namespace grapevine::daemon {
 namespace {

@@ -27,8 +27,8 @@
 #include "overlay/statistics.hpp"
 #include "protocol/limits.hpp"
 #include "runtime/loop.hpp"
-#include "runtime/resolver.hpp"
-#include "runtime/udp_socket.hpp"
+#include "runtime/net/resolver.hpp"
+#include "runtime/net/udp_socket.hpp"
 #include "storage/batch.hpp"
 
 namespace grapevine::daemon {

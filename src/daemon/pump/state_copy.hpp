@@ -14,8 +14,8 @@
 #include "crypto/key_ring.hpp"
 #include "protocol/state/map.hpp"
 #include "runtime/loop.hpp"
-#include "runtime/psk_stream.hpp"
-#include "runtime/send_rate.hpp"
+#include "runtime/net/send_rate.hpp"
+#include "runtime/psk/psk_stream.hpp"
 #include "wire/state_ranges.hpp"
 
 namespace grapevine::daemon {

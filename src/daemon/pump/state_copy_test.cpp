@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/reader.hpp"
-#include "runtime/psk_testing.hpp"
+#include "runtime/psk/psk_testing.hpp"
 
 namespace grapevine::daemon::state_copy_test {
 namespace {

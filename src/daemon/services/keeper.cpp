@@ -8,7 +8,7 @@
 
 #include "daemon/pump/interfaces.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/http_client.hpp"
+#include "runtime/http/http_client.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
 

@@ -16,7 +16,7 @@
 #include "daemon/services/prober.hpp"
 #include "daemon/services/saved_services.hpp"
 #include "daemon/store_gate.hpp"
-#include "runtime/process_watch.hpp"
+#include "runtime/process/process_watch.hpp"
 #include "service/health.hpp"
 #include "sql/snapshot.hpp"
 

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "control/limits.hpp"
-#include "runtime/http_client.hpp"
-#include "runtime/probe.hpp"
-#include "runtime/program_run.hpp"
+#include "runtime/http/http_client.hpp"
+#include "runtime/http/probe.hpp"
+#include "runtime/process/program_run.hpp"
 #include "runtime/text.hpp"
 
 namespace grapevine::daemon {

@@ -9,7 +9,7 @@
 #include "control/services.hpp"
 #include "daemon/workers.hpp"
 #include "runtime/loop.hpp"
-#include "runtime/resolver.hpp"
+#include "runtime/net/resolver.hpp"
 #include "service/health.hpp"
 
 namespace grapevine::daemon {

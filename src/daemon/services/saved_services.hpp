@@ -7,7 +7,7 @@
 
 #include "control/services.hpp"
 #include "daemon/store_gate.hpp"
-#include "runtime/process_watch.hpp"
+#include "runtime/process/process_watch.hpp"
 #include "service/publication.hpp"
 #include "storage/batch.hpp"
 

@@ -16,7 +16,7 @@
 #include "daemon/settings/gossiperl_settings.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 #include "runtime/limits.hpp"
 
 namespace grapevine::daemon {

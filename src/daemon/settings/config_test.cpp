@@ -10,7 +10,7 @@
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_change.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 namespace grapevine::daemon::config_test {
 namespace {

@@ -12,7 +12,7 @@
 #include "daemon/settings/config_keys.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "daemon/settings/refuse.hpp"
-#include "runtime/multicast.hpp"
+#include "runtime/net/multicast.hpp"
 #include "runtime/os_random.hpp"
 
 namespace grapevine::daemon {

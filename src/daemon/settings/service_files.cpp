@@ -12,7 +12,7 @@
 
 #include "api/json/decode.hpp"
 #include "daemon/limits.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 namespace grapevine::daemon {
 namespace {

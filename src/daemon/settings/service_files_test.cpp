@@ -4,7 +4,7 @@
 #include <fstream>
 #include <gtest/gtest.h>
 
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 namespace grapevine::daemon::service_files_test {
 namespace {

@@ -16,7 +16,7 @@
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "daemon/settings/refuse.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 namespace grapevine::daemon {
 namespace {

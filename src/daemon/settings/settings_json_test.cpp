@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "daemon/limits.hpp"
-#include "runtime/files.hpp"
+#include "runtime/files/files.hpp"
 
 namespace grapevine::daemon::settings_json_test {
 namespace {

@@ -1,0 +1,492 @@
+#include "runtime/files/store.hpp"
+
+#include <array>
+#include <cassert>
+#include <cerrno>
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <sqlite3.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "runtime/files/file_descriptor.hpp"
+#include "runtime/files/files.hpp"
+#include "runtime/log.hpp"
+#include "runtime/system_refusal.hpp"
+
+namespace grapevine::runtime {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr int kSchemaVersion = 1;
+// Identifies the file for `file` and for people with a hex dump: "GRPV".
+constexpr int kApplicationId = 0x47525056;
+constexpr int kBusyTimeoutMs = 1000;
+
+// locking_mode before the first read, so that the index of the log is on the heap and not in a
+// shared file.
+constexpr const char* kReadSettings =
+    "PRAGMA locking_mode=EXCLUSIVE;"
+    "PRAGMA cache_size=-256;"
+    "PRAGMA mmap_size=0;"
+    "PRAGMA temp_store=MEMORY;";
+// The log is written back every 256 pages (1 MiB) and cut to that size.
+constexpr const char* kWriteSettings =
+    "PRAGMA journal_mode=WAL;"
+    "PRAGMA synchronous=FULL;"
+    "PRAGMA wal_autocheckpoint=256;"
+    "PRAGMA journal_size_limit=1048576;";
+
+// The first layout was this table WITHOUT ROWID, where a row above 1,002 bytes takes a page of its
+// own. The same statements work on both, so both are schema 1.
+constexpr const char* kSchema =
+    "CREATE TABLE entries(bucket TEXT NOT NULL, key TEXT NOT NULL, value BLOB NOT NULL,"
+    " PRIMARY KEY(bucket, key));";
+
+struct CloseDatabase {
+    void operator()(sqlite3* database) const { sqlite3_close(database); }
+};
+struct FinishStatement {
+    void operator()(sqlite3_stmt* statement) const { sqlite3_finalize(statement); }
+};
+using Database = std::unique_ptr<sqlite3, CloseDatabase>;
+using Statement = std::unique_ptr<sqlite3_stmt, FinishStatement>;
+
+// Resets a statement after its use, so that it holds no lock and no copy of a value.
+struct Use {
+    explicit Use(const Statement& statement_in) : statement(statement_in.get()) {}
+    Use(const Use&) = delete;
+    Use& operator=(const Use&) = delete;
+    ~Use() {
+        sqlite3_reset(statement);
+        sqlite3_clear_bindings(statement);
+    }
+
+    void bind(int index, std::string_view text) const {
+        sqlite3_bind_text64(statement, index, text.data() == nullptr ? "" : text.data(),
+                            text.size(), SQLITE_STATIC, SQLITE_UTF8);
+    }
+    void bind(int index, const Bytes& bytes) const {
+        // A null pointer would bind NULL; an empty value is not an absent one.
+        static constexpr std::uint8_t kNothing = 0;
+        sqlite3_bind_blob64(statement, index, bytes.empty() ? &kNothing : bytes.data(),
+                            bytes.size(), SQLITE_STATIC);
+    }
+    [[nodiscard]] int step() const { return sqlite3_step(statement); }
+
+    [[nodiscard]] Bytes blob(int column) const {
+        const auto* first =
+            static_cast<const std::uint8_t*>(sqlite3_column_blob(statement, column));
+        return {first, first + sqlite3_column_bytes(statement, column)};
+    }
+    [[nodiscard]] std::string text(int column) const {
+        const unsigned char* first = sqlite3_column_text(statement, column);
+        return {reinterpret_cast<const char*>(first),
+                static_cast<std::size_t>(sqlite3_column_bytes(statement, column))};
+    }
+
+    sqlite3_stmt* statement;
+};
+
+fs::path log_of(const fs::path& file) {
+    return file.string() + "-wal";
+}
+
+/// A database is made under this name, and renamed when it is complete.
+fs::path draft_of(const fs::path& file) {
+    return file.string() + ".new";
+}
+
+Refusal refuse_damaged(const fs::path& file, std::string_view reason) {
+    return {Refusal::Code::internal,
+            fmt::format("the state in {} is damaged: {}", file.string(), reason),
+            fmt::format("restore it from a copy, or move the file away, and {} if it exists, to "
+                        "start as a new member",
+                        log_of(file).filename().string()),
+            ""};
+}
+
+/// After a failed commit only the file of the log knows what the system answered.
+int system_error_of(sqlite3* database, int code) {
+    int number = sqlite3_system_errno(database);
+    if (number != 0 || code != SQLITE_IOERR) return number;
+    sqlite3_file* journal = nullptr;
+    sqlite3_file_control(database, "main", SQLITE_FCNTL_JOURNAL_POINTER, &journal);
+    if (journal != nullptr && journal->pMethods != nullptr) {
+        journal->pMethods->xFileControl(journal, SQLITE_FCNTL_LAST_ERRNO, &number);
+    }
+    return number;
+}
+
+// The error of SQLite for people.
+Refusal refuse(sqlite3* database, const fs::path& file) {
+    const int code = sqlite3_errcode(database) & 0xff;
+    const int error_number = system_error_of(database, code);
+    const bool is_disk_full = error_number == ENOSPC || error_number == EDQUOT;
+    if (code == SQLITE_FULL || (code == SQLITE_IOERR && is_disk_full)) {
+        return {Refusal::Code::unavailable,
+                fmt::format("the disk that holds {} is full", file.string()),
+                "free some space; no restart is needed", ""};
+    }
+    if (code == SQLITE_CORRUPT || code == SQLITE_NOTADB) {
+        return refuse_damaged(file, sqlite3_errmsg(database));
+    }
+    if (code == SQLITE_BUSY) {
+        return {Refusal::Code::conflict,
+                fmt::format("{} is locked by another program", file.string()),
+                "close what reads it (an sqlite3 shell, a backup) and try again", ""};
+    }
+    if (error_number != 0) {
+        return system_refusal(fmt::format("cannot use {}", file.string()), error_number);
+    }
+    if (code == SQLITE_READONLY || code == SQLITE_CANTOPEN || code == SQLITE_PERM) {
+        return {Refusal::Code::forbidden,
+                fmt::format("cannot use {}: {}", file.string(), sqlite3_errmsg(database)),
+                "check the owner and the mode, and as which user this runs", ""};
+    }
+    return {Refusal::Code::internal,
+            fmt::format("cannot use {}: {}", file.string(), sqlite3_errmsg(database)), "", ""};
+}
+
+Outcome<FileDescriptor> lock_folder(const fs::path& folder) {
+    const fs::path path = folder / "lock";
+    FileDescriptor file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+    if (!file.is_open()) {
+        return std::unexpected(system_refusal(
+            fmt::format("cannot write to the state folder {}", folder.string()), errno));
+    }
+    if (::flock(file.value(), LOCK_EX | LOCK_NB) != 0) {
+        if (errno != EWOULDBLOCK) {
+            return std::unexpected(
+                system_refusal(fmt::format("cannot lock {}", path.string()), errno));
+        }
+        std::array<char, 16> owner{};
+        const ssize_t count = ::pread(file.value(), owner.data(), owner.size(), 0);
+        const std::string_view pid(owner.data(),
+                                   static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
+        return refused(Refusal::Code::conflict,
+                       fmt::format("the state folder {} is in use by another process ({})",
+                                   folder.string(), pid.empty() ? "unknown" : pid),
+                       "give this one a folder of its own, or stop the other");
+    }
+    // Only for the message above. If it cannot be written, the lock still works.
+    const std::string pid = std::to_string(::getpid());
+    if (::ftruncate(file.value(), 0) == 0) {
+        static_cast<void>(::pwrite(file.value(), pid.data(), pid.size(), 0));
+    }
+    return file;
+}
+
+// SQLite would make the file readable for all users; the log gets the same mode.
+Outcome<void> make_private_file(const fs::path& file) {
+    const FileDescriptor made(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+    if (made.is_open()) return {};
+    return std::unexpected(
+        system_refusal(fmt::format("cannot use the state in {}", file.string()), errno));
+}
+
+/// Copies and archives often lose the modes. The folder is only reported: it may have other uses,
+/// and the users of the API's socket must be able to enter it.
+void close_to_others(const fs::path& folder, const fs::path& file) {
+    struct stat status{};
+    for (const fs::path& path : {file, log_of(file)}) {
+        if (::stat(path.c_str(), &status) != 0 || (status.st_mode & 0077U) == 0) continue;
+        const bool is_closed = ::chmod(path.c_str(), status.st_mode & 0700U) == 0;
+        log::warn("store", "{} holds keys and was open to other users; {}", path.string(),
+                  is_closed ? "it is closed now" : "close it with chmod 600");
+    }
+    if (::stat(folder.c_str(), &status) != 0 || (status.st_mode & 0066U) == 0) return;
+    log::warn("store", "the state folder is open to other users; close it with: chmod go-rw {}",
+              folder.string());
+}
+
+/// Decides without SQLite, which takes an empty file for a new database and deletes its log.
+Outcome<bool> is_first_start(const fs::path& file) {
+    struct stat status{};
+    if (::stat(file.c_str(), &status) == 0) {
+        // SQLite counts a file of one byte as empty too.
+        if (status.st_size > 1) return false;
+        return std::unexpected(refuse_damaged(file, "the file is empty"));
+    }
+    if (errno != ENOENT) {
+        return std::unexpected(system_refusal(fmt::format("cannot use {}", file.string()), errno));
+    }
+    if (::lstat(file.c_str(), &status) == 0) {
+        return std::unexpected(refuse_damaged(file, "it is a link to a file that is missing"));
+    }
+    if (::stat(log_of(file).c_str(), &status) != 0 || status.st_size == 0) return true;
+    return std::unexpected(refuse_damaged(file, "the file is missing, but its log exists"));
+}
+
+Outcome<void> install_draft(const fs::path& file) {
+    // The log of the old file must be gone from the disk first, or it is applied to the new one.
+    GV_TRY_VOID(sync_path(file.parent_path()));
+    if (::rename(draft_of(file).c_str(), file.c_str()) == 0) return sync_path(file.parent_path());
+    return std::unexpected(system_refusal(fmt::format("cannot write {}", file.string()), errno));
+}
+
+}  // namespace
+
+struct Store::State {
+    Outcome<void> run(const char* sql) {
+        if (sqlite3_exec(database.get(), sql, nullptr, nullptr, nullptr) == SQLITE_OK) return {};
+        return std::unexpected(refuse(database.get(), file));
+    }
+
+    Outcome<Statement> prepare(std::string_view sql) {
+        sqlite3_stmt* made = nullptr;
+        if (sqlite3_prepare_v3(database.get(), sql.data(), static_cast<int>(sql.size()),
+                               SQLITE_PREPARE_PERSISTENT, &made, nullptr) != SQLITE_OK) {
+            return std::unexpected(refuse(database.get(), file));
+        }
+        return Statement(made);
+    }
+
+    Outcome<void> connect() {
+        sqlite3* opened = nullptr;
+        const int code = sqlite3_open_v2(file.c_str(), &opened,
+                                         SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
+        database.reset(opened);
+        if (code != SQLITE_OK) return std::unexpected(refuse(opened, file));
+        // Saves 48 KiB of small blocks per connection that our few statements do not need.
+        sqlite3_db_config(opened, SQLITE_DBCONFIG_LOOKASIDE, nullptr, 0, 0);
+        sqlite3_busy_timeout(opened, kBusyTimeoutMs);
+        // Until the file has been checked, closing must not change it.
+        sqlite3_db_config(opened, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+        return run(kReadSettings);
+    }
+
+    Outcome<void> open_checked() {
+        GV_TRY_VOID(make_private_file(file));
+        GV_TRY_VOID(connect());
+        GV_TRY_VOID(check_integrity());
+        GV_TRY_VOID(check_schema());
+        sqlite3_db_config(database.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, nullptr);
+        return run(kWriteSettings);
+    }
+
+    /// Makes our file, with the entries of `source` if that is open.
+    Outcome<void> create_from(State& source) {
+        GV_TRY_VOID(make_private_file(file));
+        GV_TRY_VOID(connect());
+        GV_TRY_VOID(run(fmt::format("PRAGMA journal_mode=OFF; BEGIN; {} PRAGMA user_version={};"
+                                    "PRAGMA application_id={};",
+                                    kSchema, kSchemaVersion, kApplicationId)
+                            .c_str()));
+        if (source.database) GV_TRY_VOID(copy_entries(source));
+        GV_TRY_VOID(run("COMMIT; PRAGMA journal_mode=WAL"));
+        database.reset();
+        // Root may have been started on the folder of the service's user.
+        struct stat old{};
+        if (::geteuid() == 0 && ::stat(source.file.c_str(), &old) == 0 &&
+            ::chown(file.c_str(), old.st_uid, old.st_gid) != 0) {
+            return std::unexpected(system_refusal("cannot keep the owner of the state", errno));
+        }
+        return sync_path(file);
+    }
+
+    Outcome<void> copy_entries(State& source) {
+        const Statement all = GV_TRY(source.prepare("SELECT bucket, key, value FROM entries"));
+        const Statement insert = GV_TRY(prepare("INSERT INTO entries VALUES(?1, ?2, ?3)"));
+        for (int code = 0; (code = sqlite3_step(all.get())) != SQLITE_DONE;) {
+            if (code != SQLITE_ROW) {
+                return std::unexpected(refuse(source.database.get(), source.file));
+            }
+            const Use use(insert);
+            for (int column = 0; column < 3; ++column) {
+                sqlite3_bind_value(use.statement, column + 1,
+                                   sqlite3_column_value(all.get(), column));
+            }
+            if (use.step() != SQLITE_DONE) return std::unexpected(refuse(database.get(), file));
+        }
+        return {};
+    }
+
+    Outcome<void> write_draft() {
+        State draft;
+        draft.file = draft_of(file);
+        ::unlink(draft.file.c_str());  // Of a start that was interrupted.
+        auto written = draft.create_from(*this);
+        if (!written) ::unlink(draft.file.c_str());
+        return written;
+    }
+
+    Outcome<void> convert_first_layout() {
+        const int old_tables =
+            GV_TRY(read_number("SELECT count(*) FROM sqlite_master WHERE name='entries' AND sql "
+                               "LIKE '%WITHOUT ROWID'"));
+        if (old_tables == 0) return {};
+        auto written = run("PRAGMA wal_checkpoint(TRUNCATE)");
+        if (written) written = write_draft();
+        if (!written) {
+            log::warn("store",
+                      "{} keeps its old layout, which takes more space, until the next start: {}",
+                      file.string(), written.error().message);
+            return {};
+        }
+        database.reset();
+        GV_TRY_VOID(install_draft(file));
+        log::info("store", "{} was converted to a more compact layout", file.string());
+        return open_checked();
+    }
+
+    Outcome<int> read_number(std::string_view sql) {
+        const Statement statement = GV_TRY(prepare(sql));
+        const Use use(statement);
+        if (use.step() != SQLITE_ROW) return std::unexpected(refuse(database.get(), file));
+        return sqlite3_column_int(use.statement, 0);
+    }
+
+    Outcome<void> check_integrity() {
+        const Statement statement = GV_TRY(prepare("PRAGMA quick_check(1)"));
+        const Use use(statement);
+        if (use.step() != SQLITE_ROW) return std::unexpected(refuse(database.get(), file));
+        const std::string verdict = use.text(0);
+        if (verdict == "ok") return {};
+        return std::unexpected(refuse_damaged(file, verdict));
+    }
+
+    Outcome<void> check_schema() {
+        const int version = GV_TRY(read_number("PRAGMA user_version"));
+        if (version > kSchemaVersion) {
+            return refused(
+                Refusal::Code::conflict,
+                fmt::format(
+                    "{} was written by a newer version (schema {}; this version supports {})",
+                    file.string(), version, kSchemaVersion),
+                "run that version or a later one");
+        }
+        const int tables =
+            GV_TRY(read_number("SELECT count(*) FROM sqlite_master WHERE name='entries'"));
+        if (version == kSchemaVersion && tables == 1) return {};
+        return std::unexpected(refuse_damaged(file, "it does not have the tables of Grapevine"));
+    }
+
+    Outcome<void> prepare_statements() {
+        get = GV_TRY(prepare("SELECT value FROM entries WHERE bucket=?1 AND key=?2"));
+        list =
+            GV_TRY(prepare("SELECT key, value FROM entries WHERE bucket=?1 AND key>=?2"
+                           " ORDER BY key LIMIT ?3"));
+        // A value of the same size changes one page. Any other gets a new row, because SQLite joins
+        // pages when rows are deleted, but not when they shrink.
+        overwrite =
+            GV_TRY(prepare("UPDATE entries SET value=?3"
+                           " WHERE bucket=?1 AND key=?2 AND length(value)=length(?3)"));
+        put = GV_TRY(prepare("REPLACE INTO entries VALUES(?1, ?2, ?3)"));
+        erase = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1 AND key=?2"));
+        clear = GV_TRY(prepare("DELETE FROM entries WHERE bucket=?1"));
+        return {};
+    }
+
+    Outcome<void> choose(Durability durability) {
+        if (durability == current) return {};
+        GV_TRY_VOID(run(durability == Durability::flush ? "PRAGMA synchronous=FULL"
+                                                        : "PRAGMA synchronous=NORMAL"));
+        current = durability;
+        return {};
+    }
+
+    Outcome<void> write(const StoreWrite& change) {
+        if (!change.value) return write_with(change.key.empty() ? clear : erase, change);
+        GV_TRY_VOID(write_with(overwrite, change));
+        if (sqlite3_changes(database.get()) > 0) return {};
+        return write_with(put, change);
+    }
+
+    Outcome<void> write_with(const Statement& statement, const StoreWrite& change) {
+        const Use use(statement);
+        use.bind(1, change.bucket);
+        if (statement != clear) use.bind(2, change.key);
+        if (change.value) use.bind(3, *change.value);
+        if (use.step() == SQLITE_DONE) return {};
+        return std::unexpected(refuse(database.get(), file));
+    }
+
+    Outcome<void> write_all(std::span<const StoreWrite> writes) {
+        GV_TRY_VOID(run("BEGIN IMMEDIATE"));
+        for (const StoreWrite& change : writes) GV_TRY_VOID(write(change));
+        return run("COMMIT");
+    }
+
+    // Some errors have already rolled back.
+    void roll_back() {
+        if (sqlite3_get_autocommit(database.get()) == 0) static_cast<void>(run("ROLLBACK"));
+    }
+
+    // The lock is released last, after the database is closed.
+    fs::path file;
+    FileDescriptor lock;
+    Database database;
+    Statement get;
+    Statement list;
+    Statement overwrite;
+    Statement put;
+    Statement erase;
+    Statement clear;
+    Durability current = Durability::flush;
+};
+
+Outcome<Store> Store::open(const fs::path& folder) {
+    GV_TRY_VOID(make_private_directory(folder));
+    auto state = std::make_unique<State>();
+    state->file = folder / "state.db";
+    state->lock = GV_TRY(lock_folder(folder));
+    if (GV_TRY(is_first_start(state->file))) {
+        GV_TRY_VOID(state->write_draft());
+        GV_TRY_VOID(install_draft(state->file));
+    }
+    // A conversion must replace the file, not a link to it.
+    if (std::error_code failure; fs::is_symlink(state->file, failure)) {
+        state->file = folder / fs::read_symlink(state->file, failure);
+    }
+    close_to_others(folder, state->file);
+    GV_TRY_VOID(state->open_checked());
+    GV_TRY_VOID(state->convert_first_layout());
+    GV_TRY_VOID(state->prepare_statements());
+    return Store(std::move(state));
+}
+
+Store::Store(std::unique_ptr<State> state) : state_(std::move(state)) {}
+Store::Store(Store&&) noexcept = default;
+Store& Store::operator=(Store&&) noexcept = default;
+Store::~Store() = default;
+
+Outcome<std::optional<Bytes>> Store::get(std::string_view bucket, std::string_view key) const {
+    const Use use(state_->get);
+    use.bind(1, bucket);
+    use.bind(2, key);
+    const int code = use.step();
+    if (code == SQLITE_ROW) return use.blob(0);
+    if (code == SQLITE_DONE) return std::optional<Bytes>();
+    return std::unexpected(refuse(state_->database.get(), state_->file));
+}
+
+Outcome<std::vector<StoreEntry>> Store::list(std::string_view bucket, std::string_view from,
+                                             std::size_t count_max) const {
+    const Use use(state_->list);
+    use.bind(1, bucket);
+    use.bind(2, from);
+    sqlite3_bind_int64(use.statement, 3, static_cast<std::int64_t>(count_max));
+    std::vector<StoreEntry> entries;
+    for (;;) {
+        const int code = use.step();
+        if (code == SQLITE_DONE) return entries;
+        if (code != SQLITE_ROW) {
+            return std::unexpected(refuse(state_->database.get(), state_->file));
+        }
+        entries.push_back({use.text(0), use.blob(1)});
+    }
+}
+
+Outcome<void> Store::apply(std::span<const StoreWrite> writes, Durability durability) {
+    if (writes.empty()) return {};
+    GV_TRY_VOID(state_->choose(durability));
+    auto written = state_->write_all(writes);
+    if (!written) state_->roll_back();
+    assert(sqlite3_get_autocommit(state_->database.get()) != 0);
+    return written;
+}
+
+}  // namespace grapevine::runtime

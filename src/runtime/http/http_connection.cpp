@@ -1,0 +1,484 @@
+#include "runtime/http/http_connection.hpp"
+
+#include <algorithm>
+#include <boost/asio/error.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/beast/core/string.hpp>
+#include <cassert>
+#include <fmt/core.h>
+
+#include "base/limits.hpp"
+#include "runtime/http/http_fields.hpp"
+#include "runtime/http/http_head.hpp"
+#include "runtime/http/http_websocket.hpp"
+
+namespace grapevine::runtime {
+namespace asio = boost::asio;
+namespace http = boost::beast::http;
+using boost::system::error_code;
+
+namespace {
+
+constexpr std::size_t kConnectionReadBytes = 16 * 1024;
+// While nothing is expected soon. Most requests without a body fit.
+constexpr std::size_t kWaitingReadBytes = 512;
+// A client above the limits that sends nothing keeps others from the reserved connections.
+constexpr Duration kReservedPatience = std::chrono::seconds(1);
+// A slow reader must take this much within the write timeout.
+constexpr std::size_t kWriteBytes = 64 * 1024;
+constexpr Duration kLingerTimeout = std::chrono::seconds(2);
+
+bool may_have_body(unsigned status) {
+    return status >= 200 && status != 204 && status != 304;
+}
+
+class ConnectionResponder final : public Responder {
+public:
+    explicit ConnectionResponder(std::shared_ptr<HttpConnection> connection)
+        : connection_(std::move(connection)) {}
+    ~ConnectionResponder() override {
+        if (connection_) connection_->reply(problem(500, "the request was given up unanswered"));
+    }
+
+    void reply(HttpResponse response) override { take()->reply(std::move(response)); }
+    std::shared_ptr<HttpStream> start_stream(HttpResponse head) override {
+        return take()->start_stream(std::move(head));
+    }
+    std::shared_ptr<WebSocket> accept_websocket(std::string_view subprotocol) override {
+        return take()->accept_websocket(subprotocol);
+    }
+    void on_abandoned(Loop::Task task) override { connection_->on_abandoned(std::move(task)); }
+
+private:
+    std::shared_ptr<HttpConnection> take() {
+        assert(connection_ && "a request was answered twice");
+        return std::exchange(connection_, nullptr);
+    }
+    std::shared_ptr<HttpConnection> connection_;
+};
+
+}  // namespace
+
+HttpConnection::HttpConnection(std::shared_ptr<HttpServerShared> server,
+                               std::unique_ptr<Transport> transport, const Origin& origin,
+                               Admission admission)
+    : HttpPeer(origin.process ? std::optional(origin.process->uid) : std::nullopt),
+      server_(std::move(server)),
+      transport_(std::move(transport)),
+      origin_(origin),
+      admission_(admission),
+      timer_(server_->loop, [this] { on_timer(); }) {}
+
+void HttpConnection::start() {
+    enter(Phase::handshake, server_->options.header_timeout);
+    transport_->handshake([self = shared_from_this()](error_code failure) {
+        if (self->phase_ != Phase::handshake) return;
+        if (failure) {
+            if (self->transport_->is_tls()) ++self->server_->counters.tls_failed;
+            return self->close_now();
+        }
+        // The first request must arrive soon; later ones may take longer.
+        self->await_request();
+        if (self->phase_ == Phase::idle) {
+            self->enter(Phase::idle, self->admission_ == Admission::full
+                                         ? self->server_->options.header_timeout
+                                         : kReservedPatience);
+        }
+    });
+}
+
+void HttpConnection::close_now() {
+    if (phase_ == Phase::gone) return;
+    const auto self = shared_from_this();
+    if (phase_ == Phase::streaming) {
+        --server_->counters.streams_open;
+        was_stream_cut_ = true;
+        if (on_closed_) server_->loop.post(std::exchange(on_closed_, nullptr));
+    }
+    if (on_abandoned_) server_->loop.post(std::exchange(on_abandoned_, nullptr));
+    leave_idle();
+    hold(0);
+    phase_ = Phase::gone;
+    timer_.cancel();
+    if (transport_) transport_->close();
+    on_drained_ = nullptr;
+    on_closed_ = nullptr;
+    server_->remove(self);
+}
+
+void HttpConnection::close_if_idle() {
+    if (phase_ == Phase::idle) close_now();
+}
+
+bool HttpConnection::is_answering() const {
+    return phase_ == Phase::handling || phase_ == Phase::replying || phase_ == Phase::streaming;
+}
+
+void HttpConnection::leave_idle() {
+    if (idle_place_) server_->idle.erase(*std::exchange(idle_place_, std::nullopt));
+}
+
+void HttpConnection::hold(std::size_t bytes) {
+    server_->held_bytes += bytes;
+    server_->held_bytes -= std::exchange(held_bytes_, bytes);
+}
+
+void HttpConnection::enter(Phase phase, Duration patience) {
+    phase_ = phase;
+    timer_.arm(patience == Duration::max() ? kNever : server_->loop.now() + patience);
+}
+
+void HttpConnection::on_timer() {
+    const auto self = shared_from_this();
+    switch (phase_) {
+        case Phase::header:
+        case Phase::body:
+            ++server_->counters.timed_out_reading;
+            return refuse_and_linger(problem(408, "the request did not arrive in time"));
+        case Phase::handshake:
+            ++server_->counters.timed_out_reading;
+            return close_now();
+        case Phase::replying:
+        case Phase::streaming:
+            ++server_->counters.timed_out_writing;
+            transport_->abort();
+            return close_now();
+        case Phase::idle:
+            return admission_ == Admission::full ? close_now() : refuse_full();
+        case Phase::lingering:
+            return close_now();
+        case Phase::handling:
+        case Phase::gone:
+            return;
+    }
+}
+
+// -- Reading -------------------------------------------------------------------------------------
+
+void HttpConnection::await_request() {
+    if (server_->is_stopping) return linger();
+    parser_.emplace();
+    parser_->header_limit(static_cast<std::uint32_t>(server_->options.header_bytes_max));
+    parser_->body_limit(server_->options.body_bytes_max);
+    parser_->eager(true);
+    if (input_.size() == 0) {
+        enter(Phase::idle, server_->options.idle_timeout);
+        if (is_keep_alive_) idle_place_ = server_->idle.insert(server_->idle.end(), this);
+        release_buffers();
+        return read();
+    }
+    enter(Phase::header, server_->options.header_timeout);
+    feed();
+}
+
+/// For the time in which a client waits: for an answer, for events, or before its next request.
+void HttpConnection::release_buffers() {
+    if (!is_reading_) input_.shrink_to_fit();
+    if (is_writing_) return;
+    for (std::string* text : {&in_flight_, &waiting_}) {
+        if (text->empty()) text->shrink_to_fit();
+    }
+}
+
+void HttpConnection::read() {
+    if (is_reading_) return;
+    is_reading_ = true;
+    const bool is_waiting = phase_ == Phase::idle || phase_ == Phase::streaming;
+    transport_->read_some(input_.prepare(is_waiting ? kWaitingReadBytes : kConnectionReadBytes),
+                          [self = shared_from_this()](error_code failure, std::size_t count) {
+                              self->is_reading_ = false;
+                              self->on_read(failure, count);
+                          });
+}
+
+void HttpConnection::on_read(error_code failure, std::size_t count) {
+    switch (phase_) {
+        case Phase::idle:
+        case Phase::header:
+        case Phase::body:
+            if (failure) return close_now();
+            input_.commit(count);
+            leave_idle();
+            if (phase_ == Phase::idle) enter(Phase::header, server_->options.header_timeout);
+            return feed();
+        case Phase::streaming:
+            // Only the end can arrive. It shows that the reader has closed the connection.
+            return failure ? close_now() : read();
+        case Phase::lingering:
+            return failure ? say_goodbye() : read();
+        case Phase::handshake:
+        case Phase::handling:
+        case Phase::replying:
+            // The request was refused, or the stream closed, during this read.
+            is_input_ended_ = static_cast<bool>(failure);
+            return;
+        case Phase::gone:
+            return;
+    }
+}
+
+void HttpConnection::feed() {
+    error_code failure;
+    const std::size_t used = parser_->put(input_.data(), failure);
+    input_.consume(used);
+    if (failure && failure != http::error::need_more) return refuse_request(failure);
+    if (parser_->is_header_done() && !admit_request()) return;
+    if (parser_->is_done()) return dispatch();
+    if (phase_ == Phase::header && parser_->is_header_done()) on_header_done();
+    read();
+}
+
+void HttpConnection::on_header_done() {
+    enter(Phase::body, server_->options.body_timeout);
+    if (parser_->get().version() >= 11 &&
+        boost::beast::iequals(parser_->get()[http::field::expect], "100-continue")) {
+        waiting_ += "HTTP/1.1 100 Continue\r\n\r\n";
+        pump_output();
+    }
+}
+
+/// Whether there is room for the request whose header is complete. If not, it is refused here.
+bool HttpConnection::admit_request() {
+    hold(parser_->get().body().size());
+    const std::string_view target = parser_->get().target();
+    const auto& reserved = server_->options.reserved_paths;
+    const auto found = std::ranges::find(reserved, target.substr(0, target.find('?')));
+    if (found != reserved.end()) return true;
+    if (admission_ == Admission::reserved_paths) {
+        refuse_full();
+        return false;
+    }
+    if (server_->held_bytes <= server_->options.held_bytes_max) return true;
+    ++server_->counters.requests_refused;
+    refuse_and_linger(problem(503, "too much data of other requests is in memory"));
+    return false;
+}
+
+void HttpConnection::refuse_full() {
+    ++server_->counters.connections_refused;
+    refuse_and_linger(problem(503, "too many connections are open"));
+}
+
+void HttpConnection::refuse_request(error_code reason) {
+    HttpCounters& counters = server_->counters;
+    if (reason == http::error::header_limit) {
+        ++counters.refused_header_bytes;
+        return refuse_and_linger(problem(431, fmt::format("the header is longer than {} bytes",
+                                                          server_->options.header_bytes_max)));
+    }
+    if (reason == http::error::body_limit) {
+        ++counters.refused_body_bytes;
+        return refuse_and_linger(problem(
+            413, fmt::format("the body is longer than {} bytes", server_->options.body_bytes_max)));
+    }
+    ++counters.refused_malformed;
+    refuse_and_linger(
+        problem(400, fmt::format("this is not an HTTP/1.1 request: {}", reason.message())));
+}
+
+HttpRequest HttpConnection::take_request() {
+    auto& message = parser_->get();
+    HttpRequest request;
+    request.method = std::string(message.method_string());
+    const std::string_view target(message.target().data(), message.target().size());
+    const std::size_t question = target.find('?');
+    request.path = std::string(target.substr(0, question));
+    if (question != std::string_view::npos)
+        request.query = std::string(target.substr(question + 1));
+    request.headers = headers_of(message);
+    request.peer = origin_.address;
+    request.local_peer = origin_.process;
+    request.is_tls = transport_->is_tls();
+    request.is_websocket_upgrade =
+        message.method() == http::verb::get &&
+        boost::beast::iequals(message[http::field::upgrade], "websocket") &&
+        !message[http::field::sec_websocket_key].empty() && !is_writing_;
+    request.body = std::move(message.body());
+    return request;
+}
+
+void HttpConnection::dispatch() {
+    ++server_->counters.requests;
+    enter(Phase::handling, Duration::max());
+    const auto& message = parser_->get();
+    is_keep_alive_ = message.keep_alive() && admission_ == Admission::full;
+    is_http_1_0_ = message.version() < 11;
+    is_head_request_ = message.method() == http::verb::head;
+    const bool is_upgrade = !message[http::field::upgrade].empty();
+    HttpRequest request = take_request();
+    // An upgrade needs the request again.
+    if (!is_upgrade) parser_.reset();
+    release_buffers();
+    server_->handler(std::move(request), std::make_shared<ConnectionResponder>(shared_from_this()));
+}
+
+// -- Answering -----------------------------------------------------------------------------------
+
+HttpEnding HttpConnection::ending() const {
+    if (!is_keep_alive_) return HttpEnding::close;
+    return is_http_1_0_ ? HttpEnding::keep_alive_1_0 : HttpEnding::keep_alive;
+}
+
+void HttpConnection::reply(HttpResponse response) {
+    if (phase_ != Phase::handling) return;
+    on_abandoned_ = nullptr;
+    if (server_->is_stopping) is_keep_alive_ = false;
+    parser_.reset();
+    const bool has_body = may_have_body(response.status);
+    append_head(waiting_, response, has_body ? std::optional(response.body.size()) : std::nullopt,
+                ending());
+    waiting_ += "\r\n";
+    if (has_body && !is_head_request_) waiting_ += response.body;
+    hold(waiting_.size());
+    phase_ = Phase::replying;
+    pump_output();
+}
+
+void HttpConnection::refuse_and_linger(HttpResponse response) {
+    is_keep_alive_ = false;
+    is_head_request_ = false;
+    phase_ = Phase::handling;
+    reply(std::move(response));
+}
+
+std::shared_ptr<HttpStream> HttpConnection::start_stream(HttpResponse head) {
+    auto stream = closed_by_last<HttpStream>(shared_from_this());
+    was_stream_cut_ = is_head_request_ || phase_ != Phase::handling;
+    if (phase_ != Phase::handling) return stream;
+    parser_.reset();
+    is_keep_alive_ = false;
+    hold(0);
+    append_head(waiting_, head, std::nullopt, ending());
+    if (!is_http_1_0_) append_header(waiting_, "transfer-encoding", "chunked");
+    waiting_ += "\r\n";
+    if (is_head_request_) {
+        phase_ = Phase::replying;
+        pump_output();
+        return stream;
+    }
+    enter(Phase::streaming, Duration::max());
+    ++server_->counters.streams_open;
+    append_piece(head.body);
+    pump_output();
+    input_.clear();
+    read();
+    return stream;
+}
+
+std::shared_ptr<WebSocket> HttpConnection::accept_websocket(std::string_view subprotocol) {
+    std::string unread(static_cast<const char*>(input_.data().data()), input_.size());
+    // Closed already if the client has gone; then the WebSocket is closed from the start.
+    auto transport = std::exchange(transport_, nullptr);
+    close_now();
+    return start_websocket(server_, std::move(transport), parser_->release(), std::move(unread),
+                           std::string(subprotocol), user());
+}
+
+// -- Streaming -----------------------------------------------------------------------------------
+
+/// HTTP/1.0 does not support chunks: there the end of the connection ends the body.
+void HttpConnection::append_piece(std::string_view text) {
+    if (text.empty()) return;  // An empty chunk would end the body.
+    if (!is_http_1_0_) waiting_ += fmt::format("{:x}\r\n", text.size());
+    waiting_ += text;
+    if (!is_http_1_0_) waiting_ += "\r\n";
+}
+
+bool HttpConnection::write(std::string text) {
+    if (phase_ != Phase::streaming) return false;
+    if (pending_bytes() > 0 && pending_bytes() + text.size() > kHttpPendingBytesMax) return false;
+    append_piece(text);
+    pump_output();
+    return true;
+}
+
+std::size_t HttpConnection::pending_bytes() const {
+    return waiting_.size() + in_flight_.size() - in_flight_sent_;
+}
+
+void HttpConnection::on_closed(Loop::Task task) {
+    if (phase_ == Phase::streaming) {
+        on_closed_ = std::move(task);
+    } else if (was_stream_cut_) {
+        server_->loop.post(std::move(task));
+    }
+}
+
+void HttpConnection::on_drained(Loop::Task task) {
+    if (phase_ == Phase::streaming) on_drained_ = share(std::move(task));
+}
+
+void HttpConnection::close() {
+    if (phase_ != Phase::streaming) return;
+    --server_->counters.streams_open;
+    on_closed_ = nullptr;
+    on_drained_ = nullptr;
+    phase_ = Phase::replying;
+    if (!is_http_1_0_) waiting_ += "0\r\n\r\n";
+    if (waiting_.empty() && !is_writing_) return linger();
+    pump_output();
+}
+
+// -- Writing -------------------------------------------------------------------------------------
+
+void HttpConnection::pump_output() {
+    if (is_writing_ || phase_ == Phase::gone) return;
+    if (in_flight_sent_ == in_flight_.size()) {
+        in_flight_.clear();
+        in_flight_sent_ = 0;
+        // Releases the memory of a large answer.
+        if (in_flight_.capacity() > kWriteBytes) in_flight_.shrink_to_fit();
+        std::swap(in_flight_, waiting_);
+        if (in_flight_.empty()) return on_output_empty();
+    }
+    is_writing_ = true;
+    // During a request only a 100 Continue is written, and the timeout for reading applies.
+    if (phase_ == Phase::replying || phase_ == Phase::streaming) {
+        enter(phase_, server_->options.write_timeout);
+    }
+    const std::size_t count = std::min(in_flight_.size() - in_flight_sent_, kWriteBytes);
+    transport_->write_some(asio::const_buffer(in_flight_.data() + in_flight_sent_, count),
+                           [self = shared_from_this()](error_code failure, std::size_t written) {
+                               self->on_written(failure, written);
+                           });
+}
+
+void HttpConnection::on_written(error_code failure, std::size_t count) {
+    is_writing_ = false;
+    if (phase_ == Phase::gone) return;
+    if (failure) return close_now();
+    in_flight_sent_ += count;
+    pump_output();
+}
+
+void HttpConnection::on_output_empty() {
+    if (phase_ == Phase::streaming) {
+        timer_.cancel();
+        release_buffers();
+        return call(on_drained_);
+    }
+    if (phase_ != Phase::replying) return;
+    hold(0);
+    if (is_keep_alive_) return await_request();
+    linger();
+}
+
+// -- Ending --------------------------------------------------------------------------------------
+
+// If we closed while the client still sends, it would reset the connection and might lose the
+// answer. So: announce the end of our data, and drop what arrives for a while.
+void HttpConnection::linger() {
+    enter(Phase::lingering, kLingerTimeout);
+    if (is_input_ended_) return say_goodbye();
+    // With TLS the length of the answer marks its end, because a TLS shutdown would end our reading
+    // too.
+    if (!transport_->is_tls()) transport_->shutdown([](error_code) {});
+    read();
+}
+
+void HttpConnection::say_goodbye() {
+    if (!transport_->is_tls()) return close_now();
+    transport_->shutdown([self = shared_from_this()](error_code) { self->close_now(); });
+}
+
+}  // namespace grapevine::runtime

@@ -1,0 +1,112 @@
+#include "runtime/http/probe.hpp"
+
+#include <boost/asio/write.hpp>
+#include <gtest/gtest.h>
+#include <optional>
+
+#include "runtime/net/tcp.hpp"
+
+namespace grapevine::runtime::probe_test {
+namespace {
+
+using namespace std::chrono_literals;
+using boost::asio::ip::tcp;
+
+/// Answers each connection with a text, or not at all.
+struct Server {
+    explicit Server(Loop& loop, std::string text)
+        : listener(TcpListener::listen(loop, *Endpoint::parse("127.0.0.1:0"),
+                                       [this, text](tcp::socket socket, const Endpoint&) {
+                                           boost::system::error_code ignored;
+                                           if (!text.empty()) {
+                                               boost::asio::write(socket, boost::asio::buffer(text),
+                                                                  ignored);
+                                           }
+                                           sockets.push_back(std::move(socket));
+                                       })
+                       .value()) {}
+    ~Server() { listener->close(); }
+
+    std::vector<tcp::socket> sockets;
+    std::shared_ptr<TcpListener> listener;
+};
+
+Outcome<HttpResponse> ask(Loop& loop, const Endpoint& to, Duration timeout = 5s) {
+    std::optional<Outcome<HttpResponse>> answer;
+    HttpProbe probe{*HttpUrl::parse("http://" + to_string(to) + "/health"), to};
+    probe.timeout = timeout;
+    probe_http(loop, probe, [&](Outcome<HttpResponse> outcome) {
+        answer = std::move(outcome);
+        loop.stop();
+    });
+    loop.run_for(10s);
+    return answer.value();
+}
+
+TEST(Probe, an_answer_with_any_status_is_an_answer) {
+    Loop loop;
+    Server server(loop, "HTTP/1.1 503 Busy\r\ncontent-length: 4\r\n\r\nwait");
+    const auto answer = ask(loop, server.listener->bound());
+    ASSERT_TRUE(answer) << describe(answer.error());
+    EXPECT_EQ(answer->status, 503U);
+    EXPECT_EQ(answer->body, "wait");
+}
+
+TEST(Probe, a_long_body_is_cut) {
+    Loop loop;
+    Server server(loop,
+                  "HTTP/1.1 200 OK\r\ncontent-length: 100000\r\n\r\n" + std::string(9000, 'x'));
+    const auto answer = ask(loop, server.listener->bound());
+    ASSERT_TRUE(answer) << describe(answer.error());
+    EXPECT_EQ(answer->body.size(), 4096U);
+}
+
+TEST(Probe, silence_ends_at_the_timeout) {
+    Loop loop;
+    Server server(loop, "");
+    const Instant start = loop.now();
+    const auto answer = ask(loop, server.listener->bound(), 50ms);
+    ASSERT_FALSE(answer);
+    EXPECT_GE(loop.now() - start, 50ms);
+    EXPECT_NE(answer.error().message.find("did not answer within 50 ms"), std::string::npos);
+}
+
+TEST(Probe, a_port_without_a_listener_refuses) {
+    Loop loop;
+    Endpoint gone;
+    {
+        Server server(loop, "");
+        gone = server.listener->bound();
+    }
+    const auto answer = ask(loop, gone);
+    ASSERT_FALSE(answer);
+    EXPECT_EQ(answer.error().message, "nothing listens on " + to_string(gone));
+    std::optional<bool> is_open;
+    probe_tcp(loop, gone, 1s, [&](const Outcome<void>& outcome) {
+        is_open = outcome.has_value();
+        loop.stop();
+    });
+    loop.run_for(10s);
+    EXPECT_EQ(is_open, false);
+}
+
+TEST(Probe, a_listener_accepts) {
+    Loop loop;
+    Server server(loop, "");
+    std::optional<bool> is_open;
+    probe_tcp(loop, server.listener->bound(), 1s, [&](const Outcome<void>& outcome) {
+        is_open = outcome.has_value();
+        loop.stop();
+    });
+    loop.run_for(10s);
+    EXPECT_EQ(is_open, true);
+}
+
+TEST(Probe, what_is_no_http_is_refused) {
+    Loop loop;
+    Server server(loop, "220 mail ready\r\n");
+    EXPECT_FALSE(ask(loop, server.listener->bound()));
+}
+
+}  // namespace
+}  // namespace grapevine::runtime::probe_test

@@ -1,0 +1,149 @@
+#include "runtime/net/dns_server.hpp"
+
+#include <algorithm>
+#include <cassert>
+#include <list>
+#include <optional>
+#include <utility>
+
+#include "base/reader.hpp"
+#include "runtime/http/transport.hpp"
+#include "runtime/net/tcp.hpp"
+#include "runtime/net/udp_socket.hpp"
+
+namespace grapevine::runtime {
+
+struct DnsServer::State {
+    Outcome<void> open();
+    void accept(std::unique_ptr<Transport> transport, const Endpoint& from);
+    void close();
+
+    Loop& loop;
+    Options options;
+    std::optional<UdpSocket> udp{};
+    std::shared_ptr<TcpListener> tcp{};
+    std::list<std::shared_ptr<Connection>> connections{};  ///< By their last question.
+};
+
+/// Reads a length and a question, writes the answer, and begins again.
+class DnsServer::Connection : public std::enable_shared_from_this<Connection> {
+public:
+    Connection(State& server, std::unique_ptr<Transport> transport, const Endpoint& from)
+        : server_(&server),
+          transport_(std::move(transport)),
+          from_(from),
+          timer_(server.loop, [this] { close(); }) {}
+
+    void start() {
+        place_ = server_->connections.insert(server_->connections.end(), shared_from_this());
+        await_question();
+    }
+
+    void close() {
+        const auto self = shared_from_this();
+        timer_.cancel();
+        transport_->close();
+        std::exchange(server_, nullptr)->connections.erase(place_);
+    }
+
+private:
+    enum class Phase : std::uint8_t { length, question, answer };
+
+    void await_question() {
+        server_->connections.splice(server_->connections.end(), server_->connections, place_);
+        timer_.arm(server_->loop.now() + server_->options.idle_timeout);
+        enter(Phase::length, Bytes(sizeof(std::uint16_t)));
+    }
+
+    void enter(Phase phase, Bytes buffer) {
+        phase_ = phase;
+        buffer_ = std::move(buffer);
+        transfer(0);
+    }
+
+    void transfer(std::size_t done) {
+        if (done == buffer_.size()) return on_complete();
+        auto next = [self = shared_from_this(), done](boost::system::error_code failure,
+                                                      std::size_t count) {
+            if (self->server_ == nullptr) return;
+            if (failure) return self->close();
+            self->transfer(done + count);
+        };
+        const boost::asio::mutable_buffer rest(buffer_.data() + done, buffer_.size() - done);
+        if (phase_ == Phase::answer) return transport_->write_some(rest, std::move(next));
+        transport_->read_some(rest, std::move(next));
+    }
+
+    void on_complete() {
+        if (phase_ == Phase::answer) return await_question();
+        if (phase_ == Phase::length) {
+            const std::size_t length = *Reader(buffer_).integer<std::uint16_t>("length");
+            return length > kDnsQuestionBytesMax ? close() : enter(Phase::question, Bytes(length));
+        }
+        const Bytes answer = server_->options.answer(buffer_, from_, Way::tcp);
+        if (answer.empty()) return close();
+        assert(answer.size() <= UINT16_MAX);
+        Bytes framed(sizeof(std::uint16_t) + answer.size());
+        framed[0] = static_cast<std::uint8_t>(answer.size() >> 8U);
+        framed[1] = static_cast<std::uint8_t>(answer.size());
+        std::ranges::copy(answer, framed.begin() + sizeof(std::uint16_t));
+        enter(Phase::answer, std::move(framed));
+    }
+
+    State* server_;  ///< Null when closed.
+    std::unique_ptr<Transport> transport_;
+    Endpoint from_;
+    Timer timer_;
+    std::list<std::shared_ptr<Connection>>::iterator place_;
+    Phase phase_ = Phase::length;
+    Bytes buffer_;
+};
+
+Outcome<void> DnsServer::State::open() {
+    tcp = GV_TRY(TcpListener::listen(
+        loop, options.bind, [this](boost::asio::ip::tcp::socket socket, const Endpoint& from) {
+            if (options.may_connect(from)) accept(make_plain_transport(std::move(socket)), from);
+        }));
+    UdpOptions wanted;
+    wanted.bind = tcp->bound();
+    wanted.datagram_bytes_max = kDnsQuestionBytesMax;
+    UdpSocket::Handlers handlers;
+    handlers.on_received = [this](std::span<const Received> batch) {
+        for (const Received& question : batch) {
+            Bytes answer = options.answer(question.bytes, question.from, Way::udp);
+            if (!answer.empty()) udp->queue({question.from, std::move(answer)});
+        }
+        udp->flush();
+    };
+    udp = GV_TRY(UdpSocket::open(loop, wanted, std::move(handlers)));
+    return {};
+}
+
+void DnsServer::State::accept(std::unique_ptr<Transport> transport, const Endpoint& from) {
+    if (connections.size() >= kDnsConnectionsMax) connections.front()->close();
+    std::make_shared<Connection>(*this, std::move(transport), from)->start();
+}
+
+void DnsServer::State::close() {
+    if (tcp) tcp->close();
+    udp.reset();
+    while (!connections.empty()) connections.front()->close();
+}
+
+Outcome<DnsServer> DnsServer::listen(Loop& loop, Options options) {
+    // The port that the kernel chooses for TCP can be in use for UDP.
+    constexpr int kTriesForFreePort = 16;
+    for (int tries = 1;; ++tries) {
+        Handle<State> state = own(std::make_shared<State>(State{loop, options}));
+        const Outcome<void> opened = state->open();
+        if (opened) return DnsServer(std::move(state));
+        if (options.bind.port != 0 || tries == kTriesForFreePort)
+            return std::unexpected(opened.error());
+    }
+}
+
+const Endpoint& DnsServer::bound() const {
+    return state_->tcp->bound();
+}
+
+}  // namespace grapevine::runtime

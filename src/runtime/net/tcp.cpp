@@ -1,0 +1,80 @@
+#include "runtime/net/tcp.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/v6_only.hpp>
+#include <cerrno>
+#include <cstring>
+
+#include "runtime/net/socket_address.hpp"
+#include "runtime/system_refusal.hpp"
+
+namespace grapevine::runtime {
+namespace asio = boost::asio;
+using asio::ip::tcp;
+using boost::system::error_code;
+
+tcp::endpoint to_tcp(const Endpoint& endpoint) {
+    const auto address = to_socket_address(endpoint, family_of(endpoint));
+    tcp::endpoint result;
+    result.resize(address->length);
+    std::memcpy(result.data(), address->get(), address->length);
+    return result;
+}
+
+TcpListener::TcpListener(Loop& loop, Accepted on_accepted)
+    : loop_(loop),
+      on_accepted_(std::move(on_accepted)),
+      acceptor_(loop.context()),
+      retry_(loop, [this] { accept(); }) {}
+
+Outcome<std::shared_ptr<TcpListener>> TcpListener::listen(Loop& loop, const Endpoint& bind,
+                                                          Accepted on_accepted) {
+    std::shared_ptr<TcpListener> listener(new TcpListener(loop, std::move(on_accepted)));
+    if (const error_code failure = listener->open(bind)) {
+        return std::unexpected(refuse_bind("TCP", bind, failure.value()));
+    }
+    const auto bound = local_endpoint(listener->acceptor_.native_handle());
+    if (!bound) return std::unexpected(system_refusal("cannot read the bound address", errno));
+    listener->bound_ = *bound;
+    listener->accept();
+    return listener;
+}
+
+error_code TcpListener::open(const Endpoint& bind) {
+    const tcp::endpoint address = to_tcp(bind);
+    error_code failure;
+    acceptor_.open(address.protocol(), failure);
+    if (failure) return failure;
+    // Allows no second listener, but ignores closed connections of an earlier one.
+    acceptor_.set_option(tcp::acceptor::reuse_address(true), failure);
+    if (!bind.is_v4() && !failure) {
+        acceptor_.set_option(asio::ip::v6_only(!bind.is_unspecified()), failure);
+    }
+    if (!failure) acceptor_.bind(address, failure);
+    if (!failure) acceptor_.listen(kListenBacklog, failure);
+    return failure;
+}
+
+void TcpListener::accept() {
+    if (!is_open()) return;
+    acceptor_.async_accept([self = shared_from_this()](error_code failure, tcp::socket socket) {
+        if (!self->is_open()) return;
+        if (failure) return self->retry_.arm(self->loop_.now() + kAcceptPause);
+        const tcp::endpoint remote = socket.remote_endpoint(failure);
+        if (!failure) {  // Otherwise the client has closed the connection already.
+            socket.set_option(tcp::no_delay(true), failure);
+            const auto peer =
+                from_socket_address(remote.data(), static_cast<socklen_t>(remote.size()));
+            self->on_accepted_(std::move(socket), peer.value_or(Endpoint()));
+        }
+        self->accept();
+    });
+}
+
+void TcpListener::close() {
+    error_code ignored;
+    acceptor_.close(ignored);
+    retry_.cancel();
+}
+
+}  // namespace grapevine::runtime

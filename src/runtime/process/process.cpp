@@ -1,0 +1,345 @@
+#include "runtime/process/process.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <fstream>
+#include <grp.h>
+#include <mutex>
+#include <poll.h>
+#include <pwd.h>
+#include <set>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "runtime/clock.hpp"
+#include "runtime/system_refusal.hpp"
+
+extern char** environ;
+
+namespace grapevine::runtime {
+namespace {
+
+Outcome<std::pair<FileDescriptor, FileDescriptor>> make_pipe() {
+    int ends[2];
+    if (::pipe2(ends, O_CLOEXEC) != 0) {
+        return std::unexpected(system_refusal("cannot make a pipe", errno));
+    }
+    return std::pair(FileDescriptor(ends[0]), FileDescriptor(ends[1]));
+}
+
+// The end that the child writes to and, for a pipe, the end that we read.
+struct Redirection {
+    FileDescriptor theirs;
+    FileDescriptor ours;
+};
+
+Outcome<Redirection> redirect(const OutputTarget& target) {
+    Redirection redirection;
+    switch (target.kind) {
+        case OutputTarget::Kind::inherit:
+            return redirection;
+        case OutputTarget::Kind::discard:
+            redirection.theirs = FileDescriptor(::open("/dev/null", O_WRONLY | O_CLOEXEC));
+            return redirection;
+        case OutputTarget::Kind::file:
+            redirection.theirs = FileDescriptor(
+                ::open(target.file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
+            if (redirection.theirs.is_open()) return redirection;
+            return std::unexpected(
+                system_refusal(fmt::format("cannot write to {}", target.file.string()), errno));
+        case OutputTarget::Kind::pipe: {
+            auto [read_end, write_end] = GV_TRY(make_pipe());
+            redirection.ours = std::move(read_end);
+            redirection.theirs = std::move(write_end);
+            return redirection;
+        }
+    }
+    return redirection;
+}
+
+/// A file in memory and no pipe, so that a program that does not read it blocks nobody.
+Outcome<FileDescriptor> open_input(std::string_view text) {
+    if (text.empty()) return FileDescriptor(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+    FileDescriptor file(::memfd_create("input", MFD_CLOEXEC));
+    if (file.is_open() && ::pwrite(file.value(), text.data(), text.size(), 0) == std::ssize(text)) {
+        return file;
+    }
+    return std::unexpected(system_refusal("cannot store the input of a program", errno));
+}
+
+/// Room for a group with thousands of members.
+constexpr std::size_t kAccountBytes = std::size_t{256} * 1024;
+
+bool is_kept(const ProcessOptions& options, std::string_view name) {
+    const auto& kept = options.variables_kept;
+    const auto is_name = [name](const auto& entry) { return entry.first == name; };
+    return (!kept || std::ranges::find(*kept, name) != kept->end()) &&
+           std::ranges::none_of(options.environment, is_name);
+}
+
+std::vector<std::string> merged_environment(const ProcessOptions& options) {
+    std::vector<std::string> merged;
+    for (char** entry = environ; *entry != nullptr; ++entry) {
+        const std::string_view text(*entry);
+        if (is_kept(options, text.substr(0, text.find('=')))) merged.emplace_back(text);
+    }
+    for (const auto& [key, value] : options.environment) merged.push_back(key + "=" + value);
+    return merged;
+}
+
+std::vector<char*> pointers_to(std::vector<std::string>& texts) {
+    std::vector<char*> pointers;
+    for (std::string& text : texts) pointers.push_back(text.data());
+    pointers.push_back(nullptr);
+    return pointers;
+}
+
+// Everything for the child is created before the fork. Between fork and exec only calls that are
+// safe in a signal handler are allowed, because another thread may hold any lock.
+struct Launch {
+    std::vector<char*> arguments;
+    std::vector<char*> environment;
+    int input;
+    int output;
+    int error;
+    int report;
+    pid_t parent;
+    ProcessOptions::Group group;
+    const Account* account;  ///< Null: ours.
+    const char* folder;
+};
+
+[[noreturn]] void run_child(const Launch& launch) {
+    const auto fail = [&launch](int error_number) {
+        static_cast<void>(::write(launch.report, &error_number, sizeof error_number));
+        ::_exit(127);
+    };
+    if (launch.group == ProcessOptions::Group::own) ::setpgid(0, 0);
+    if (*launch.folder != 0 && ::chdir(launch.folder) != 0) fail(errno);
+    if (const Account* const account = launch.account) {
+        if (::setgroups(account->groups.size(), account->groups.data()) != 0) fail(errno);
+        if (::setgid(account->group) != 0 || ::setuid(account->user) != 0) fail(errno);
+    }
+    // Only now: a change of the user would clear it.
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    // The parent may have ended before the line above. Then nothing would kill the child.
+    if (::getppid() != launch.parent) ::_exit(127);
+    // The child starts with the default handling of signals, whatever we block or ignore (SIGPIPE).
+    sigset_t none;
+    ::sigemptyset(&none);
+    ::sigprocmask(SIG_SETMASK, &none, nullptr);
+    ::signal(SIGPIPE, SIG_DFL);
+    if (::dup2(launch.input, STDIN_FILENO) < 0) fail(errno);
+    if (launch.output >= 0 && ::dup2(launch.output, STDOUT_FILENO) < 0) fail(errno);
+    if (launch.error >= 0 && ::dup2(launch.error, STDERR_FILENO) < 0) fail(errno);
+    // Libraries open some files without O_CLOEXEC. Linux before 5.11 refuses; then they stay open.
+    static_cast<void>(::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC));
+    ::execvpe(launch.arguments[0], launch.arguments.data(), launch.environment.data());
+    fail(errno);
+    ::_exit(127);
+}
+
+// 0 when the program runs, else the errno of exec.
+int read_report(int report) {
+    int error_number = 0;
+    ssize_t count = 0;
+    do {
+        count = ::read(report, &error_number, sizeof error_number);
+    } while (count < 0 && errno == EINTR);
+    return count == sizeof error_number ? error_number : 0;
+}
+
+ExitStatus to_exit_status(int status) {
+    if (WIFSIGNALED(status)) return ExitStatus{std::nullopt, WTERMSIG(status)};
+    return ExitStatus{WEXITSTATUS(status), std::nullopt};
+}
+
+/// Children that a `ChildProcess` waits for. Any thread.
+class OwnChildren {
+public:
+    void add(pid_t pid) {
+        const std::scoped_lock lock(mutex_);
+        pids_.insert(pid);
+    }
+    void remove(pid_t pid) {
+        const std::scoped_lock lock(mutex_);
+        pids_.erase(pid);
+    }
+    [[nodiscard]] bool has(pid_t pid) {
+        const std::scoped_lock lock(mutex_);
+        return pids_.contains(pid);
+    }
+
+private:
+    std::mutex mutex_;
+    std::set<pid_t> pids_;
+};
+
+OwnChildren& own_children() {
+    static OwnChildren& instance = *new OwnChildren;
+    return instance;
+}
+
+}  // namespace
+
+Outcome<Account> find_user(const std::string& name) {
+    std::vector<char> room(kAccountBytes);
+    passwd entry{};
+    passwd* found = nullptr;
+    const int failure = ::getpwnam_r(name.c_str(), &entry, room.data(), room.size(), &found);
+    if (failure != 0) return std::unexpected(system_refusal("cannot look up users", failure));
+    if (found == nullptr) {
+        return refused(Refusal::Code::not_found, fmt::format("there is no user '{}'", name),
+                       "create it, or name one that 'getent passwd' lists");
+    }
+    Account account{entry.pw_uid, entry.pw_gid, {entry.pw_gid}, entry.pw_dir};
+    int count = 1;
+    while (::getgrouplist(name.c_str(), account.group, account.groups.data(), &count) < 0) {
+        account.groups.resize(count);
+    }
+    account.groups.resize(count);
+    return account;
+}
+
+Outcome<gid_t> find_group(const std::string& name) {
+    std::vector<char> room(kAccountBytes);
+    group entry{};
+    group* found = nullptr;
+    const int failure = ::getgrnam_r(name.c_str(), &entry, room.data(), room.size(), &found);
+    if (failure != 0) return std::unexpected(system_refusal("cannot look up groups", failure));
+    if (found != nullptr) return entry.gr_gid;
+    return refused(Refusal::Code::not_found, fmt::format("there is no group '{}'", name),
+                   "create it, or name one that 'getent group' lists");
+}
+
+Outcome<ChildProcess> ChildProcess::spawn(ProcessOptions options) {
+    if (options.arguments.empty()) {
+        return refused(Refusal::Code::invalid, "no program was named", "name one");
+    }
+    Redirection output = GV_TRY(redirect(options.standard_output));
+    const bool is_one_pipe = options.standard_error.kind == OutputTarget::Kind::pipe;
+    Redirection error = GV_TRY(redirect(is_one_pipe ? OutputTarget() : options.standard_error));
+    const FileDescriptor input = GV_TRY(open_input(options.input));
+    Account account{.user = ::geteuid()};
+    if (!options.user.empty()) {
+        account = GV_TRY(find_user(options.user));
+        options.environment.insert(
+            options.environment.end(),
+            {{"HOME", account.home}, {"USER", options.user}, {"LOGNAME", options.user}});
+    }
+    auto [report, report_end] = GV_TRY(make_pipe());
+    std::vector<std::string> environment = merged_environment(options);
+    const Launch launch{pointers_to(options.arguments),
+                        pointers_to(environment),
+                        input.value(),
+                        output.theirs.value(),
+                        (is_one_pipe ? output : error).theirs.value(),
+                        report_end.value(),
+                        ::getpid(),
+                        options.group,
+                        account.user == ::geteuid() ? nullptr : &account,
+                        options.folder.c_str()};
+    const pid_t pid = ::fork();
+    if (pid < 0) return std::unexpected(system_refusal("cannot start a process", errno));
+    if (pid == 0) run_child(launch);
+    ChildProcess child(pid, options.group);
+    own_children().add(pid);
+    report_end.reset();
+    // Exec closes the other end of the report without data. Data means that exec failed.
+    if (const int error_number = read_report(report.value()); error_number != 0) {
+        child.wait();
+        return std::unexpected(system_refusal(
+            fmt::format("cannot start {}", options.arguments.front()), error_number));
+    }
+    child.output_ = std::move(output.ours);
+    return child;
+}
+
+ChildProcess::ChildProcess(ChildProcess&& other) noexcept
+    : pid_(std::exchange(other.pid_, -1)),
+      group_(other.group_),
+      status_(other.status_),
+      output_(std::move(other.output_)) {}
+
+ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
+    if (this != &other) {
+        end();
+        pid_ = std::exchange(other.pid_, -1);
+        group_ = other.group_;
+        status_ = other.status_;
+        output_ = std::move(other.output_);
+    }
+    return *this;
+}
+
+ChildProcess::~ChildProcess() {
+    end();
+}
+
+void ChildProcess::end() {
+    if (pid_ < 0 || status_) return;
+    // Not reaped, so the number of the group still belongs to it.
+    if (group_ == ProcessOptions::Group::own) ::kill(-pid_, SIGKILL);
+    signal(SIGKILL);
+    wait();
+}
+
+void ChildProcess::signal(int signal_number) {
+    // Not reaped, so the number still belongs to this process, even if it has ended.
+    if (pid_ > 0 && !status_) ::kill(pid_, signal_number);
+}
+
+ExitStatus ChildProcess::wait() {
+    while (!status_) {
+        int status = 0;
+        if (::waitpid(pid_, &status, 0) == pid_) {
+            status_ = to_exit_status(status);
+        } else if (errno != EINTR) {
+            status_ = ExitStatus{};  // Other code has reaped it.
+        }
+    }
+    own_children().remove(pid_);
+    return *status_;
+}
+
+std::optional<ExitStatus> ChildProcess::wait_for(Duration patience) {
+    if (status_) return status_;
+    // Linux before 5.3, and some sandboxes, do not have this: look again and again then.
+    const FileDescriptor watched(static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0)));
+    constexpr std::chrono::milliseconds kLookInterval(10);
+    const SteadyClock clock;
+    for (;;) {
+        siginfo_t ended{};
+        ::waitid(P_PID, static_cast<id_t>(pid_), &ended, WEXITED | WNOHANG | WNOWAIT);
+        if (ended.si_pid == pid_) return wait();
+        const auto left =
+            std::chrono::ceil<std::chrono::milliseconds>(patience - clock.now().time_since_epoch());
+        if (left <= Duration::zero()) return std::nullopt;
+        pollfd end{watched.value(), POLLIN, 0};
+        ::poll(
+            &end, 1,
+            static_cast<int>((watched.is_open() ? left : std::min(left, kLookInterval)).count()));
+    }
+}
+
+void reap_orphans() {
+    // The list of the kernel: a wait for any child would take the status of our own ones.
+    std::ifstream children(fmt::format("/proc/self/task/{}/children", ::getpid()));
+    for (pid_t pid = 0; children >> pid;) {
+        if (!own_children().has(pid)) ::waitpid(pid, nullptr, WNOHANG);
+    }
+}
+
+void ignore_broken_pipes() {
+    ::signal(SIGPIPE, SIG_IGN);
+}
+
+}  // namespace grapevine::runtime

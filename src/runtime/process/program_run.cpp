@@ -1,0 +1,150 @@
+#include "runtime/process/program_run.hpp"
+
+#include <array>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <cerrno>
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <optional>
+#include <sys/syscall.h>
+#include <unistd.h>
+#include <utility>
+
+#include "runtime/files/file_descriptor.hpp"
+#include "runtime/system_refusal.hpp"
+
+namespace grapevine::runtime {
+namespace {
+
+namespace asio = boost::asio;
+using boost::system::error_code;
+
+class Run : public std::enable_shared_from_this<Run> {
+public:
+    using Done = std::function<void(Outcome<ProgramResult>)>;
+
+    Run(Loop& loop, Duration time_max, std::size_t bytes_max, Done done)
+        : loop_(loop),
+          time_max_(time_max),
+          bytes_max_(bytes_max),
+          done_(std::move(done)),
+          ended_(loop.context()),
+          output_(loop.context()),
+          timer_(loop, [this] {
+              end(refused(Refusal::Code::unavailable,
+                          fmt::format("it took longer than {} ms", milliseconds(time_max_))));
+          }) {}
+
+    enum class Until : std::uint8_t { output_ends, program_ends };
+
+    void start(ProcessOptions options, Until until) {
+        until_ = until;
+        options.standard_output = OutputTarget::pipe();
+        options.group = ProcessOptions::Group::own;
+        // Our environment may contain keys and tokens (GRAPEVINE_OVERLAY_KEYS, GRAPEVINE_TOKEN).
+        options.variables_kept = {"PATH", "HOME", "LANG"};
+        auto child = ChildProcess::spawn(std::move(options));
+        if (!child) return end_later(std::unexpected(child.error()));
+        child_.emplace(std::move(*child));
+        const int watched = static_cast<int>(::syscall(SYS_pidfd_open, child_->pid(), 0));
+        if (watched < 0) {
+            return end_later(std::unexpected(system_refusal("cannot watch the program", errno)));
+        }
+        ended_.assign(watched);
+        output_.assign(::fcntl(child_->output_descriptor(), F_DUPFD_CLOEXEC, 0));
+        output_.non_blocking(true);
+        timer_.arm(loop_.now() + time_max_);
+        ended_.async_wait(asio::posix::stream_descriptor::wait_read,
+                          [self = shared_from_this()](error_code failure) {
+                              if (failure || !self->child_) return;
+                              self->status_ = self->child_->wait();
+                              self->take();
+                          });
+        read();
+    }
+
+    void close() {
+        done_ = {};
+        stop();
+    }
+
+private:
+    static std::int64_t milliseconds(Duration duration) {
+        return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+    }
+
+    void read() {
+        output_.async_wait(asio::posix::stream_descriptor::wait_read,
+                           [self = shared_from_this()](error_code /*failure*/) {
+                               if (self->child_) self->take();
+                               if (self->child_ && !self->is_read_) self->read();
+                           });
+    }
+
+    /// Reads what is there; beyond `bytes_max_` too, so that the program does not wait for us.
+    void take() {
+        error_code failure;
+        do {
+            const std::size_t count = output_.read_some(asio::buffer(room_), failure);
+            text_.append(room_.data(), std::min(count, bytes_max_ - text_.size()));
+        } while (!failure && text_.size() < bytes_max_);
+        is_read_ = failure && failure != asio::error::would_block;
+        if (!status_ || (!is_read_ && until_ == Until::output_ends)) return;
+        end(ProgramResult{*status_, std::move(text_)});
+    }
+
+    void end_later(Outcome<ProgramResult> result) {
+        loop_.post([self = shared_from_this(), result = std::move(result)]() mutable {
+            self->end(std::move(result));
+        });
+    }
+
+    void end(Outcome<ProgramResult> result) {
+        const Done done = std::exchange(done_, {});
+        stop();
+        if (done) done(std::move(result));
+    }
+
+    void stop() {
+        timer_.cancel();
+        error_code ignored;
+        ended_.close(ignored);
+        output_.close(ignored);
+        child_.reset();  // Kills the group if it still runs.
+    }
+
+    Loop& loop_;
+    Duration time_max_;
+    std::size_t bytes_max_;
+    Done done_;
+    std::optional<ChildProcess> child_;
+    asio::posix::stream_descriptor ended_;
+    asio::posix::stream_descriptor output_;
+    std::array<char, 4096> room_{};
+    std::string text_;
+    std::optional<ExitStatus> status_;
+    bool is_read_ = false;
+    Until until_ = Until::output_ends;
+    Timer timer_;
+};
+
+}  // namespace
+
+std::shared_ptr<void> run_program(Loop& loop, const std::vector<std::string>& arguments,
+                                  Duration time_max, std::size_t bytes_max,
+                                  std::function<void(Outcome<ProgramResult>)> done) {
+    const auto run = std::make_shared<Run>(loop, time_max, bytes_max, std::move(done));
+    run->start({.arguments = arguments, .standard_error = OutputTarget::discard()},
+               Run::Until::output_ends);
+    return {run.get(), [run](Run* /*unused*/) { run->close(); }};
+}
+
+std::shared_ptr<void> run_command(Loop& loop, ProcessOptions options, Duration time_max,
+                                  std::size_t bytes_max,
+                                  std::function<void(Outcome<ProgramResult>)> done) {
+    const auto run = std::make_shared<Run>(loop, time_max, bytes_max, std::move(done));
+    run->start(std::move(options), Run::Until::program_ends);
+    return {run.get(), [run](Run* /*unused*/) { run->close(); }};
+}
+
+}  // namespace grapevine::runtime

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/error.hpp"
+#include "base/time.hpp"
+#include "runtime/loop.hpp"
+#include "runtime/process/process.hpp"
+
+namespace grapevine::runtime {
+
+struct ProgramResult {
+    ExitStatus status;
+    std::string output;  ///< The first bytes of its standard output.
+};
+
+/// Runs a program beside other work of the loop. No shell; its input is empty and its standard
+/// error is dropped; of our environment it gets PATH, HOME and LANG. After `time_max`, and when the
+/// handle is destroyed, the whole process group is killed.
+///
+/// Calls `done` once, never from within the call: with a refusal if the program cannot be started
+/// or takes too long. Not after the end of the handle. Needs Linux 5.3 (pidfd_open).
+std::shared_ptr<void> run_program(Loop& loop, const std::vector<std::string>& arguments,
+                                  Duration time_max, std::size_t bytes_max,
+                                  std::function<void(Outcome<ProgramResult>)> done);
+
+/// The same with the input, user, folder, variables and standard error of `options`. It is done
+/// when the program ends, also if that leaves a server running which has its output open.
+std::shared_ptr<void> run_command(Loop& loop, ProcessOptions options, Duration time_max,
+                                  std::size_t bytes_max,
+                                  std::function<void(Outcome<ProgramResult>)> done);
+
+}  // namespace grapevine::runtime
