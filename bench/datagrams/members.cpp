@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "overlay/record_cache.hpp"
+#include "overlay/peers/record_cache.hpp"
 #include "wire/native/codec.hpp"
 
 namespace grapevine::bench {

@@ -9,7 +9,7 @@
 
 #include "crypto/replay_window.hpp"
 #include "datagrams/members.hpp"
-#include "overlay/record_cache.hpp"
+#include "overlay/peers/record_cache.hpp"
 #include "wire/native/codec.hpp"
 
 namespace grapevine::bench {

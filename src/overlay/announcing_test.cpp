@@ -7,7 +7,7 @@
 #include "crypto/aead.hpp"
 #include "overlay/limits.hpp"
 #include "overlay/overlay.hpp"
-#include "overlay/record_cache.hpp"
+#include "overlay/peers/record_cache.hpp"
 #include "overlay/seen_announcements.hpp"
 #include "wire/limits.hpp"
 #include "wire/native/announcement.hpp"

@@ -4,7 +4,7 @@
 #include "base/mutant.hpp"
 #include "base/overloaded.hpp"
 #include "overlay/overlay.hpp"
-#include "overlay/routes.hpp"
+#include "overlay/peers/routes.hpp"
 #include "protocol/find.hpp"
 #include "storage/limits.hpp"
 

@@ -4,7 +4,7 @@
 #include <cassert>
 
 #include "base/checksum.hpp"
-#include "overlay/handshake.hpp"
+#include "overlay/peers/handshake.hpp"
 #include "wire/native/extensions.hpp"
 
 namespace grapevine::overlay {

@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "overlay/handshake.hpp"
 #include "overlay/overlay.hpp"
-#include "overlay/routes.hpp"
+#include "overlay/peers/handshake.hpp"
+#include "overlay/peers/routes.hpp"
 #include "protocol/find.hpp"
 
 namespace grapevine::overlay {

@@ -4,9 +4,9 @@
 #include <unordered_map>
 
 #include "base/ids.hpp"
-#include "overlay/bounded_map.hpp"
 #include "overlay/limits.hpp"
-#include "overlay/sessions.hpp"
+#include "overlay/peers/bounded_map.hpp"
+#include "overlay/peers/sessions.hpp"
 
 namespace grapevine::overlay {
 

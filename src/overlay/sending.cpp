@@ -4,9 +4,9 @@
 
 #include "base/limits.hpp"
 #include "base/mutant.hpp"
-#include "overlay/handshake.hpp"
 #include "overlay/overlay.hpp"
-#include "overlay/routes.hpp"
+#include "overlay/peers/handshake.hpp"
+#include "overlay/peers/routes.hpp"
 #include "wire/limits.hpp"
 
 namespace grapevine::overlay {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "overlay/overlay.hpp"
-#include "overlay/record_cache.hpp"
+#include "overlay/peers/record_cache.hpp"
 
 // Shared by the tests of the overlay. Production code never includes this file.
 namespace grapevine::overlay::testing {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/limits.hpp"
-#include "overlay/sessions.hpp"
+#include "overlay/peers/sessions.hpp"
 #include "sim/trace.hpp"
 #include "sim/world.hpp"
 #include "wire/native/header.hpp"

@@ -1,5 +1,5 @@
 // Settings of a whole overlay: a bad one stays with the canaries and goes, a good one comes to all.
-#include "overlay/rollout.hpp"
+#include "overlay/admin/rollout.hpp"
 
 #include <algorithm>
 #include <gtest/gtest.h>

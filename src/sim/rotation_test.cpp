@@ -1,5 +1,5 @@
 // Keys change while the group goes on: nobody is cut off, whatever the network does.
-#include "overlay/rotation.hpp"
+#include "overlay/admin/rotation.hpp"
 
 #include <gtest/gtest.h>
 #include <string>

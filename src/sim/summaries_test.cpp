@@ -1,6 +1,6 @@
 // Zones within zones: everybody comes to know little of what is far and all of what is near, and
 // what is known follows deaths, cuts, labels and statements.
-#include "overlay/summaries.hpp"
+#include "overlay/admin/summaries.hpp"
 
 #include <algorithm>
 #include <charconv>

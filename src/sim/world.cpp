@@ -5,7 +5,7 @@
 #include <fmt/core.h>
 #include <utility>
 
-#include "overlay/record_cache.hpp"
+#include "overlay/peers/record_cache.hpp"
 #include "sim/dice.hpp"
 #include "storage/overlay_image.hpp"
 

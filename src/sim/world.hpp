@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/random.hpp"
+#include "overlay/admin/rollout.hpp"
 #include "overlay/overlay.hpp"
-#include "overlay/rollout.hpp"
 #include "sim/checkers.hpp"
 #include "sim/disk.hpp"
 #include "sim/moment.hpp"

@@ -2,7 +2,7 @@
 #include <fmt/core.h>
 #include <utility>
 
-#include "overlay/rotation.hpp"
+#include "overlay/admin/rotation.hpp"
 #include "sim/world.hpp"
 
 // Commands that concern keys, settings and summaries. See world.hpp.

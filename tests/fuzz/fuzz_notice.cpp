@@ -1,7 +1,7 @@
 #include <cstdlib>
 
-#include "overlay/ring_plan.hpp"
-#include "overlay/rollout_plan.hpp"
+#include "overlay/admin/ring_plan.hpp"
+#include "overlay/admin/rollout_plan.hpp"
 #include "protocol/notices.hpp"
 #include "wire/native/codec.hpp"
 #include "wire/size.hpp"

@@ -1,4 +1,4 @@
-#include "overlay/session_fuzzing.hpp"
+#include "overlay/peers/session_fuzzing.hpp"
 
 // Whoever holds the key of an overlay, and says whatever it likes for as long as it likes, ends no
 // member.

@@ -14,8 +14,8 @@
 
 #include "base/mutant.hpp"
 #include "gossiperl_scenarios.hpp"
-#include "overlay/rollout.hpp"
-#include "overlay/rotation.hpp"
+#include "overlay/admin/rollout.hpp"
+#include "overlay/admin/rotation.hpp"
 #include "sim/chaos.hpp"
 #include "sim/testing.hpp"
 #include "sim/world.hpp"

@@ -8,7 +8,7 @@
 
 #include "base/bytes.hpp"
 #include "base/error.hpp"
-#include "overlay/client_port.hpp"
+#include "overlay/gossiperl/client_port.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/net/udp_socket.hpp"
 #include "storage/batch.hpp"

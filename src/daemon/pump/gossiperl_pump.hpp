@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "daemon/pump/overlay_pump.hpp"
-#include "overlay/gossiperl_overlay.hpp"
+#include "overlay/gossiperl/gossiperl_overlay.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/net/udp_socket.hpp"
 

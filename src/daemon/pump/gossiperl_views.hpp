@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/sessions.hpp"
-#include "overlay/gossiperl_overlay.hpp"
+#include "overlay/gossiperl/gossiperl_overlay.hpp"
 
 // What users see of overlays and clients of the old protocol.
 namespace grapevine::daemon {

@@ -10,7 +10,7 @@
 #include "daemon/pump/operator_signer.hpp"
 #include "daemon/pump/pump.hpp"
 #include "daemon/pump/views.hpp"
-#include "overlay/rotation.hpp"
+#include "overlay/admin/rotation.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
 

@@ -9,7 +9,7 @@
 #include "daemon/pump/pump.hpp"
 #include "daemon/pump/views.hpp"
 #include "daemon/settings/config_fingerprint.hpp"
-#include "overlay/rollout.hpp"
+#include "overlay/admin/rollout.hpp"
 #include "protocol/query/reachability.hpp"
 #include "runtime/clock.hpp"
 

@@ -7,7 +7,7 @@
 #include "daemon/pump/pump.hpp"
 #include "daemon/pump/views.hpp"
 #include "daemon/settings/rollout_settings.hpp"
-#include "overlay/rollout.hpp"
+#include "overlay/admin/rollout.hpp"
 #include "runtime/log.hpp"
 
 namespace grapevine::daemon {

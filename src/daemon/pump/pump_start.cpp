@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "daemon/pump/pump.hpp"
-#include "overlay/record_cache.hpp"
+#include "overlay/peers/record_cache.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
 

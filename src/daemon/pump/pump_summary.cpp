@@ -6,7 +6,7 @@
 #include "daemon/pump/operator_signer.hpp"
 #include "daemon/pump/pump.hpp"
 #include "daemon/pump/views.hpp"
-#include "overlay/summaries.hpp"
+#include "overlay/admin/summaries.hpp"
 
 namespace grapevine::daemon {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <fmt/core.h>
 
-#include "overlay/rollout.hpp"
-#include "overlay/rotation.hpp"
-#include "overlay/summaries.hpp"
+#include "overlay/admin/rollout.hpp"
+#include "overlay/admin/rotation.hpp"
+#include "overlay/admin/summaries.hpp"
 
 namespace grapevine::daemon {
 

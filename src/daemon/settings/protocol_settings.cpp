@@ -3,7 +3,7 @@
 #include "control/settings.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "overlay/live_settings.hpp"
+#include "overlay/admin/live_settings.hpp"
 
 namespace grapevine::daemon {
 namespace {

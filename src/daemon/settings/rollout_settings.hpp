@@ -6,8 +6,8 @@
 
 #include "base/error.hpp"
 #include "control/rollout.hpp"
-#include "overlay/live_settings.hpp"
-#include "overlay/rollout.hpp"
+#include "overlay/admin/live_settings.hpp"
+#include "overlay/admin/rollout.hpp"
 
 // The settings of a roll-out as text, by the rules of the configuration file.
 namespace grapevine::daemon {

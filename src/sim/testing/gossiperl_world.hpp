@@ -13,7 +13,7 @@
 
 #include "base/random.hpp"
 #include "gossiperl/node.hpp"
-#include "overlay/old_envelopes.hpp"
+#include "overlay/gossiperl/old_envelopes.hpp"
 #include "sim/moment.hpp"
 #include "sim/network.hpp"
 #include "sim/testing/gossiperl_original.hpp"
