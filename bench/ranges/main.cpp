@@ -15,8 +15,8 @@
 
 #include "base/random.hpp"
 #include "protocol/limits.hpp"
-#include "protocol/state/range_sync.hpp"
-#include "protocol/state/range_testing.hpp"
+#include "protocol/ranges/range_sync.hpp"
+#include "protocol/ranges/range_testing.hpp"
 #include "wire/limits.hpp"
 #include "wire/size.hpp"
 

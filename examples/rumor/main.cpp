@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <vector>
 
-#include "protocol/rumor/mongering.hpp"
+#include "protocol/broadcast/mongering.hpp"
 #include "wire/native/codec.hpp"
 
 namespace {

@@ -37,7 +37,7 @@ using Epoch = Strong<struct EpochTag, std::uint32_t>;
 /// Position of an event in a publisher's stream of one epoch. Starts at 1; 0 is "before the first".
 using EventSequence = Strong<struct EventSequenceTag, std::uint64_t>;
 
-/// A moment on the hybrid logical clock of an overlay's shared state (protocol/state/clock.hpp):
+/// A moment on the hybrid logical clock of an overlay's shared state (protocol/map/clock.hpp):
 /// milliseconds since 1970 in the upper 48 bits, a counter in the lower 16. Zero is "never".
 using Stamp = Strong<struct StampTag, std::uint64_t>;
 

@@ -17,8 +17,8 @@
 #include "maelstrom/limits.hpp"
 #include "maelstrom/message.hpp"
 #include "maelstrom/topology.hpp"
+#include "protocol/events/events.hpp"
 #include "protocol/membership/config.hpp"
-#include "protocol/rumor/events.hpp"
 
 namespace grapevine::maelstrom {
 

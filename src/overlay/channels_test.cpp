@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "overlay/testing.hpp"
-#include "protocol/state/reserved_keys.hpp"
+#include "protocol/records/reserved_keys.hpp"
 
 namespace grapevine::overlay::channels_test {
 namespace {

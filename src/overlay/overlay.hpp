@@ -81,7 +81,7 @@ public:
     struct Announce {
         Bytes bytes;
     };
-    /// How a member is reached has changed (protocol/membership/paths.hpp).
+    /// How a member is reached has changed (protocol/coordinates/paths.hpp).
     using PathChanged = protocol::Node::PathChanged;
     /// The end of a question that `protocol::Node::ask` has begun.
     using Gathered = protocol::Node::Gathered;
@@ -99,7 +99,7 @@ public:
     using StateChanged = protocol::Node::StateChanged;
     using StateReloaded = protocol::Node::StateReloaded;
     /// Transfer a full copy of the shared map from this member to us: pages of its `copy_page` to
-    /// our `take_copy`, in order; then `copy_ended` (protocol/state/map.hpp).
+    /// our `take_copy`, in order; then `copy_ended` (protocol/map/map.hpp).
     struct CopyWanted {
         MemberId from;
         std::vector<Endpoint> addresses;  ///< Of the member, best first.

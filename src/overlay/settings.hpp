@@ -46,7 +46,7 @@ struct Settings {
     std::vector<std::string> seeds;   ///< "host:port"; names are resolved again and again.
     /// Multicast groups to which the driver sends our announcements. Empty: no announcements.
     std::vector<Endpoint> groups;
-    /// Patterns of topics that we send to their subscribers only (protocol/rumor/channels.hpp).
+    /// Patterns of topics that we send to their subscribers only (protocol/events/channels.hpp).
     std::vector<std::string> subscriber_topics;
     /// The driver writes later, and calls `Overlay::written`. Otherwise a write has happened before
     /// the next input.

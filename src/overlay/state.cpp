@@ -1,4 +1,4 @@
-// Connects a node's shared map with its transfer and storage. See protocol/state/map.hpp.
+// Connects a node's shared map with its transfer and storage. See protocol/map/map.hpp.
 
 #include <algorithm>
 #include <utility>

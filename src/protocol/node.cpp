@@ -8,8 +8,8 @@
 #include "base/checksum.hpp"
 #include "base/overloaded.hpp"
 #include "protocol/random_times.hpp"
+#include "protocol/records/reserved_keys.hpp"
 #include "protocol/refuse.hpp"
-#include "protocol/state/reserved_keys.hpp"
 
 namespace grapevine::protocol {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/overloaded.hpp"
 #include "protocol/node.hpp"
-#include "protocol/state/reserved_keys.hpp"
+#include "protocol/records/reserved_keys.hpp"
 
 namespace grapevine::protocol {
 

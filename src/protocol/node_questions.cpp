@@ -2,7 +2,7 @@
 
 #include "base/overloaded.hpp"
 #include "protocol/node.hpp"
-#include "protocol/rumor/trace_bodies.hpp"
+#include "protocol/traces/trace_bodies.hpp"
 
 namespace grapevine::protocol {
 

@@ -14,9 +14,9 @@
 #include "base/outbox.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
+#include "protocol/detection/detector.hpp"
 #include "protocol/find.hpp"
 #include "protocol/membership/config.hpp"
-#include "protocol/membership/detector.hpp"
 #include "protocol/peers.hpp"
 
 namespace grapevine::protocol {

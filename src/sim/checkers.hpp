@@ -13,7 +13,7 @@
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 #include "overlay/overlay.hpp"
-#include "protocol/state/records.hpp"
+#include "protocol/records/records.hpp"
 #include "sim/disk.hpp"
 #include "sim/moment.hpp"
 #include "sim/network.hpp"

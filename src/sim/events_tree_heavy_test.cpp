@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <gtest/gtest.h>
 
-#include "protocol/rumor/tree.hpp"
+#include "protocol/broadcast/tree.hpp"
 #include "sim/testing.hpp"
 #include "sim/world.hpp"
 #include "support/seeds.hpp"

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <string>
 
-#include "protocol/state/reserved_keys.hpp"
+#include "protocol/records/reserved_keys.hpp"
 #include "sim/dice.hpp"
 #include "sim/testing.hpp"
 #include "sim/world.hpp"

@@ -1,4 +1,4 @@
-// The shared map of the hosts. See world.hpp and protocol/state/map.hpp.
+// The shared map of the hosts. See world.hpp and protocol/map/map.hpp.
 
 #include <cassert>
 #include <optional>

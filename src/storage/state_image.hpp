@@ -18,7 +18,7 @@ namespace grapevine::storage {
 struct StateImage {
     wire::StateSalt salt;
     wire::StateFloor floor;
-    std::vector<Bytes> cells;  ///< As protocol/state/cell.hpp encodes them.
+    std::vector<Bytes> cells;  ///< As protocol/map/cell.hpp encodes them.
     std::uint32_t damaged_entries = 0;
 };
 

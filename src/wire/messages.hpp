@@ -90,7 +90,7 @@ struct Accusation {
 struct Summary {
     std::uint64_t view = 0;    ///< Members and versions of their records (see sync/reconciler.hpp).
     std::uint64_t events = 0;  ///< Frontiers of all event streams.
-    std::uint64_t state = 0;   ///< The shared map (protocol/state/map.hpp); 0 if it is empty.
+    std::uint64_t state = 0;   ///< The shared map (protocol/map/map.hpp); 0 if it is empty.
     friend bool operator==(const Summary&, const Summary&) = default;
 };
 

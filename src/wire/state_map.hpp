@@ -20,7 +20,7 @@ struct StateSalt {
     friend constexpr auto operator<=>(const StateSalt&, const StateSalt&) = default;
 };
 
-/// One step in which the group agreed to remove old tombstones (protocol/state/floor.hpp).
+/// One step in which the group agreed to remove old tombstones (protocol/map/floor.hpp).
 struct StateRaise {
     Stamp at;  ///< On the clock of raises, which stops while no member raises.
     MemberId by;

@@ -43,7 +43,7 @@ constexpr std::size_t id_prefix_bytes(std::uint64_t id) {
     return id == 0 ? 0 : 8 - static_cast<std::size_t>(std::countr_zero(id)) / 8;
 }
 
-/// Equal for equal ranges (protocol/state/range_tree.hpp).
+/// Equal for equal ranges (protocol/ranges/range_tree.hpp).
 struct StateFingerprint {
     std::uint64_t high = 0;
     std::uint64_t low = 0;

@@ -1,8 +1,8 @@
 #include <cstdlib>
 
 #include "base/checksum.hpp"
-#include "protocol/state/cell.hpp"
-#include "protocol/state/map.hpp"
+#include "protocol/map/cell.hpp"
+#include "protocol/map/map.hpp"
 
 // Whatever a member says a cell of the shared map is: what we take has one form, merges the same
 // way in either order, and a page of a full copy does no harm.

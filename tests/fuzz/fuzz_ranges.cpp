@@ -1,8 +1,8 @@
 #include <cstdlib>
 
 #include "protocol/limits.hpp"
-#include "protocol/state/range_sync.hpp"
-#include "protocol/state/range_testing.hpp"
+#include "protocol/ranges/range_sync.hpp"
+#include "protocol/ranges/range_testing.hpp"
 #include "wire/limits.hpp"
 #include "wire/native/codec.hpp"
 #include "wire/rules.hpp"

@@ -2,7 +2,7 @@
 
 #include "base/error.hpp"
 #include "control/event_id.hpp"
-#include "protocol/rumor/event_key.hpp"
+#include "protocol/events/event_key.hpp"
 
 // Ids of events, as the outside writes them and as the protocol does.
 namespace grapevine::daemon {

@@ -5,8 +5,8 @@
 #include "daemon/pump/pump.hpp"
 #include "daemon/pump/pump_events.hpp"
 #include "daemon/pump/views.hpp"
-#include "protocol/rumor/trace_bodies.hpp"
-#include "protocol/rumor/trace_report.hpp"
+#include "protocol/traces/trace_bodies.hpp"
+#include "protocol/traces/trace_report.hpp"
 #include "runtime/clock.hpp"
 
 namespace grapevine::daemon {

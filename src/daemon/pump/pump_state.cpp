@@ -1,4 +1,4 @@
-// The shared map of a native overlay, as users see it. See pump.hpp and protocol/state/map.hpp.
+// The shared map of a native overlay, as users see it. See pump.hpp and protocol/map/map.hpp.
 
 #include <algorithm>
 #include <charconv>

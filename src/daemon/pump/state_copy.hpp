@@ -12,7 +12,7 @@
 #include "base/error.hpp"
 #include "base/time.hpp"
 #include "crypto/key_ring.hpp"
-#include "protocol/state/map.hpp"
+#include "protocol/map/map.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/net/send_rate.hpp"
 #include "runtime/psk/psk_stream.hpp"

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "control/state.hpp"
-#include "protocol/state/map.hpp"
+#include "protocol/map/map.hpp"
 
 namespace grapevine::daemon {
 

@@ -11,7 +11,7 @@
 #include "control/control.hpp"
 #include "overlay/overlay.hpp"
 #include "protocol/membership/membership.hpp"
-#include "protocol/state/records.hpp"
+#include "protocol/records/records.hpp"
 
 // Converts the state of the protocol to the views that users see. The only place that uses the
 // terms of both.

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "overlay/overlay.hpp"
-#include "protocol/state/reserved_keys.hpp"
+#include "protocol/records/reserved_keys.hpp"
 
 namespace grapevine::overlay {
 

@@ -4,8 +4,8 @@
 
 #include "base/checksum.hpp"
 #include "base/mutant.hpp"
+#include "protocol/records/reserved_keys.hpp"
 #include "protocol/refuse.hpp"
-#include "protocol/state/reserved_keys.hpp"
 
 namespace grapevine::overlay {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "overlay/overlay.hpp"
 #include "protocol/find.hpp"
+#include "protocol/records/reserved_keys.hpp"
 #include "protocol/refuse.hpp"
-#include "protocol/state/reserved_keys.hpp"
 
 namespace grapevine::overlay {
 

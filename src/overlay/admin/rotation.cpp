@@ -8,8 +8,8 @@
 #include "base/limits.hpp"
 #include "base/mutant.hpp"
 #include "protocol/find.hpp"
+#include "protocol/records/reserved_keys.hpp"
 #include "protocol/refuse.hpp"
-#include "protocol/state/reserved_keys.hpp"
 #include "storage/limits.hpp"
 
 namespace grapevine::overlay {

@@ -9,8 +9,8 @@
 #include "overlay/overlay.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
+#include "protocol/records/reserved_keys.hpp"
 #include "protocol/refuse.hpp"
-#include "protocol/state/reserved_keys.hpp"
 #include "wire/limits.hpp"
 #include "wire/rules.hpp"
 

@@ -15,8 +15,8 @@
 #include "base/time.hpp"
 #include "client/sessions.hpp"
 #include "overlay/gossiperl/old_envelopes.hpp"
+#include "protocol/events/event.hpp"
 #include "protocol/membership/membership.hpp"
-#include "protocol/rumor/event.hpp"
 
 namespace grapevine::overlay {
 

@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "protocol/detection/ring_sequence.hpp"
+#include "protocol/detection/rings.hpp"
+#include "protocol/detection/swim.hpp"
 #include "protocol/membership/membership.hpp"
-#include "protocol/membership/ring_sequence.hpp"
-#include "protocol/membership/rings.hpp"
-#include "protocol/membership/swim.hpp"
 #include "protocol/testing.hpp"
 
 namespace grapevine::protocol::transcript_test {

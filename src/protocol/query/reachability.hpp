@@ -8,8 +8,8 @@
 #include "base/error.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "protocol/coordinates/paths.hpp"
 #include "protocol/limits.hpp"
-#include "protocol/membership/paths.hpp"
 #include "wire/messages.hpp"
 
 // Which members reach each other: the bodies of questions of kind 1 and of their answers

@@ -4,7 +4,7 @@
 #include <cassert>
 #include <utility>
 
-#include "protocol/rumor/tree.hpp"
+#include "protocol/broadcast/tree.hpp"
 #include "wire/size.hpp"
 
 namespace grapevine::sim::lab {

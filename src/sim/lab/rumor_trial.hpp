@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
-#include "protocol/rumor/mongering.hpp"
-#include "protocol/rumor/spreader.hpp"
+#include "protocol/broadcast/mongering.hpp"
+#include "protocol/broadcast/spreader.hpp"
 #include "sim/lab/linked_trial.hpp"
 
 namespace grapevine::sim::lab {

@@ -5,8 +5,8 @@
 #include <variant>
 #include <vector>
 
-#include "protocol/state/range_sync.hpp"
-#include "protocol/state/range_tree.hpp"
+#include "protocol/ranges/range_sync.hpp"
+#include "protocol/ranges/range_tree.hpp"
 #include "sim/lab/linked_trial.hpp"
 
 namespace grapevine::sim::lab {

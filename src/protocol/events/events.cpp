@@ -1,0 +1,418 @@
+#include "protocol/events/events.hpp"
+
+#include <algorithm>
+#include <cassert>
+#include <fmt/core.h>
+
+#include "base/limits.hpp"
+#include "base/mutant.hpp"
+#include "base/overloaded.hpp"
+#include "protocol/limits.hpp"
+#include "protocol/random_times.hpp"
+#include "protocol/refuse.hpp"
+#include "wire/limits.hpp"
+#include "wire/rules.hpp"
+
+namespace grapevine::protocol {
+namespace {
+
+Outcome<void> check_publish(std::string_view topic, const Bytes& payload) {
+    if (topic.empty()) {
+        return refuse(Refusal::Code::invalid, "the topic is empty", "name it", "topic");
+    }
+    if (topic.size() > kTopicBytesMax) {
+        return refuse_size("the topic", topic.size(), kTopicBytesMax, "topic");
+    }
+    if (!is_plain(topic)) {
+        return refuse(Refusal::Code::invalid, "the topic has control characters",
+                      "use printable text for topics", "topic");
+    }
+    if (payload.size() > kEventPayloadBytesMax) {
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("the payload has {} bytes", payload.size()),
+                      fmt::format("at most {} are possible; store it elsewhere and publish where",
+                                  kEventPayloadBytesMax),
+                      "payload");
+    }
+    return {};
+}
+
+bool is_large(std::size_t total_bytes) {
+    return fragment_count_of(total_bytes) > kEagerFragmentsMax;
+}
+
+/// How a completed event arrived; `from` sent its last part.
+Arrival arrival_of(const Stream::Completed& whole, MemberId from) {
+    const Event& event = *whole.event;
+    const bool is_repair = whole.pushed_by == kNobody;
+    return {{event.stream, event.sequence},
+            is_repair ? from : whole.pushed_by,
+            event.hops,
+            is_repair,
+            is_large(event.payload->size())};
+}
+
+/// The same for a fragment that came without a request.
+Arrival arrival_of(const wire::EventFragment& fragment, MemberId from) {
+    return {{fragment.stream, fragment.sequence},
+            from,
+            hops_after(fragment.hops),
+            false,
+            is_large(fragment.total_bytes)};
+}
+
+/// Checks that the fields of a fragment fit together. The decoder has only checked lengths.
+bool is_consistent(const wire::EventFragment& fragment) {
+    if (fragment.stream.publisher == kNobody || fragment.sequence == EventSequence{}) return false;
+    if (fragment.topic.empty() || fragment.topic.size() > kTopicBytesMax) return false;
+    const std::size_t bytes_max =
+        fragment.has_dependencies ? kEventBytesMax : kEventPayloadBytesMax;
+    if (fragment.total_bytes > bytes_max) return false;
+    if (fragment.count != fragment_count_of(fragment.total_bytes)) return false;
+    if (fragment.index >= fragment.count) return false;
+    const ByteView payload = fragment.payload.view();
+    if (payload.size() != fragment_bytes_of(fragment.total_bytes, fragment.index)) return false;
+    // The first fragment has room for all dependencies.
+    static_assert(kDependencyBlockBytesMax <= kFragmentBytesMax);
+    if (!fragment.has_dependencies || fragment.index > 0) return true;
+    return decode_dependencies(payload).has_value();
+}
+
+}  // namespace
+
+Events::Events(MemberId self, Epoch epoch, ProtocolConfig config, const Peers& peers,
+               std::uint64_t seed, Replay replay, std::uint32_t channel)
+    : self_(self),
+      own_{self, epoch, channel},
+      config_(std::move(config)),
+      peers_(peers),
+      random_(seed),
+      replay_(replay),
+      spreader_(make_spreader(self, config_, peers, random_.next())),
+      retention_(config_.retention_age, config_.retention_bytes, 2 * config_.frontier_interval),
+      pace_(pressure_interval()),
+      traces_(config_.retention_age),
+      causal_(config_.causal_patience,
+              [this](const EventKey& event) { return has_passed(event); }) {
+    flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), {}, kNever, {}, {}});
+}
+
+void Events::begin_life(Epoch epoch) {
+    assert(epoch > own_.epoch);
+    own_.epoch = epoch;
+    flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), {}, kNever, {}, {}});
+}
+
+Outcome<EventSequence> Events::publish(Instant now, WallTime wall, std::string topic, Bytes payload,
+                                       PublishOptions options) {
+    GV_TRY_VOID(check_publish(topic, payload));
+    std::vector<EventKey> after = newest_of_each(std::move(options.after));
+    std::erase_if(after, [this](const EventKey& event) { return event.stream == own_; });
+    if (after.size() > kDependenciesMax) {
+        return refuse(
+            Refusal::Code::over_limit,
+            fmt::format("{} events are named as dependencies", after.size()),
+            fmt::format("name only the newest {}: they include the earlier ones", kDependenciesMax),
+            "after");
+    }
+    const Bytes block = encode_dependencies(after);
+    payload.insert(payload.begin(), block.begin(), block.end());
+    now_ = std::max(now_, now);
+    Flow& flow = flows_.at(own_);
+    const EventSequence sequence = flow.stream.append();
+    const auto event = std::make_shared<const Event>(Event{
+        own_, sequence, wall, std::move(topic), std::make_shared<const Bytes>(std::move(payload)),
+        !after.empty(), options.is_traced, 0, std::move(after), block.size()});
+    flow.active_at = now;
+    quiet_rounds_ = 0;
+    pace_.published(now);
+    keep(now, event);
+    ++counters_.published;
+    ++counters_.delivered;
+    causal_.offer(now, event);
+    tell_subscribers();
+    const Arrival arrival{{own_, sequence}, kNobody, 0, false, is_large(event->payload->size())};
+    trace(now, *event, flow, arrival);
+    spreader_->added(now, arrival);
+    spread(now);
+    return sequence;
+}
+
+void Events::handle(Instant now, MemberId from, const wire::Section& section) {
+    touch(now);
+    std::visit(Overloaded{
+                   [&](const wire::EventFragment& fragment) { take(now, from, fragment); },
+                   [&](const wire::EventFrontier& frontier) { take(now, from, frontier); },
+                   [&](const wire::EventRequest& request) { take(from, request); },
+                   [&](const wire::EventPressure& pressure) { take(now, from, pressure); },
+                   [&](const wire::EventLink& link) {
+                       // We have no events of a stream that we do not follow.
+                       if (find(link.stream) != nullptr) spreader_->handle(now, from, section);
+                   },
+                   [&](const auto&) { spreader_->handle(now, from, section); },
+               },
+               section);
+    spread(now);
+}
+
+void Events::take(Instant now, MemberId from, const wire::EventFragment& fragment) {
+    const std::uint64_t sequence = fragment.sequence.value();
+    if (fragment.published_at < wiped_before_) return drop_input(counters_.dropped_wiped);
+    if (!is_consistent(fragment)) return drop_input(counters_.dropped_conflict);
+    if (fragment.stream == own_) {
+        ++counters_.duplicates;
+        if (fragment.is_traced) traces_.duplicate({fragment.stream, fragment.sequence});
+        return;
+    }
+    Flow* flow = open(now, fragment.stream, nullptr, sequence);
+    if (flow == nullptr && !is_following_) ++counters_.unwanted;
+    if (flow == nullptr) return;
+    if (!flow->stream.learn(sequence)) return drop_input(counters_.dropped_conflict);
+    flow->repair.note_sent(from, sequence);
+    note_publisher(now, from, *flow);
+    const bool was_asked = flow->repair.arrived({sequence, fragment.index}, load_);
+    Stream::Completed whole;
+    switch (flow->stream.accept(fragment, was_asked ? kNobody : from, load_, whole)) {
+        case Stream::Verdict::duplicate:
+            ++counters_.duplicates;
+            if (fragment.is_traced) traces_.duplicate({fragment.stream, fragment.sequence});
+            if (!was_asked) spreader_->duplicate(now, arrival_of(fragment, from));
+            break;
+        case Stream::Verdict::conflict:
+            ++counters_.dropped_conflict;
+            break;
+        case Stream::Verdict::full:
+            ++counters_.deferred;
+            break;
+        case Stream::Verdict::complete:
+            // Events that we had to request are old, and others request them themselves. Sending
+            // them on would cause several copies of all missed events after each partition.
+            keep(now, whole.event);
+            trace(now, *whole.event, *flow, arrival_of(whole, from));
+            spreader_->added(now, arrival_of(whole, from));
+            [[fallthrough]];
+        case Stream::Verdict::partial:
+            flow->repair.has_progress = true;
+            if (sequence == flow->repair.hole().first) flow->repair.refresh_hole(now);
+            break;
+    }
+    settle(now, *flow);
+    if (was_asked) request_more(now, *flow);
+    // No member sends the rest of a large event without a request.
+    if (is_large(fragment.total_bytes) && !was_asked && flow->due != kNever) schedule(*flow, now);
+}
+
+void Events::trace(Instant now, const Event& event, const Flow& flow, const Arrival& arrival) {
+    if (!event.is_traced) return;
+    const std::uint64_t sequence = event.sequence.value();
+    const bool is_revealed =
+        flow.repair.revealed_first <= sequence && sequence <= flow.repair.revealed_last;
+    const TraceRepair repair = !arrival.is_repair ? TraceRepair::none
+                               : is_revealed      ? TraceRepair::frontier
+                                                  : TraceRepair::asked;
+    traces_.learned(arrival.event, {arrival.from, arrival.hops, repair, now});
+}
+
+void Events::settle(Instant now, Flow& flow) {
+    deliver_ready(now, flow);
+    const Stream& stream = flow.stream;
+    flow.repair.drop_below(stream.head(), load_);
+    if (!stream.is_behind()) {
+        flow.repair.attempt = 0;
+        schedule(flow, kNever);
+        return;
+    }
+    flow.repair.watch_hole(now, stream.head(), stream.known());
+    if (flow.due == kNever) schedule(flow, now + jittered(random_, config_.repair_delay));
+}
+
+void Events::deliver_ready(Instant now, Flow& flow) {
+    while (auto ready = flow.stream.take(load_)) {
+        // Our frontier advances, even if we gave up events: it may show others what they miss.
+        flow.active_at = now_;
+        quiet_rounds_ = 0;
+        if (const auto* lost = std::get_if<Stream::Lost>(&*ready)) {
+            ++counters_.gaps;
+            counters_.lost += lost->last - lost->first + 1;
+            if (GV_MUTANT(silent_gap)) continue;
+            causal_.offer(
+                now, Gap{flow.stream.id(), EventSequence{lost->first}, EventSequence{lost->last}});
+            continue;
+        }
+        SharedEvent event = std::get<SharedEvent>(std::move(*ready));
+        ++counters_.delivered;
+        if (GV_MUTANT(deliver_twice) && event->sequence.value() % 8 == 0) {
+            causal_.offer(now, event);
+        }
+        causal_.offer(now, std::move(event));
+    }
+    causal_.moved(flow.stream.id());
+    tell_subscribers();
+}
+
+bool Events::has_passed(const EventKey& event) const {
+    if (event.stream.channel != own_.channel && elsewhere_) return elsewhere_(event);
+    const auto flow = flows_.find(event.stream);
+    return flow != flows_.end() && flow->second.stream.highest() >= event.sequence.value();
+}
+
+void Events::keep(Instant now, const SharedEvent& event) {
+    retention_.add(now, event);
+    expire_retention(now);
+}
+
+void Events::expire_retention(Instant now) {
+    while (const auto key = retention_.withdraw(now)) {
+        if (Flow* flow = find(key->stream)) flow->stream.withdrawn(key->sequence.value());
+    }
+}
+
+void Events::configure(Instant now, const ProtocolConfig& config) {
+    assert(config.dissemination == config_.dissemination);
+    config_ = config;
+    retention_.configure(config_.retention_age, config_.retention_bytes,
+                         2 * config_.frontier_interval);
+    traces_.configure(config_.retention_age);
+    spreader_->configure(config_);
+    expire_retention(now);
+}
+
+void Events::wipe(WallTime before) {
+    wiped_before_ = std::max(wiped_before_, before);
+    for (const EventKey& key : retention_.drop_published_before(wiped_before_)) {
+        if (Flow* flow = find(key.stream)) flow->stream.withdrawn(key.sequence.value());
+    }
+}
+
+void Events::touch(Instant now) {
+    now_ = std::max(now_, now);
+    if (has_contact_) return;
+    has_contact_ = true;
+    catch_up_end_ = now + kCatchUpIntervals * config_.frontier_interval;
+    catch_up_limit_ = now + 10 * kCatchUpIntervals * config_.frontier_interval;
+    frontier_at_ = std::min(frontier_at_, now);
+}
+
+Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer,
+                           std::uint64_t sequence) {
+    if (Flow* flow = find(id)) return flow;
+    const std::uint64_t known = offer ? offer->highest.value() : sequence;
+    if (id.channel != own_.channel || known > kFirstSequenceMax)
+        return drop_input(counters_.dropped_conflict, nullptr);
+    if (!is_following_) return nullptr;
+    // We never had this later epoch: the sender invented it.
+    if (id.publisher == self_ && id.epoch > own_.epoch)
+        return drop_input(counters_.dropped_conflict, nullptr);
+    if (flows_.size() >= kStreamsMax && !make_room())
+        return drop_input(counters_.dropped_full, nullptr);
+    std::uint64_t first = 1;
+    Stream::Start start = Stream::Start::told;
+    if (is_catching_up() || !config_.has_frontier_digests) {
+        start = Stream::Start::untold;
+        // A fragment does not show which earlier events its sender retains: begin at 1, and skip to
+        // the first retained event when a frontier shows it.
+        if (replay_ == Replay::none) first = offer ? offer->highest.value() + 1 : sequence;
+        // Without digests, a member that offers an event has seen that we lack it.
+        if (offer && !config_.has_frontier_digests) first = std::max<std::uint64_t>(known, 1);
+        if (replay_ == Replay::retained && offer) first = offer->lowest.value();
+        const Duration quiet = kCatchUpIntervals * config_.frontier_interval;
+        catch_up_end_ = std::min(catch_up_limit_, now + quiet);
+    }
+    const auto flow = flows_.emplace(id, Flow{Stream(id, first, start), {}, kNever, now, {}}).first;
+    return &flow->second;
+}
+
+// The table is full. Removes a stream that lacks nothing and offers nothing: old epochs before
+// present ones, then the stream that was inactive for longest. If it continues, it is new to us: we
+// cannot distinguish the events that we missed from those that we had, and report a gap.
+bool Events::make_room() {
+    auto worst = flows_.end();
+    const auto rank = [this](const Flow& flow) {
+        return std::pair(!is_superseded(flow.stream.id()), flow.active_at);
+    };
+    for (auto flow = flows_.begin(); flow != flows_.end(); ++flow) {
+        const Stream& stream = flow->second.stream;
+        if (flow->first == own_ || stream.is_behind() || !stream.is_idle()) continue;
+        if (stream.lowest() <= stream.highest()) continue;
+        if (worst == flows_.end() || rank(flow->second) < rank(worst->second)) worst = flow;
+    }
+    if (worst == flows_.end()) return false;
+    assert(worst->second.due == kNever);
+    spreader_->forget(worst->first);
+    flows_.erase(worst);
+    ++counters_.evicted;
+    return true;
+}
+
+void Events::note_publisher(Instant now, MemberId from, Flow& flow) {
+    if (from == flow.stream.id().publisher) flow.repair.publisher_heard_at = now;
+}
+
+void Events::schedule(Flow& flow, Instant due) {
+    if (flow.due == due) return;
+    if (flow.due != kNever) timers_.erase({flow.due, flow.stream.id()});
+    flow.due = due;
+    if (due != kNever) timers_.emplace(due, flow.stream.id());
+}
+
+void Events::advance(Instant now) {
+    now_ = std::max(now_, now);
+    expire_retention(now);
+    while (!timers_.empty() && timers_.begin()->first <= now) {
+        Flow& flow = flows_.at(timers_.begin()->second);
+        schedule(flow, kNever);
+        repair(now, flow);
+        assert(flow.due > now);
+    }
+    causal_.advance(now);
+    tell_subscribers();
+    spreader_->advance(now);
+    spread(now);
+    if (gathered_at_ <= now) push_gathered();
+    if (frontier_at_ > now) return;
+    if (!config_.has_frontier_digests) {
+        frontier_at_ = kNever;
+        return;
+    }
+    const Duration interval =
+        is_catching_up() ? config_.frontier_interval / 2 : config_.frontier_interval;
+    frontier_at_ = now + jittered(random_, interval);
+    // In a quiet overlay, one digest in eight intervals is enough to find rare losses.
+    const bool is_quiet = !is_catching_up() && ++quiet_rounds_ > 10 && quiet_rounds_ % 8 != 0;
+    const bool has_any = flows_.size() > 1 || flows_.at(own_).stream.highest() > 0;
+    if (is_quiet || (!has_any && !is_catching_up())) return;
+    const std::vector<MemberId> peer = peers_.pick(random_, 1, kNobody);
+    if (!peer.empty()) exchange(now, peer.front());
+}
+
+Instant Events::deadline() const {
+    const Instant repair_at = timers_.empty() ? kNever : timers_.begin()->first;
+    return std::min({frontier_at_, gathered_at_, repair_at, retention_.deadline(),
+                     spreader_->deadline(), causal_.deadline()});
+}
+
+void Events::check_invariants() const {
+    std::size_t in_flight = 0;
+    std::size_t timers = 0;
+    for (const auto& [id, flow] : flows_) {
+        assert(id == flow.stream.id());
+        flow.stream.check_invariants();
+        in_flight += flow.repair.in_flight().size();
+        if (flow.due != kNever) ++timers;
+        assert(flow.stream.is_behind() == (flow.due != kNever));
+        assert(flow.stream.is_behind() || flow.repair.in_flight().empty());
+    }
+    assert(in_flight == load_.in_flight && in_flight <= kInFlightMax);
+    assert(timers == timers_.size());
+    assert(load_.assemblies <= kAssembliesMax);
+    assert(flows_.size() <= kStreamsMax);
+    assert(relayed_.size() <= kPressuredStreamsMax);
+    assert(gathered_count_ <= kGatheredMax);
+    assert(gathered_.empty() == (gathered_at_ == kNever));
+    retention_.check_invariants();
+    traces_.check_invariants();
+    causal_.check_invariants();
+    spreader_->check_invariants();
+}
+
+}  // namespace grapevine::protocol

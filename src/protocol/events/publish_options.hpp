@@ -1,0 +1,18 @@
+#pragma once
+
+#include <vector>
+
+#include "base/limits.hpp"
+#include "protocol/events/event_key.hpp"
+
+namespace grapevine::protocol {
+
+/// Options for publishing an event, besides topic and payload.
+struct PublishOptions {
+    /// Members keep a note of how they learned of it (traces.hpp).
+    bool is_traced = false;
+    /// Events that subscribers must see before this one, at most kDependenciesMax (causal.hpp).
+    std::vector<EventKey> after{};
+};
+
+}  // namespace grapevine::protocol

@@ -1,0 +1,370 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/error.hpp"
+#include "base/ids.hpp"
+#include "base/limits.hpp"
+#include "base/outbox.hpp"
+#include "base/random.hpp"
+#include "base/time.hpp"
+#include "protocol/limits.hpp"
+#include "protocol/map/cell.hpp"
+#include "protocol/map/cell_map.hpp"
+#include "protocol/map/clock.hpp"
+#include "protocol/map/floor.hpp"
+#include "protocol/ranges/range_sync.hpp"
+#include "wire/limits.hpp"
+#include "wire/messages.hpp"
+#include "wire/state_map.hpp"
+
+namespace grapevine::protocol {
+
+/// The time of an input: the node's own time, and civil time in milliseconds since 1970. Civil time
+/// gives writes their stamps and decides when entries expire.
+struct Moment {
+    Instant now{};
+    std::uint64_t unix_ms = 0;
+};
+
+/// What a user sees under one key.
+struct StateEntry {
+    std::string key;
+    CellKind kind = CellKind::value;
+    Stamp version;    ///< Of its newest change, as known here. Never zero.
+    MemberId writer;  ///< Of a value; nobody otherwise.
+    std::string value;
+    std::int64_t count = 0;             ///< Of a counter.
+    std::vector<std::string> elements;  ///< Of a set, sorted; at most kStateElementsMax.
+    std::size_t element_count = 0;      ///< All of them.
+    std::uint64_t expires_ms = 0;       ///< Civil time; 0: never.
+};
+
+/// Refuses texts that cannot be elements of a set.
+Outcome<void> check_elements(const std::vector<std::string>& elements);
+
+/// The map that the members of an overlay share: each member can write, and each member holds
+/// all of it.
+///
+/// The problem: each member must be able to read and write without asking others, also while it
+/// is cut off. All members must hold the same when they can reach each other again, at a cost
+/// that depends on what has changed. Three mechanisms:
+///
+/// 1. *Spread.* A write is sent as an event on its own stream (`Spread`; events.hpp). This
+///    takes milliseconds, and recovers recent losses.
+/// 2. *Repair.* Each ping has a number for all that the sender holds. If the numbers differ,
+///    the two members compare ranges (range_sync.hpp), and each one asks for what it lacks,
+///    from one member at a time, so that it does not get the same from many. What was written
+///    in the last kSettle is left out, because it is still on its way, except after a restart
+///    (`introduce`).
+/// 3. *Copy.* A member that lacks more than a twentieth gets all of it as a stream
+///    (`WantCopy`): the driver transfers it from `copy_page` of one member to `take_copy` of
+///    the other.
+///
+/// Each key consists of cells that can be merged (cell.hpp). Deletions are remembered until the
+/// floor rises above them (floor.hpp), so that deleted entries do not return.
+///
+/// Sources: Demers et al. 1987, section 1.3 (recent updates first, checksums, then the rest)
+/// and section 2 (death certificates); Meyer 2022; Shapiro et al. 2011.
+/// Deviation from Demers: the recent updates are a stream with sequence numbers, not a list.
+///
+/// Hashes are made with a key, the *salt*. The first member that writes chooses it, and all
+/// others take it over; the oldest wins. So applications that write keys cannot make entries
+/// with equal sums. A holder of the overlay's key could do worse things.
+///
+/// *Limits*: kStateCellsMax, kStateBytesMax, kStateFetchesMax; one comparison at a time. *What
+/// can a liar do?* Write, like each member, but with dates of at most kClockAheadMaxMs ahead. A
+/// machine (protocol/machine.hpp).
+class SharedMap {
+public:
+    struct Send {
+        MemberId to;
+        wire::Section section;
+    };
+    /// Send this to all members, on the stream of state. They pass it to `take_spread`.
+    struct Spread {
+        Bytes body;
+    };
+    /// Write this to disk before any later action is sent.
+    struct Persist {
+        struct Write {
+            std::string id;  ///< The result of `encode(CellId)`.
+            std::optional<Bytes> cell;
+        };
+        std::vector<Write> writes;
+        bool is_meta_changed = false;  ///< Then also write `meta()`.
+        bool is_reset = false;         ///< First delete all that is stored of the map.
+    };
+    /// The entries of these keys may have changed. Each key is listed once per input.
+    struct Changed {
+        std::vector<std::string> keys;
+    };
+    /// Too much has changed to list the keys. Subscribers must read the whole map again.
+    struct Reloaded {
+        /// `reset`: we dropped our cells before we took others (floor.hpp).
+        enum class Reason : std::uint8_t { copied, wiped, reset };
+        Reason reason = Reason::copied;
+        std::size_t dropped = 0;  ///< Cells.
+    };
+    /// Begin a full copy from this member. Answered by `copy_ended`.
+    struct WantCopy {
+        MemberId from;
+    };
+    /// Ask this member for a large cell (`answer_fetch`). Pass its answer to `fetched`.
+    struct Fetch {
+        MemberId from;
+        Bytes body;
+    };
+    using Action = std::variant<Send, Spread, Persist, Changed, Reloaded, WantCopy, Fetch>;
+
+    /// What must survive a restart, in addition to the cells.
+    struct Meta {
+        wire::StateSalt salt;
+        FloorView floor;
+        friend bool operator==(const Meta&, const Meta&) = default;
+    };
+
+    struct Counters {
+        std::uint64_t writes = 0;             ///< Writes of our own users.
+        std::uint64_t taken = 0;              ///< Cells of others that were new to us.
+        std::uint64_t known = 0;              ///< Cells of others that we had already.
+        std::uint64_t dropped_future = 0;     ///< Dated too far ahead.
+        std::uint64_t dropped_malformed = 0;  ///< Bytes that are not a valid cell.
+        std::uint64_t dropped_full = 0;       ///< Cells for which there was no room.
+        std::uint64_t dropped_strange = 0;    ///< Cells of members that sent no hello.
+        std::uint64_t dropped_wiped = 0;      ///< Older than a wipe.
+        std::uint64_t exchanges = 0;          ///< Comparisons that we began.
+        std::uint64_t sent = 0;               ///< Cells sent because the other lacked them.
+        std::uint64_t fetched = 0;            ///< Large cells asked for.
+        std::uint64_t copies = 0;             ///< Full copies begun.
+        std::uint64_t raises = 0;             ///< Raises of the floor that we made.
+        std::uint64_t collected = 0;          ///< Dead cells removed below the floor.
+        std::uint64_t redated = 0;            ///< Late deletions that got a new date.
+        std::uint64_t resets = 0;
+    };
+
+    /// A hash of an encoded cell under this salt.
+    using Hash = std::function<StateHash(const wire::StateSalt&, ByteView)>;
+    struct View {
+        std::uint32_t rank = 0;     ///< Position of our id among the living members, from 0.
+        std::uint32_t members = 1;  ///< Number of living members, with us.
+    };
+
+    /// A comparison omits cells younger than this.
+    static constexpr std::uint64_t kSettleMs = 1000;
+    /// A comparison repeats requests after this time without a reply, at most `kAttempts` times.
+    static constexpr Duration kPatience = std::chrono::milliseconds(250);
+    static constexpr int kAttempts = 3;
+    /// Cells that one step of a long task changes, to stay below a millisecond.
+    static constexpr std::size_t kStepCells = 32;
+    /// Two maps whose sizes differ by more than this and a twentieth do not compare ranges.
+    static constexpr std::size_t kCopyCellsMin = 512;
+
+    /// `interval`: between two comparisons. `grace`: see floor.hpp. `view`: of the membership, now.
+    SharedMap(MemberId self, Duration interval, Duration grace, Hash hash,
+              std::function<View()> view, std::uint64_t seed);
+
+    /// Restores what was stored. Call it before anything else except `wipe`. Invalid cells, and
+    /// cells for which there is no room, are omitted and counted.
+    void restore(const Bytes& cell);
+    void restore(const Meta& meta);
+
+    // -- Calls of users. A refused call changes nothing. --
+
+    struct PutOptions {
+        std::optional<std::uint64_t> lifetime_ms;
+        /// The version that the key must have here; zero: it must not exist.
+        std::optional<Stamp> expected;
+    };
+    Outcome<Stamp> put(Moment moment, std::string_view key, std::string_view value,
+                       const PutOptions& options);
+    /// Writes several values and sends them together: at most kStateSpreadCellsMax.
+    Outcome<void> put_all(Moment moment,
+                          const std::vector<std::pair<std::string, std::string>>& values);
+    Outcome<Stamp> erase(Moment moment, std::string_view key, std::optional<Stamp> expected);
+    /// Removes up to kStepCells cells of a set that were changed at `up_to` or before, so that a
+    /// large set can be deleted in steps. `start`: empty, or what the last step returned. Returns
+    /// nothing at the end.
+    Outcome<std::optional<std::string>> shrink_set(Moment moment, std::string_view key, Stamp up_to,
+                                                   std::string_view start);
+    /// Adds to a counter, which begins at 0.
+    Outcome<StateEntry> count(Moment moment, std::string_view key, std::int64_t change);
+    Outcome<StateEntry> change_set(Moment moment, std::string_view key,
+                                   const std::vector<std::string>& added,
+                                   const std::vector<std::string>& removed);
+
+    /// Refuses an entry that `load` would refuse, unless for lack of room.
+    Outcome<void> check_load(Moment moment, const StateEntry& entry) const;
+    /// Writes entries of a dump and sends them together. Values keep their end, and are left out if
+    /// it has passed. Counters are set, elements are added. Entries before a refused one stay
+    /// written; `loaded` is raised for each of them.
+    Outcome<void> load(Moment moment, const std::vector<StateEntry>& entries, std::size_t& loaded);
+
+    /// Of a set it lists the first `elements_max` elements above `elements_after`.
+    [[nodiscard]] std::optional<StateEntry> find(Moment moment, std::string_view key,
+                                                 std::size_t elements_max = kStateElementsMax,
+                                                 std::string_view elements_after = {}) const;
+    struct Page {
+        std::vector<StateEntry> entries;  ///< Can be empty before the end: values have expired.
+        std::string next;  ///< The `after` of the next page; empty: this is the last one.
+    };
+    /// Entries above key `after`. Reads at most `keys_max` keys and about `bytes_max`, both above
+    /// 0.
+    [[nodiscard]] Page list(Moment moment, std::string_view prefix, std::string_view after,
+                            std::size_t keys_max, std::size_t bytes_max) const;
+
+    // -- Messages of other members --
+
+    void handle(Moment moment, MemberId from, const wire::StateHello& hello);
+    void handle(Moment moment, MemberId from, const wire::StateRanges& ranges);
+    void handle(Moment moment, MemberId from, const wire::StateWant& want);
+    void handle(Moment moment, MemberId from, const wire::StateCells& cells);
+    void take_spread(Moment moment, MemberId from, ByteView body);
+    /// Compares our summary with the one in a ping of `peer`.
+    void compare(Moment moment, MemberId peer, std::uint64_t summary);
+    /// `peer` has answered. If it is the first one after a start with stored cells, compares with
+    /// it at once, because users already read these cells. For kSettleMs comparisons then include
+    /// the newest cells and do not pause: the stream does not bring what was written before.
+    void introduce(Moment moment, MemberId peer);
+    void peer_left(MemberId peer);
+
+    [[nodiscard]] Bytes answer_fetch(ByteView question) const;
+    /// The answer to a `Fetch`; nothing if no answer arrived.
+    void fetched(Moment moment, std::optional<ByteView> answer);
+
+    // -- Full copies --
+
+    struct CopyPage {
+        Bytes body;
+        std::optional<wire::StatePosition> next;  ///< Nothing: this is the last page.
+    };
+    /// Cells from `start`, in the order of the tree, about `bytes_max` bytes.
+    [[nodiscard]] CopyPage copy_page(const wire::StatePosition& start, std::size_t bytes_max) const;
+    /// Takes a page of a copy. False if the page is invalid.
+    bool take_copy(Moment moment, ByteView body);
+    void copy_ended(Moment moment, bool is_whole);
+
+    /// Deletes all cells under `prefix` that were last changed before `before`, and refuses such
+    /// cells from now on. In a large map `advance` continues it; `Reloaded` follows at its end.
+    void wipe(Moment moment, std::string_view prefix, Stamp before);
+
+    /// Sets the time between two comparisons.
+    void use_interval(Duration interval) { interval_ = interval; }
+    void advance(Moment moment);
+    [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    /// When `advance` must be called next, by the node's own time.
+    [[nodiscard]] Instant deadline() const;
+
+    /// A fingerprint of all cells that we hold; zero if there are none.
+    [[nodiscard]] std::uint64_t summary() const;
+    [[nodiscard]] Meta meta() const { return {salt_, floor_.view()}; }
+    [[nodiscard]] const CellMap& cells() const { return cells_; }
+    [[nodiscard]] const Floor& floor() const { return floor_; }
+    [[nodiscard]] const Counters& counters() const { return counters_; }
+    void check_invariants() const;
+
+private:
+    /// A comparison that we have begun.
+    struct Exchange {
+        MemberId peer;
+        RangeExchange ranges;
+        Instant quiet_at{};  ///< When we have waited too long for the other.
+        int attempts = 0;
+        bool is_heard = false;
+        std::size_t unasked = 0;  ///< Cells that we sent without a request.
+    };
+    enum class Source : std::uint8_t { told, copy };
+
+    // map_writes.cpp, map.cpp: writing and taking
+    void observe(Moment moment);
+    Outcome<void> check_write(Moment moment, std::string_view key, CellKind kind,
+                              std::optional<Stamp> expected) const;
+    Outcome<void> write(Cell cell);
+    Outcome<void> write_tombstones(std::vector<Cell> cells, Stamp stamp);
+    Outcome<void> write_count(std::string_view key, std::int64_t change, Stamp stamp);
+    Outcome<void> write_elements(std::string_view key, const std::vector<std::string>& elements,
+                                 Stamp stamp);
+    Outcome<void> write_loaded(const StateEntry& entry);
+    void told(const Cell& cell);
+    void tell_spread();
+    Outcome<StateEntry> entry_after(const Outcome<void>& written, std::string_view key,
+                                    CellKind kind, Stamp stamp);
+    bool take_all(Reader& reader, Source source);
+    bool take(ByteView bytes, Source source);
+    void take(const Cell& cell, Source source);
+    bool keep(const Cell& cell);
+    [[nodiscard]] bool is_wiped(const Cell& cell) const;
+    void settle();
+    void born();
+
+    // map_sync.cpp: comparing
+    [[nodiscard]] bool is_catching_up() const {
+        return catch_up_until_ != kNever && moment_.now < catch_up_until_;
+    }
+    void begin_if_due(MemberId peer);
+    void begin(MemberId peer);
+    void step();
+    void finish_exchange(bool is_complete);
+    wire::StateHello hello(bool wants_reply) const;
+    /// Takes over the other's salt and floor if needed. True if its cells may be compared to ours.
+    bool agree(MemberId from, const wire::StateHello& theirs);
+    bool want_copy(MemberId from);
+    void push(MemberId to, const std::vector<CellMap::Handle>& handles);
+    void note_agreed(MemberId member, bool is_agreed);
+    void adopt_salt(const wire::StateSalt& salt);
+    void reset();
+    void collect();
+    void expire();
+    void sweep_wiped();
+    void continue_soon();
+
+    MemberId self_;
+    Duration interval_;
+    Hash hash_;
+    std::function<View()> view_;
+    Random random_;
+    HybridClock clock_;
+    wire::StateSalt salt_;
+    Floor floor_;
+    CellMap cells_;
+    std::map<std::string, Stamp, std::less<>> wiped_;  ///< By prefix.
+
+    Moment moment_;  ///< Of the last input.
+    std::optional<Exchange> exchange_;
+    /// Members that sent a hello and may compare their cells with ours, and when they sent it.
+    std::map<MemberId, Instant> agreed_;
+    Instant next_exchange_{};
+    Instant catch_up_until_{};  ///< kNever: cells were restored, and no member has answered yet.
+    std::uint32_t next_number_ = 0;
+    MemberId copying_from_ = kNobody;
+    Instant copy_allowed_at_{};  ///< No new copy before this, after one failed.
+    std::size_t fetching_ = 0;
+    CellMap::End expired_up_to_{};
+    std::optional<CellMap::Handle> sweep_at_;  ///< The next cell that a wipe looks at.
+    std::size_t swept_count_ = 0;
+    Instant next_step_ = kNever;  ///< Of a wipe, an expiry or a collection that is not complete.
+    Stamp life_began_{};          ///< Time of the first input.
+    Stamp stored_synced_{};
+    Instant upkeep_at_{};  ///< When the floor is checked next.
+
+    std::vector<Bytes> untold_;  ///< Our writes of this input, not sent yet.
+    std::size_t untold_bytes_ = 0;
+    std::vector<Persist::Write> unwritten_;
+    bool is_meta_changed_ = false;
+    std::set<std::string> changed_;
+    Outbox<Action> outbox_;
+    Counters counters_;
+};
+
+}  // namespace grapevine::protocol

@@ -1,0 +1,444 @@
+// Comparisons with others, full copies, and the removal of deleted cells. See map.hpp.
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "base/checksum.hpp"
+#include "base/reader.hpp"
+#include "protocol/find.hpp"
+#include "protocol/limits.hpp"
+#include "protocol/map/map.hpp"
+#include "protocol/random_times.hpp"
+#include "wire/limits.hpp"
+#include "wire/native/state_fields.hpp"
+#include "wire/size.hpp"
+
+namespace grapevine::protocol {
+namespace {
+
+/// The room for sections in a packet, as Node::kBudget.
+constexpr std::size_t kBudget = kPacketBytesMax - kProofBytesMax;
+/// Requests that can be unanswered at the same time.
+constexpr std::size_t kWindow = 8;
+/// Bytes of cells sent at once to a member that lacks them. The next comparison finds the rest.
+constexpr std::size_t kPushBytesMax = 64 * 1024;
+/// Cells that the asker sends without a request. A member that lacks more requests them itself, so
+/// that it does not get the same cells from several members.
+constexpr std::size_t kUnaskedCellsMax = 64;
+/// The pause before the next comparison if this one found cells that we lack: the requested cells
+/// are still being sent.
+constexpr Duration kMapCatchUpPause = std::chrono::milliseconds(100);
+constexpr Duration kCopyRetry = std::chrono::seconds(5);
+/// How often the floor is checked.
+constexpr Duration kUpkeep = std::chrono::seconds(5);
+/// Between two steps of a long task: about as long as a step.
+constexpr Duration kStepPause = std::chrono::microseconds(250);
+/// `synced` changes with every ping. To spare the disk it is written at this interval, and when it
+/// passes the newest raise: only an earlier value shortens the time for which we may be away.
+constexpr std::uint64_t kStoreSyncedMs = 3'600'000;
+
+}  // namespace
+
+std::uint64_t SharedMap::summary() const {
+    const auto& raises = floor_.view().raises;
+    if (cells_.count() == 0 && raises.empty()) return 0;
+    const wire::StateFingerprint all = fingerprint_of(cells_.tree().total());
+    std::uint64_t sum = mix64(all.low ^ mix64(all.high));
+    if (!raises.empty()) sum ^= mix64(raises.back().at.value() + mix64(raises.back().by.value()));
+    return sum == 0 ? 1 : sum;
+}
+
+wire::StateHello SharedMap::hello(bool wants_reply) const {
+    return {wants_reply, cells_.count(), salt_, floor_.view()};
+}
+
+// -- The asker --
+
+void SharedMap::compare(Moment moment, MemberId peer, std::uint64_t summary) {
+    observe(moment);
+    if (summary == this->summary()) {
+        const Stamp now = stamp_at(moment.unix_ms);
+        floor_.note_synced(now);
+        const auto& raises = floor_.view().raises;
+        const bool has_passed_raise =
+            !raises.empty() && stored_synced_ < raises.back().at && raises.back().at <= now;
+        if (summary != 0 && (has_passed_raise || before(now, kStoreSyncedMs) > stored_synced_)) {
+            stored_synced_ = now;
+            is_meta_changed_ = true;
+            settle();
+        }
+        return;
+    }
+    begin_if_due(peer);
+}
+
+void SharedMap::introduce(Moment moment, MemberId peer) {
+    if (catch_up_until_ != kNever) return;
+    observe(moment);
+    catch_up_until_ = moment.now + std::chrono::milliseconds(kSettleMs);
+    begin_if_due(peer);
+}
+
+void SharedMap::begin_if_due(MemberId peer) {
+    const bool is_free = !exchange_ && copying_from_ == kNobody && !sweep_at_;
+    if (is_free && moment_.now >= next_exchange_) begin(peer);
+}
+
+void SharedMap::begin(MemberId peer) {
+    ++counters_.exchanges;
+    // Above zero even if the clock of the host shows 1970, because a range must not be empty.
+    const std::uint64_t end_ms = is_catching_up()
+                                     ? moment_.unix_ms + 1
+                                     : std::max(moment_.unix_ms, kSettleMs + 1) - kSettleMs;
+    const wire::StatePosition upper = {stamp_at(end_ms), 0};
+    exchange_.emplace(Exchange{peer, RangeExchange(++next_number_, wire::kStateBegin, upper)});
+    outbox_.push(Send{peer, hello(true)});
+    step();
+}
+
+/// Sends the next requests, or ends the comparison.
+void SharedMap::step() {
+    const MemberId peer = exchange_->peer;
+    for (wire::StateWant& want : exchange_->ranges.take_needs(kBudget)) {
+        outbox_.push(Send{peer, std::move(want)});
+    }
+    std::vector<CellMap::Handle> lacking;
+    for (const RangeTree::Item& item : exchange_->ranges.take_haves()) {
+        if (exchange_->unasked == kUnaskedCellsMax) break;
+        ++exchange_->unasked;
+        lacking.push_back(item.handle);
+    }
+    push(peer, lacking);
+    if (exchange_->is_heard && exchange_->ranges.is_mostly_different(cells_.tree()) &&
+        want_copy(peer)) {
+        return finish_exchange(false);
+    }
+    if (exchange_->ranges.is_answered()) {
+        for (wire::StateRanges& section : exchange_->ranges.next(cells_.tree(), kBudget, kWindow)) {
+            outbox_.push(Send{peer, std::move(section)});
+        }
+    }
+    if (exchange_->ranges.is_done()) return finish_exchange(true);
+    exchange_->quiet_at = moment_.now + kPatience;
+}
+
+void SharedMap::finish_exchange(bool is_complete) {
+    const bool has_needs = exchange_->ranges.need_count() > 0;
+    if (is_complete && !has_needs && exchange_->ranges.have_count() == 0 && exchange_->is_heard) {
+        floor_.note_synced(stamp_at(moment_.unix_ms));
+    }
+    exchange_.reset();
+    if (is_catching_up()) return;
+    const Duration pause = jittered(random_, interval_);
+    next_exchange_ =
+        moment_.now + (has_needs ? std::min<Duration>(kMapCatchUpPause, pause) : pause);
+}
+
+// -- Both sides --
+
+bool SharedMap::agree(MemberId from, const wire::StateHello& theirs) {
+    switch (floor_.compare(theirs.floor)) {
+        case Floor::Verdict::refuse:
+            return false;
+        case Floor::Verdict::reset:
+            reset();
+            is_meta_changed_ = true;
+            break;
+        case Floor::Verdict::adopt:
+            is_meta_changed_ = true;
+            break;
+        case Floor::Verdict::same:
+            break;
+    }
+    floor_.follow(theirs.floor);
+    collect();
+    const bool is_theirs_set = theirs.salt != wire::StateSalt{};
+    if (is_theirs_set && theirs.salt != salt_) {
+        const bool is_ours_set = salt_ != wire::StateSalt{} && cells_.count() > 0;
+        if (is_ours_set && salt_ < theirs.salt) return false;
+        adopt_salt(theirs.salt);
+    }
+    const std::size_t ours = cells_.count();
+    if (theirs.cells > ours + std::max<std::uint64_t>(kCopyCellsMin, theirs.cells / 20)) {
+        (void)want_copy(from);
+    }
+    return true;
+}
+
+void SharedMap::handle(Moment moment, MemberId from, const wire::StateHello& theirs) {
+    observe(moment);
+    const wire::StateSalt salt = salt_;
+    const std::size_t before = cells_.count();
+    const bool is_agreed = agree(from, theirs);
+    note_agreed(from, is_agreed);
+    if (theirs.wants_reply) {
+        outbox_.push(Send{from, hello(false)});
+        return settle();
+    }
+    if (!exchange_ || exchange_->peer != from) return settle();
+    if (!is_agreed || copying_from_ != kNobody) {
+        finish_exchange(false);
+    } else if (salt_ != salt || cells_.count() < before) {
+        // Our map has changed, so start again: earlier requests described the old one.
+        exchange_.reset();
+        begin(from);
+    } else {
+        exchange_->is_heard = true;
+    }
+    settle();
+}
+
+void SharedMap::handle(Moment moment, MemberId from, const wire::StateRanges& ranges) {
+    observe(moment);
+    if (!agreed_.contains(from)) return drop_input(counters_.dropped_strange);
+    if (!ranges.is_reply) {
+        for (wire::StateRanges& reply : answer(cells_.tree(), ranges, kBudget)) {
+            outbox_.push(Send{from, std::move(reply)});
+        }
+        return;
+    }
+    if (!exchange_ || exchange_->peer != from) return;
+    exchange_->is_heard = true;
+    exchange_->attempts = 0;
+    exchange_->ranges.handle(cells_.tree(), ranges);
+    step();
+    settle();
+}
+
+void SharedMap::handle(Moment moment, MemberId from, const wire::StateWant& want) {
+    observe(moment);
+    if (!agreed_.contains(from)) return drop_input(counters_.dropped_strange);
+    push(from, wanted(cells_.tree(), want));
+}
+
+void SharedMap::push(MemberId to, const std::vector<CellMap::Handle>& handles) {
+    wire::StateCells cells;
+    std::size_t bytes = wire::kSectionFrameBytesMax;
+    std::size_t total = 0;
+    std::size_t large = 0;
+    const auto send = [&] {
+        if (!cells.cells.empty() || !cells.large.empty()) {
+            outbox_.push(Send{to, std::exchange(cells, {})});
+        }
+        bytes = wire::kSectionFrameBytesMax;
+    };
+    for (const CellMap::Handle handle : handles) {
+        const ByteView cell = cells_.bytes_at(handle);
+        const bool is_large = cell.size() > kStateInlineBytesMax;
+        if (is_large && large == kStateFetchesMax) continue;
+        const std::size_t size = is_large ? wire::kStatePositionBytes : cell.size() + 2;
+        if (total + size > kPushBytesMax) break;
+        if (bytes + size > kBudget) send();
+        bytes += size;
+        total += size;
+        ++counters_.sent;
+        if (is_large) {
+            ++large;
+            cells.large.push_back(cells_.position_at(handle));
+        } else {
+            cells.cells.emplace_back(cell.begin(), cell.end());
+        }
+    }
+    send();
+}
+
+void SharedMap::handle(Moment moment, MemberId from, const wire::StateCells& cells) {
+    observe(moment);
+    // Take cells also from a member with which we no longer compare: they can still be new.
+    for (const Bytes& bytes : cells.cells) (void)take(bytes, Source::told);
+    for (const wire::StatePosition& place : cells.large) {
+        if (fetching_ == kStateFetchesMax) break;
+        ++fetching_;
+        ++counters_.fetched;
+        outbox_.push(Fetch{from, encode_fields(place)});
+    }
+    settle();
+}
+
+Bytes SharedMap::answer_fetch(ByteView question) const {
+    const auto place = decode_fields<wire::StatePosition>(question, "fetch");
+    if (!place) return {};
+    const auto item = cells_.tree().find(*place);
+    if (!item) return {};
+    const ByteView cell = cells_.bytes_at(item->handle);
+    return {cell.begin(), cell.end()};
+}
+
+void SharedMap::fetched(Moment moment, std::optional<ByteView> answer) {
+    observe(moment);
+    assert(fetching_ > 0);
+    --fetching_;
+    // Empty: the cell has changed there since. The next comparison finds the new one.
+    if (!answer || answer->empty()) return;
+    (void)take(*answer, Source::told);
+    settle();
+}
+
+/// Notes if we can compare cells with `member`. If the list is full, removes the oldest entry.
+void SharedMap::note_agreed(MemberId member, bool is_agreed) {
+    if (!is_agreed) {
+        agreed_.erase(member);
+        return;
+    }
+    agreed_[member] = moment_.now;
+    if (agreed_.size() <= kStateAgreedMax) return;
+    agreed_.erase(std::ranges::min_element(agreed_, {}, &decltype(agreed_)::value_type::second));
+}
+
+void SharedMap::adopt_salt(const wire::StateSalt& salt) {
+    if (salt == salt_) return;
+    salt_ = salt;
+    agreed_.clear();
+    is_meta_changed_ = true;
+    cells_.rehash([this](ByteView bytes) { return hash_(salt_, bytes); });
+}
+
+void SharedMap::peer_left(MemberId peer) {
+    if (exchange_ && exchange_->peer == peer) finish_exchange(false);
+    agreed_.erase(peer);
+}
+
+// -- Full copies --
+
+/// False: no copy can begin now. The comparison continues, even if it costs more.
+bool SharedMap::want_copy(MemberId from) {
+    if (copying_from_ != kNobody || sweep_at_ || moment_.now < copy_allowed_at_) return false;
+    ++counters_.copies;
+    copying_from_ = from;
+    outbox_.push(WantCopy{from});
+    return true;
+}
+
+SharedMap::CopyPage SharedMap::copy_page(const wire::StatePosition& start,
+                                         std::size_t bytes_max) const {
+    CopyPage page;
+    Writer writer(page.body);
+    auto cursor = cells_.tree().from(start);
+    while (const auto item = cursor.next()) {
+        if (page.body.size() >= bytes_max) {
+            page.next = item->position();
+            break;
+        }
+        writer.sized_bytes(cells_.bytes_at(item->handle));
+    }
+    return page;
+}
+
+bool SharedMap::take_copy(Moment moment, ByteView body) {
+    observe(moment);
+    Reader reader(body);
+    return take_all(reader, Source::copy);
+}
+
+void SharedMap::copy_ended(Moment moment, bool is_whole) {
+    observe(moment);
+    copying_from_ = kNobody;
+    copy_allowed_at_ = is_whole ? moment_.now : moment_.now + kCopyRetry;
+    next_exchange_ = moment_.now;
+    outbox_.push(Reloaded{});
+    settle();
+}
+
+// -- Removal of deleted cells --
+
+void SharedMap::reset() {
+    if (cells_.count() == 0) return floor_.reset();
+    ++counters_.resets;
+    const std::size_t dropped = cells_.count();
+    cells_.clear();
+    agreed_.clear();
+    floor_.reset();
+    untold_.clear();
+    untold_bytes_ = 0;
+    unwritten_.clear();
+    changed_.clear();
+    outbox_.push(Persist{{}, true, true});
+    outbox_.push(Reloaded{Reloaded::Reason::reset, dropped});
+}
+
+void SharedMap::continue_soon() {
+    next_step_ = std::min(next_step_, moment_.now + kStepPause);
+}
+
+void SharedMap::collect() {
+    const auto ends =
+        cells_.ending({Stamp{}, CellMap::kLastHandle}, floor_.collected(), kStepCells);
+    if (ends.size() == kStepCells) continue_soon();
+    for (const auto& [end, handle] : ends) {
+        std::string id = encode(cells_.at(handle).id);
+        cells_.erase(id);
+        unwritten_.push_back({std::move(id), std::nullopt});
+        ++counters_.collected;
+    }
+}
+
+/// Reports expired entries as changed. Their cells stay, as tombstones do.
+void SharedMap::expire() {
+    const Stamp now = stamp_at(moment_.unix_ms);
+    constexpr std::size_t kAtOnce = 4 * kStepCells;  // They are only read.
+    const auto ends = cells_.ending(expired_up_to_, now, kAtOnce);
+    for (const auto& [end, handle] : ends) {
+        const Cell cell = cells_.at(handle);
+        const auto* value = std::get_if<ValueContent>(&cell.content);
+        if (value != nullptr && value->expires_ms != 0) changed_.insert(cell.id.key);
+    }
+    if (ends.size() == kAtOnce) {
+        expired_up_to_ = ends.back();
+        return continue_soon();
+    }
+    expired_up_to_ = std::max(expired_up_to_, CellMap::End{now, CellMap::kLastHandle});
+}
+
+void SharedMap::advance(Moment moment) {
+    observe(moment);
+    if (exchange_ && moment.now >= exchange_->quiet_at) {
+        if (++exchange_->attempts > kAttempts) {
+            finish_exchange(false);
+        } else {
+            if (!exchange_->is_heard) outbox_.push(Send{exchange_->peer, hello(true)});
+            exchange_->ranges.ask_again();
+            step();
+        }
+    }
+    if (moment.now >= next_step_) {
+        next_step_ = kNever;
+        if (sweep_at_) sweep_wiped();
+        collect();
+    }
+    expire();
+    if (moment.now >= upkeep_at_) {
+        upkeep_at_ = moment.now + kUpkeep;
+        collect();
+        const View view = view_();
+        const Stamp now = std::max(clock_.last(), stamp_at(moment.unix_ms));
+        if (cells_.count() > 0 && floor_.is_due(now, view.rank)) {
+            floor_.raise(now, self_, view.members);
+            ++counters_.raises;
+            is_meta_changed_ = true;
+            collect();
+        }
+    }
+    settle();
+}
+
+Instant SharedMap::deadline() const {
+    Instant due = next_step_;
+    if (exchange_) due = std::min(due, exchange_->quiet_at);
+    if (cells_.count() == 0) return due;
+    due = std::min(due, upkeep_at_);
+    if (const auto end =
+            cells_.next_end(std::max(expired_up_to_.first, stamp_at(moment_.unix_ms)))) {
+        const std::uint64_t left = milliseconds_of(*end) + 1 - moment_.unix_ms;
+        if (left < 3'600'000) due = std::min(due, moment_.now + std::chrono::milliseconds(left));
+    }
+    return due;
+}
+
+void SharedMap::check_invariants() const {
+    cells_.check_invariants();
+    assert(untold_.empty() && unwritten_.empty() && changed_.empty());
+    assert((cells_.count() == 0) == (floor_.view().birth == wire::kUnborn));
+}
+
+}  // namespace grapevine::protocol
