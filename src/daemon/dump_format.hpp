@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include "daemon/host/shared_definitions.hpp"
+#include "daemon/sql/shared_definitions.hpp"
 #include "protocol/limits.hpp"
 #include "service/publication.hpp"
 #include "wire/limits.hpp"

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "api/limits.hpp"
+#include "daemon/gossiperl/saved_sessions.hpp"
 #include "daemon/host/host.hpp"
-#include "daemon/pump/saved_sessions.hpp"
 #include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/overlay_change.hpp"
 #include "daemon/settings/overlay_spec.hpp"

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/wide.hpp"
+#include "daemon/gossiperl/saved_sessions.hpp"
 #include "daemon/host/host.hpp"
 #include "daemon/pump/pump.hpp"
-#include "daemon/pump/saved_sessions.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"

@@ -15,7 +15,7 @@
 #include "client/event_log.hpp"
 #include "client/query_desk.hpp"
 #include "control/control.hpp"
-#include "daemon/pump/statistics_feed.hpp"
+#include "daemon/gossiperl/statistics_feed.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "sql/snapshot.hpp"
 #include "storage/batch.hpp"

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
+#include "daemon/gossiperl/gossiperl_views.hpp"
 #include "daemon/host/definitions.hpp"
-#include "daemon/pump/gossiperl_views.hpp"
 #include "daemon/pump/views.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/limits.hpp"
