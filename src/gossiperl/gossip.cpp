@@ -4,7 +4,7 @@
 #include <set>
 
 #include "base/mutant.hpp"
-#include "client/uuid.hpp"
+#include "client/gossiperl/uuid.hpp"
 #include "gossiperl/heartbeat.hpp"
 #include "gossiperl/limits.hpp"
 #include "gossiperl/node.hpp"

@@ -13,8 +13,8 @@
 #include "base/endpoint.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
-#include "client/latest_used.hpp"
-#include "client/liveness.hpp"
+#include "client/gossiperl/latest_used.hpp"
+#include "client/gossiperl/liveness.hpp"
 #include "gossiperl/limits.hpp"
 
 namespace grapevine::gossiperl {

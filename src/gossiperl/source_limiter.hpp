@@ -7,7 +7,7 @@
 
 #include "base/endpoint.hpp"
 #include "base/time.hpp"
-#include "client/latest_used.hpp"
+#include "client/gossiperl/latest_used.hpp"
 #include "gossiperl/limits.hpp"
 
 namespace grapevine::gossiperl {

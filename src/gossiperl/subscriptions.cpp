@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cassert>
 
-#include "client/later.hpp"
+#include "client/gossiperl/later.hpp"
 #include "gossiperl/limits.hpp"
 
 namespace grapevine::gossiperl {

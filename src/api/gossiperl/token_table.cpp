@@ -5,7 +5,7 @@
 #include <cassert>
 
 #include "api/limits.hpp"
-#include "client/uuid.hpp"
+#include "client/gossiperl/uuid.hpp"
 
 namespace grapevine::api::gossiperl {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/sessions.hpp"
+#include "client/gossiperl/sessions.hpp"
 #include "overlay/gossiperl/gossiperl_overlay.hpp"
 
 // What users see of overlays and clients of the old protocol.

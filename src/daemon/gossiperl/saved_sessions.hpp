@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/sessions.hpp"
+#include "client/gossiperl/sessions.hpp"
 #include "storage/batch.hpp"
 
 // The sessions of old clients as they stand in the store: one entry each, as JSON whose texts are

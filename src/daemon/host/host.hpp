@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "client/event_log.hpp"
+#include "client/gossiperl/sessions.hpp"
 #include "client/query_desk.hpp"
-#include "client/sessions.hpp"
 #include "control/control.hpp"
 #include "daemon/gossiperl/influx_writer.hpp"
 #include "daemon/host/company.hpp"

@@ -6,7 +6,7 @@
 #include <limits>
 
 #include "base/limits.hpp"
-#include "client/uuid.hpp"
+#include "client/gossiperl/uuid.hpp"
 #include "daemon/limits.hpp"
 #include "daemon/pump/interfaces.hpp"
 #include "daemon/settings/config_keys.hpp"
@@ -62,7 +62,8 @@ void check_multicast(Rules& rules, const control::gossiperl::Multicast& multicas
 
 std::vector<Refusal> check_gossiperl_settings(const Settings& settings) {
     Rules rules;
-    // The longest name whose digestAck still fits what a client can read; client/sessions.hpp.
+    // The longest name whose digestAck still fits what a client can read;
+    // client/gossiperl/sessions.hpp.
     const std::size_t name_bytes = settings.member_name.value_or("x").size();
     rules.require(name_bytes > 0 && name_bytes <= kOldNameBytesMax, "member_name",
                   fmt::format("has {} bytes", name_bytes),

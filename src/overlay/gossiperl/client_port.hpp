@@ -13,7 +13,7 @@
 #include "base/limits.hpp"
 #include "base/outbox.hpp"
 #include "base/time.hpp"
-#include "client/sessions.hpp"
+#include "client/gossiperl/sessions.hpp"
 #include "overlay/gossiperl/old_envelopes.hpp"
 #include "protocol/events/event.hpp"
 #include "protocol/membership/membership.hpp"

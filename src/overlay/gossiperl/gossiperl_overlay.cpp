@@ -4,7 +4,7 @@
 
 #include "base/limits.hpp"
 #include "base/overloaded.hpp"
-#include "client/uuid.hpp"
+#include "client/gossiperl/uuid.hpp"
 #include "wire/gossiperl/codec.hpp"
 
 namespace grapevine::overlay {

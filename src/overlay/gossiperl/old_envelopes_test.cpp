@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/limits.hpp"
-#include "client/datagram_size.hpp"
+#include "client/gossiperl/datagram_size.hpp"
 #include "wire/gossiperl/codec.hpp"
 
 namespace grapevine::overlay::old_envelopes_test {

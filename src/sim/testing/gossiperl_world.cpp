@@ -5,8 +5,8 @@
 #include <fmt/core.h>
 
 #include "base/overloaded.hpp"
+#include "client/gossiperl/uuid.hpp"
 #include "client/limits.hpp"
-#include "client/uuid.hpp"
 #include "sim/dice.hpp"
 #include "wire/gossiperl/codec.hpp"
 

@@ -1,10 +1,10 @@
-#include "client/sessions.hpp"
+#include "client/gossiperl/sessions.hpp"
 
 #include <gtest/gtest.h>
 #include <set>
 
-#include "client/datagram_size.hpp"
-#include "client/testing.hpp"
+#include "client/gossiperl/datagram_size.hpp"
+#include "client/gossiperl/testing.hpp"
 
 namespace grapevine::client::sessions_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/redelivery.hpp"
+#include "client/gossiperl/redelivery.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "client/later.hpp"
+#include "client/gossiperl/later.hpp"
 #include "client/limits.hpp"
 
 namespace grapevine::client {

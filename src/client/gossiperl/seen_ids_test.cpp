@@ -1,4 +1,4 @@
-#include "client/seen_ids.hpp"
+#include "client/gossiperl/seen_ids.hpp"
 
 #include <gtest/gtest.h>
 #include <string>

@@ -4,8 +4,8 @@
 #include <set>
 
 #include "base/random.hpp"
-#include "client/sessions.hpp"
-#include "client/testing.hpp"
+#include "client/gossiperl/sessions.hpp"
+#include "client/gossiperl/testing.hpp"
 
 // Random clients come, subscribe, publish, forget to acknowledge, move, leave and vanish. A naive
 // twin knows who must be there and who must hear what; the machine checks itself after each input.

@@ -1,4 +1,4 @@
-#include "client/sessions.hpp"
+#include "client/gossiperl/sessions.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/limits.hpp"
-#include "client/datagram_size.hpp"
+#include "client/gossiperl/datagram_size.hpp"
+#include "client/gossiperl/uuid.hpp"
 #include "client/limits.hpp"
-#include "client/uuid.hpp"
 
 namespace grapevine::client {
 

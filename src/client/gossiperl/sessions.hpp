@@ -14,10 +14,10 @@
 #include "base/outbox.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
+#include "client/gossiperl/liveness.hpp"
+#include "client/gossiperl/redelivery.hpp"
+#include "client/gossiperl/seen_ids.hpp"
 #include "client/limits.hpp"
-#include "client/liveness.hpp"
-#include "client/redelivery.hpp"
-#include "client/seen_ids.hpp"
 #include "wire/gossiperl/messages.hpp"
 
 namespace grapevine::client {

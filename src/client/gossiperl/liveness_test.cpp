@@ -1,4 +1,4 @@
-#include "client/liveness.hpp"
+#include "client/gossiperl/liveness.hpp"
 
 #include <gtest/gtest.h>
 #include <string>

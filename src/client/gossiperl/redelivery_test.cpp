@@ -1,4 +1,4 @@
-#include "client/redelivery.hpp"
+#include "client/gossiperl/redelivery.hpp"
 
 #include <gtest/gtest.h>
 #include <memory>

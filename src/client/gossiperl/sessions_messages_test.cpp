@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "client/sessions.hpp"
-#include "client/testing.hpp"
+#include "client/gossiperl/sessions.hpp"
+#include "client/gossiperl/testing.hpp"
 
 // Messages of applications: publishing, delivery, redelivery.
 namespace grapevine::client::sessions_messages_test {

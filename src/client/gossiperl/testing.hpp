@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/sessions.hpp"
+#include "client/gossiperl/sessions.hpp"
 
 // A daemon's client port without bytes, for tests: gives inputs, drains, checks, and sorts the
 // outputs.

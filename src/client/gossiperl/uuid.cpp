@@ -1,4 +1,4 @@
-#include "client/uuid.hpp"
+#include "client/gossiperl/uuid.hpp"
 
 #include "base/bytes.hpp"
 

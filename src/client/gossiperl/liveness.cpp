@@ -1,8 +1,8 @@
-#include "client/liveness.hpp"
+#include "client/gossiperl/liveness.hpp"
 
 #include <cassert>
 
-#include "client/later.hpp"
+#include "client/gossiperl/later.hpp"
 
 namespace grapevine::client {
 

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "base/bytes.hpp"
-#include "client/latest_used.hpp"
+#include "client/gossiperl/latest_used.hpp"
 #include "client/limits.hpp"
 #include "crypto/hash.hpp"
 

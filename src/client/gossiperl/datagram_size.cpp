@@ -1,4 +1,4 @@
-#include "client/datagram_size.hpp"
+#include "client/gossiperl/datagram_size.hpp"
 
 #include <variant>
 

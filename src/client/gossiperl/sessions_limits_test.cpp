@@ -1,10 +1,10 @@
 #include <gtest/gtest.h>
 
 #include "base/limits.hpp"
-#include "client/datagram_size.hpp"
+#include "client/gossiperl/datagram_size.hpp"
+#include "client/gossiperl/sessions.hpp"
+#include "client/gossiperl/testing.hpp"
 #include "client/limits.hpp"
-#include "client/sessions.hpp"
-#include "client/testing.hpp"
 
 // What is full, and what is too long.
 namespace grapevine::client::sessions_limits_test {
