@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "cli/failure.hpp"
-#include "cli/text.hpp"
+#include "cli/views/text.hpp"
 
 namespace grapevine::cli {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <fmt/core.h>
 
-#include "cli/text.hpp"
+#include "cli/views/text.hpp"
 
 namespace grapevine::cli {
 

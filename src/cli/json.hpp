@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/text.hpp"
+#include "cli/views/text.hpp"
 
 // Reading the daemon's answers without trusting their shape: what is missing, or has another type,
 // is empty or zero. An older or newer daemon must not crash the tool.

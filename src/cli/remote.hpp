@@ -8,9 +8,9 @@
 
 #include "base/time.hpp"
 #include "cli/console.hpp"
-#include "cli/event_lines.hpp"
 #include "cli/failure.hpp"
 #include "cli/local_daemon.hpp"
+#include "cli/views/event_lines.hpp"
 #include "runtime/http/http_client.hpp"
 
 namespace grapevine::cli {

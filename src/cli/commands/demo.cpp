@@ -7,9 +7,9 @@
 
 #include "base/size.hpp"
 #include "cli/command.hpp"
-#include "cli/demo_cluster.hpp"
-#include "cli/demo_traffic.hpp"
-#include "cli/demo_view.hpp"
+#include "cli/demo/demo_cluster.hpp"
+#include "cli/demo/demo_traffic.hpp"
+#include "cli/demo/demo_view.hpp"
 
 namespace grapevine::cli {
 

@@ -2,7 +2,7 @@
 #include <thread>
 
 #include "cli/daemon_command.hpp"
-#include "cli/top_view.hpp"
+#include "cli/views/top_view.hpp"
 #include "runtime/clock.hpp"
 
 namespace grapevine::cli {

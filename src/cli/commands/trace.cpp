@@ -1,7 +1,7 @@
 #include <cmath>
 
 #include "cli/daemon_command.hpp"
-#include "cli/trace_tree.hpp"
+#include "cli/views/trace_tree.hpp"
 #include "control/event_id.hpp"
 
 namespace grapevine::cli {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/time.hpp"
-#include "cli/text.hpp"
+#include "cli/views/text.hpp"
 
 namespace grapevine::cli {
 

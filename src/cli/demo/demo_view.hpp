@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "cli/console.hpp"
-#include "cli/demo_traffic.hpp"
-#include "cli/text.hpp"
+#include "cli/demo/demo_traffic.hpp"
+#include "cli/views/text.hpp"
 
 namespace grapevine::cli {
 

@@ -1,4 +1,4 @@
-#include "cli/top_view.hpp"
+#include "cli/views/top_view.hpp"
 
 #include <algorithm>
 #include <boost/json/array.hpp>

@@ -1,4 +1,4 @@
-#include "cli/event_lines.hpp"
+#include "cli/views/event_lines.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/demo_ledger.hpp"
+#include "cli/demo/demo_ledger.hpp"
 
 #include <algorithm>
 #include <vector>

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cli/lab_run.hpp"
-#include "cli/svg.hpp"
+#include "cli/views/svg.hpp"
 
 namespace grapevine::cli {
 

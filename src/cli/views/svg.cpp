@@ -1,4 +1,4 @@
-#include "cli/svg.hpp"
+#include "cli/views/svg.hpp"
 
 #include <fmt/core.h>
 

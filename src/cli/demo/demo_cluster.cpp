@@ -1,4 +1,4 @@
-#include "cli/demo_cluster.hpp"
+#include "cli/demo/demo_cluster.hpp"
 
 #include <algorithm>
 #include <csignal>

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/text.hpp"
+#include "cli/views/text.hpp"
 
 // The answer of GET .../trace as a tree: as text, and as a picture.
 namespace grapevine::cli {

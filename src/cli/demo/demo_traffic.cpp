@@ -1,4 +1,4 @@
-#include "cli/demo_traffic.hpp"
+#include "cli/demo/demo_traffic.hpp"
 
 #include <algorithm>
 #include <fmt/core.h>

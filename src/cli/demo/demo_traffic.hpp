@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cli/console.hpp"
-#include "cli/demo_cluster.hpp"
-#include "cli/demo_ledger.hpp"
+#include "cli/demo/demo_cluster.hpp"
+#include "cli/demo/demo_ledger.hpp"
 #include "cli/remote.hpp"
 #include "runtime/clock.hpp"
 

@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include "cli/json.hpp"
-#include "cli/svg.hpp"
-#include "cli/trace_tree.hpp"
+#include "cli/views/svg.hpp"
+#include "cli/views/trace_tree.hpp"
 
 namespace grapevine::cli {
 

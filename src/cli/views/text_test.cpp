@@ -1,4 +1,4 @@
-#include "cli/text.hpp"
+#include "cli/views/text.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/demo_view.hpp"
+#include "cli/demo/demo_view.hpp"
 
 #include <algorithm>
 #include <fmt/core.h>

@@ -1,4 +1,4 @@
-#include "cli/trace_tree.hpp"
+#include "cli/views/trace_tree.hpp"
 
 #include <boost/json/array.hpp>
 #include <boost/json/parse.hpp>
