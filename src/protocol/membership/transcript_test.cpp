@@ -26,6 +26,7 @@ using testing::drain;
 using testing::record_of;
 
 constexpr std::string_view kFolder = "src/protocol/membership/testdata";
+constexpr std::string_view kDetectorFolder = "src/protocol/detection/testdata";
 
 /// "5ms", "2s", "24h".
 Duration duration_of(const std::string& word) {
@@ -352,11 +353,11 @@ private:
 };
 
 TEST(Transcripts, swim) {
-    run_transcripts(kFolder, "swim_", handler_of<DetectorTeller<Swim>>);
+    run_transcripts(kDetectorFolder, "swim_", handler_of<DetectorTeller<Swim>>);
 }
 
 TEST(Transcripts, rings) {
-    run_transcripts(kFolder, "rings_", handler_of<DetectorTeller<Rings>>);
+    run_transcripts(kDetectorFolder, "rings_", handler_of<DetectorTeller<Rings>>);
 }
 
 TEST(Transcripts, membership) {
