@@ -62,7 +62,6 @@ grapevine_page()
 
 # The modules, highest first: these take longest to compile, and no core should be idle at the end.
 # tools/check_layers.py checks which module may include which.
-grapevine_module(maelstrom UNOPTIMIZED LABELS soak LINKS gv_protocol gv_runtime Boost::json)
 grapevine_module(cli UNOPTIMIZED LINKS gv_daemon gv_sim gv_render)
 grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json)
 grapevine_module(daemon FUZZED UNOPTIMIZED LINKS gv_overlay gv_api gv_client gv_runtime gv_sql
@@ -93,7 +92,11 @@ grapevine_module(base FUZZED DECODER LINKS fmt::fmt)
 
 add_executable(grapevine src/cli/main.cpp)
 target_link_libraries(grapevine PRIVATE gv_cli)
-add_executable(grapevine-maelstrom src/maelstrom/main.cpp)
+
+grapevine_module(maelstrom IN tests UNOPTIMIZED LABELS soak LINKS gv_protocol gv_runtime
+                 Boost::json)
+target_include_directories(gv_maelstrom PUBLIC tests)
+add_executable(grapevine-maelstrom tests/maelstrom/main.cpp)
 target_link_libraries(grapevine-maelstrom PRIVATE gv_maelstrom)
 
 if(GRAPEVINE_FUZZ)

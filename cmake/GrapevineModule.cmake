@@ -1,4 +1,4 @@
-# grapevine_module(NAME [FUZZED] [DECODER] [UNOPTIMIZED] [LINKS ...] [LABELS ...]):
+# grapevine_module(NAME [FUZZED] [DECODER] [UNOPTIMIZED] [IN ROOT] [LINKS ...] [LABELS ...]):
 # src/NAME/**.cpp becomes the library gv_NAME. Sources are found, not listed, so that adding a file
 # needs no change here. A folder with headers only becomes an interface library. Tests beside the
 # sources become programs:
@@ -9,13 +9,17 @@
 #   simulated  read no real clock, so they can run at the lowest priority beside other tests
 #   threads    also run under the thread sanitizer
 #   soak       runs more seeds, longer, when GRAPEVINE_SOAK=1 is in the environment
+# IN names another folder than src, for a module that is no part of the product.
 # For the builds with sanitizers, which take most of the time of ./dev test:
 #   FUZZED       reads bytes or text from outside: the fuzz targets see its branches
 #   DECODER      gets every check of the sanitizers; elsewhere some are left out (gv_fewer_checks)
 #   UNOPTIMIZED  is compiled with -O0 (in the preset dev -O1): simulations do not run it
 function(grapevine_module name)
-  cmake_parse_arguments(ARG "FUZZED;DECODER;UNOPTIMIZED" "" "LINKS;LABELS" ${ARGN})
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${name}/*.cpp)
+  cmake_parse_arguments(ARG "FUZZED;DECODER;UNOPTIMIZED" "IN" "LINKS;LABELS" ${ARGN})
+  if(NOT ARG_IN)
+    set(ARG_IN src)
+  endif()
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${ARG_IN}/${name}/*.cpp)
   set(tests ${sources})
   list(FILTER sources EXCLUDE REGEX "(_test|/main)\\.cpp$")
   set(helpers ${sources})

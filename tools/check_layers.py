@@ -45,8 +45,6 @@ LAYERS = {
     # it; runtime: its HTTP client and files; control: the words of what it asks; render:
     # `render` drives it; client: it checks topic patterns without a daemon.
     "cli": {"base", "control", "daemon", "sim", "runtime", "render", "client"},
-    # runtime: its program waits for lines and instants; everything else there is pure.
-    "maelstrom": {"base", "wire", "protocol", "runtime"},
 }
 
 # Rooms that may touch the machine.

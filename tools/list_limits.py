@@ -31,7 +31,6 @@ TITLES = {
     "dns": "DNS",
     "render": "Templates and handlers",
     "sim": "The simulator and the lab",
-    "maelstrom": "Maelstrom",
 }
 INTRODUCTION = """# Limits
 

@@ -3,8 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 
-// The limits that this folder enforces. docs/reference/limits.md lists those with an "At the
-// limit:".
+// The limits that this folder enforces.
 namespace grapevine {
 
 /// A line of JSON; the largest event in base64 is 1.4 MB.
