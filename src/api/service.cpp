@@ -37,9 +37,9 @@ Outcome<std::optional<std::uint64_t>> Call::query_number(std::string_view name) 
     assert(parameter != route->query.end() && parameter->type == QueryParameter::Type::whole);
     const auto number = parse_whole(*text);
     if (number && *number >= parameter->min && *number <= parameter->max) return number;
-    return std::unexpected(
-        Refusal{Refusal::Code::invalid, fmt::format("\"{}\" is not a number in its range", *text),
-                fmt::format("give {} to {}", parameter->min, parameter->max), std::string(name)});
+    return grapevine::refuse(Refusal::Code::invalid,
+                             fmt::format("\"{}\" is not a number in its range", *text),
+                             fmt::format("give {} to {}", parameter->min, parameter->max), name);
 }
 
 std::vector<std::string> Call::query_values(std::string_view name) const {
@@ -168,9 +168,8 @@ Outcome<std::shared_ptr<Session>> Service::session_of(const Call& call) const {
         session->token_id() == call.caller.token_id()) {
         return session;
     }
-    return std::unexpected(Refusal{Refusal::Code::not_found,
-                                   "this session has ended, or belongs to another token",
-                                   "open a new one, and put its parts again", "session"});
+    return refuse(Refusal::Code::not_found, "this session has ended, or belongs to another token",
+                  "open a new one, and put its parts again", "session");
 }
 
 bool Service::is_held(std::string_view overlay, std::string_view instance) const {

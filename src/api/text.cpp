@@ -69,28 +69,18 @@ Outcome<void> parse_query(std::string_view text, Target& target) {
 
 }  // namespace
 
-std::unexpected<Refusal> invalid(std::string_view field, std::string message, std::string cure) {
-    return std::unexpected(
-        Refusal{Refusal::Code::invalid, std::move(message), std::move(cure), std::string(field)});
-}
-
-std::unexpected<Refusal> over_limit(std::string_view field, std::string message, std::string cure) {
-    return std::unexpected(Refusal{Refusal::Code::over_limit, std::move(message), std::move(cure),
-                                   std::string(field)});
-}
-
 Outcome<void> check_choice(std::string_view field, std::string_view value,
                            std::span<const std::string_view> known) {
     if (known.empty() || std::ranges::find(known, value) != known.end()) return {};
     const std::string_view shown = value.substr(0, kNearestNameBytesMax);
-    return invalid(field, fmt::format("\"{}\" is not one of the values", shown),
-                   nearest_cure(value, known));
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not one of the values", shown),
+                  nearest_cure(value, known), field);
 }
 
 Outcome<void> check_size(std::string_view field, std::size_t bytes, std::size_t bytes_max) {
     if (bytes <= bytes_max) return {};
-    return over_limit(field, fmt::format("has {} bytes", bytes),
-                      fmt::format("use at most {}", bytes_max));
+    return refuse(Refusal::Code::over_limit, fmt::format("has {} bytes", bytes),
+                  fmt::format("use at most {}", bytes_max), field);
 }
 
 bool is_utf8(std::string_view text) {
@@ -133,18 +123,20 @@ Outcome<std::string> percent_decode(std::string_view text, Plus plus, std::strin
         const int high = index + 1 < text.size() ? hex_digit(text[index + 1]) : -1;
         const int low = index + 2 < text.size() ? hex_digit(text[index + 2]) : -1;
         if (high < 0 || low < 0) {
-            return invalid(field,
-                           fmt::format("a % without two hexadecimal digits at byte {}", index),
-                           "write a literal % as %25");
+            return refuse(Refusal::Code::invalid,
+                          fmt::format("a % without two hexadecimal digits at byte {}", index),
+                          "write a literal % as %25", field);
         }
         decoded += static_cast<char>(high << 4 | low);
         index += 2;
     }
     if (!is_utf8(decoded)) {
-        return invalid(field, "not valid UTF-8", "encode text as UTF-8, then percent-encode it");
+        return refuse(Refusal::Code::invalid, "not valid UTF-8",
+                      "encode text as UTF-8, then percent-encode it", field);
     }
     if (has_control_character(decoded)) {
-        return invalid(field, "has a control character", "remove the control character");
+        return refuse(Refusal::Code::invalid, "has a control character",
+                      "remove the control character", field);
     }
     return decoded;
 }
@@ -168,11 +160,12 @@ std::string percent_encode(std::string_view text) {
 Outcome<Target> parse_target(std::string_view text) {
     GV_TRY_VOID(check_size("target", text.size(), kTargetBytesMax));
     if (!text.starts_with('/')) {
-        return invalid("target", "the request target is not an absolute path",
-                       "begin it with a slash: /v1/info");
+        return refuse(Refusal::Code::invalid, "the request target is not an absolute path",
+                      "begin it with a slash: /v1/info", "target");
     }
     if (text.find('#') != std::string_view::npos) {
-        return invalid("target", "the request target has a fragment", "write a literal # as %23");
+        return refuse(Refusal::Code::invalid, "the request target has a fragment",
+                      "write a literal # as %23", "target");
     }
     Target target;
     const std::size_t question = std::min(text.find('?'), text.size());
@@ -229,9 +222,10 @@ Outcome<Cursor> parse_cursor(std::string_view text, std::string_view field) {
     const auto offset =
         dash == std::string_view::npos ? std::nullopt : parse_whole(text.substr(dash + 1));
     if (!offset || dash == 0) {
-        return invalid(field, "not a cursor",
-                       "give back a cursor as you got it, or leave it out and say "
-                       "from=oldest or from=now");
+        return refuse(Refusal::Code::invalid, "not a cursor",
+                      "give back a cursor as you got it, or leave it out and say "
+                      "from=oldest or from=now",
+                      field);
     }
     return Cursor{std::string(text.substr(0, dash)), *offset};
 }

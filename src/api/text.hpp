@@ -17,11 +17,6 @@
 // differently.
 namespace grapevine::api {
 
-/// The refusal of the query key, JSON key or header `field`.
-[[nodiscard]] std::unexpected<Refusal> invalid(std::string_view field, std::string message,
-                                               std::string cure);
-[[nodiscard]] std::unexpected<Refusal> over_limit(std::string_view field, std::string message,
-                                                  std::string cure);
 /// Refuses a value that is not one of `known`, and names the nearest one. None known: all are.
 [[nodiscard]] Outcome<void> check_choice(std::string_view field, std::string_view value,
                                          std::span<const std::string_view> known);

@@ -36,4 +36,10 @@ std::string describe(const Refusal& refusal) {
     return text;
 }
 
+std::unexpected<Refusal> refuse(Refusal::Code code, std::string message, std::string_view cure,
+                                std::string_view field) {
+    return std::unexpected(
+        Refusal{code, std::move(message), std::string(cure), std::string(field)});
+}
+
 }  // namespace grapevine

@@ -69,6 +69,12 @@ std::string describe(const Refusal& refusal);
 template <typename T>
 using Outcome = std::expected<T, Refusal>;
 
+/// For `return refuse(...)` in a function that returns an `Outcome`. The arguments are in the order
+/// of the fields of `Refusal`.
+[[nodiscard]] std::unexpected<Refusal> refuse(Refusal::Code code, std::string message,
+                                              std::string_view cure = {},
+                                              std::string_view field = {});
+
 }  // namespace grapevine
 
 /// Takes the value out of a `Result` or `Outcome`, or returns its error from the enclosing

@@ -77,5 +77,11 @@ TEST(Try, works_for_refusals_and_moves_the_value) {
     EXPECT_EQ(shout("").error().message, "nothing to say");
 }
 
+TEST(Refusal, refuse_fills_the_fields_in_their_order) {
+    const Outcome<int> outcome = refuse(Refusal::Code::conflict, "is taken", "use another", "port");
+    EXPECT_EQ(outcome.error(),
+              (Refusal{Refusal::Code::conflict, "is taken", "use another", "port"}));
+}
+
 }  // namespace
 }  // namespace grapevine::error_test

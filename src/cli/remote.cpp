@@ -205,14 +205,13 @@ void Remote::guard_token_of(const std::string& file) {
                                                           const Endpoint& client) -> Outcome<void> {
         const auto user = runtime::server_owner(server, client);
         if (!user || *user == owner || *user == 0 || *user == ::geteuid()) return {};
-        return std::unexpected(Refusal{
+        return refuse(
             Refusal::Code::unavailable,
             fmt::format("the program that listens on {} belongs to user {}, and the daemon of {} "
                         "to user {}: it does not get the token",
                         to_string(server), *user, file, owner),
             "start the daemon, or give the address where it listens with --url; if that program is "
-            "right, give the token itself in GRAPEVINE_TOKEN",
-            ""});
+            "right, give the token itself in GRAPEVINE_TOKEN");
     };
 }
 

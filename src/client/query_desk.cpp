@@ -14,14 +14,14 @@ namespace {
 
 Outcome<void> check_served_name(const std::string& name) {
     if (!is_query_name(name)) {
-        return std::unexpected(Refusal{
+        return refuse(
             Refusal::Code::invalid, fmt::format("\"{}\" is not a valid name of a query", name),
-            fmt::format("use 1 to {} letters, digits and -._", kQueryNameBytesMax), "name"});
+            fmt::format("use 1 to {} letters, digits and -._", kQueryNameBytesMax), "name");
     }
     if (!is_built_in_query(name)) return {};
-    return std::unexpected(Refusal{Refusal::Code::conflict,
-                                   fmt::format("\"{}\" is answered by the daemon itself", name),
-                                   "choose another name", "name"});
+    return refuse(Refusal::Code::conflict,
+                  fmt::format("\"{}\" is answered by the daemon itself", name),
+                  "choose another name", "name");
 }
 
 }  // namespace
@@ -29,10 +29,9 @@ Outcome<void> check_served_name(const std::string& name) {
 Outcome<std::shared_ptr<void>> QueryDesk::serve(const std::string& name, control::CallTaker take) {
     GV_TRY_VOID(check_served_name(name));
     if (servers_.size() >= kQueryServersMax) {
-        return std::unexpected(
-            Refusal{Refusal::Code::over_limit,
-                    fmt::format("{} applications serve queries here", servers_.size()),
-                    "end one of them", ""});
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} applications serve queries here", servers_.size()),
+                      "end one of them");
     }
     const ServerId id = next_server_++;
     servers_.emplace(id, Server{name, std::move(take)});
@@ -76,9 +75,8 @@ Outcome<void> QueryDesk::answer(Instant now, const std::string& id, Bytes payloa
     forget_late(now);
     const auto open = open_.extract(id);
     if (!open) {
-        return std::unexpected(
-            Refusal{Refusal::Code::not_found, "no query with this id waits for an answer here",
-                    "it has been answered already, or its sender has stopped waiting", "id"});
+        return refuse(Refusal::Code::not_found, "no query with this id waits for an answer here",
+                      "it has been answered already, or its sender has stopped waiting", "id");
     }
     reply_(open.mapped().from, open.mapped().number, Verdict::answered, std::move(payload));
     return {};

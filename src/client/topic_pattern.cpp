@@ -21,11 +21,6 @@ std::string_view take_token(std::string_view& rest, bool& has_more) {
     return token;
 }
 
-std::unexpected<Refusal> refuse(std::string message, std::string cure) {
-    return std::unexpected(
-        Refusal{Refusal::Code::invalid, std::move(message), std::move(cure), "topic"});
-}
-
 }  // namespace
 
 TopicPattern::TopicPattern(std::string text) : text_(std::move(text)) {
@@ -33,36 +28,43 @@ TopicPattern::TopicPattern(std::string text) : text_(std::move(text)) {
 }
 
 Outcome<TopicPattern> TopicPattern::parse(std::string_view text) {
-    if (text.empty()) return refuse("the pattern is empty", "use \">\" for every topic");
+    if (text.empty())
+        return refuse(Refusal::Code::invalid, "the pattern is empty", "use \">\" for every topic",
+                      "topic");
     if (text.size() > kTopicBytesMax) {
-        return std::unexpected(
-            Refusal{Refusal::Code::over_limit, fmt::format("the pattern has {} bytes", text.size()),
-                    fmt::format("at most {} are possible", kTopicBytesMax), "topic"});
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("the pattern has {} bytes", text.size()),
+                      fmt::format("at most {} are possible", kTopicBytesMax), "topic");
     }
     const bool has_control = std::ranges::any_of(text, [](char letter) {
         const auto byte = static_cast<unsigned char>(letter);
         return byte < 0x20 || byte == 0x7f;
     });
     if (has_control) {
-        return refuse("the pattern has control characters", "topics are printable text");
+        return refuse(Refusal::Code::invalid, "the pattern has control characters",
+                      "topics are printable text", "topic");
     }
     std::string_view rest = text;
     bool has_more = true;
     while (has_more) {
         const std::string_view token = take_token(rest, has_more);
         if (token.empty()) {
-            return refuse(fmt::format("the pattern \"{}\" has an empty token", text),
-                          "write exactly one '.' between tokens, and none at the ends");
+            return refuse(Refusal::Code::invalid,
+                          fmt::format("the pattern \"{}\" has an empty token", text),
+                          "write exactly one '.' between tokens, and none at the ends", "topic");
         }
         if (token == ">" && has_more) {
             return refuse(
+                Refusal::Code::invalid,
                 fmt::format("the '>' in \"{}\" is not the last token", text),
                 "'>' stands for all that follows: end the pattern with it, or use '*' for "
-                "one token");
+                "one token",
+                "topic");
         }
         if (token.size() > 1 && token.find_first_of(kWildcards) != std::string_view::npos) {
-            return refuse(fmt::format("the token \"{}\" mixes a wildcard with text", token),
-                          "'*' and '>' stand for whole tokens, as in \"orders.*.new\"");
+            return refuse(Refusal::Code::invalid,
+                          fmt::format("the token \"{}\" mixes a wildcard with text", token),
+                          "'*' and '>' stand for whole tokens, as in \"orders.*.new\"", "topic");
         }
     }
     return TopicPattern(std::string(text));
@@ -74,13 +76,12 @@ bool TopicPattern::matches(std::string_view topic) const {
 
 Outcome<TopicFilter> TopicFilter::parse(const std::vector<std::string>& patterns) {
     if (patterns.size() > kTopicPatternsMax) {
-        return std::unexpected(
-            Refusal{Refusal::Code::over_limit,
-                    fmt::format("{} patterns in one subscription", patterns.size()),
-                    fmt::format("at most {} are possible; use wildcards, or "
-                                "subscribe several times",
-                                kTopicPatternsMax),
-                    "topic"});
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} patterns in one subscription", patterns.size()),
+                      fmt::format("at most {} are possible; use wildcards, or "
+                                  "subscribe several times",
+                                  kTopicPatternsMax),
+                      "topic");
     }
     TopicFilter filter;
     filter.patterns_.reserve(patterns.size());

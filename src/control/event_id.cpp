@@ -52,9 +52,8 @@ Outcome<EventId> parse_event_id(std::string_view text, std::string_view field) {
     const auto channel = has_channel ? number_of(rest, 1, kMax32) : std::optional(std::uint64_t{0});
     if (!is_member_id(publisher) || !epoch || !sequence || !channel ||
         (!has_channel && !rest.empty())) {
-        return std::unexpected(
-            Refusal{Refusal::Code::invalid, fmt::format("\"{}\" is not the id of an event", text),
-                    "copy it from the event, such as 0123456789abcdef-1-42", std::string(field)});
+        return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not the id of an event", text),
+                      "copy it from the event, such as 0123456789abcdef-1-42", field);
     }
     return EventId{std::string(publisher), static_cast<std::uint32_t>(*epoch), *sequence,
                    static_cast<std::uint32_t>(*channel)};

@@ -38,18 +38,14 @@ bool fits_pattern(std::string_view text, std::string_view pattern) {
 
 Outcome<MemberFilter::Condition> MemberFilter::parse_one(const std::string& text,
                                                          std::string_view field) {
-    const auto refuse = [&](std::string message, std::string cure) {
-        return std::unexpected(Refusal{Refusal::Code::invalid, std::move(message), std::move(cure),
-                                       std::string(field)});
-    };
     if (text.size() > kQueryFilterBytesMax) {
-        return refuse(fmt::format("a condition has {} bytes", text.size()),
-                      fmt::format("at most {} are possible", kQueryFilterBytesMax));
+        return refuse(Refusal::Code::invalid, fmt::format("a condition has {} bytes", text.size()),
+                      fmt::format("at most {} are possible", kQueryFilterBytesMax), field);
     }
     const std::size_t equals = text.find('=');
     if (equals == std::string::npos) {
-        return refuse(fmt::format("\"{}\" is not a valid condition", text),
-                      "write KEY=VALUE or KEY!=VALUE, such as dc=ams or name=web-*");
+        return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid condition", text),
+                      "write KEY=VALUE or KEY!=VALUE, such as dc=ams or name=web-*", field);
     }
     Condition condition;
     condition.is_negated = equals > 0 && text[equals - 1] == '!';
@@ -63,8 +59,8 @@ Outcome<MemberFilter::Condition> MemberFilter::parse_one(const std::string& text
         condition.key.erase(0, kLabelPrefix.size());
     }
     if (condition.key.empty()) {
-        return refuse(fmt::format("\"{}\" names no label", text),
-                      "write the label in front, such as dc=ams");
+        return refuse(Refusal::Code::invalid, fmt::format("\"{}\" names no label", text),
+                      "write the label in front, such as dc=ams", field);
     }
     return condition;
 }
@@ -72,9 +68,9 @@ Outcome<MemberFilter::Condition> MemberFilter::parse_one(const std::string& text
 Outcome<MemberFilter> MemberFilter::parse(const std::vector<std::string>& texts,
                                           std::string_view field) {
     if (texts.size() > kQueryFiltersMax) {
-        return std::unexpected(
-            Refusal{Refusal::Code::over_limit, fmt::format("{} conditions are given", texts.size()),
-                    fmt::format("at most {} are possible", kQueryFiltersMax), std::string(field)});
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} conditions are given", texts.size()),
+                      fmt::format("at most {} are possible", kQueryFiltersMax), field);
     }
     MemberFilter filter;
     for (const std::string& text : texts) {

@@ -18,11 +18,6 @@ constexpr std::uint64_t kResultsMax = 100;
 constexpr std::uint64_t kPortMax = 65'535;
 constexpr std::uint64_t kWeightMax = 65'535;
 
-std::unexpected<Refusal> refuse(const std::string& field, std::string message, std::string cure) {
-    return std::unexpected(
-        Refusal{Refusal::Code::invalid, std::move(message), std::move(cure), field});
-}
-
 bool is_printable(std::string_view text) {
     return std::ranges::none_of(text, [](char letter) {
         const auto byte = static_cast<unsigned char>(letter);
@@ -38,25 +33,24 @@ bool is_letter_or_digit(char letter) {
 /// Not longer than `max`, and without control characters.
 Outcome<void> check_text(const std::string& field, const std::string& text, std::size_t max) {
     if (text.size() > max) {
-        return std::unexpected(Refusal{Refusal::Code::over_limit,
-                                       fmt::format("has {} bytes", text.size()),
-                                       fmt::format("give at most {}", max), field});
+        return refuse(Refusal::Code::over_limit, fmt::format("has {} bytes", text.size()),
+                      fmt::format("give at most {}", max), field);
     }
     if (is_printable(text)) return {};
-    return refuse(field, "has a control character", "leave it out");
+    return refuse(Refusal::Code::invalid, "has a control character", "leave it out", field);
 }
 
 Outcome<void> check_range(const std::string& field, std::uint64_t value, std::uint64_t min,
                           std::uint64_t max) {
     if (value >= min && value <= max) return {};
-    return refuse(field, fmt::format("{} is out of range", value),
-                  fmt::format("give {} to {}", min, max));
+    return refuse(Refusal::Code::invalid, fmt::format("{} is out of range", value),
+                  fmt::format("give {} to {}", min, max), field);
 }
 
 Outcome<void> check_count(const std::string& field, std::size_t count, std::size_t max) {
     if (count <= max) return {};
-    return std::unexpected(Refusal{Refusal::Code::over_limit, fmt::format("has {} entries", count),
-                                   fmt::format("give at most {}", max), field});
+    return refuse(Refusal::Code::over_limit, fmt::format("has {} entries", count),
+                  fmt::format("give at most {}", max), field);
 }
 
 /// Names become labels of DNS names and parts of configuration files.
@@ -68,9 +62,9 @@ Outcome<void> check_name(const std::string& name) {
             return is_letter_or_digit(letter) || letter == '-' || letter == '_' || letter == '.';
         });
     if (is_right) return {};
-    return refuse(
-        "name", fmt::format("\"{}\" is not a valid service name", name),
-        "use letters, digits, '-', '_' and '.', and begin and end with a letter or digit");
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid service name", name),
+                  "use letters, digits, '-', '_' and '.', and begin and end with a letter or digit",
+                  "name");
 }
 
 /// An IP address or the name of a host.
@@ -81,9 +75,10 @@ Outcome<void> check_address(const std::string& address) {
                letter == ':' || letter == '%';
     });
     if (is_right) return {};
-    return refuse("address",
+    return refuse(Refusal::Code::invalid,
                   fmt::format("\"{}\" is neither an IP address nor a host name", address),
-                  "give an address without port, such as 10.0.0.7, or leave it out for the host's");
+                  "give an address without port, such as 10.0.0.7, or leave it out for the host's",
+                  "address");
 }
 
 Outcome<void> complete_http(ServiceCheck& check, const ServiceSpec& spec, const std::string& at) {
@@ -91,37 +86,41 @@ Outcome<void> complete_http(ServiceCheck& check, const ServiceSpec& spec, const 
     const bool is_path = check.target.empty() || check.target.starts_with('/');
     if (check.target.empty()) check.target = "/";
     if (!is_path && !check.target.starts_with("http://") && !check.target.starts_with("https://")) {
-        return refuse(at + ".target",
+        return refuse(Refusal::Code::invalid,
                       fmt::format("\"{}\" is neither a path nor a URL", check.target),
-                      "write it like /health");
+                      "write it like /health", at + ".target");
     }
     if (check.target.find(' ') != std::string::npos) {
-        return refuse(at + ".target", "has a blank", "write it as %20");
+        return refuse(Refusal::Code::invalid, "has a blank", "write it as %20", at + ".target");
     }
     if (!std::ranges::all_of(check.method, is_letter_or_digit)) {
-        return refuse(at + ".method", fmt::format("\"{}\" is not a valid method", check.method),
-                      "leave it out for GET");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("\"{}\" is not a valid method", check.method),
+                      "leave it out for GET", at + ".method");
     }
     if (is_path && spec.port == 0) {
-        return refuse(at + ".target", "a path needs the port of the service",
-                      "give the service a port, or the check a URL");
+        return refuse(Refusal::Code::invalid, "a path needs the port of the service",
+                      "give the service a port, or the check a URL", at + ".target");
     }
     return {};
 }
 
 Outcome<void> complete_type(ServiceCheck& check, const ServiceSpec& spec, const std::string& at) {
     if (std::ranges::find(kCheckTypes, check.type) == std::ranges::end(kCheckTypes)) {
-        return refuse(at + ".type", fmt::format("\"{}\" is not a valid type of check", check.type),
-                      nearest_cure(check.type, kCheckTypes));
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("\"{}\" is not a valid type of check", check.type),
+                      nearest_cure(check.type, kCheckTypes), at + ".type");
     }
     if (check.type == "http") return complete_http(check, spec, at);
     if (check.type == "tcp" && check.target.empty() && spec.port == 0) {
-        return refuse(at + ".target", "there is no port to connect to",
-                      "give the service a port, or the check an address with a port");
+        return refuse(Refusal::Code::invalid, "there is no port to connect to",
+                      "give the service a port, or the check an address with a port",
+                      at + ".target");
     }
     if (check.type == "script" && check.command.empty()) {
-        return refuse(at + ".command", "a script needs a program",
-                      "give the program and its arguments: [\"/usr/bin/check\", \"-v\"]");
+        return refuse(Refusal::Code::invalid, "a script needs a program",
+                      "give the program and its arguments: [\"/usr/bin/check\", \"-v\"]",
+                      at + ".command");
     }
     return {};
 }
@@ -138,8 +137,9 @@ Outcome<void> complete(ServiceCheck& check, const ServiceSpec& spec, const std::
     GV_TRY_VOID(check_count(at + ".command", check.command.size(), kServiceTagsMax));
     for (const std::string& argument : check.command) {
         if (argument.size() > kCheckTextBytesMax || argument.find('\0') != std::string::npos) {
-            return refuse(at + ".command", "an argument is too long or has a zero byte",
-                          fmt::format("give at most {} bytes", kCheckTextBytesMax));
+            return refuse(Refusal::Code::invalid, "an argument is too long or has a zero byte",
+                          fmt::format("give at most {} bytes", kCheckTextBytesMax),
+                          at + ".command");
         }
     }
     if (check.interval_ms == 0) check.interval_ms = kCheckIntervalMs;
@@ -147,8 +147,9 @@ Outcome<void> complete(ServiceCheck& check, const ServiceSpec& spec, const std::
         check_range(at + ".interval_ms", check.interval_ms, kIntervalMinMs, kIntervalMaxMs));
     if (check.timeout_ms == 0) check.timeout_ms = std::min(kCheckTimeoutMs, check.interval_ms);
     if (check.timeout_ms > check.interval_ms) {
-        return refuse(at + ".timeout_ms", "the timeout is longer than the interval",
-                      "a check must end before it runs again: raise the interval");
+        return refuse(Refusal::Code::invalid, "the timeout is longer than the interval",
+                      "a check must end before it runs again: raise the interval",
+                      at + ".timeout_ms");
     }
     GV_TRY_VOID(check_range(at + ".ttl_ms", check.ttl_ms, kIntervalMinMs, kIntervalMaxMs));
     GV_TRY_VOID(check_range(at + ".remove_after_ms", check.remove_after_ms, 0, kRemoveAfterMaxMs));
@@ -161,8 +162,9 @@ Outcome<void> name_checks(std::vector<ServiceCheck>& checks) {
     std::set<std::string> names;
     for (const ServiceCheck& check : checks) {
         if (check.name.empty() || names.insert(check.name).second) continue;
-        return refuse("checks", fmt::format("two checks are named \"{}\"", check.name),
-                      "give each another name");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("two checks are named \"{}\"", check.name),
+                      "give each another name", "checks");
     }
     for (ServiceCheck& check : checks) {
         if (!check.name.empty()) continue;
@@ -198,13 +200,14 @@ Outcome<ServiceSpec> completed(ServiceSpec spec) {
     GV_TRY_VOID(check_text("id", spec.id, kServiceTextBytesMax));
     // Browsers and HTTP clients treat these as relative path segments.
     if (spec.id == "." || spec.id == "..")
-        return refuse("id", "is not a valid id", "choose another one");
+        return refuse(Refusal::Code::invalid, "is not a valid id", "choose another one", "id");
     GV_TRY_VOID(check_address(spec.address));
     GV_TRY_VOID(check_range("port", spec.port, 0, kPortMax));
     GV_TRY_VOID(check_range("weight", spec.weight, 1, kWeightMax));
     GV_TRY_VOID(check_count("tags", spec.tags.size(), kServiceTagsMax));
     for (const std::string& tag : spec.tags) {
-        if (tag.empty()) return refuse("tags", "a tag is empty", "leave it out");
+        if (tag.empty())
+            return refuse(Refusal::Code::invalid, "a tag is empty", "leave it out", "tags");
         GV_TRY_VOID(check_text("tags", tag, kServiceTextBytesMax));
     }
     std::ranges::sort(spec.tags);

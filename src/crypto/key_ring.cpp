@@ -17,11 +17,6 @@ constexpr std::string_view kAnnouncementContext = "grapevine v1 announcement";
 constexpr std::string_view kPairContext = "grapevine v1 pair";
 constexpr std::string_view kOpenSecret = "grapevine open overlay";
 
-std::unexpected<Refusal> refuse(Refusal::Code code, std::string field, std::string message,
-                                std::string cure) {
-    return std::unexpected(Refusal{code, std::move(message), std::move(cure), std::move(field)});
-}
-
 }  // namespace
 
 std::string_view to_string(Cipher cipher) {
@@ -60,32 +55,32 @@ Outcome<KeyRing> KeyRing::make(std::string overlay_name, std::vector<OverlayKey>
                                Cipher cipher) {
     using Code = Refusal::Code;
     if (overlay_name.empty()) {
-        return refuse(Code::invalid, "name", "the overlay has no name", "give it one");
+        return refuse(Code::invalid, "the overlay has no name", "give it one", "name");
     }
     if (overlay_name.size() > kOverlayNameBytesMax) {
-        return refuse(Code::over_limit, "name",
+        return refuse(Code::over_limit,
                       fmt::format("the overlay's name has {} bytes", overlay_name.size()),
-                      fmt::format("use at most {}", kOverlayNameBytesMax));
+                      fmt::format("use at most {}", kOverlayNameBytesMax), "name");
     }
     if (!is_plain(overlay_name)) {
-        return refuse(Code::invalid, "name", "the overlay's name has control characters",
-                      "use printable characters");
+        return refuse(Code::invalid, "the overlay's name has control characters",
+                      "use printable characters", "name");
     }
     if (keys.empty()) {
-        return refuse(Code::invalid, "keys", "the overlay has no key",
-                      "make one with `grapevine keys generate`");
+        return refuse(Code::invalid, "the overlay has no key",
+                      "make one with `grapevine keys generate`", "keys");
     }
     if (keys.size() > kKeysMax) {
         return refuse(
-            Code::over_limit, "keys", fmt::format("{} keys are given", keys.size()),
-            fmt::format("keep at most {}: remove keys that no member sends with", kKeysMax));
+            Code::over_limit, fmt::format("{} keys are given", keys.size()),
+            fmt::format("keep at most {}: remove keys that no member sends with", kKeysMax),
+            "keys");
     }
     std::bitset<256> seen;
     for (const OverlayKey& key : keys) {
         if (seen.test(key.id.value())) {
-            return refuse(Code::invalid, "keys",
-                          fmt::format("key id {} is given twice", key.id.value()),
-                          "give every key an id of its own");
+            return refuse(Code::invalid, fmt::format("key id {} is given twice", key.id.value()),
+                          "give every key an id of its own", "keys");
         }
         seen.set(key.id.value());
     }

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "base/bytes.hpp"
+#include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/reader.hpp"
 #include "crypto/identity.hpp"
 #include "crypto/key_ring.hpp"
-#include "daemon/settings/refuse.hpp"
 #include "runtime/os_random.hpp"
 #include "wire/limits.hpp"
 #include "wire/messages.hpp"
@@ -23,8 +23,8 @@ OperatorKey key_of(const crypto::Secret<32>& seed) {
 
 Outcome<crypto::Secret<32>> parse_seed(std::string_view text) {
     if (const auto seed = crypto::parse_secret(text)) return *seed;
-    return refuse("operator_key", "this is not an operator key",
-                  "give a file that `grapevine operator new` has written");
+    return refuse(Refusal::Code::invalid, "this is not an operator key",
+                  "give a file that `grapevine operator new` has written", "operator_key");
 }
 
 /// Epoch and body in the signed part of a notice (FORMAT.md, 7.2).
@@ -73,9 +73,8 @@ Outcome<std::string> sign_decision(const OperatorKey& key, const Decision& decis
             return to_base64url(signer.sign(bytes));
         }
     }
-    return refuse("to_sign", "the daemon asks for a signature of another decision",
-                  "it may be compromised: use the daemon of another member",
-                  Refusal::Code::forbidden);
+    return refuse(Refusal::Code::forbidden, "the daemon asks for a signature of another decision",
+                  "it may be compromised: use the daemon of another member", "to_sign");
 }
 
 }  // namespace grapevine::daemon

@@ -24,9 +24,8 @@ public:
         if (is_configured_ || host_.log(name_) != nullptr) return name_;
         const auto running = host_.bound();
         if (running.empty()) {
-            return std::unexpected(Refusal{Refusal::Code::unavailable, "no overlay is running",
-                                           "wait until the daemon has started, or join an overlay",
-                                           ""});
+            return refuse(Refusal::Code::unavailable, "no overlay is running",
+                          "wait until the daemon has started, or join an overlay");
         }
         // Also those that start or have failed: the first one that runs may be the wrong one.
         if (running.size() == 1 && host_.info().overlays == 1)

@@ -81,10 +81,9 @@ api::TokenBook::Environment environment_of(StoreGate& store) {
 Outcome<std::string> read_token_file(const std::string& file) {
     constexpr std::size_t kSecretBytes = 32;
     constexpr std::string_view kBlanks = " \t\r\n\xEF\xBB\xBF";  // With the byte order mark.
-    const auto foreign = std::unexpected(
-        Refusal{Refusal::Code::conflict, fmt::format("{} exists and holds no token", file),
-                "the daemon writes this file itself: name another one, or move it away",
-                "http.token_file"});
+    const auto foreign = refuse(
+        Refusal::Code::conflict, fmt::format("{} exists and holds no token", file),
+        "the daemon writes this file itself: name another one, or move it away", "http.token_file");
     // What is not a regular file has the largest size here.
     if (std::error_code failure; std::filesystem::file_size(file, failure) > kTextMax)
         return foreign;

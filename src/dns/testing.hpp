@@ -118,7 +118,7 @@ struct Bench {
          .networks = {*Subnet::parse("10.0.0.0/8")}},
         [this](const std::string& overlay) -> Outcome<std::shared_ptr<control::Services>> {
             if (services && (overlay.empty() || overlay == "prod")) return services;
-            return std::unexpected(Refusal{Refusal::Code::not_found, "no such overlay", "", ""});
+            return refuse(Refusal::Code::not_found, "no such overlay", "");
         },
         7};
 };

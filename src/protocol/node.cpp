@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "base/checksum.hpp"
+#include "base/error.hpp"
 #include "base/overloaded.hpp"
 #include "protocol/random_times.hpp"
 #include "protocol/records/reserved_keys.hpp"
-#include "protocol/refuse.hpp"
 
 namespace grapevine::protocol {
 namespace {

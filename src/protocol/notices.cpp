@@ -6,8 +6,8 @@
 #include <tuple>
 
 #include "base/checksum.hpp"
+#include "base/error.hpp"
 #include "protocol/limits.hpp"
-#include "protocol/refuse.hpp"
 #include "wire/limits.hpp"
 
 namespace grapevine::protocol {

@@ -11,12 +11,6 @@
 
 namespace grapevine {
 
-/// For `return refuse(...)` in a function that returns an `Outcome`.
-inline std::unexpected<Refusal> refuse(Refusal::Code code, std::string message, std::string cure,
-                                       std::string field = {}) {
-    return std::unexpected(Refusal{code, std::move(message), std::move(cure), std::move(field)});
-}
-
 /// "the topic has 300 bytes; at most 255 are possible"
 inline std::unexpected<Refusal> refuse_size(std::string_view what, std::size_t bytes,
                                             std::size_t bytes_max, std::string field) {

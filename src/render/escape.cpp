@@ -28,7 +28,7 @@ bool is_word(std::string_view value) {
 
 Outcome<std::string> with_backslashes(std::string_view value, std::string_view special) {
     if (!is_plain(value)) {
-        return refuse("has a line break or another control character",
+        return refuse(Refusal::Code::invalid, "has a line break or another control character",
                       "correct the value; three braces insert it unchecked");
     }
     std::string text;
@@ -56,7 +56,8 @@ Outcome<std::string> with_unicode_escapes(std::string_view value, std::string_vi
     for (auto next = value.begin(); next != value.end();) {
         const auto begin = next;
         const utf::code_point point = utf::utf_traits<char>::decode(next, value.end());
-        if (!utf::is_valid_codepoint(point)) return refuse("is not UTF-8", "correct the value");
+        if (!utf::is_valid_codepoint(point))
+            return refuse(Refusal::Code::invalid, "is not UTF-8", "correct the value");
         if (needs_number(point)) {
             std::array<std::uint16_t, 2> units{};
             const auto end = utf::utf_traits<std::uint16_t>::encode(point, units.begin());
@@ -92,16 +93,19 @@ Outcome<std::string> escaped(std::string_view value, Format format, const Quotes
     if (format == Format::properties) return with_unicode_escapes(value, "\\=:#! ", is_not_ascii);
     if (is_word(value)) return std::string(value);
     if (format == Format::words) {
-        return refuse("is not one plain word", "correct the value: letters, digits and _.:/+-");
+        return refuse(Refusal::Code::invalid, "is not one plain word",
+                      "correct the value: letters, digits and _.:/+-");
     }
     if (!quotes.is_open()) {
-        return refuse("is not one plain word", "put the tag between double quotes");
+        return refuse(Refusal::Code::invalid, "is not one plain word",
+                      "put the tag between double quotes");
     }
     if (format == Format::shell) return with_backslashes(value, "\\\"$`");
     if (format == Format::haproxy) return with_backslashes(value, "\\\"$");
     if (format != Format::nginx) return with_unicode_escapes(value, "\\\"", is_unprintable);
     if (value.contains('$')) {
-        return refuse("has a '$', for which nginx has no escape", "correct the value");
+        return refuse(Refusal::Code::invalid, "has a '$', for which nginx has no escape",
+                      "correct the value");
     }
     return with_backslashes(value, "\\\"");
 }

@@ -83,14 +83,16 @@ Outcome<void> Feed::take(const Request& request, const json::value& answer) {
         overlay_ = text_in(answer, "name");
         expects_others_ |= !list_in(answer, "seeds").empty();
         if (field(answer, "state") == "running") return {};
-        return refuse(fmt::format("the state of the overlay is '{}'", text_in(answer, "state")),
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("the state of the overlay is '{}'", text_in(answer, "state")),
                       "see 'grapevine info'");
     }
     if (request.path == "/v1/info") {
         for (const json::value& condition : list_in(answer, "conditions")) {
             if (field(condition, "name") != "members_missing") continue;
             if (text_in(condition, "subject") != overlay_) continue;
-            return refuse(text_in(condition, "text"), text_in(condition, "cure"));
+            return refuse(Refusal::Code::invalid, text_in(condition, "text"),
+                          text_in(condition, "cure"));
         }
     } else if (request.path == "/members") {
         take_members(list_in(answer, "members"));
@@ -158,7 +160,8 @@ Outcome<void> Feed::follow() {
         }
         context_.view.apply(*item);
         if (item->kind == "ended" || !context_.view.is_alive(context_.view.self_id())) {
-            return refuse("the daemon has stopped, or has left the overlay", "start it again");
+            return refuse(Refusal::Code::invalid, "the daemon has stopped, or has left the overlay",
+                          "start it again");
         }
     }
     context_.moment.wake_at(context_.moment.now);
@@ -175,8 +178,9 @@ Outcome<void> Feed::step() {
     if (stage_ >= Stage::settling) GV_TRY_VOID(follow());
     if (const auto ended = stream_->result()) return std::unexpected(ended->error());
     if (stage_ == Stage::opening || context_.view.count(Kind::keys) <= kKeysReadMax) return {};
-    return refuse(fmt::format("more than {} keys of the shared map are read", kKeysReadMax),
-                  "use longer prefixes", Refusal::Code::over_limit);
+    return refuse(Refusal::Code::over_limit,
+                  fmt::format("more than {} keys of the shared map are read", kKeysReadMax),
+                  "use longer prefixes");
 }
 
 bool Feed::misses_others() const {

@@ -114,10 +114,10 @@ Outcome<json::array> list_of(Context& context, const Selection& read) {
     if (is_short || list.size() > read.maximum) {
         const std::string_view bound = is_short ? "minimum" : "maximum";
         return refuse(
+            Refusal::Code::conflict,
             fmt::format("the list '{}' has {} entries, and its {} is {}", read.name, list.size(),
                         bound, is_short ? read.minimum : read.maximum),
-            fmt::format("look at what it selects; if this is right, change its {}", bound),
-            Refusal::Code::conflict);
+            fmt::format("look at what it selects; if this is right, change its {}", bound));
     }
     for (json::value& row : list) {
         if (read.kind == Kind::keys) {

@@ -100,10 +100,11 @@ Outcome<Claims> claims_for(Context& context, const std::string& series,
         }
         state = {ledger.fingerprint, now};
     } else if (now >= state.claim_at && context.reports.is_failing()) {
-        return refuse(fmt::format("cannot write numbers of '{}' to the shared map", series),
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("cannot write numbers of '{}' to the shared map", series),
                       "the renderer's log says why; its token needs the scope publish");
     }
-    return refuse("numbers are being assigned", "wait", Refusal::Code::busy);
+    return refuse(Refusal::Code::busy, "numbers are being assigned", "wait");
 }
 
 }  // namespace grapevine::render

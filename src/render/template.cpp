@@ -18,7 +18,7 @@ std::string_view trimmed(std::string_view text) {
 }
 
 std::unexpected<Refusal> refuse_line(std::size_t line, std::string_view what, std::string cure) {
-    return refuse(fmt::format("line {}: {}", line, what), std::move(cure));
+    return refuse(Refusal::Code::invalid, fmt::format("line {}: {}", line, what), std::move(cure));
 }
 
 /// The entry of a table, or the item of a list that has this name.
@@ -307,7 +307,7 @@ Outcome<std::string_view> find_block(std::string_view file, std::string_view nam
     const std::size_t end = file.find(marker("END", name));
     if (begin == kNowhere && end == kNowhere) return file.substr(file.size());
     if (end == kNowhere || begin > end) {
-        return refuse("a marker of the block is missing",
+        return refuse(Refusal::Code::invalid, "a marker of the block is missing",
                       fmt::format("put the block between the lines '{}' and '{}'",
                                   marker("BEGIN", name), marker("END", name)));
     }
@@ -327,7 +327,8 @@ Outcome<std::string> with_block_of(std::string_view file, std::string_view name,
 
 Outcome<std::string> with_block(std::string_view file, std::string_view name, std::string text) {
     if (text.contains(marker("END", name))) {
-        return refuse("the block contains its own end marker", "correct the value that has it");
+        return refuse(Refusal::Code::invalid, "the block contains its own end marker",
+                      "correct the value that has it");
     }
     if (!text.empty() && !text.ends_with('\n')) text += '\n';
     return with_block_of(

@@ -108,7 +108,7 @@ struct Host : System {
     bool has_condition(std::string_view condition) const { return conditions.contains(condition); }
 
     Outcome<void> count_write() {
-        if (writes_left == 0) return refuse("the disk fails", "");
+        if (writes_left == 0) return refuse(Refusal::Code::invalid, "the disk fails", "");
         --writes_left;
         return {};
     }
@@ -120,7 +120,8 @@ struct Host : System {
         return path + ".new";
     }
     Outcome<void> rename(const std::string& staged, const std::string& path) override {
-        if (is_mount_point(path)) return refuse("Device or resource busy", "");
+        if (is_mount_point(path))
+            return refuse(Refusal::Code::invalid, "Device or resource busy", "");
         GV_TRY_VOID(overwrite(path, files.at(staged)));
         files.erase(staged);
         return {};
@@ -151,12 +152,14 @@ struct Host : System {
     std::unique_ptr<Job> run(const Command& command) override {
         runs.push_back({command, overlay.now, text(), from_json(command.input)});
         if (succeeds(command)) return job(command_time, output);
-        return job(command_time, refuse("it failed", ""));
+        return job(command_time, refuse(Refusal::Code::invalid, "it failed", ""));
     }
     std::unique_ptr<Job> post(const std::string&, const Command& command) override {
         return run(command);
     }
-    Outcome<std::unique_ptr<Process>> start(const Texts&) override { return refuse("none", ""); }
+    Outcome<std::unique_ptr<Process>> start(const Texts&) override {
+        return refuse(Refusal::Code::invalid, "none", "");
+    }
 
     json::object answer(const Request& request) {
         json::array list;
@@ -184,11 +187,12 @@ struct Host : System {
         return {{"entries", list}};
     }
     std::unique_ptr<Job> ask(const Request& request) override {
-        if (request.path == failing_path) return job(1ms, refuse("no answer", ""));
+        if (request.path == failing_path)
+            return job(1ms, refuse(Refusal::Code::invalid, "no answer", ""));
         return job(1ms, to_json(answer(request)));
     }
     std::unique_ptr<Job> follow(const Request& request) override {
-        auto made = job(1ms, refuse("the stream has ended", ""));
+        auto made = job(1ms, refuse(Refusal::Code::invalid, "the stream has ended", ""));
         made->stream = std::make_shared<Stream>(request);
         made->stream->has_ended = request.path == failing_path;
         if (made->stream->has_ended) return made;

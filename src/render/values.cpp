@@ -60,8 +60,4 @@ std::uint64_t hash_of(std::string_view text) {
     return mix64(fnv1a(as_bytes(text)));
 }
 
-std::unexpected<Refusal> refuse(std::string message, std::string cure, Refusal::Code code) {
-    return std::unexpected(Refusal{code, std::move(message), std::move(cure), ""});
-}
-
 }  // namespace grapevine::render

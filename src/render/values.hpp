@@ -31,7 +31,4 @@ bool has(const Texts& texts, std::string_view text);
 /// The same on all hosts.
 std::uint64_t hash_of(std::string_view text);
 
-std::unexpected<Refusal> refuse(std::string message, std::string cure,
-                                Refusal::Code code = Refusal::Code::invalid);
-
 }  // namespace grapevine::render

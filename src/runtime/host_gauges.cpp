@@ -17,8 +17,8 @@ Outcome<double> load_per_processor() {
     if (::getloadavg(&load, 1) == 1 && processors > 0) {
         return load / static_cast<double>(processors);
     }
-    return refused(Refusal::Code::internal, "the system does not report its load",
-                   "leave this sample out");
+    return refuse(Refusal::Code::internal, "the system does not report its load",
+                  "leave this sample out");
 }
 
 Outcome<double> memory_in_use() {
@@ -33,8 +33,7 @@ Outcome<double> memory_in_use() {
         std::getline(file, unit);
     }
     if (total > 0) return 1 - available / total;
-    return refused(Refusal::Code::internal, "/proc/meminfo cannot be read",
-                   "leave this sample out");
+    return refuse(Refusal::Code::internal, "/proc/meminfo cannot be read", "leave this sample out");
 }
 
 Outcome<double> free_bytes(const std::string& path) {

@@ -7,11 +7,6 @@
 
 namespace grapevine::runtime {
 
-inline std::unexpected<Refusal> refused(Refusal::Code code, std::string message,
-                                        std::string cure = {}) {
-    return std::unexpected(Refusal{code, std::move(message), std::move(cure), ""});
-}
-
 /// A refusal of the operating system: "<what>: <text of errno>". errno determines the code (no
 /// permission: forbidden; no such file: not found; address in use, locked: conflict; disk full:
 /// unavailable; else internal) and, if there is none, the cure.

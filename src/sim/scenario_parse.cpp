@@ -275,9 +275,9 @@ Outcome<Scenario> parse_table(std::string_view origin, const toml::table& table)
     std::ranges::stable_sort(scenario.steps, {}, &Step::at);
     for (const Step& step : scenario.steps) {
         if (step.at + step.lasting <= scenario.duration) continue;
-        return std::unexpected(Refusal{Refusal::Code::invalid,
-                                       fmt::format("{}: a step ends after the duration", origin),
-                                       "make the duration longer", "duration"});
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("{}: a step ends after the duration", origin),
+                      "make the duration longer", "duration");
     }
     return scenario;
 }
@@ -288,10 +288,10 @@ Outcome<Scenario> parse_scenario(std::string_view toml, std::string_view origin)
     try {
         return parse_table(origin, toml::parse(toml));
     } catch (const toml::parse_error& error) {
-        return std::unexpected(Refusal{
+        return refuse(
             Refusal::Code::invalid,
             fmt::format("{}:{}: {}", origin, error.source().begin.line, error.description()),
-            "a scenario is a TOML file; see lab/scenarios for examples", ""});
+            "a scenario is a TOML file; see lab/scenarios for examples");
     }
 }
 

@@ -24,11 +24,6 @@ struct FinishStatement {
     void operator()(sqlite3_stmt* statement) const { sqlite3_finalize(statement); }
 };
 
-std::unexpected<Refusal> refuse(std::string message, std::string_view cure,
-                                Refusal::Code code = Refusal::Code::invalid) {
-    return std::unexpected(Refusal{code, std::move(message), std::string(cure), "sql"});
-}
-
 /// One statement in its own database. The gauge is the first member, so that it is destroyed after
 /// everything of SQLite.
 class Session {
@@ -93,12 +88,13 @@ bool is_all_blank(std::string_view text) {
 Outcome<void> Session::prepare(std::string_view sql) {
     constexpr std::string_view kExample = "write one, such as: select name, status from members";
     if (sql.size() > kSqlTextBytesMax) {
-        return refuse(fmt::format("a statement of {} bytes is too long", sql.size()),
-                      fmt::format("write at most {} bytes", kSqlTextBytesMax),
-                      Refusal::Code::over_limit);
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("a statement of {} bytes is too long", sql.size()),
+                      fmt::format("write at most {} bytes", kSqlTextBytesMax), "sql");
     }
     if (sql.find('\0') != std::string_view::npos) {
-        return refuse("the statement contains a zero byte", "remove it");
+        return refuse(Refusal::Code::invalid, "the statement contains a zero byte", "remove it",
+                      "sql");
     }
     rewritten_ = GV_TRY(rewrite(sql, typing_));
     GV_TRY_VOID(open());
@@ -108,14 +104,15 @@ Outcome<void> Session::prepare(std::string_view sql) {
         sqlite3_prepare_v3(database_.get(), rewritten_.text.c_str(), -1, 0, &statement, &rest);
     statement_.reset(statement);
     if (status != SQLITE_OK) return std::unexpected(refusal_of(status));
-    if (statement == nullptr) return refuse("the statement is empty", kExample);
+    if (statement == nullptr)
+        return refuse(Refusal::Code::invalid, "the statement is empty", kExample, "sql");
     if (!is_all_blank(rest)) {
-        return refuse("there is text after the end of the statement",
-                      "send one SELECT per request");
+        return refuse(Refusal::Code::invalid, "there is text after the end of the statement",
+                      "send one SELECT per request", "sql");
     }
     if (sqlite3_stmt_readonly(statement) == 0 || sqlite3_stmt_isexplain(statement) != 0 ||
         sqlite3_column_count(statement) == 0) {
-        return refuse("only SELECT is allowed", kExample);
+        return refuse(Refusal::Code::invalid, "only SELECT is allowed", kExample, "sql");
     }
     return {};
 }
@@ -139,9 +136,6 @@ Refusal Session::refusal_of(int status) const {
 
 /// The error of SQLite, with a cure if we know one.
 Refusal Session::explain(std::string_view message) const {
-    const auto refuse = [](std::string text, std::string cure) {
-        return Refusal{Refusal::Code::invalid, std::move(text), std::move(cure), "sql"};
-    };
     const auto rest_of = [&](std::string_view start) -> std::optional<std::string> {
         if (!message.starts_with(start)) return std::nullopt;
         return std::string(message.substr(start.size()));
@@ -149,39 +143,42 @@ Refusal Session::explain(std::string_view message) const {
     const std::string own(kMemberColumn);
     if (const auto name = rest_of("no such column: ")) {
         if (*name == own) {
-            return refuse("label(key) and record(key) need the table members in FROM",
-                          "or name the member: label(member, 'dc'), record(member, 'load')");
+            return {Refusal::Code::invalid,
+                    "label(key) and record(key) need the table members in FROM",
+                    "or name the member: label(member, 'dc'), record(member, 'load')", "sql"};
         }
-        return refuse(
-            fmt::format("there is no column {}", *name),
-            fmt::format("write texts in single quotes; the columns are: {}", column_names()));
+        return {Refusal::Code::invalid, fmt::format("there is no column {}", *name),
+                fmt::format("write texts in single quotes; the columns are: {}", column_names()),
+                "sql"};
     }
     if (message == "ambiguous column name: " + own) {
-        return refuse("label(key) and record(key) do not name a member",
-                      "if members is in FROM twice, write label(a.id, 'dc')");
+        return {Refusal::Code::invalid, "label(key) and record(key) do not name a member",
+                "if members is in FROM twice, write label(a.id, 'dc')", "sql"};
     }
     if (message.ends_with("may not be modified")) {
-        return refuse("only SELECT is allowed", "to change data, use grapevine record set");
+        return {Refusal::Code::invalid, "only SELECT is allowed",
+                "to change data, use grapevine record set", "sql"};
     }
     if (const auto name = rest_of("no such table: ")) {
-        return refuse(fmt::format("there is no table {}", *name),
-                      "the tables are: " + table_names());
+        return {Refusal::Code::invalid, fmt::format("there is no table {}", *name),
+                "the tables are: " + table_names(), "sql"};
     }
     if (const auto name = rest_of("no such function: ")) {
-        return refuse(fmt::format("there is no function {}", *name), nearest_function_cure(*name));
+        return {Refusal::Code::invalid, fmt::format("there is no function {}", *name),
+                nearest_function_cure(*name), "sql"};
     }
-    return refuse(std::string(message), "see the reference of SQL: one SELECT of SQLite");
+    return {Refusal::Code::invalid, std::string(message),
+            "see the reference of SQL: one SELECT of SQLite", "sql"};
 }
 
 // -- Parameters --
 
 Outcome<void> Session::bind(const std::vector<control::SqlValue>& values) {
     if (values.size() != parameters()) {
-        return std::unexpected(
-            Refusal{Refusal::Code::invalid,
-                    fmt::format("the statement has {} parameters, and {} were given", parameters(),
-                                values.size()),
-                    "give one value for each ?, in order", "parameters"});
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("the statement has {} parameters, and {} were given",
+                                  parameters(), values.size()),
+                      "give one value for each ?, in order", "parameters");
     }
     for (std::size_t index = 0; index < values.size(); ++index) {
         const int place = static_cast<int>(index) + 1;

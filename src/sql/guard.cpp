@@ -67,10 +67,10 @@ Outcome<void> Guard::harden(sqlite3* database) const {
     set(SQLITE_DBCONFIG_DQS_DML, 0);
     if (status == SQLITE_OK) status = sqlite3_drop_modules(database, nullptr);
     if (status != SQLITE_OK) {
-        return std::unexpected(
-            Refusal{Refusal::Code::internal,
-                    fmt::format("SQLite cannot be restricted: {}", sqlite3_errmsg(database)),
-                    "report this with the version of libsqlite3", "sql"});
+        return grapevine::refuse(
+            Refusal::Code::internal,
+            fmt::format("SQLite cannot be restricted: {}", sqlite3_errmsg(database)),
+            "report this with the version of libsqlite3", "sql");
     }
     const std::pair<int, std::size_t> limits[] = {
         {SQLITE_LIMIT_LENGTH, limits_.value_bytes_max},

@@ -23,8 +23,7 @@ bool is_of_name(char c) {
 }
 
 std::unexpected<Refusal> unfinished(std::string_view what, std::string_view cure) {
-    return std::unexpected(
-        Refusal{Refusal::Code::invalid, std::string(what), std::string(cure), "sql"});
+    return refuse(Refusal::Code::invalid, std::string(what), std::string(cure), "sql");
 }
 
 struct Token {

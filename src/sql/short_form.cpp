@@ -16,19 +16,14 @@ namespace {
 
 constexpr std::string_view kStatuses[] = {"alive", "suspect", "dead", "left"};
 
-std::unexpected<Refusal> invalid(std::string field, std::string message, std::string cure) {
-    return std::unexpected(
-        Refusal{Refusal::Code::invalid, std::move(message), std::move(cure), std::move(field)});
-}
-
 Outcome<void> check_name(std::string_view name) {
     const bool is_legal = std::ranges::all_of(name, [](char c) {
         return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
     });
     if (is_legal && !name.empty() && name.size() <= kAggregateNameBytesMax) return {};
-    return invalid(
-        "name", "an aggregate cannot have this name",
-        fmt::format("use 1 to {} of a-z, 0-9, '.', '_' and '-'", kAggregateNameBytesMax));
+    return refuse(Refusal::Code::invalid, "an aggregate cannot have this name",
+                  fmt::format("use 1 to {} of a-z, 0-9, '.', '_' and '-'", kAggregateNameBytesMax),
+                  "name");
 }
 
 // -- One group --
@@ -178,33 +173,36 @@ Outcome<void> check_aggregate(const control::AggregateSpec& spec) {
     if (!spec.sql.empty()) return {};
     if (std::ranges::find(control::kAggregateFunctions, spec.function) ==
         std::end(control::kAggregateFunctions)) {
-        return invalid("function", fmt::format("there is no function \"{}\"", spec.function),
-                       nearest_cure(spec.function, control::kAggregateFunctions));
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("there is no function \"{}\"", spec.function),
+                      nearest_cure(spec.function, control::kAggregateFunctions), "function");
     }
     if (spec.key.empty() && spec.function != "count") {
-        return invalid("key", "is missing",
-                       fmt::format("name a key of the records, such as {} of load", spec.function));
+        return refuse(Refusal::Code::invalid, "is missing",
+                      fmt::format("name a key of the records, such as {} of load", spec.function),
+                      "key");
     }
     if (spec.key.size() > kRecordKeyBytesMax) {
-        return invalid("key", "the key is too long",
-                       fmt::format("a key has at most {} bytes", kRecordKeyBytesMax));
+        return refuse(Refusal::Code::invalid, "the key is too long",
+                      fmt::format("a key has at most {} bytes", kRecordKeyBytesMax), "key");
     }
     for (const std::string& status : spec.statuses) {
         if (std::ranges::find(kStatuses, status) != std::end(kStatuses)) continue;
-        return invalid("statuses", fmt::format("there is no status \"{}\"", status),
-                       nearest_cure(status, kStatuses));
+        return refuse(Refusal::Code::invalid, fmt::format("there is no status \"{}\"", status),
+                      nearest_cure(status, kStatuses), "statuses");
     }
     if (spec.group_by.size() > kLabelKeyBytesMax) {
-        return invalid("group_by", "the key is too long",
-                       fmt::format("a key has at most {} bytes", kLabelKeyBytesMax));
+        return refuse(Refusal::Code::invalid, "the key is too long",
+                      fmt::format("a key has at most {} bytes", kLabelKeyBytesMax), "group_by");
     }
     if (spec.labels.size() > kLabelsMax) {
-        return invalid("labels", fmt::format("{} labels are too many", spec.labels.size()),
-                       fmt::format("name at most {}", kLabelsMax));
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("{} labels are too many", spec.labels.size()),
+                      fmt::format("name at most {}", kLabelsMax), "labels");
     }
     if (spec.top < 1 || spec.top > kSqlTopMax) {
-        return invalid("top", fmt::format("{} rows are not possible", spec.top),
-                       fmt::format("give 1 to {}", kSqlTopMax));
+        return refuse(Refusal::Code::invalid, fmt::format("{} rows are not possible", spec.top),
+                      fmt::format("give 1 to {}", kSqlTopMax), "top");
     }
     return {};
 }

@@ -26,14 +26,13 @@ Outcome<Logins::Login> Logins::redeem(Instant now, std::string_view code) {
     expire(now);
     const auto offered = std::ranges::find(codes_, environment_.hash(code), &Code::hash);
     if (offered == codes_.end()) {
-        return std::unexpected(Refusal{Refusal::Code::not_found,
-                                       "the code is unknown, too old, or was used before",
-                                       "run 'grapevine ui' again for a new link", "code"});
+        return refuse(Refusal::Code::not_found, "the code is unknown, too old, or was used before",
+                      "run 'grapevine ui' again for a new link", "code");
     }
     if (logins_.size() >= kLoginsMax) {
-        return std::unexpected(Refusal{Refusal::Code::over_limit,
-                                       fmt::format("{} pages are logged in", logins_.size()),
-                                       "log out in one of them, or restart the daemon", ""});
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} pages are logged in", logins_.size()),
+                      "log out in one of them, or restart the daemon");
     }
     Login login;
     login.token = "gv_" + to_base64url(environment_.random(kLoginSecretBytes));

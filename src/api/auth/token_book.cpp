@@ -31,23 +31,27 @@ bool equal_in_constant_time(std::string_view left, std::string_view right) {
 Outcome<void> check_token_name(std::string_view name) {
     GV_TRY_VOID(check_size("name", name.size(), kTokenNameBytesMax));
     if (is_utf8(name) && !has_control_character(name)) return {};
-    return invalid("name", "has a control character or is not valid UTF-8", "use printable text");
+    return refuse(Refusal::Code::invalid, "has a control character or is not valid UTF-8",
+                  "use printable text", "name");
 }
 
 Outcome<void> check_overlays(const std::vector<std::string>& overlays) {
     if (overlays.empty()) {
-        return invalid("overlays", "no overlay is named", "name overlays, or [\"*\"] for all");
+        return refuse(Refusal::Code::invalid, "no overlay is named",
+                      "name overlays, or [\"*\"] for all", "overlays");
     }
     const bool has_star = std::ranges::find(overlays, "*") != overlays.end();
     if (has_star && overlays.size() > 1) {
-        return invalid("overlays", "has \"*\" beside other names", "give [\"*\"] alone");
+        return refuse(Refusal::Code::invalid, "has \"*\" beside other names", "give [\"*\"] alone",
+                      "overlays");
     }
     for (const std::string& overlay : overlays) {
         const bool is_name = !overlay.empty() && overlay.size() <= kOverlayNameBytesMax &&
                              is_utf8(overlay) && !has_control_character(overlay);
         if (is_name) continue;
-        return invalid("overlays", "has an entry that is not a valid overlay name",
-                       fmt::format("a name has 1 to {} bytes of text", kOverlayNameBytesMax));
+        return refuse(Refusal::Code::invalid, "has an entry that is not a valid overlay name",
+                      fmt::format("a name has 1 to {} bytes of text", kOverlayNameBytesMax),
+                      "overlays");
     }
     return {};
 }
@@ -91,15 +95,17 @@ TokenBook::TokenBook(Environment environment, std::vector<TokenEntry> entries)
 Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scope> scopes,
                                               std::vector<std::string> overlays) {
     if (scopes.empty()) {
-        return invalid("scopes", "no scope is given", "give some of read, publish, admin");
+        return refuse(Refusal::Code::invalid, "no scope is given",
+                      "give some of read, publish, admin", "scopes");
     }
     std::ranges::sort(scopes);
     scopes.erase(std::ranges::unique(scopes).begin(), scopes.end());
     GV_TRY_VOID(check_token_name(name));
     GV_TRY_VOID(check_overlays(overlays));
     if (entries_.size() >= kTokensMax) {
-        return over_limit("", fmt::format("there are {} tokens", entries_.size()),
-                          "delete one that is not used any more");
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("there are {} tokens", entries_.size()),
+                      "delete one that is not used any more");
     }
     Created created;
     created.token = std::string(kPrefix) + to_base64url(environment_.random(kTokenSecretBytes));
@@ -122,17 +128,16 @@ Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scop
 Outcome<void> TokenBook::erase(const std::string& id) {
     const auto entry = std::ranges::find(entries_, id, &TokenEntry::id);
     if (entry == entries_.end()) {
-        return std::unexpected(Refusal{Refusal::Code::not_found,
-                                       fmt::format("there is no token {}", id),
-                                       "GET /v1/tokens lists them", "id"});
+        return refuse(Refusal::Code::not_found, fmt::format("there is no token {}", id),
+                      "GET /v1/tokens lists them", "id");
     }
     const auto is_root = [](const TokenEntry& token) {
         return token.has_scope(Scope::admin) && token.reaches_all();
     };
     if (is_root(*entry) && std::ranges::count_if(entries_, is_root) == 1) {
-        return std::unexpected(
-            Refusal{Refusal::Code::conflict, "this is the last token that is admin on all overlays",
-                    "create another such token first: without one no token can be created", "id"});
+        return refuse(Refusal::Code::conflict,
+                      "this is the last token that is admin on all overlays",
+                      "create another such token first: without one no token can be created", "id");
     }
     GV_TRY_VOID(environment_.erase(id));
     entries_.erase(entry);

@@ -210,10 +210,10 @@ Attempt<void> check_ids_are_free(const std::vector<OwnService>& all, const Servi
         for (const ServiceCheck& check : spec.checks) {
             if (std::ranges::count(other.spec.checks, check.name, &ServiceCheck::name) == 0)
                 continue;
-            return invalid("CheckID",
-                           fmt::format("the service \"{}\" has a check \"{}\" already",
-                                       other.spec.id, check.name),
-                           "choose another id, or leave it out");
+            return refuse(Refusal::Code::invalid,
+                          fmt::format("the service \"{}\" has a check \"{}\" already",
+                                      other.spec.id, check.name),
+                          "choose another id, or leave it out", "CheckID");
         }
     }
     return {};
@@ -269,7 +269,8 @@ Attempt<void> set_maintenance(const Call& call) {
                     "the scope admin");
     }
     if (!call.query.has("enable"))
-        return invalid("enable", "is missing", "add ?enable=true or ?enable=false");
+        return refuse(Refusal::Code::invalid, "is missing", "add ?enable=true or ?enable=false",
+                      "enable");
     std::optional<control::Maintenance> wanted;
     if (GV_TRY(call.query.truth("enable")))
         wanted = control::Maintenance{call.query.value("reason")};

@@ -96,8 +96,8 @@ Attempt<void> check_supported(const Query& query) {
     for (const std::string_view key : {"ns", "partition"}) {
         const std::string value = query.value(key);
         if (value.empty() || value == "default") continue;
-        return invalid(key, "there are no namespaces and partitions",
-                       "leave it out, or use \"default\"");
+        return refuse(Refusal::Code::invalid, "there are no namespaces and partitions",
+                      "leave it out, or use \"default\"", key);
     }
     return {};
 }
@@ -107,13 +107,15 @@ Attempt<void> read_blocking(Query& query) {
     if (const std::string text = query.value("index"); !text.empty() && text != "-1") {
         const auto index = parse_whole(text);
         if (!index)
-            return invalid("index", "is not a whole number",
-                           "send the X-Consul-Index of the last answer");
+            return refuse(Refusal::Code::invalid, "is not a whole number",
+                          "send the X-Consul-Index of the last answer", "index");
         query.index = *index;
     }
     const std::string text = query.value("wait");
     const auto wait_ms = control::parse_go_duration_ms(text.empty() ? "0" : text);
-    if (!wait_ms) return invalid("wait", "is not a duration", "write it like 30s or 5m");
+    if (!wait_ms)
+        return refuse(Refusal::Code::invalid, "is not a duration", "write it like 30s or 5m",
+                      "wait");
     query.wait = std::chrono::milliseconds(*wait_ms == 0 ? kWaitDefaultMs
                                                          : std::min(*wait_ms, kWaitLongestMs));
     return {};
@@ -155,13 +157,15 @@ Attempt<Query> Query::read(const Request& request) {
     query.parameters = std::move(target.query);
     const bool is_all_keys = query.route->follows == Follows::keys && query.is_prefix();
     if (query.route->path.ends_with('/') && query.argument.empty() && !is_all_keys) {
-        return invalid("path", "ends too early", fmt::format("put a name behind /v1/{}", path));
+        return refuse(Refusal::Code::invalid, "ends too early",
+                      fmt::format("put a name behind /v1/{}", path), "path");
     }
     GV_TRY_VOID(check_supported(query));
     GV_TRY_VOID(read_blocking(query));
     if (const std::string text = query.value("filter"); !text.empty()) {
         if (query.route->sample == nullptr)
-            return invalid("filter", "this route takes none", "leave it out");
+            return refuse(Refusal::Code::invalid, "this route takes none", "leave it out",
+                          "filter");
         query.filter = GV_TRY(Filter::parse(text, query.route->sample()));
     }
     return query;
@@ -188,7 +192,8 @@ Attempt<bool> Query::truth(std::string_view key) const {
     const std::string text = to_lower(value(key));
     if (text.empty() || text == "1" || text == "t" || text == "true") return has(key);
     if (text == "0" || text == "f" || text == "false") return false;
-    return invalid(key, fmt::format("\"{}\" is not a boolean", text), "write true or false");
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a boolean", text),
+                  "write true or false", key);
 }
 
 Attempt<control::ServiceHost> Call::own_host() const {

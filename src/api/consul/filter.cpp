@@ -29,10 +29,10 @@ Outcome<json::kind> kind_at(const json::value& sample, std::span<const std::stri
             return kind_at(*field, path.subspan(1));
         for (const auto& field : *object) known.emplace_back(field.key());
     }
-    return invalid(
-        "filter",
+    return refuse(
+        Refusal::Code::invalid,
         fmt::format("the entries of this answer have no field \"{}\" there", path.front()),
-        known.empty() ? "shorten the selector" : nearest_cure(path.front(), known));
+        known.empty() ? "shorten the selector" : nearest_cure(path.front(), known), "filter");
 }
 
 }  // namespace
@@ -50,11 +50,11 @@ public:
 
 private:
     [[nodiscard]] std::unexpected<Refusal> expected(std::string_view what) const {
-        return invalid(
-            "filter",
-            fmt::format("expected {} {}", what,
-                        rest_.empty() ? "at the end" : fmt::format("before '{}'", rest_)),
-            R"(write it like: Service.Meta.version == "1" and "blue" in Service.Tags)");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("expected {} {}", what,
+                                  rest_.empty() ? "at the end" : fmt::format("before '{}'", rest_)),
+                      R"(write it like: Service.Meta.version == "1" and "blue" in Service.Tags)",
+                      "filter");
     }
 
     bool is_at_end() {
@@ -119,8 +119,8 @@ private:
 
     Outcome<Filter> term(std::size_t depth) {
         if (depth > kConsulFilterDepthMax) {
-            return over_limit("filter", "is nested too deeply",
-                              fmt::format("use at most {} levels", kConsulFilterDepthMax));
+            return refuse(Refusal::Code::over_limit, "is nested too deeply",
+                          fmt::format("use at most {} levels", kConsulFilterDepthMax), "filter");
         }
         Filter filter;
         if (take_word("not")) {
@@ -174,18 +174,19 @@ private:
                               ? filter.kind_ == Kind::contains || filter.kind_ == Kind::is_empty
                               : field == json::kind::string || filter.kind_ == Kind::equals;
         if (!fits) {
-            return invalid("filter",
-                           fmt::format("the operator does not fit \"{}\"", filter.selector_.back()),
-                           is_collection ? "use in, contains or \"is empty\"" : "use == or !=");
+            return refuse(
+                Refusal::Code::invalid,
+                fmt::format("the operator does not fit \"{}\"", filter.selector_.back()),
+                is_collection ? "use in, contains or \"is empty\"" : "use == or !=", "filter");
         }
         if (filter.kind_ != Kind::matches) return {};
         filter.pattern_ = GV_TRY(Pattern::parse(filter.value_));
         steps_ += filter.pattern_.size();
         if (steps_ <= kConsulPatternStepsMax) return {};
-        return over_limit(
-            "filter",
+        return refuse(
+            Refusal::Code::over_limit,
             fmt::format("its regular expressions have more than {} steps", kConsulPatternStepsMax),
-            "write fewer or shorter ones");
+            "write fewer or shorter ones", "filter");
     }
 
     std::string_view rest_;

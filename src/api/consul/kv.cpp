@@ -141,10 +141,11 @@ struct Errand : std::enable_shared_from_this<Errand> {
 
 Attempt<void> check_key(const Query& query) {
     if (!query.is_read() && query.has("keys"))
-        return invalid("keys", "is for GET only", "leave it out");
+        return refuse(Refusal::Code::invalid, "is for GET only", "leave it out", "keys");
     if (!query.argument.starts_with(kOwnKeys)) return {};
-    return invalid("key", fmt::format("keys that begin with \"{}\" are the daemon's own", kOwnKeys),
-                   "choose another key");
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("keys that begin with \"{}\" are the daemon's own", kOwnKeys),
+                  "choose another key", "key");
 }
 
 Attempt<void> read_or_erase_keys(const Call& call) {

@@ -24,9 +24,10 @@ private:
     using Kind = Step::Kind;
 
     static std::unexpected<Refusal> wrong(std::string_view what) {
-        return invalid(
-            "filter", fmt::format("the regular expression has {}", what),
-            R"(use . [a-z] \d \w \s ^ $ | ( ) * + ? {n,m} and (?i), and \ before these signs)");
+        return refuse(
+            Refusal::Code::invalid, fmt::format("the regular expression has {}", what),
+            R"(use . [a-z] \d \w \s ^ $ | ( ) * + ? {n,m} and (?i), and \ before these signs)",
+            "filter");
     }
 
     bool take(std::string_view text) {
@@ -37,10 +38,10 @@ private:
 
     static Outcome<void> append(Steps& steps, const Steps& more) {
         if (steps.size() + more.size() > kConsulPatternStepsMax) {
-            return over_limit("filter",
-                              fmt::format("the regular expression has more than {} steps",
-                                          kConsulPatternStepsMax),
-                              "write a shorter one");
+            return refuse(Refusal::Code::over_limit,
+                          fmt::format("the regular expression has more than {} steps",
+                                      kConsulPatternStepsMax),
+                          "write a shorter one", "filter");
         }
         steps.insert(steps.end(), more.begin(), more.end());
         return {};

@@ -42,7 +42,9 @@ public:
             // An object can be metadata, whose empty values count.
             if (!field.value().is_object() && is_absent(field.value())) continue;
             if (unread_.emplace(plain(field.key()), &field).second) continue;
-            refuse(invalid(field.key(), "is given twice", "give it once").error());
+            refuse(grapevine::refuse(Refusal::Code::invalid, "is given twice", "give it once",
+                                     field.key())
+                       .error());
         }
     }
 
@@ -115,7 +117,8 @@ public:
         if (failure_) return std::unexpected(*failure_);
         for (const auto& [name, field] : unread_) {
             if (!is_absent(field->value()))
-                return invalid(field->key(), "unknown field", nearest_cure(field->key(), known_));
+                return grapevine::refuse(Refusal::Code::invalid, "unknown field",
+                                         nearest_cure(field->key(), known_), field->key());
         }
         return {};
     }
@@ -131,7 +134,9 @@ private:
     }
     bool expect(bool holds, std::string_view name, std::string_view form) {
         if (!holds)
-            refuse(invalid(name, "has an invalid value", fmt::format("give {}", form)).error());
+            refuse(grapevine::refuse(Refusal::Code::invalid, "has an invalid value",
+                                     fmt::format("give {}", form), name)
+                       .error());
         return holds;
     }
     std::uint64_t number_of(const json::value& value, std::string_view name) {
@@ -186,8 +191,8 @@ Attempt<void> add_check(Fields& fields, std::string id, Registration& registrati
 
     const int kinds = int{!http.empty()} + int{!tcp.empty()} + int{ttl_ms != 0};
     if (kinds != 1 || (ttl_ms != 0) == (check.interval_ms != 0)) {
-        return invalid("Check", "is not of exactly one kind",
-                       "give HTTP or TCP with an Interval, or TTL without one");
+        return refuse(Refusal::Code::invalid, "is not of exactly one kind",
+                      "give HTTP or TCP with an Interval, or TTL without one", "Check");
     }
     constexpr std::string_view kResults[] = {"passing", "warning", "critical"};
     if (!status.empty()) GV_TRY_VOID(check_choice("Status", status, kResults));
@@ -249,10 +254,11 @@ Attempt<Registration> read_service_registration(std::string_view body) {
     GV_TRY_VOID(fields.end());
     GV_TRY_VOID(weights.end());
 
-    if (spec.name.empty()) return invalid("Name", "is missing", "give the name of the service");
+    if (spec.name.empty())
+        return refuse(Refusal::Code::invalid, "is missing", "give the name of the service", "Name");
     if (spec.address == "0.0.0.0" || spec.address == "::" || spec.address == "[::]") {
-        return invalid("Address", "other hosts cannot connect to it",
-                       "leave it out for that of the host");
+        return refuse(Refusal::Code::invalid, "other hosts cannot connect to it",
+                      "leave it out for that of the host", "Address");
     }
     GV_TRY_VOID(add_service_checks(std::move(checks), registration));
     return registration;
@@ -269,7 +275,9 @@ Attempt<Registration> read_check_registration(std::string_view body) {
         if (std::string given = fields.text(name); !given.empty()) id = std::move(given);
     }
     GV_TRY_VOID(add_check(fields, id, registration));
-    if (id.empty()) return invalid("Name", "is missing", "give the check a Name or an ID");
+    if (id.empty())
+        return refuse(Refusal::Code::invalid, "is missing", "give the check a Name or an ID",
+                      "Name");
     if (registration.spec.id.empty())
         return unsupported("checks of a whole node",
                            "each check belongs to a service; give a ServiceID");

@@ -396,7 +396,7 @@ TEST(OldRoutes, settings_are_read_again) {
     Bench bench;
     expect(bench.as_superuser("POST", "/reconfigure"), 200,
            R"({"status":"no_config","operation":"reconfigure","timestamp":1400000000})");
-    bench.reread = std::unexpected(Refusal{Refusal::Code::invalid, "not JSON", "mend it", ""});
+    bench.reread = refuse(Refusal::Code::invalid, "not JSON", "mend it");
     expect(bench.as_superuser("POST", "/reconfigure"), 500,
            R"({"status":"error:not JSON; mend it","operation":"reconfigure",)"
            R"("timestamp":1400000000})");

@@ -9,8 +9,8 @@ namespace grapevine::api {
 
 void BodyFields::add_bytes(std::string_view key, Bytes& value, const Rules& rules) {
     if (add_optional_bytes(key, value, rules)) return;
-    check(invalid(key, "is missing",
-                  fmt::format("give text in {}, or base64 in {}_base64", key, key)));
+    check(grapevine::refuse(Refusal::Code::invalid, "is missing",
+                            fmt::format("give text in {}, or base64 in {}_base64", key, key), key));
 }
 
 bool BodyFields::add_optional_bytes(std::string_view key, Bytes& value, const Rules& rules) {

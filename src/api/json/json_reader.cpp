@@ -35,14 +35,15 @@ std::string_view kind_name(const json::value& value) {
 
 std::unexpected<Refusal> wrong_type(std::string_view field, std::string_view expected,
                                     const json::value& value) {
-    return invalid(field, fmt::format("expected {}, got {}", expected, kind_name(value)),
-                   fmt::format("give {}, or leave the key out", expected));
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("expected {}, got {}", expected, kind_name(value)),
+                  fmt::format("give {}, or leave the key out", expected), field);
 }
 
 std::unexpected<Refusal> too_many(std::string_view field, std::size_t count,
                                   std::size_t count_max) {
-    return over_limit(field, fmt::format("has {} entries", count),
-                      fmt::format("give at most {}", count_max));
+    return refuse(Refusal::Code::over_limit, fmt::format("has {} entries", count),
+                  fmt::format("give at most {}", count_max), field);
 }
 
 std::string string_of(const json::value& value) {
@@ -61,16 +62,17 @@ std::optional<control::SqlValue> sql_value_of(const json::value& value) {
 }  // namespace
 
 std::unexpected<Refusal> missing(std::string_view key, std::string_view example) {
-    return invalid(key, "the key is missing",
-                   fmt::format("give it, as in \"{}\": {}", key, example));
+    return refuse(Refusal::Code::invalid, "the key is missing",
+                  fmt::format("give it, as in \"{}\": {}", key, example), key);
 }
 
 Outcome<JsonReader> JsonReader::parse(std::string_view text,
                                       std::span<const std::string_view> known) {
     json::value value = GV_TRY(parse_json(text));
     if (!value.is_object()) {
-        return invalid("", fmt::format("expected an object, got {}", kind_name(value)),
-                       "send a JSON object: {\"" + std::string(known.front()) + "\": ...}");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("expected an object, got {}", kind_name(value)),
+                      "send a JSON object: {\"" + std::string(known.front()) + "\": ...}");
     }
     GV_TRY_VOID(check_keys(value.get_object(), known));
     return JsonReader(std::move(value.get_object()));
@@ -81,7 +83,7 @@ Outcome<void> JsonReader::check_keys(const json::object& object,
     for (const auto& [key, unused] : object) {
         const std::string_view name(key.data(), key.size());
         if (std::ranges::find(known, name) != known.end()) continue;
-        return invalid(name, "unknown key", nearest_cure(name, known));
+        return refuse(Refusal::Code::invalid, "unknown key", nearest_cure(name, known), name);
     }
     return {};
 }
@@ -113,8 +115,8 @@ Outcome<std::optional<std::uint64_t>> JsonReader::whole(std::string_view key, st
     json::error_code error;
     const auto number = value->to_number<std::uint64_t>(error);
     if (!error && number >= minimum && number <= maximum) return number;
-    return invalid(key, "not a whole number in the range of this key",
-                   fmt::format("give a whole number from {} to {}", minimum, maximum));
+    return refuse(Refusal::Code::invalid, "not a whole number in the range of this key",
+                  fmt::format("give a whole number from {} to {}", minimum, maximum), key);
 }
 
 Outcome<std::optional<double>> JsonReader::number(std::string_view key, double minimum,
@@ -124,8 +126,8 @@ Outcome<std::optional<double>> JsonReader::number(std::string_view key, double m
     if (!value->is_number()) return wrong_type(key, "a number", *value);
     const double number = value->to_number<double>();
     if (number >= minimum && number <= maximum) return number;
-    return invalid(key, fmt::format("{} is out of range", number),
-                   fmt::format("give a number from {} to {}", minimum, maximum));
+    return refuse(Refusal::Code::invalid, fmt::format("{} is out of range", number),
+                  fmt::format("give a number from {} to {}", minimum, maximum), key);
 }
 
 template <typename Entry, typename Read>
@@ -217,15 +219,16 @@ Outcome<std::optional<Bytes>> JsonReader::bytes(std::string_view key, std::size_
     const auto plain = GV_TRY(view(key));
     if (!plain && !encoded) return std::nullopt;
     if (plain && encoded) {
-        return invalid(key, fmt::format("both {} and {} are given", key, encoded_key),
-                       "give one of them");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("both {} and {} are given", key, encoded_key), "give one of them",
+                      key);
     }
     const std::string field = plain ? std::string(key) : encoded_key;
     const ByteView raw = as_bytes(plain.value_or(""));
     auto bytes = plain ? Result<Bytes>(Bytes(raw.begin(), raw.end())) : from_base64(*encoded);
     if (!bytes) {
-        return invalid(field, "not valid base64",
-                       "use the alphabet of RFC 4648 section 4, with padding");
+        return refuse(Refusal::Code::invalid, "not valid base64",
+                      "use the alphabet of RFC 4648 section 4, with padding", field);
     }
     GV_TRY_VOID(check_size(field, bytes->size(), bytes_max));
     return *std::move(bytes);

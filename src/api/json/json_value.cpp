@@ -94,20 +94,24 @@ Outcome<json::value> parse_json(std::string_view text) {
     const std::size_t taken = checker.write_some(false, text.data(), text.size(), error);
     const std::string& duplicate = checker.handler().duplicate;
     if (!duplicate.empty()) {
-        return invalid(duplicate, "the key is there more than once", "give each key once");
+        return refuse(Refusal::Code::invalid, "the key is there more than once",
+                      "give each key once", duplicate);
     }
     if (!error && taken < text.size()) error = json::error::extra_data;
-    if (text.empty()) return invalid("", "the body is empty", "send a JSON object");
+    if (text.empty())
+        return refuse(Refusal::Code::invalid, "the body is empty", "send a JSON object");
     if (error == json::error::too_deep) {
-        return invalid("", fmt::format("the JSON is nested deeper than {} levels", kJsonDepthMax),
-                       "no request needs more than three");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("the JSON is nested deeper than {} levels", kJsonDepthMax),
+                      "no request needs more than three");
     }
     if (error) {
-        return invalid("", fmt::format("not valid JSON at byte {}: {}", taken, error.message()),
-                       "send one JSON document (RFC 8259) in UTF-8");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("not valid JSON at byte {}: {}", taken, error.message()),
+                      "send one JSON document (RFC 8259) in UTF-8");
     }
     json::value value = json::parse({text.data(), text.size()}, error, {}, options);
-    if (error) return invalid("", "not valid JSON: " + error.message(), "");
+    if (error) return refuse(Refusal::Code::invalid, "not valid JSON: " + error.message(), "");
     return value;
 }
 

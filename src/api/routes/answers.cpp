@@ -96,8 +96,8 @@ Outcome<AggregateSpec> decode_aggregate(std::string_view json, std::string name)
     }
     for (const std::string_view key : keys_of<AggregateSpec>()) {
         if (spec.sql.empty() || key == "sql" || !reader.has(key)) continue;
-        return invalid(key, "does not go together with sql",
-                       "give either sql, or function with the other keys");
+        return refuse(Refusal::Code::invalid, "does not go together with sql",
+                      "give either sql, or function with the other keys", key);
     }
     return spec;
 }

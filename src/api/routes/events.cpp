@@ -56,9 +56,9 @@ void add_content(BodyFields& from, EventBody& event) {
 Outcome<std::vector<control::EventId>> read_event_ids(const std::vector<std::string>& texts,
                                                       std::string_view field) {
     if (texts.size() > kDependenciesMax) {
-        return over_limit(
-            field, fmt::format("has {} events", texts.size()),
-            fmt::format("give the newest {}: they imply the others", kDependenciesMax));
+        return refuse(Refusal::Code::over_limit, fmt::format("has {} events", texts.size()),
+                      fmt::format("give the newest {}: they imply the others", kDependenciesMax),
+                      field);
     }
     std::vector<control::EventId> ids;
     for (const std::string& text : texts) {
@@ -69,12 +69,14 @@ Outcome<std::vector<control::EventId>> read_event_ids(const std::vector<std::str
 
 Outcome<void> check_topic(std::string_view topic, std::string_view field) {
     if (topic.empty()) {
-        return invalid(field, "is empty", "give a topic, such as build.done");
+        return refuse(Refusal::Code::invalid, "is empty", "give a topic, such as build.done",
+                      field);
     }
     GV_TRY_VOID(check_size(field, topic.size(), kTopicBytesMax));
     if (!is_utf8(topic) || has_control_character(topic) || topic.find(' ') != topic.npos) {
-        return invalid(field, "has a blank or a control character, or is not valid UTF-8",
-                       "write words separated by dots, such as build.done");
+        return refuse(Refusal::Code::invalid,
+                      "has a blank or a control character, or is not valid UTF-8",
+                      "write words separated by dots, such as build.done", field);
     }
     return {};
 }
@@ -147,9 +149,8 @@ Outcome<bool> read_truth(const Call& call, std::string_view key, bool otherwise)
     if (!value) return otherwise;
     if (*value == "1" || *value == "true") return true;
     if (*value == "0" || *value == "false") return false;
-    return std::unexpected(Refusal{Refusal::Code::invalid,
-                                   fmt::format("\"{}\" is neither 1 nor 0", *value), "give 1 or 0",
-                                   std::string(key)});
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is neither 1 nor 0", *value),
+                  "give 1 or 0", key);
 }
 
 Outcome<EventBody> read_event(const Call& call) {
@@ -158,19 +159,18 @@ Outcome<EventBody> read_event(const Call& call) {
         const bool has_more = call.query_value("trace") || call.query_value("after");
         if (!topic && !has_more) return decode<EventBody>(call.request.body);
         if (!topic) {
-            return std::unexpected(Refusal{Refusal::Code::invalid,
-                                           "a JSON body cannot be combined with this parameter",
-                                           "put \"trace\" and \"after\" into the JSON",
-                                           call.query_value("trace") ? "trace" : "after"});
+            return refuse(Refusal::Code::invalid,
+                          "a JSON body cannot be combined with this parameter",
+                          "put \"trace\" and \"after\" into the JSON",
+                          call.query_value("trace") ? "trace" : "after");
         }
-        return std::unexpected(
-            Refusal{Refusal::Code::invalid, "a JSON body names its topic itself",
-                    "to publish the JSON as it is, send it as application/octet-stream", "topic"});
+        return refuse(Refusal::Code::invalid, "a JSON body names its topic itself",
+                      "to publish the JSON as it is, send it as application/octet-stream", "topic");
     }
     if (!topic) {
-        return std::unexpected(
-            Refusal{Refusal::Code::invalid, "is missing",
-                    "give ?topic=, or send {\"topic\", \"payload\"} as application/json", "topic"});
+        return refuse(Refusal::Code::invalid, "is missing",
+                      "give ?topic=, or send {\"topic\", \"payload\"} as application/json",
+                      "topic");
     }
     GV_TRY_VOID(check_topic(*topic, "topic"));
     GV_TRY_VOID(check_payload(call.request.body.size(), "payload"));
@@ -194,15 +194,13 @@ Outcome<FollowRequest> read_follow(const Call& call) {
     follow.filter.with_records = GV_TRY(read_truth(call, "records", false));
     follow.filter.state_prefixes = call.query_values("state");
     if (follow.filter.state_prefixes.size() > kStreamTopicsMax) {
-        return std::unexpected(Refusal{Refusal::Code::over_limit,
-                                       "there are too many prefixes of keys",
-                                       fmt::format("give at most {}", kStreamTopicsMax), "state"});
+        return refuse(Refusal::Code::over_limit, "there are too many prefixes of keys",
+                      fmt::format("give at most {}", kStreamTopicsMax), "state");
     }
     follow.filter.services = call.query_values("service");
     if (follow.filter.services.size() > kStreamTopicsMax) {
-        return std::unexpected(Refusal{Refusal::Code::over_limit, "there are too many services",
-                                       fmt::format("give at most {}, or *", kStreamTopicsMax),
-                                       "service"});
+        return refuse(Refusal::Code::over_limit, "there are too many services",
+                      fmt::format("give at most {}, or *", kStreamTopicsMax), "service");
     }
     auto cursor = call.query_value("cursor");
     auto from = call.query_value("from");

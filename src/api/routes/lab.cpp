@@ -61,7 +61,7 @@ Outcome<control::LabAct> act_of(const LabRequest& request) {
     if (!request.action) return missing("do", R"("kill")");
     const std::string& action = *request.action;
     if (action.size() > kSocketIdBytesMax || action.contains(':')) {
-        return invalid("do", "is not an action", "give one such as kill");
+        return refuse(Refusal::Code::invalid, "is not an action", "give one such as kill", "do");
     }
     using Number = std::pair<std::string_view, std::optional<std::uint64_t>>;
     std::vector<Number> numbers;

@@ -171,17 +171,15 @@ Outcome<MemberFilter> parse_member_filter(const Call& call) {
     filter.statuses = call.query_values("status");
     for (const std::string& status : filter.statuses) {
         if (std::ranges::find(kStatuses, status) != kStatuses.end()) continue;
-        return std::unexpected(Refusal{Refusal::Code::invalid,
-                                       fmt::format("\"{}\" is not a valid status", status),
-                                       nearest_cure(status, kStatuses), "status"});
+        return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid status", status),
+                      nearest_cure(status, kStatuses), "status");
     }
     filter.labels =
         GV_TRY(control::MemberFilter::parse_labels(call.query_values("label"), "label"));
     if (const auto sort = call.query_value("sort")) {
         if (std::ranges::find(kOrders, *sort) == kOrders.end()) {
-            return std::unexpected(Refusal{Refusal::Code::invalid,
-                                           fmt::format("\"{}\" is not a valid order", *sort),
-                                           nearest_cure(*sort, kOrders), "sort"});
+            return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid order", *sort),
+                          nearest_cure(*sort, kOrders), "sort");
         }
         filter.is_by_rtt = *sort == "rtt";
     }

@@ -187,8 +187,8 @@ Outcome<std::vector<std::string>> decode_seeds(std::string_view json, Seeds seed
     if (seeds == Seeds::optional) return GV_TRY(decode<InviteSeeds>(json)).seeds;
     auto list = GV_TRY(decode<SeedList>(json)).seeds;
     if (!list.empty()) return list;
-    return invalid("seeds", "no seed is given",
-                   fmt::format("give at least one, as in {}", kSeedsExample));
+    return refuse(Refusal::Code::invalid, "no seed is given",
+                  fmt::format("give at least one, as in {}", kSeedsExample), "seeds");
 }
 
 namespace {

@@ -49,8 +49,9 @@ void add_fields(BodyFields& from, control::AskQuery& query) {
               .example = R"("version")",
               .pattern = "^[A-Za-z0-9._-]+$"});
     if (!is_query_name(query.name)) {
-        from.check(invalid("name", fmt::format("\"{}\" cannot be the name of a query", query.name),
-                           fmt::format("use 1 to {} letters, digits and -._", kQueryNameBytesMax)));
+        from.check(refuse(
+            Refusal::Code::invalid, fmt::format("\"{}\" cannot be the name of a query", query.name),
+            fmt::format("use 1 to {} letters, digits and -._", kQueryNameBytesMax), "name"));
     }
     from.add_optional_bytes("payload", query.payload,
                             {.about = "Text; at most 896 bytes.", .max = kQueryPayloadBytesMax});

@@ -83,8 +83,7 @@ TEST(Query, that_is_refused_later_has_its_status_in_either_form) {
         bench.control.is_holding = true;
         const auto exchange = is_stream ? stream(bench, R"({"name":"disk"})")
                                         : bench.ask("POST", kQueries, R"({"name":"disk"})");
-        bench.control.query_takers.at(0)(
-            std::unexpected(Refusal{Refusal::Code::over_limit, "m", "c", ""}));
+        bench.control.query_takers.at(0)(refuse(Refusal::Code::over_limit, "m", "c"));
         EXPECT_EQ(status_of(exchange), 422);
     }
 }

@@ -38,8 +38,8 @@ void add_fields(AnswerFields& to, const control::RecordView& record) {
 Outcome<std::string> decode_record_value(std::string_view media_type, std::string_view body) {
     if (media_type == "application/json") return GV_TRY(decode<RecordValue>(body)).value;
     if (is_utf8(body)) return std::string(body);
-    return invalid("value", "the body is not valid UTF-8",
-                   "records hold text: encode other bytes as base64");
+    return refuse(Refusal::Code::invalid, "the body is not valid UTF-8",
+                  "records hold text: encode other bytes as base64", "value");
 }
 
 namespace {

@@ -111,17 +111,15 @@ Outcome<InstanceFilter> read_filter(const Call& call) {
             std::ranges::end(control::kServiceStatuses)) {
             continue;
         }
-        return std::unexpected(Refusal{Refusal::Code::invalid,
-                                       fmt::format("\"{}\" is not a valid status", status),
-                                       nearest_cure(status, control::kServiceStatuses), "status"});
+        return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid status", status),
+                      nearest_cure(status, control::kServiceStatuses), "status");
     }
     filter.tags = call.query_values("tag");
     for (const std::string& label : call.query_values("label")) {
         const std::size_t equals = label.find('=');
         if (equals == std::string::npos || equals == 0) {
-            return std::unexpected(Refusal{Refusal::Code::invalid,
-                                           fmt::format("\"{}\" is not key=value", label),
-                                           "write it as label=rack=r1", "label"});
+            return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not key=value", label),
+                          "write it as label=rack=r1", "label");
         }
         filter.labels.emplace_back(label.substr(0, equals), label.substr(equals + 1));
     }

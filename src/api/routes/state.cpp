@@ -105,12 +105,14 @@ Outcome<control::StateEntryView> view_of_loaded(LoadedEntry entry) {
     const int kinds =
         int{entry.has_value} + int{entry.count.has_value()} + int{entry.elements.has_value()};
     if (kinds != 1 || (entry.expires_at_ms && !entry.has_value)) {
-        return invalid(
-            field, kinds == 1 ? "only values have an end" : "is not of one type",
-            "give one of value (with expires_at_ms if wanted), value_base64, count and elements");
+        return refuse(
+            Refusal::Code::invalid, kinds == 1 ? "only values have an end" : "is not of one type",
+            "give one of value (with expires_at_ms if wanted), value_base64, count and elements",
+            field);
     }
     if (entry.count && std::trunc(*entry.count) != *entry.count) {
-        return invalid(field, "the count has a fraction", "give a whole number");
+        return refuse(Refusal::Code::invalid, "the count has a fraction", "give a whole number",
+                      field);
     }
     control::StateEntryView view;
     view.key = std::move(entry.key);
@@ -130,10 +132,11 @@ Outcome<StateChange> decode_state_change(std::string_view json) {
     const int kinds = int{body.has_value} + int{body.add.has_value()} +
                       int{body.subtract.has_value()} + int{is_set};
     if (kinds != 1 || (body.ttl_ms && !body.has_value)) {
-        return invalid(
-            "value", kinds == 1 ? "only values have a lifetime" : "is not one change",
-            "give one of value (with ttl_ms if wanted), value_base64, add, subtract, and "
-            "elements_add with elements_remove");
+        return refuse(Refusal::Code::invalid,
+                      kinds == 1 ? "only values have a lifetime" : "is not one change",
+                      "give one of value (with ttl_ms if wanted), value_base64, add, subtract, and "
+                      "elements_add with elements_remove",
+                      "value");
     }
     using Texts = std::vector<std::string>;
     if (is_set) {
@@ -150,10 +153,10 @@ Outcome<StateChange> decode_state_change(std::string_view json) {
 Outcome<control::LoadState> decode_state_load(std::string_view json) {
     LoadBody body = GV_TRY(decode<LoadBody>(json));
     if (body.values.empty() == body.entries.empty()) {
-        return invalid(
-            "values",
+        return refuse(
+            Refusal::Code::invalid,
             body.values.empty() ? "is missing or empty" : "does not go together with entries",
-            "give either {\"values\": {\"key\": \"value\"}} or entries");
+            "give either {\"values\": {\"key\": \"value\"}} or entries", "values");
     }
     control::LoadState load{{}, body.is_dry_run};
     for (auto& [key, value] : body.values) {
@@ -203,10 +206,9 @@ void reply_entry(const Call& call, const control::StateEntryView& entry) {
 /// What the daemon itself keeps in the map has commands of its own.
 Outcome<void> check_key(const std::string& key) {
     if (!key.starts_with(kReserved)) return {};
-    return std::unexpected(
-        Refusal{Refusal::Code::invalid,
-                fmt::format("keys that begin with \"{}\" are the daemon's own", kReserved),
-                "choose another key", "key"});
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("keys that begin with \"{}\" are the daemon's own", kReserved),
+                  "choose another key", "key");
 }
 
 /// What a PUT of `key` changes, from the body and the query.
@@ -214,9 +216,8 @@ Outcome<StateChange> read_change(const Call& call) {
     GV_TRY_VOID(check_key(call.path_value("key")));
     const bool is_json = call.body_type() == "application/json";
     if (is_json && call.query_value("ttl_ms")) {
-        return std::unexpected(Refusal{Refusal::Code::invalid,
-                                       "a JSON body cannot be combined with this parameter",
-                                       "put \"ttl_ms\" into the JSON", "ttl_ms"});
+        return refuse(Refusal::Code::invalid, "a JSON body cannot be combined with this parameter",
+                      "put \"ttl_ms\" into the JSON", "ttl_ms");
     }
     if (!is_json) {
         return StateChange{
@@ -224,9 +225,8 @@ Outcome<StateChange> read_change(const Call& call) {
     }
     StateChange change = GV_TRY(decode_state_change(call.request.body));
     if (call.query_value("version") && !std::holds_alternative<StateChange::Value>(change.what)) {
-        return std::unexpected(
-            Refusal{Refusal::Code::invalid, "only values are written against a version",
-                    "counters and sets merge: leave \"version\" out", "version"});
+        return refuse(Refusal::Code::invalid, "only values are written against a version",
+                      "counters and sets merge: leave \"version\" out", "version");
     }
     return change;
 }

@@ -26,8 +26,8 @@ void add_fields(BodyFields& from, control::SetSummary& body) {
     from.add("sql", body.sql,
              {.example = R"("select sum(record_number('load')) as load from members")"});
     if (body.sql.empty()) {
-        from.check(
-            invalid("sql", "the statement is empty", "write one SELECT, or remove it with DELETE"));
+        from.check(refuse(Refusal::Code::invalid, "the statement is empty",
+                          "write one SELECT, or remove it with DELETE", "sql"));
     }
     from.add_optional("expires_in_ms", body.expires_in_ms,
                       {.about = "After this time the statement does not run. Default: never.",

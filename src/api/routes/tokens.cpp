@@ -68,8 +68,8 @@ Outcome<Scope> decode_scope(std::string_view name, std::string_view field) {
     for (const Scope scope : {Scope::read, Scope::publish, Scope::admin}) {
         if (name == to_string(scope)) return scope;
     }
-    return invalid(field, fmt::format("\"{}\" is not a valid scope", name),
-                   nearest_cure(name, kScopes));
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid scope", name),
+                  nearest_cure(name, kScopes), field);
 }
 
 void add_fields(AnswerFields& to, const TokenEntry& entry) {
@@ -119,15 +119,15 @@ Outcome<Logins::Rights> rights_of(const Call& call) {
     const LoginWish wanted = GV_TRY(decode<LoginWish>(call.request.body));
     if (!wanted.scopes) return rights;
     if (wanted.scopes->empty()) {
-        return invalid("scopes", "no scope is given", "give some of read, publish, admin");
+        return refuse(Refusal::Code::invalid, "no scope is given",
+                      "give some of read, publish, admin", "scopes");
     }
     rights.scopes.clear();
     for (const std::string& name : *wanted.scopes) {
         rights.scopes.push_back(GV_TRY(decode_scope(name, "scopes")));
         if (call.caller.may_on_any(rights.scopes.back())) continue;
-        return std::unexpected(Refusal{Refusal::Code::forbidden,
-                                       "a login cannot have a scope that its maker lacks",
-                                       "leave it out, or use a token that has it", "scopes"});
+        return refuse(Refusal::Code::forbidden, "a login cannot have a scope that its maker lacks",
+                      "leave it out, or use a token that has it", "scopes");
     }
     return rights;
 }

@@ -45,8 +45,8 @@ bool Session::holds(std::string_view instance) const {
 Outcome<void> Session::check_room(const std::string& name) const {
     GV_TRY_VOID(check_size("part", name.size(), kSocketIdBytesMax));
     if (parts_.size() < kSessionPartsMax || parts_.contains(name)) return {};
-    return over_limit("part", fmt::format("the session has {} parts", parts_.size()),
-                      "close subscriptions and lookups that are no longer needed");
+    return refuse(Refusal::Code::over_limit, fmt::format("the session has {} parts", parts_.size()),
+                  "close subscriptions and lookups that are no longer needed", "part");
 }
 
 void Session::put(const std::string& name, std::shared_ptr<SessionPart> part) {

@@ -25,8 +25,8 @@ std::optional<control::EventId> parse_stream_entry(std::string_view entry) {
 }  // namespace
 
 Outcome<SessionCursor> SessionCursor::parse(std::string_view text) {
-    const auto refusal = invalid("cursor", "not the cursor of a subscription",
-                                 "give back a cursor as you got it, or leave it out");
+    const auto refusal = refuse(Refusal::Code::invalid, "not the cursor of a subscription",
+                                "give back a cursor as you got it, or leave it out", "cursor");
     SessionCursor cursor;
     std::optional<Cursor> position;
     for (const std::string_view entry : split_list(text)) {

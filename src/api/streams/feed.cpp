@@ -9,8 +9,8 @@ Outcome<FeedStart> parse_feed_start(const std::optional<std::string>& cursor,
                                     std::string_view cursor_field) {
     FeedStart start;
     if (cursor && from) {
-        return invalid("from", "both a cursor and from are given",
-                       "a cursor says where to begin: leave out from");
+        return refuse(Refusal::Code::invalid, "both a cursor and from are given",
+                      "a cursor says where to begin: leave out from", "from");
     }
     if (cursor) {
         start.cursor = GV_TRY(parse_cursor(*cursor, cursor_field));

@@ -105,8 +105,7 @@ TEST(LabSession, what_is_wrong_is_answered_and_the_socket_stays) {
 TEST(LabSession, a_refusal_of_the_desk_is_an_error) {
     Bench bench;
     Watcher watcher(bench);
-    bench.control.current_lab.taker(
-        std::unexpected(Refusal{Refusal::Code::invalid, "m", "c", "k"}));
+    bench.control.current_lab.taker(refuse(Refusal::Code::invalid, "m", "c", "k"));
     const auto answers = watcher.sink().take();
     ASSERT_EQ(answers.size(), 1U);
     EXPECT_EQ(json::parse(answers[0]).at("problem").at("field").as_string(), "k");

@@ -62,7 +62,8 @@ template <typename Other>
 Outcome<void> check_without(const JsonReader& reader, std::string_view type) {
     for (const std::string_view key : keys_of<Other>()) {
         if (!reader.has(key)) continue;
-        return invalid(key, fmt::format("does not belong in a {} message", type), "leave it out");
+        return refuse(Refusal::Code::invalid, fmt::format("does not belong in a {} message", type),
+                      "leave it out", key);
     }
     return {};
 }
@@ -97,13 +98,13 @@ Outcome<std::vector<std::string>> check_topics(std::vector<std::string> topics, 
                                                std::string_view field) {
     if (events == Events::unwanted) {
         if (topics.empty()) return topics;
-        return invalid(field, "topics are given, but events are not wanted",
-                       "leave out the topics, or events");
+        return refuse(Refusal::Code::invalid, "topics are given, but events are not wanted",
+                      "leave out the topics, or events", field);
     }
     if (topics.empty()) return std::vector<std::string>{">"};
     if (topics.size() > kStreamTopicsMax) {
-        return over_limit(field, fmt::format("has {} patterns", topics.size()),
-                          fmt::format("give at most {}, or a wider one", kStreamTopicsMax));
+        return refuse(Refusal::Code::over_limit, fmt::format("has {} patterns", topics.size()),
+                      fmt::format("give at most {}, or a wider one", kStreamTopicsMax), field);
     }
     for (const std::string& topic : topics) GV_TRY_VOID(check_topic(topic, field));
     return topics;

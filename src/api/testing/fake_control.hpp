@@ -180,8 +180,7 @@ public:
         const control::RotateKeys& what) override {
         asked_.emplace_back(what);
         if (!what.without.empty() && what.without.front() == "nobody") {
-            return std::unexpected(
-                Refusal{Refusal::Code::not_found, "no such member", "name another", "without"});
+            return refuse(Refusal::Code::not_found, "no such member", "name another", "without");
         }
         return keys();
     }

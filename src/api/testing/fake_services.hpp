@@ -64,7 +64,7 @@ public:
     std::vector<control::OwnService> list_own() const override { return {own()}; }
     Outcome<control::OwnService> find_own(const std::string& id) const override {
         if (id == "web-1") return own();
-        return std::unexpected(Refusal{Refusal::Code::not_found, "no such service", "", "service"});
+        return refuse(Refusal::Code::not_found, "no such service", "", "service");
     }
     void put(control::ServiceSpec spec, const control::Registrar& by,
              Reply<control::OwnService> reply) override {

@@ -30,7 +30,8 @@ Outcome<void> print_difference(std::ostream& out, const std::string& path,
     auto diff =
         GV_TRY(runtime::ChildProcess::spawn({.arguments = command, .input = after.content}));
     if (diff.wait().code.value_or(2) <= 1) return {};
-    return render::refuse(fmt::format("diff failed for {}", path), "see its message above");
+    return refuse(Refusal::Code::invalid, fmt::format("diff failed for {}", path),
+                  "see its message above");
 }
 
 struct Render : OverlayCommand {

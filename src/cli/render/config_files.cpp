@@ -33,8 +33,8 @@ Outcome<std::string> read_trusted(const std::string& path) {
         (file.st_mode & (S_IWGRP | S_IWOTH)) == 0) {
         return std::string(as_text(content));
     }
-    return render::refuse(fmt::format("other users can change {}", path),
-                          fmt::format("chown {0} {1} && chmod go-w {1}", ::geteuid(), path));
+    return refuse(Refusal::Code::invalid, fmt::format("other users can change {}", path),
+                  fmt::format("chown {0} {1} && chmod go-w {1}", ::geteuid(), path));
 }
 
 void check_service_name(Settings& from, std::string_view key, const std::string& name) {
@@ -265,7 +265,8 @@ public:
         try {
             files_.push_back(toml::parse(text, path));
         } catch (const toml::parse_error& error) {
-            return render::refuse(
+            return refuse(
+                Refusal::Code::invalid,
                 fmt::format("{}:{}: {}", path, error.source().begin.line, error.description()),
                 "see https://toml.io for the syntax");
         }
@@ -359,9 +360,9 @@ Outcome<render::Config> read_render_config(const fs::path& file) {
     const bool has_folder = !error;
     if (fs::exists(file, error) || error) paths.insert(file);
     if (paths.empty() && !has_folder) {
-        return render::refuse(
-            fmt::format("there is neither {} nor {}", file.string(), folder.string()),
-            "write one, or name another with --config", Refusal::Code::not_found);
+        return refuse(Refusal::Code::not_found,
+                      fmt::format("there is neither {} nor {}", file.string(), folder.string()),
+                      "write one, or name another with --config");
     }
     ConfigReader reader;
     for (const std::string& path : paths) GV_TRY_VOID(reader.add_file(path));

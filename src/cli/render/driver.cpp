@@ -43,7 +43,8 @@ void RenderDriver::on_signal(int number) {
     if (number == SIGCHLD) return runtime::reap_orphans();
     if (number != SIGHUP) {
         if (!std::exchange(is_ending_, true)) return manager_.stopping();
-        return end(render::refuse("ended by a second signal", "the next start repairs the files"));
+        return end(refuse(Refusal::Code::invalid, "ended by a second signal",
+                          "the next start repairs the files"));
     }
     auto config = read_again_();
     if (config) {
@@ -65,7 +66,8 @@ void RenderDriver::step() {
     if (options_.is_once) {
         if (const auto outcome = renderer_->outcome()) return end(*outcome);
         if (is_ending_)
-            return end(render::refuse("ended before all files were done", "run it again"));
+            return end(
+                refuse(Refusal::Code::invalid, "ended before all files were done", "run it again"));
     }
     if (is_ending_) {
         if (program == nullptr || program->exit_code()) return end({});

@@ -37,8 +37,8 @@ template <typename T>
 Outcome<T> as_outcome(Attempt<T> tried) {
     if (tried) return *std::move(tried);
     const bool is_missing = tried.error().code == ExitCode::not_found;
-    return render::refuse(tried.error().message, tried.error().cure,
-                          is_missing ? Refusal::Code::not_found : Refusal::Code::unavailable);
+    return refuse(is_missing ? Refusal::Code::not_found : Refusal::Code::unavailable,
+                  tried.error().message, tried.error().cure);
 }
 
 std::string target_of(const render::Request& request) {
@@ -123,16 +123,17 @@ struct CommandJob final : Job {
 
 JobResult result_of_command(const std::string& name, const Outcome<runtime::ProgramResult>& ran) {
     if (!ran) {
-        return render::refuse(fmt::format("{}: {}", name, ran.error().message),
-                              "check the command, its user and its timeout");
+        return refuse(Refusal::Code::invalid, fmt::format("{}: {}", name, ran.error().message),
+                      "check the command, its user and its timeout");
     }
     if (ran->status.is_success()) return ran->output;
     std::string_view words = ran->output;
     words = words.substr(0, words.find_last_not_of(" \r\n") + 1);
     words.remove_prefix(words.size() - std::min(words.size(), kLastWordsBytes));
-    return render::refuse(fmt::format("{} ended with code {}{}{}", name, shell_code(ran->status),
-                                      words.empty() ? "" : ": ", words),
-                          "correct the command, or what it reads");
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("{} ended with code {}{}{}", name, shell_code(ran->status),
+                              words.empty() ? "" : ": ", words),
+                  "correct the command, or what it reads");
 }
 
 class LocalProcess final : public render::Process {
@@ -214,7 +215,8 @@ Outcome<boost::json::object> LocalSystem::load() {
         const auto file = GV_TRY(runtime::read_foreign_file(path, SIZE_MAX));
         if (!file) continue;  // A dry run reads while the renderer works.
         if ((saved[path.stem().string()] = render::from_json(file->content)).is_object()) continue;
-        return render::refuse(fmt::format("{} is damaged", path.string()), "delete it");
+        return refuse(Refusal::Code::invalid, fmt::format("{} is damaged", path.string()),
+                      "delete it");
     }
     if (!error || error == std::errc::no_such_file_or_directory) return saved;
     return std::unexpected(runtime::system_refusal(
@@ -266,8 +268,8 @@ std::unique_ptr<Job> LocalSystem::post(const std::string& url, const render::Com
         const auto answer = GV_TRY(client.request("POST", url, headers, command.input));
         if (answer.status / 100 == 2) return answer.body;
         // Not the URL: its path is often a secret.
-        return render::refuse(fmt::format("the server answered {}", answer.status),
-                              "look into its log; redirects are not followed");
+        return refuse(Refusal::Code::invalid, fmt::format("the server answered {}", answer.status),
+                      "look into its log; redirects are not followed");
     });
 }
 
@@ -302,7 +304,8 @@ std::unique_ptr<Job> LocalSystem::follow(const render::Request& request) {
         };
         GV_TRY_VOID(
             as_outcome(Remote(named, console_).stream(target_of(request), kStreamSilence, take)));
-        return render::refuse("the daemon ended the connection", "see whether it runs");
+        return refuse(Refusal::Code::invalid, "the daemon ended the connection",
+                      "see whether it runs");
     });
 }
 

@@ -108,7 +108,7 @@ public:
 
 private:
     static std::unexpected<Refusal> refused() {
-        return std::unexpected(Refusal{Refusal::Code::not_found, "only a list", "", ""});
+        return refuse(Refusal::Code::not_found, "only a list", "");
     }
     std::vector<ServiceInstance> having(std::string ServiceInstance::* field,
                                         const std::string& value) const {

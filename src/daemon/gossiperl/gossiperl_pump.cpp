@@ -65,17 +65,17 @@ std::string_view kind_of(client::MemberEvent event) {
 Outcome<void> check_message(const std::string& topic, const Bytes& payload) {
     if (topic.empty() || topic.size() > kTopicBytesMax ||
         wire::gossiperl::is_internal_type(topic)) {
-        return std::unexpected(Refusal{
+        return refuse(
             Refusal::Code::invalid,
             fmt::format("'{}' cannot be the type of a message", printable(topic)),
             fmt::format("use 1 to {} bytes, and none of the protocol's own types", kTopicBytesMax),
-            "topic"});
+            "topic");
     }
     if (payload.size() > kOldPayloadBytesMax) {
-        return std::unexpected(Refusal{
+        return refuse(
             Refusal::Code::over_limit,
             fmt::format("{} bytes do not fit a datagram of the gossiperl protocol", payload.size()),
-            fmt::format("send at most {} bytes", kOldPayloadBytesMax), "payload"});
+            fmt::format("send at most {} bytes", kOldPayloadBytesMax), "payload");
     }
     return {};
 }
@@ -194,11 +194,10 @@ void GossiperlPump::publish(control::Publish wanted,
 Outcome<control::PublishReceipt> GossiperlPump::publish_now(control::Publish wanted) {
     GV_TRY_VOID(check_message(wanted.topic, wanted.payload));
     if (wanted.is_traced || !wanted.after.empty()) {
-        return std::unexpected(
-            Refusal{Refusal::Code::conflict,
-                    "gossiperl overlays support neither traces nor an order between messages",
-                    "publish without them, or in an overlay with protocol = \"grapevine\"",
-                    wanted.is_traced ? "trace" : "after"});
+        return refuse(Refusal::Code::conflict,
+                      "gossiperl overlays support neither traces nor an order between messages",
+                      "publish without them, or in an overlay with protocol = \"grapevine\"",
+                      wanted.is_traced ? "trace" : "after");
     }
     overlay_->publish(loop_.now(), runtime::wall_now(), std::move(wanted.topic),
                       std::move(wanted.payload));
@@ -214,10 +213,10 @@ Outcome<void> GossiperlPump::send_digest(control::gossiperl::Digest digest) {
     GV_TRY_VOID(check_message(digest.type, digest.payload));
     const auto to = Endpoint::parse(*digest.recipient);
     if (!to || to->port == 0) {
-        return std::unexpected(Refusal{
+        return refuse(
             Refusal::Code::invalid,
             fmt::format("'{}' is not an IP address with a port", printable(*digest.recipient)),
-            "write one such as 192.0.2.7:6666", "recipient"});
+            "write one such as 192.0.2.7:6666", "recipient");
     }
     overlay_->send_to(loop_.now(), *to, digest.type, std::move(digest.payload));
     drain();
@@ -321,10 +320,9 @@ Outcome<control::MemberView> GossiperlPump::member(const std::string& member) co
     for (control::MemberView& view : members()) {
         if (view.name == member || view.id == member) return std::move(view);
     }
-    return std::unexpected(
-        Refusal{Refusal::Code::not_found,
-                fmt::format("no member has the name or id '{}'", printable(member)),
-                "list them with: grapevine members", "member"});
+    return refuse(Refusal::Code::not_found,
+                  fmt::format("no member has the name or id '{}'", printable(member)),
+                  "list them with: grapevine members", "member");
 }
 
 std::vector<control::gossiperl::MemberView> GossiperlPump::gossiperl_members() const {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "api/limits.hpp"
+#include "base/error.hpp"
 #include "daemon/http_adapter.hpp"
-#include "daemon/settings/refuse.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
@@ -33,9 +33,8 @@ Outcome<std::optional<SettingsJson>> OldRest::read() const {
     if (config_.settings_file.empty()) return read_settings({kDefaultSettings});
     auto settings = GV_TRY(read_settings({config_.settings_file}));
     if (settings) return settings;
-    return refuse("gossiperl.settings", config_.settings_file + " does not exist",
-                  "name the settings.json of the original, or leave it out",
-                  Refusal::Code::not_found);
+    return refuse(Refusal::Code::not_found, config_.settings_file + " does not exist",
+                  "name the settings.json of the original, or leave it out", "gossiperl.settings");
 }
 
 Outcome<std::unique_ptr<OldRest>> OldRest::open(runtime::Loop& loop, control::Control& control,

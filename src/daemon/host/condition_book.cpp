@@ -45,10 +45,9 @@ Outcome<void> ConditionBook::report(Instant now, const std::string& reporter,
     reports_.erase(reporter);
     if (conditions.empty()) return {};
     if (reports_.size() == control::kReportersMax) {
-        return std::unexpected(
-            Refusal{Refusal::Code::over_limit,
-                    fmt::format("{} clients report conditions already", reports_.size()),
-                    "run fewer renderers on this host", "reporter"});
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} clients report conditions already", reports_.size()),
+                      "run fewer renderers on this host", "reporter");
     }
     reports_[reporter] = {now + control::kReportLifetime, std::move(conditions)};
     return {};

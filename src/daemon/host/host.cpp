@@ -60,8 +60,8 @@ std::map<std::string, std::string> Host::bound() const {
 
 Outcome<Host::Entry*> Host::find(const std::string& overlay) {
     if (is_stopping_) {
-        return std::unexpected(Refusal{Refusal::Code::unavailable, "the daemon is shutting down",
-                                       "ask again when it has been started", ""});
+        return refuse(Refusal::Code::unavailable, "the daemon is shutting down",
+                      "ask again when it has been started");
     }
     const auto found = entries_.find(overlay);
     if (found == entries_.end()) return std::unexpected(no_overlay(overlay));
@@ -71,36 +71,35 @@ Outcome<Host::Entry*> Host::find(const std::string& overlay) {
 Outcome<Host::Entry*> Host::find_native(const std::string& overlay) {
     Entry* const entry = GV_TRY(find(overlay));
     if (!is_gossiperl(entry->spec)) return entry;
-    return std::unexpected(
-        Refusal{Refusal::Code::conflict, fmt::format("'{}' is a gossiperl overlay", overlay),
-                "change it in the configuration file, or over the old REST API", "overlay"});
+    return refuse(Refusal::Code::conflict, fmt::format("'{}' is a gossiperl overlay", overlay),
+                  "change it in the configuration file, or over the old REST API", "overlay");
 }
 
 Outcome<Host::Entry*> Host::find_changeable(const std::string& overlay, std::string_view verb) {
     Entry* const entry = GV_TRY(find(overlay));
     if (entry->origin != Origin::file) return entry;
-    return std::unexpected(Refusal{
+    return refuse(
         Refusal::Code::conflict,
         fmt::format("overlay '{}' is defined in the configuration file", overlay),
         fmt::format("{} it there and reload with SIGHUP (systemctl reload grapevine)", verb),
-        "overlay"});
+        "overlay");
 }
 
 Outcome<Host::Entry*> Host::find_running(const std::string& overlay) {
     Entry* const entry = GV_TRY(find(overlay));
     if (entry->state == State::running) return entry;
     if (entry->state == State::failed) {
-        return std::unexpected(Refusal{Refusal::Code::unavailable,
-                                       fmt::format("the overlay '{}' could not be started: {}",
-                                                   overlay, entry->obstacle->message),
-                                       cure_of_start(*entry->obstacle), "overlay"});
+        return refuse(Refusal::Code::unavailable,
+                      fmt::format("the overlay '{}' could not be started: {}", overlay,
+                                  entry->obstacle->message),
+                      cure_of_start(*entry->obstacle), "overlay");
     }
     const bool has_left = entry->state == State::left;
-    return std::unexpected(Refusal{
-        Refusal::Code::unavailable,
-        has_left ? fmt::format("this daemon has left the overlay '{}'", overlay)
-                 : fmt::format("the overlay '{}' is still starting", overlay),
-        has_left ? "restart the daemon to join it again" : "ask again in a moment", "overlay"});
+    return refuse(Refusal::Code::unavailable,
+                  has_left ? fmt::format("this daemon has left the overlay '{}'", overlay)
+                           : fmt::format("the overlay '{}' is still starting", overlay),
+                  has_left ? "restart the daemon to join it again" : "ask again in a moment",
+                  "overlay");
 }
 
 Outcome<Host::Passage> Host::reach(const std::string& overlay) {
@@ -342,10 +341,9 @@ void Host::add_seeds(const std::string& name, const std::vector<std::string>& se
             if (std::ranges::find(all, seed) == all.end()) all.push_back(seed);
         }
         if (all.size() > kSeedsMax) {
-            return std::unexpected(
-                Refusal{Refusal::Code::over_limit,
-                        fmt::format("an overlay has at most {} seeds", kSeedsMax),
-                        "change the overlay's seeds instead: grapevine overlay change", "seeds"});
+            return refuse(Refusal::Code::over_limit,
+                          fmt::format("an overlay has at most {} seeds", kSeedsMax),
+                          "change the overlay's seeds instead: grapevine overlay change", "seeds");
         }
         entry->spec.seeds = std::move(all);
         return entry->origin == Origin::api ? definitions_.save(entry->spec) : Outcome<void>();
@@ -376,11 +374,11 @@ void Host::join(const std::string& token, Shown reply) {
         [invited = *invitation](const control::Overlay& overlay) -> Outcome<void> {
             const auto ring = pump_of(overlay).ring();
             if (std::ranges::find_first_of(ring, invited.keys) != ring.end()) return {};
-            return std::unexpected(Refusal{
+            return refuse(
                 Refusal::Code::conflict,
                 fmt::format("this daemon is in another overlay named '{}', with another key",
                             invited.overlay),
-                "remove that one first: grapevine overlay remove", "token"});
+                "remove that one first: grapevine overlay remove", "token");
         },
         [this, invited = *invitation, reply = std::move(reply)](const Outcome<void>& same) {
             if (!same) return reply(std::unexpected(same.error()));

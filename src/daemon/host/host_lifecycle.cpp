@@ -154,10 +154,10 @@ void Host::make_from_port(control::OverlaySpec spec, Origin origin, std::uint16_
 void Host::make(control::OverlaySpec spec, Origin origin, Shown reply) {
     if (is_stopping_) return reply(std::unexpected(find(spec.name).error()));
     if (is_gossiperl(spec) && origin == Origin::api) {
-        return reply(std::unexpected(Refusal{
+        return reply(refuse(
             Refusal::Code::invalid, "overlays of the gossiperl protocol are not made here",
             "define it in the configuration file, or add it over the old REST API (--gossiperl)",
-            "protocol"}));
+            "protocol"));
     }
     if (!spec.bind && !is_gossiperl(spec)) {
         return make_from_port(std::move(spec), origin, kDefaultOverlayPort, std::move(reply));
@@ -166,20 +166,19 @@ void Host::make(control::OverlaySpec spec, Origin origin, Shown reply) {
         return reply(std::unexpected(refusals.front()));
     }
     if (entries_.contains(spec.name)) {
-        return reply(std::unexpected(
-            Refusal{Refusal::Code::conflict, fmt::format("overlay '{}' exists already", spec.name),
-                    "change it (PATCH, grapevine overlay change) or choose another name", "name"}));
+        return reply(
+            refuse(Refusal::Code::conflict, fmt::format("overlay '{}' exists already", spec.name),
+                   "change it (PATCH, grapevine overlay change) or choose another name", "name"));
     }
     if (entries_.size() == kOverlaysMax) {
-        return reply(
-            std::unexpected(Refusal{Refusal::Code::over_limit,
-                                    fmt::format("a daemon hosts at most {} overlays", kOverlaysMax),
-                                    "remove one that is no longer needed", "name"}));
+        return reply(refuse(Refusal::Code::over_limit,
+                            fmt::format("a daemon hosts at most {} overlays", kOverlaysMax),
+                            "remove one that is no longer needed", "name"));
     }
     if (!is_gossiperl(spec) && !spec.keys && spec.seeds && !spec.seeds->empty()) {
-        return reply(std::unexpected(Refusal{
+        return reply(refuse(
             Refusal::Code::invalid, "an overlay with seeds needs the key of that overlay",
-            "give its key, or join by the token that 'grapevine invite' prints there", "keys"}));
+            "give its key, or join by the token that 'grapevine invite' prints there", "keys"));
     }
     if (!is_gossiperl(spec) && !spec.keys && has_multicast(spec)) {
         return reply(std::unexpected(no_key_for_multicast()));
@@ -228,9 +227,9 @@ void Host::change_overlay(control::OverlaySpec spec, Shown reply) {
             return changed(std::unexpected(refusals.front()));
         }
         if (spec.protocol && spec.protocol != (*entry)->spec.protocol) {
-            return changed(std::unexpected(Refusal{Refusal::Code::conflict,
-                                                   "the protocol of an overlay cannot be changed",
-                                                   "make another overlay beside it", "protocol"}));
+            return changed(refuse(Refusal::Code::conflict,
+                                  "the protocol of an overlay cannot be changed",
+                                  "make another overlay beside it", "protocol"));
         }
         change(spec.name, control::merged((*entry)->spec, spec), std::move(changed));
     });

@@ -105,8 +105,7 @@ bool is_interface(const AddressRule& rule, const Interfaces& interfaces) {
 std::unexpected<Refusal> no_address(
     std::string message,
     std::string cure = "`ip address` shows the interfaces and addresses of this host") {
-    return std::unexpected(
-        Refusal{Refusal::Code::unavailable, std::move(message), std::move(cure), ""});
+    return refuse(Refusal::Code::unavailable, std::move(message), std::move(cure));
 }
 
 /// Never empty. The ports are not those of the rule yet.

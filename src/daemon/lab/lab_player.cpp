@@ -50,9 +50,8 @@ void LabPlayer::obey(const control::LabCommand& command) {
 
 bool LabPlayer::refuse_without_run() {
     if (run_ != nullptr) return false;
-    tell_(std::unexpected(Refusal{Refusal::Code::conflict, "no run has been started",
-                                  R"(send {"type":"start","link":"experiment=rumor"} first)",
-                                  "type"}));
+    tell_(refuse(Refusal::Code::conflict, "no run has been started",
+                 R"(send {"type":"start","link":"experiment=rumor"} first)", "type"));
     return true;
 }
 

@@ -16,11 +16,6 @@ namespace {
 /// Announcements are few and small; a burst of a thousand is 300 kB.
 constexpr int kBufferBytes = 512 * 1024;
 
-std::unexpected<Refusal> refuse_group(std::string message, std::string cure) {
-    return std::unexpected(
-        Refusal{Refusal::Code::invalid, std::move(message), std::move(cure), "multicast"});
-}
-
 /// Of link-local and narrower scope (RFC 4291, section 2.7): the kernel binds no socket to it
 /// without an interface.
 bool needs_interface(const Endpoint& group) {
@@ -42,18 +37,21 @@ Outcome<std::vector<Endpoint>> parse_groups(const std::string& text, const Endpo
     }
     const auto group = Endpoint::parse(text);
     if (!group || group->port == 0) {
-        return refuse_group(
-            fmt::format("'{}' is not on, off or a group with a port", printable(text)),
-            "write on, or a group such as 239.1.2.3:9470 or [ff15::1]:9470");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("'{}' is not on, off or a group with a port", printable(text)),
+                      "write on, or a group such as 239.1.2.3:9470 or [ff15::1]:9470", "multicast");
     }
     if (!runtime::is_multicast(*group)) {
-        return refuse_group(fmt::format("{} is not a multicast group", ip_to_string(*group)),
-                            "choose one from 239.0.0.0 to 239.255.255.255, or one of ff15::/16");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("{} is not a multicast group", ip_to_string(*group)),
+                      "choose one from 239.0.0.0 to 239.255.255.255, or one of ff15::/16",
+                      "multicast");
     }
     if (group->is_v4() ? !has_v4 : !has_v6) {
-        return refuse_group(fmt::format("the group {} and the bind {} are of different families",
-                                        ip_to_string(*group), ip_to_string(bind)),
-                            "bind to [::], which takes both");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("the group {} and the bind {} are of different families",
+                                  ip_to_string(*group), ip_to_string(bind)),
+                      "bind to [::], which takes both", "multicast");
     }
     groups.push_back(*group);
     return groups;

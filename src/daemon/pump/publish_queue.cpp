@@ -33,9 +33,8 @@ PublishQueue::PublishQueue(runtime::Loop& loop, Hooks hooks)
 
 PublishQueue::~PublishQueue() {
     for (const Waiting& waiting : waiting_) {
-        waiting.done(std::unexpected(Refusal{Refusal::Code::unavailable,
-                                             "the overlay ended before it was published",
-                                             "publish it again when the daemon is back"}));
+        waiting.done(refuse(Refusal::Code::unavailable, "the overlay ended before it was published",
+                            "publish it again when the daemon is back"));
     }
 }
 

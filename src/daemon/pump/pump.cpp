@@ -39,15 +39,14 @@ Pump::Pump(runtime::Loop& loop, runtime::Resolver& resolver, Sinks sinks)
 Pump::~Pump() {
     *self_ = nullptr;
     for (auto& [number, done] : std::exchange(gathering_, {})) {
-        done(std::unexpected(Refusal{Refusal::Code::unavailable,
-                                     "the overlay ended before all had answered",
-                                     "ask again when it is running", "overlay"}));
+        done(refuse(Refusal::Code::unavailable, "the overlay ended before all had answered",
+                    "ask again when it is running", "overlay"));
     }
     for (auto& [number, run] : std::exchange(queries_, {})) run.break_off();
     for (auto& [run, waiting] : std::exchange(estimating_, {})) {
-        waiting.reply(std::unexpected(Refusal{Refusal::Code::unavailable,
-                                              "the overlay ended before the estimate was made",
-                                              "ask again when it is running", "overlay"}));
+        waiting.reply(refuse(Refusal::Code::unavailable,
+                             "the overlay ended before the estimate was made",
+                             "ask again when it is running", "overlay"));
     }
 }
 
@@ -343,13 +342,13 @@ Outcome<MemberId> Pump::find(const std::string& member, Prefer prefer) const {
     const auto& named = preferred.empty() ? others : preferred;
     if (named.size() == 1) return named.front();
     if (named.empty()) {
-        return std::unexpected(Refusal{Refusal::Code::not_found,
-                                       fmt::format("no member has the name or id '{}'", member),
-                                       "list them with: grapevine members", "member"});
+        return refuse(Refusal::Code::not_found,
+                      fmt::format("no member has the name or id '{}'", member),
+                      "list them with: grapevine members", "member");
     }
-    return std::unexpected(Refusal{
-        Refusal::Code::conflict, fmt::format("{} members have the name '{}'", named.size(), member),
-        "give the id instead; grapevine members shows it", "member"});
+    return refuse(Refusal::Code::conflict,
+                  fmt::format("{} members have the name '{}'", named.size(), member),
+                  "give the id instead; grapevine members shows it", "member");
 }
 
 Outcome<control::MemberView> Pump::member(const std::string& member) const {

@@ -22,8 +22,8 @@ Outcome<protocol::EventKey> key_of(const control::EventId& id) {
     const char* const last = id.publisher.data() + id.publisher.size();
     const auto [end, failure] = std::from_chars(id.publisher.data(), last, member, 16);
     if (failure != std::errc() || end != last || member == 0 || id.sequence == 0) {
-        return std::unexpected(Refusal{Refusal::Code::invalid, "there can be no event with this id",
-                                       "copy it from the answer to publishing the event", "event"});
+        return refuse(Refusal::Code::invalid, "there can be no event with this id",
+                      "copy it from the answer to publishing the event", "event");
     }
     return protocol::EventKey{{MemberId(member), Epoch(id.epoch), id.channel},
                               EventSequence(id.sequence)};

@@ -3,9 +3,9 @@
 #include <fmt/core.h>
 #include <optional>
 
+#include "base/error.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "daemon/settings/refuse.hpp"
 
 namespace grapevine::daemon {
 
@@ -37,7 +37,7 @@ Outcome<AddressRule> AddressRule::parse(std::string_view text, std::uint16_t def
     if (const std::string seed = rule.host + ":1"; check_seed(seed) && !Endpoint::parse(seed))
         return rule;
     return refuse(
-        "", fmt::format("'{}' is not an address with a port", printable(text)),
+        Refusal::Code::invalid, fmt::format("'{}' is not an address with a port", printable(text)),
         "write one such as 192.0.2.7:9471 or [2001:db8::7]:9471, or an interface, network "
         "or host name, such as eth1:9471 or 10.0.0.0/8:9471");
 }

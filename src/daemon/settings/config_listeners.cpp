@@ -3,10 +3,10 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <fmt/core.h>
 
+#include "base/error.hpp"
 #include "base/subnet.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "daemon/settings/refuse.hpp"
 #include "dns/limits.hpp"
 #include "dns/message.hpp"
 
@@ -17,7 +17,7 @@ Outcome<void> check_served_overlay(const Config& config, const std::vector<std::
                                    const std::string& overlay) {
     if (!overlay.empty()) return check_overlay_name(overlay);
     if (bind.empty() || config.overlays.size() <= 1) return {};
-    return refuse("", "is not set, and there are several overlays",
+    return refuse(Refusal::Code::invalid, "is not set, and there are several overlays",
                   fmt::format("name one of them, such as \"{}\"", config.overlays.front().name));
 }
 
@@ -36,7 +36,8 @@ Outcome<void> check_dns_address(Config& config, const std::string& address) {
     const Endpoint endpoint = *Endpoint::parse(address);
     if (endpoint.is_unspecified()) {
         return refuse(
-            "", fmt::format("{} is a wildcard, and DNS listens on named addresses only", address),
+            Refusal::Code::invalid,
+            fmt::format("{} is a wildcard, and DNS listens on named addresses only", address),
             "list the addresses of this host, such as 127.0.0.1:8600");
     }
     if (endpoint.is_loopback() || !config.dns.networks.empty()) return {};
@@ -47,18 +48,17 @@ Outcome<void> check_dns_address(Config& config, const std::string& address) {
 
 Outcome<void> check_domain(const std::string& domain) {
     if (domain.size() > kDnsDomainBytesMax) {
-        return refuse("", fmt::format("has {} bytes", domain.size()),
-                      fmt::format("write at most {}", kDnsDomainBytesMax),
-                      Refusal::Code::over_limit);
+        return refuse(Refusal::Code::over_limit, fmt::format("has {} bytes", domain.size()),
+                      fmt::format("write at most {}", kDnsDomainBytesMax));
     }
     if (dns::parse_name(domain)) return {};
-    return refuse("", fmt::format("'{}' is not a domain", printable(domain)),
+    return refuse(Refusal::Code::invalid, fmt::format("'{}' is not a domain", printable(domain)),
                   "write letters, digits and '-' between dots, such as grapevine.internal");
 }
 
 Outcome<void> check_network(const std::string& network) {
     if (Subnet::parse(network)) return {};
-    return refuse("", fmt::format("'{}' is not a network", printable(network)),
+    return refuse(Refusal::Code::invalid, fmt::format("'{}' is not a network", printable(network)),
                   "write an address and a number of bits, such as 10.0.0.0/8 or fd00::/8");
 }
 
@@ -72,7 +72,8 @@ Outcome<void> normalize_origin(std::string& origin) {
     constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyz0123456789-_.:[]";
     if (!text.starts_with(scheme) || text == scheme ||
         text.find_first_not_of(kLetters, scheme.size()) != text.npos) {
-        return refuse("", fmt::format("'{}' is not an origin", printable(origin)),
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("'{}' is not an origin", printable(origin)),
                       "write scheme, host and port without a path or wildcard, such as "
                       "https://app.example.com or http://localhost:5173");
     }

@@ -7,10 +7,10 @@
 #include <filesystem>
 #include <fmt/core.h>
 
+#include "base/error.hpp"
 #include "base/nearest.hpp"
 #include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "daemon/settings/refuse.hpp"
 
 namespace grapevine::daemon {
 
@@ -52,7 +52,8 @@ Outcome<std::uint64_t> parse_quantity(std::string_view text, std::span<const Uni
     } else {
         return count * unit->factor;
     }
-    return refuse("", fmt::format("'{}' {}", printable(text), problem), std::string(cure));
+    return refuse(Refusal::Code::invalid, fmt::format("'{}' {}", printable(text), problem),
+                  std::string(cure));
 }
 
 std::string format_quantity(std::uint64_t value, std::span<const Unit> units) {
@@ -73,7 +74,7 @@ std::string_view trimmed(std::string_view text) {
 Outcome<std::pair<std::string, std::string>> parse_label(std::string_view text) {
     const std::size_t equals = text.find('=');
     if (equals == std::string_view::npos) {
-        return refuse("", fmt::format("'{}' is not a label", printable(text)),
+        return refuse(Refusal::Code::invalid, fmt::format("'{}' is not a label", printable(text)),
                       "write KEY=VALUE, such as rack=r1");
     }
     return std::pair(std::string(trimmed(text.substr(0, equals))),
@@ -112,7 +113,7 @@ Outcome<std::int64_t> parse_integer(std::string_view text, std::int64_t min, std
     const bool is_number = error != std::errc::invalid_argument && end == last;
     if (is_number && error == std::errc() && value >= min && value <= max) return value;
     return refuse(
-        "",
+        Refusal::Code::invalid,
         fmt::format(fmt::runtime(is_number ? "{} is out of range" : "'{}' is not a whole number"),
                     printable(text)),
         fmt::format("write a whole number from {} to {}", min, max));
@@ -143,7 +144,8 @@ std::string number_text(const control::Setting& key, std::int64_t value) {
 
 Outcome<void> check_address(const std::string& text) {
     if (Endpoint::parse(text)) return {};
-    return refuse("", fmt::format("'{}' is not an address with a port", printable(text)),
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("'{}' is not an address with a port", printable(text)),
                   "write one such as 127.0.0.1:9471 or [::]:9471; port 0 selects one");
 }
 
@@ -154,26 +156,26 @@ Outcome<void> check_key_value(const control::Setting& key, const SettingValue& v
     if (const auto* labels = std::get_if<control::Labels>(&value)) return check_labels(*labels);
     if (const auto* number = std::get_if<std::int64_t>(&value)) {
         if (within(*number, key.min, key.max)) return {};
-        return refuse("", fmt::format("{} is out of range", number_text(key, *number)),
-                      fmt::format("write a value from {}", range_of(key)),
-                      Refusal::Code::over_limit);
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} is out of range", number_text(key, *number)),
+                      fmt::format("write a value from {}", range_of(key)));
     }
     if (const auto* list = std::get_if<std::vector<std::string>>(&value)) {
         if (within(list->size(), 0, key.max)) return {};
-        return refuse("", fmt::format("{} entries, more than {}", list->size(), key.max),
-                      fmt::format("write at most {}", key.max), Refusal::Code::over_limit);
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} entries, more than {}", list->size(), key.max),
+                      fmt::format("write at most {}", key.max));
     }
     const std::string& text = std::get<std::string>(value);
     if (key.type == Type::choice && std::ranges::find(key.choices, text) == key.choices.end()) {
-        return refuse("", fmt::format("'{}' is not known", printable(text)),
+        return refuse(Refusal::Code::invalid, fmt::format("'{}' is not known", printable(text)),
                       nearest_cure(text, key.choices));
     }
     if (key.type == Type::address && !key.is_of_overlay()) return check_address(text);
     if (key.type == Type::address) GV_TRY_VOID(AddressRule::parse(text, 0));
     if (key.type == Type::text && key.max != 0 && !within(text.size(), key.min, key.max)) {
-        return refuse("", fmt::format("has {} bytes", text.size()),
-                      fmt::format("write {} to {} bytes", key.min, key.max),
-                      Refusal::Code::over_limit);
+        return refuse(Refusal::Code::over_limit, fmt::format("has {} bytes", text.size()),
+                      fmt::format("write {} to {} bytes", key.min, key.max));
     }
     return {};
 }
@@ -197,7 +199,8 @@ Outcome<SettingValue> parse_key_value(const control::Setting& key,
     if (key.type == Type::duration) value = GV_TRY(parse_duration_ms(text));
     if (key.type == Type::path) {
         if (text.empty() && key.name == "http.socket") return value;  // No socket.
-        if (text.empty()) return refuse("", "is empty", "write a path, or remove the key");
+        if (text.empty())
+            return refuse(Refusal::Code::invalid, "is empty", "write a path, or remove the key");
         value = absolute_path(text, folder);
     }
     GV_TRY_VOID(check_key_value(key, value));

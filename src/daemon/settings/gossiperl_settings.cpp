@@ -5,13 +5,13 @@
 #include <fmt/core.h>
 #include <limits>
 
+#include "base/error.hpp"
 #include "base/limits.hpp"
 #include "client/gossiperl/uuid.hpp"
 #include "daemon/limits.hpp"
 #include "daemon/pump/interfaces.hpp"
 #include "daemon/settings/config_keys.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "daemon/settings/refuse.hpp"
 #include "runtime/net/multicast.hpp"
 #include "runtime/os_random.hpp"
 
@@ -28,7 +28,8 @@ constexpr const char* kGroupV6 = "ff15::5e48";
 struct Rules {
     void require(bool is_kept, std::string_view field, std::string problem, std::string cure) {
         if (is_kept) return;
-        refusals.push_back(refuse(field, std::move(problem), std::move(cure)).error());
+        refusals.push_back(
+            refuse(Refusal::Code::invalid, std::move(problem), std::move(cure), field).error());
     }
     void require_ip(std::string_view field, const std::string& text) {
         require(endpoint_of(text, 1).has_value(), field,
@@ -126,7 +127,8 @@ Outcome<Settings> gossiperl_settings_of(const control::OverlaySpec& spec) {
     settings.is_local_delivery = spec.is_local_delivery.value_or(false);
     const auto bind = Endpoint::parse(spec.bind.value_or(""));
     if (!bind) {
-        return refuse("bind", "is not an address with a port", "write one such as 0.0.0.0:6666");
+        return refuse(Refusal::Code::invalid, "is not an address with a port",
+                      "write one such as 0.0.0.0:6666", "bind");
     }
     settings.ip = ip_to_string(*bind);
     settings.port = bind->port;
@@ -134,13 +136,14 @@ Outcome<Settings> gossiperl_settings_of(const control::OverlaySpec& spec) {
     for (const std::string& seed : spec.seeds.value_or(std::vector<std::string>{})) {
         const auto address = Endpoint::parse(seed);
         if (!address && !endpoint_of(seed, 1)) {
-            return refuse("seeds", fmt::format("'{}' is not an IP address", printable(seed)),
-                          "seeds of the gossiperl protocol are IP addresses: 192.0.2.7");
+            return refuse(Refusal::Code::invalid,
+                          fmt::format("'{}' is not an IP address", printable(seed)),
+                          "seeds of the gossiperl protocol are IP addresses: 192.0.2.7", "seeds");
         }
         if (address && address->port != bind->port) {
-            return refuse("seeds",
+            return refuse(Refusal::Code::invalid,
                           fmt::format("'{}' has another port than the overlay", printable(seed)),
-                          "use the same port for all daemons of a gossiperl overlay");
+                          "use the same port for all daemons of a gossiperl overlay", "seeds");
         }
         rack.push_back(address ? ip_to_string(*address) : seed);
     }
@@ -152,9 +155,9 @@ Outcome<Settings> gossiperl_settings_of(const control::OverlaySpec& spec) {
         settings.multicast->local_iface_address = *settings.ip;
         settings.multicast->local_port = spec.client_port.value_or(0);
     } else if (settings.multicast || spec.client_port) {
-        return refuse(spec.client_port ? "client_port" : "multicast_ttl",
-                      "is for overlays that gossip by multicast",
-                      "set multicast to the group's address too, or leave it out");
+        return refuse(Refusal::Code::invalid, "is for overlays that gossip by multicast",
+                      "set multicast to the group's address too, or leave it out",
+                      spec.client_port ? "client_port" : "multicast_ttl");
     }
     return settings;
 }
@@ -163,10 +166,10 @@ Outcome<Settings> completed(const std::string& overlay, Settings settings) {
     if (settings.iface && !settings.multicast) {
         const auto address = first_address_of(*settings.iface);
         if (!address) {
-            return refuse("iface",
+            return refuse(Refusal::Code::invalid,
                           fmt::format("this host has no interface '{}' with an address",
                                       printable(*settings.iface)),
-                          "name one that `ip address` shows, or give the address as ip");
+                          "name one that `ip address` shows, or give the address as ip", "iface");
         }
         settings.ip = ip_to_string(*address);
     }

@@ -5,11 +5,11 @@
 #include <cassert>
 #include <fmt/core.h>
 
+#include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/reader.hpp"
 #include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
-#include "daemon/settings/refuse.hpp"
 #include "protocol/membership/config.hpp"
 
 namespace grapevine::daemon {
@@ -25,7 +25,7 @@ constexpr std::uint8_t kOfProfile = 0xff;
 const char* const kCopyAgain = "copy the whole output of `grapevine invite` again";
 
 std::unexpected<Refusal> refuse_token(std::string message, std::string cure = kCopyAgain) {
-    return refuse("token", std::move(message), std::move(cure));
+    return refuse(Refusal::Code::invalid, std::move(message), std::move(cure), "token");
 }
 
 /// CRC-32 of IEEE 802.3. It finds every burst of up to 32 bits, and all but one in 2^32 of other

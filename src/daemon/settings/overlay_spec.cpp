@@ -8,6 +8,7 @@
 
 #include "base/bytes.hpp"
 #include "base/endpoint.hpp"
+#include "base/error.hpp"
 #include "base/limits.hpp"
 #include "client/topic_pattern.hpp"
 #include "crypto/key_ring.hpp"
@@ -16,7 +17,6 @@
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/gossiperl_settings.hpp"
 #include "daemon/settings/invitation.hpp"
-#include "daemon/settings/refuse.hpp"
 #include "daemon/settings/sample_rules.hpp"
 #include "protocol/limits.hpp"
 #include "wire/limits.hpp"
@@ -39,20 +39,22 @@ Outcome<void> check_name(std::string_view name, std::size_t bytes_max, Case lett
     const std::string cure =
         fmt::format("use 1 to {} of {}0-9, '.', '_' and '-', beginning with a letter or digit",
                     bytes_max, letters == Case::lower ? "a-z, " : "A-Z, a-z, ");
-    if (name.empty()) return refuse(field, fmt::format("{} is empty", what), cure);
+    if (name.empty())
+        return refuse(Refusal::Code::invalid, fmt::format("{} is empty", what), cure, field);
     if (name.size() > bytes_max) {
         return refuse(
-            field, fmt::format("{} has {} characters, more than {}", what, name.size(), bytes_max),
-            cure, Refusal::Code::over_limit);
+            Refusal::Code::over_limit,
+            fmt::format("{} has {} characters, more than {}", what, name.size(), bytes_max), cure,
+            field);
     }
     for (std::size_t index = 0; index < name.size(); ++index) {
         const char c = name[index];
         const bool is_inner = index > 0 && (c == '.' || c == '_' || c == '-');
         if (is_inner || (is_alphanumeric(c) && (letters == Case::either || !is_upper(c)))) continue;
-        return refuse(field,
+        return refuse(Refusal::Code::invalid,
                       fmt::format("{} '{}' has a character that names may not have, at position {}",
                                   what, printable(name), index + 1),
-                      cure);
+                      cure, field);
     }
     return {};
 }
@@ -61,21 +63,24 @@ Outcome<void> check_advertised(const std::string& text) {
     const AddressRule rule = GV_TRY(AddressRule::parse(text, 0));
     if (rule.kind != AddressRule::Kind::address || !rule.subnet.address.is_unspecified()) return {};
     return refuse(
-        "advertise", fmt::format("'{}' is not an address that others can reach", printable(text)),
+        Refusal::Code::invalid,
+        fmt::format("'{}' is not an address that others can reach", printable(text)),
         "write an address of this host, such as 192.0.2.7:9471 or [2001:db8::7]:9471; port 0 "
-        "means the port of bind");
+        "means the port of bind",
+        "advertise");
 }
 
 Outcome<void> check_keys(const std::vector<std::string>& keys) {
     if (keys.empty()) {
-        return refuse("keys", "there is no key", "make one with: grapevine keys generate");
+        return refuse(Refusal::Code::invalid, "there is no key",
+                      "make one with: grapevine keys generate", "keys");
     }
     std::set<std::uint8_t> ids;
     for (const std::string& text : keys) {
         const std::uint8_t id = text == kOpenKey ? 0 : GV_TRY(parse_key(text)).id;
         if (ids.insert(id).second) continue;
-        return refuse("keys", fmt::format("two keys have the id {}", id),
-                      "give every key its own id; the open key has the id 0");
+        return refuse(Refusal::Code::invalid, fmt::format("two keys have the id {}", id),
+                      "give every key its own id; the open key has the id 0", "keys");
     }
     return {};
 }
@@ -97,10 +102,11 @@ Outcome<void> check_summary_path(const std::string& path) {
     for (const auto part : std::views::split(path, '/')) {
         const std::string label(part.begin(), part.end());
         if (label.empty() || ++levels > kSummaryLevelsMax) {
-            return refuse("summary_path",
+            return refuse(Refusal::Code::invalid,
                           fmt::format("'{}' is not a path of labels", printable(path)),
                           fmt::format("write up to {} labels from the top, such as \"region/dc\"",
-                                      kSummaryLevelsMax - 1));
+                                      kSummaryLevelsMax - 1),
+                          "summary_path");
         }
         GV_TRY_VOID(check_label_name(label));
     }
@@ -127,9 +133,10 @@ Outcome<std::array<std::uint8_t, 32>> parse_operator(std::string_view text) {
     const auto bytes = from_base64url(text);
     std::array<std::uint8_t, 32> key{};
     if (!bytes || bytes->size() != key.size()) {
-        return refuse("operators",
+        return refuse(Refusal::Code::invalid,
                       fmt::format("'{}' is not an operator's public key", printable(text)),
-                      "write the 43 characters that `grapevine operator new` has printed");
+                      "write the 43 characters that `grapevine operator new` has printed",
+                      "operators");
     }
     std::ranges::copy(*bytes, key.begin());
     return key;
@@ -140,19 +147,23 @@ Outcome<KeyText> parse_key(std::string_view text) {
         "write ID:SECRET as `grapevine keys generate` prints it: a number from 0 to 255, a colon "
         "and 43 characters";
     const std::size_t colon = text.find(':');
-    if (colon == std::string_view::npos) return refuse("keys", "a key has no colon", cure);
+    if (colon == std::string_view::npos)
+        return refuse(Refusal::Code::invalid, "a key has no colon", cure, "keys");
     const auto id = parse_integer(text.substr(0, colon), 0, 255);
-    if (!id || colon > 3) return refuse("keys", "a key's id is not a number from 0 to 255", cure);
+    if (!id || colon > 3)
+        return refuse(Refusal::Code::invalid, "a key's id is not a number from 0 to 255", cure,
+                      "keys");
     const auto secret = from_base64url(text.substr(colon + 1));
     if (!secret) {
-        return refuse("keys", fmt::format("the secret of key {} is not base64url", *id), cure);
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("the secret of key {} is not base64url", *id), cure, "keys");
     }
     KeyText key{static_cast<std::uint8_t>(*id), {}};
     if (secret->size() != key.secret.size()) {
-        return refuse("keys",
+        return refuse(Refusal::Code::invalid,
                       fmt::format("the secret of key {} has {} bytes, not {}", *id, secret->size(),
                                   key.secret.size()),
-                      cure);
+                      cure, "keys");
     }
     std::ranges::copy(*secret, key.secret.begin());
     return key;
@@ -184,8 +195,9 @@ Outcome<void> check_seed(std::string_view seed) {
         has_only([](char c) { return is_alphanumeric(c) || c == '.' || c == '-' || c == '_'; });
     std::string_view problem;
     if (looks_like_invitation(seed)) {
-        return refuse("seeds", "an invitation is given in place of a seed",
-                      "use it with: grapevine agent --join TOKEN, or grapevine join TOKEN");
+        return refuse(Refusal::Code::invalid, "an invitation is given in place of a seed",
+                      "use it with: grapevine agent --join TOKEN, or grapevine join TOKEN",
+                      "seeds");
     }
     if (seed.contains("://")) {
         problem = "is a URL, but a seed is the UDP address of an overlay";
@@ -201,40 +213,42 @@ Outcome<void> check_seed(std::string_view seed) {
     } else {
         return {};
     }
-    return refuse("seeds", fmt::format("'{}' {}", printable(seed), problem),
-                  "write HOST:PORT, such as host-1.example:9471 or [2001:db8::7]:9471");
+    return refuse(Refusal::Code::invalid, fmt::format("'{}' {}", printable(seed), problem),
+                  "write HOST:PORT, such as host-1.example:9471 or [2001:db8::7]:9471", "seeds");
 }
 
 Outcome<void> check_labels(const control::Labels& labels) {
     if (labels.size() > kLabelsMax) {
-        return refuse("labels", fmt::format("{} labels, more than {}", labels.size(), kLabelsMax),
-                      "keep larger things in the member's record", Refusal::Code::over_limit);
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} labels, more than {}", labels.size(), kLabelsMax),
+                      "keep larger things in the member's record", "labels");
     }
     std::size_t bytes = 0;
     std::set<std::string_view> keys;
     for (const auto& [key, value] : labels) {
         GV_TRY_VOID(check_name(key, kLabelKeyBytesMax, Case::either, "the label's key", "labels"));
         if (!keys.insert(key).second) {
-            return refuse("labels", fmt::format("the label '{}' is given twice", key), "keep one");
+            return refuse(Refusal::Code::invalid, fmt::format("the label '{}' is given twice", key),
+                          "keep one", "labels");
         }
         if (value.size() > kLabelValueBytesMax) {
-            return refuse("labels",
+            return refuse(Refusal::Code::over_limit,
                           fmt::format("the value of label '{}' has {} bytes, more than {}", key,
                                       value.size(), kLabelValueBytesMax),
-                          "keep larger things in the member's record", Refusal::Code::over_limit);
+                          "keep larger things in the member's record", "labels");
         }
         if (std::ranges::any_of(value, [](char c) { return c >= 0 && (c < 0x20 || c == 0x7f); })) {
-            return refuse("labels",
+            return refuse(Refusal::Code::invalid,
                           fmt::format("the value of label '{}' has a control character", key),
-                          "use printable text");
+                          "use printable text", "labels");
         }
         bytes += key.size() + value.size();
     }
     if (bytes > kLabelsBytesMax) {
         return refuse(
-            "labels",
+            Refusal::Code::over_limit,
             fmt::format("the labels have {} bytes in all, more than {}", bytes, kLabelsBytesMax),
-            "keep larger things in the member's record", Refusal::Code::over_limit);
+            "keep larger things in the member's record", "labels");
     }
     return {};
 }

@@ -4,12 +4,12 @@
 #include <cassert>
 #include <fmt/core.h>
 
+#include "base/error.hpp"
 #include "base/nearest.hpp"
 #include "base/size.hpp"
 #include "daemon/settings/config_keys.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "daemon/settings/refuse.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -26,19 +26,20 @@ std::unexpected<Refusal> no_live_setting(const std::string& name) {
     std::vector<std::string_view> names;
     for (const LiveSetting& setting : overlay::live_settings()) names.push_back(setting.name);
     if (find_key("overlay." + name) != nullptr) {
-        return refuse("settings",
+        return refuse(Refusal::Code::invalid,
                       fmt::format("'{}' cannot be changed in a running overlay", printable(name)),
-                      "set it in the configuration of every daemon");
+                      "set it in the configuration of every daemon", "settings");
     }
-    return refuse("settings", fmt::format("'{}' is not a setting", printable(name)),
-                  nearest_cure(name, names));
+    return refuse(Refusal::Code::invalid, fmt::format("'{}' is not a setting", printable(name)),
+                  nearest_cure(name, names), "settings");
 }
 
 Outcome<std::uint64_t> number_of(const Key& key, const std::string& text) {
     const auto value = parse_key_value(key, {text});
     if (!value) {
-        return refuse("settings", fmt::format("{}: {}", key.last_name(), value.error().message),
-                      value.error().cure, value.error().code);
+        return refuse(value.error().code,
+                      fmt::format("{}: {}", key.last_name(), value.error().message),
+                      value.error().cure, "settings");
     }
     if (const auto* number = std::get_if<std::int64_t>(&*value)) {
         return static_cast<std::uint64_t>(*number);
@@ -50,17 +51,16 @@ Outcome<void> set_pace(overlay::RolloutOrder& order, const control::ProposeRollo
     using std::chrono::milliseconds;
     const std::uint64_t share = wanted.canary_permille.value_or(order.canary_share);
     if (share < overlay::kCanaryShareMin || share > overlay::kCanaryShareMax) {
-        return refuse("canary_permille", "the share of canaries is out of range",
-                      "write 1 to 1000 of 1000 members (0.1% to 100%)", Refusal::Code::over_limit);
+        return refuse(Refusal::Code::over_limit, "the share of canaries is out of range",
+                      "write 1 to 1000 of 1000 members (0.1% to 100%)", "canary_permille");
     }
     order.canary_share = static_cast<std::uint16_t>(share);
     if (!wanted.health_interval_ms) return {};
     constexpr std::uint64_t kMin = overlay::kHealthIntervalMin / milliseconds(1);
     constexpr std::uint64_t kMax = overlay::kHealthIntervalMax / milliseconds(1);
     if (*wanted.health_interval_ms < kMin || *wanted.health_interval_ms > kMax) {
-        return refuse("health_interval_ms", "the health interval is out of range",
-                      fmt::format("write {} to {} milliseconds", kMin, kMax),
-                      Refusal::Code::over_limit);
+        return refuse(Refusal::Code::over_limit, "the health interval is out of range",
+                      fmt::format("write {} to {} milliseconds", kMin, kMax), "health_interval_ms");
     }
     order.health_interval = milliseconds(*wanted.health_interval_ms);
     return {};
@@ -78,8 +78,8 @@ Outcome<overlay::RolloutOrder> rollout_order(const control::ProposeRollout& want
         if (!text.empty()) change = GV_TRY(number_of(key_of(*setting), text));
     }
     if (order.changes.empty()) {
-        return refuse("settings", "there is no setting to change",
-                      "name a setting, such as retention_age=10m");
+        return refuse(Refusal::Code::invalid, "there is no setting to change",
+                      "name a setting, such as retention_age=10m", "settings");
     }
     return order;
 }

@@ -4,10 +4,10 @@
 #include <cmath>
 #include <fmt/core.h>
 
+#include "base/error.hpp"
 #include "base/limits.hpp"
 #include "control/limits.hpp"
 #include "daemon/limits.hpp"
-#include "daemon/settings/refuse.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -33,7 +33,9 @@ Outcome<std::vector<std::string>> words_of(std::string_view line) {
             has_word = true;
         }
     }
-    if (is_quoted) return refuse("samples", "a quote does not end", "close it with \"");
+    if (is_quoted)
+        return refuse(Refusal::Code::invalid, "a quote does not end", "close it with \"",
+                      "samples");
     if (has_word) words.push_back(std::move(word));
     return words;
 }
@@ -42,12 +44,14 @@ Outcome<std::vector<std::string>> words_of(std::string_view line) {
 
 Outcome<Sample> parse_sample(std::string_view text) {
     if (text.size() > kSampleTextBytesMax) {
-        return refuse("samples", fmt::format("a sample of {} bytes is too long", text.size()),
-                      fmt::format("at most {}; put it into a script", kSampleTextBytesMax));
+        return refuse(
+            Refusal::Code::invalid, fmt::format("a sample of {} bytes is too long", text.size()),
+            fmt::format("at most {}; put it into a script", kSampleTextBytesMax), "samples");
     }
     const std::size_t equals = text.find('=');
     if (equals == std::string_view::npos || equals == 0) {
-        return refuse("samples", fmt::format("'{}' is not KEY=WHAT", text), std::string(kShape));
+        return refuse(Refusal::Code::invalid, fmt::format("'{}' is not KEY=WHAT", text),
+                      std::string(kShape), "samples");
     }
     Sample sample;
     sample.key = text.substr(0, equals);
@@ -55,8 +59,9 @@ Outcome<Sample> parse_sample(std::string_view text) {
         sample.key, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7F; });
     if (sample.key.size() > kRecordKeyBytesMax || has_control) {
         return refuse(
-            "samples", "the key of a sample is not a valid key of a record",
-            fmt::format("use at most {} letters, digits and the like", kRecordKeyBytesMax));
+            Refusal::Code::invalid, "the key of a sample is not a valid key of a record",
+            fmt::format("use at most {} letters, digits and the like", kRecordKeyBytesMax),
+            "samples");
     }
     const std::string_view what = text.substr(equals + 1);
     if (what == "load") {
@@ -67,39 +72,44 @@ Outcome<Sample> parse_sample(std::string_view text) {
         sample.what = Sample::What::disk;
         sample.path = what.substr(5);
         if (!sample.path.starts_with('/')) {
-            return refuse("samples", fmt::format("'{}' is not an absolute path", sample.path),
-                          "write it as KEY=disk:/var");
+            return refuse(Refusal::Code::invalid,
+                          fmt::format("'{}' is not an absolute path", sample.path),
+                          "write it as KEY=disk:/var", "samples");
         }
     } else if (what.starts_with("exec:")) {
         sample.what = Sample::What::exec;
         sample.words = GV_TRY(words_of(what.substr(5)));
         if (sample.words.empty() || sample.words.front().empty()) {
-            return refuse("samples", "no program is named", std::string(kShape));
+            return refuse(Refusal::Code::invalid, "no program is named", std::string(kShape),
+                          "samples");
         }
         if (sample.words.size() > kSampleArgumentsMax) {
-            return refuse("samples",
+            return refuse(Refusal::Code::invalid,
                           fmt::format("a command of {} words is too long", sample.words.size()),
-                          fmt::format("at most {}; put it into a script", kSampleArgumentsMax));
+                          fmt::format("at most {}; put it into a script", kSampleArgumentsMax),
+                          "samples");
         }
     } else {
-        return refuse("samples", fmt::format("'{}' cannot be sampled", what), std::string(kShape));
+        return refuse(Refusal::Code::invalid, fmt::format("'{}' cannot be sampled", what),
+                      std::string(kShape), "samples");
     }
     return sample;
 }
 
 Outcome<std::vector<Sample>> parse_samples(const std::vector<std::string>& texts) {
     if (texts.size() > kSamplesMax) {
-        return refuse("samples", fmt::format("{} samples are too many", texts.size()),
-                      fmt::format("give at most {}", kSamplesMax), Refusal::Code::over_limit);
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} samples are too many", texts.size()),
+                      fmt::format("give at most {}", kSamplesMax), "samples");
     }
     std::vector<Sample> samples;
     for (const std::string& text : texts) {
         samples.push_back(GV_TRY(parse_sample(text)));
         const auto same = std::ranges::count(samples, samples.back().key, &Sample::key);
         if (same > 1) {
-            return refuse("samples",
+            return refuse(Refusal::Code::invalid,
                           fmt::format("the key '{}' is sampled twice", samples.back().key),
-                          "give each sample a key of its own");
+                          "give each sample a key of its own", "samples");
         }
     }
     return samples;

@@ -24,10 +24,9 @@ constexpr std::size_t kFileBytesMax = std::size_t{64} * 1024;
 
 std::unexpected<Refusal> refuse_file(std::string_view path, const std::string& field,
                                      const std::string& message, std::string cure) {
-    return std::unexpected(
-        Refusal{Refusal::Code::invalid,
-                fmt::format("{}: {}{}{}", path, field, field.empty() ? "" : ": ", message),
-                std::move(cure), "services"});
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("{}: {}{}{}", path, field, field.empty() ? "" : ": ", message),
+                  std::move(cure), "services");
 }
 
 /// The overlays that the file names; the key goes, because the rest is a service as in the API.

@@ -10,12 +10,12 @@
 
 #include "api/json/json_value.hpp"
 #include "base/bytes.hpp"
+#include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
 #include "daemon/limits.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "daemon/settings/refuse.hpp"
 #include "runtime/files/files.hpp"
 
 namespace grapevine::daemon {
@@ -40,9 +40,9 @@ public:
     [[nodiscard]] std::unexpected<Refusal> refuse(std::string_view key,
                                                   std::string_view expected) const {
         const std::string problem = has(key) ? fmt::format("is not {}", expected) : "is missing";
-        return daemon::refuse(place_of(key),
-                              fmt::format("{}: {} {}", file_, place_of(key), problem),
-                              fmt::format("write {}", expected));
+        return grapevine::refuse(Refusal::Code::invalid,
+                                 fmt::format("{}: {} {}", file_, place_of(key), problem),
+                                 fmt::format("write {}", expected), place_of(key));
     }
 
     [[nodiscard]] bool has(std::string_view key) const {
@@ -258,12 +258,12 @@ Outcome<json::value> parse(std::string_view text, const std::string& file) {
         if (joined) value = std::move(joined);
     }
     if (!value) {
-        return refuse(printable(value.error().field),
-                      fmt::format("{}: {}", file, value.error().message),
-                      "write one object of JSON (RFC 8259) in UTF-8");
+        return refuse(Refusal::Code::invalid, fmt::format("{}: {}", file, value.error().message),
+                      "write one object of JSON (RFC 8259) in UTF-8",
+                      printable(value.error().field));
     }
     if (!value->is_object()) {
-        return refuse("", fmt::format("{}: is not an object", file),
+        return refuse(Refusal::Code::invalid, fmt::format("{}: is not an object", file),
                       "write one object of JSON: {\"rest_port\": 8080}");
     }
     return value;

@@ -6,8 +6,8 @@
 
 #include "api/json/decode.hpp"
 #include "api/json/encode.hpp"
+#include "base/error.hpp"
 #include "daemon/limits.hpp"
-#include "daemon/settings/refuse.hpp"
 #include "runtime/log.hpp"
 #include "sql/short_form.hpp"
 
@@ -18,8 +18,8 @@ using control::AggregateSpec;
 using control::AggregateView;
 
 std::unexpected<Refusal> no_aggregate(const std::string& name) {
-    return refuse("name", fmt::format("there is no aggregate \"{}\"", name),
-                  "list them with: grapevine aggregate list", Refusal::Code::not_found);
+    return refuse(Refusal::Code::not_found, fmt::format("there is no aggregate \"{}\"", name),
+                  "list them with: grapevine aggregate list", "name");
 }
 
 /// Whether readers see no difference but the age.
@@ -66,15 +66,15 @@ void AggregateKeeper::set(AggregateSpec spec, SetDone done) {
         return done(std::unexpected(checked.error()));
     }
     if (!entries_.contains(spec.name) && entries_.size() >= kAggregatesMax) {
-        return done(refuse("name",
+        return done(refuse(Refusal::Code::over_limit,
                            fmt::format("an overlay has at most {} aggregates", kAggregatesMax),
                            "remove one that is no longer needed: grapevine aggregate delete",
-                           Refusal::Code::over_limit));
+                           "name"));
     }
     if (api::encode(spec).size() > kAggregateDefinitionBytesMax) {
-        return done(refuse("sql", "the definition is too long as JSON",
+        return done(refuse(Refusal::Code::over_limit, "the definition is too long as JSON",
                            fmt::format("write at most {} bytes", kAggregateDefinitionBytesMax),
-                           Refusal::Code::over_limit));
+                           "sql"));
     }
     if (spec.sql.empty()) return put(spec, std::move(done));
     // A statement that cannot be prepared here cannot be prepared by any member.
@@ -92,8 +92,8 @@ void AggregateKeeper::check_statement(const std::string& sql, CheckDone done) {
         [self = self_, &loop = loop_, sql, done = std::move(done)](sql::Engine& engine) mutable {
             auto checked = engine.check(sql, sql::Limits::of_aggregate());
             if (checked && checked->parameters > 0) {
-                checked = refuse("sql", "an aggregate has no values for ?",
-                                 "write the values into the statement");
+                checked = refuse(Refusal::Code::invalid, "an aggregate has no values for ?",
+                                 "write the values into the statement", "sql");
             }
             loop.post([self, done = std::move(done), checked = std::move(checked)] {
                 if (*self != nullptr) done(checked);
@@ -156,7 +156,7 @@ void AggregateKeeper::define(const std::string& name, const std::string& text) {
     // Followers of an earlier definition must see a new revision.
     entry.view.revision = revision + 1;
     Outcome<AggregateSpec> spec =
-        refuse("sql", "the definition is too long", "define it again", Refusal::Code::over_limit);
+        refuse(Refusal::Code::over_limit, "the definition is too long", "define it again", "sql");
     if (text.size() <= kAggregateDefinitionBytesMax) spec = api::decode_aggregate(text, name);
     if (!spec) return fail(entry, spec.error());
     if (auto checked = sql::check_aggregate(*spec); !checked) return fail(entry, checked.error());

@@ -56,8 +56,7 @@ struct Bench {
                 ++snapshots;
                 last_tables = tables;
                 if (!is_running) {
-                    return done(std::unexpected(
-                        Refusal{Refusal::Code::unavailable, "it is starting", "wait", ""}));
+                    return done(refuse(Refusal::Code::unavailable, "it is starting", "wait"));
                 }
                 done(TakenSnapshot{std::make_shared<sql::Snapshot>(rows), loop.now()});
             });

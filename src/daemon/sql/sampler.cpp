@@ -3,8 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/error.hpp"
 #include "daemon/limits.hpp"
-#include "daemon/settings/refuse.hpp"
 #include "runtime/host_gauges.hpp"
 #include "runtime/log.hpp"
 #include "runtime/process/process_output.hpp"
@@ -30,7 +30,8 @@ Outcome<double> measure(const Sample& sample, Duration time_max,
         GV_TRY(runtime::output_of(sample.words, time_max, kSampleOutputBytesMax, is_ending));
     // Aggregates read the record by the same function.
     if (const auto number = sql::number_of(text)) return *number;
-    return refuse("", "the program did not print a number", "print one number and nothing else");
+    return refuse(Refusal::Code::invalid, "the program did not print a number",
+                  "print one number and nothing else");
 }
 
 }  // namespace

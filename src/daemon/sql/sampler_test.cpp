@@ -19,8 +19,7 @@ struct Bench {
                 EXPECT_EQ(overlay, "a");
                 ++writes;
                 if (is_refusing) {
-                    return done(std::unexpected(
-                        Refusal{Refusal::Code::unavailable, "it is starting", "wait", ""}));
+                    return done(refuse(Refusal::Code::unavailable, "it is starting", "wait"));
                 }
                 record[key] = value;
                 done({});

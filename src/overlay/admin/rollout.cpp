@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/checksum.hpp"
+#include "base/error.hpp"
 #include "base/mutant.hpp"
 #include "protocol/records/reserved_keys.hpp"
-#include "protocol/refuse.hpp"
 
 namespace grapevine::overlay {
 namespace {

@@ -4,10 +4,10 @@
 #include <cassert>
 #include <utility>
 
+#include "base/error.hpp"
 #include "overlay/overlay.hpp"
 #include "protocol/find.hpp"
 #include "protocol/records/reserved_keys.hpp"
-#include "protocol/refuse.hpp"
 
 namespace grapevine::overlay {
 

@@ -5,11 +5,11 @@
 #include <fmt/core.h>
 #include <utility>
 
+#include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/mutant.hpp"
 #include "protocol/find.hpp"
 #include "protocol/records/reserved_keys.hpp"
-#include "protocol/refuse.hpp"
 #include "storage/limits.hpp"
 
 namespace grapevine::overlay {

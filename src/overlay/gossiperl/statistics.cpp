@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/error.hpp"
 #include "overlay/limits.hpp"
-#include "protocol/refuse.hpp"
 
 namespace grapevine::overlay {
 namespace {

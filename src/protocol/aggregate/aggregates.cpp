@@ -6,11 +6,11 @@
 #include <cmath>
 #include <fmt/core.h>
 
+#include "base/error.hpp"
 #include "base/math.hpp"
 #include "base/overloaded.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
-#include "protocol/refuse.hpp"
 
 namespace grapevine::protocol {
 namespace {
@@ -61,10 +61,6 @@ std::uint32_t mixing_rounds(Method method) {
     return kAveragingRounds;
 }
 
-std::unexpected<Refusal> cannot(std::string message, std::string cure) {
-    return refuse(Refusal::Code::invalid, std::move(message), std::move(cure), "method");
-}
-
 Outcome<void> check_question(Method method, Step::Of of, const std::string& key) {
     if (of != Step::Of::count && key.empty()) {
         return refuse(Refusal::Code::invalid, "is missing",
@@ -72,17 +68,19 @@ Outcome<void> check_question(Method method, Step::Of of, const std::string& key)
     }
     const bool is_extreme = of == Step::Of::max || of == Step::Of::min;
     if (method == Method::push_sum && of != Step::Of::mean) {
-        return cannot(
-            "push-sum finds means only: where the weight begins at one member, a lost "
-            "message takes a large part of it",
-            "use push-pull or extrema");
+        return refuse(Refusal::Code::invalid,
+                      "push-sum finds means only: where the weight begins at one member, a lost "
+                      "message takes a large part of it",
+                      "use push-pull or extrema", "method");
     }
     if (method == Method::extrema && of == Step::Of::mean) {
-        return cannot("extrema propagation finds only counts, sums and extremes",
-                      "use push-pull or push-sum");
+        return refuse(Refusal::Code::invalid,
+                      "extrema propagation finds only counts, sums and extremes",
+                      "use push-pull or push-sum", "method");
     }
     if (method == Method::push_pull && is_extreme) {
-        return cannot("averaging does not find extremes", "use extrema");
+        return refuse(Refusal::Code::invalid, "averaging does not find extremes", "use extrema",
+                      "method");
     }
     return {};
 }

@@ -7,11 +7,11 @@
 #include <cassert>
 #include <limits>
 
+#include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/reader.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
-#include "protocol/refuse.hpp"
 #include "wire/limits.hpp"
 
 namespace grapevine::protocol {

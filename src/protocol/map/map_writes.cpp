@@ -4,11 +4,11 @@
 #include <cassert>
 #include <fmt/core.h>
 
+#include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/overloaded.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/map/map.hpp"
-#include "protocol/refuse.hpp"
 #include "wire/limits.hpp"
 
 namespace grapevine::protocol {

@@ -65,9 +65,9 @@ Outcome<Bytes> read_file(const fs::path& path, std::size_t bytes_max) {
         content.resize(filled + static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
         if (count == 0) return content;
         if (content.size() > bytes_max) {
-            return refused(Refusal::Code::over_limit,
-                           fmt::format("{} is longer than {} bytes", path.string(), bytes_max),
-                           "check that this is the file you meant");
+            return refuse(Refusal::Code::over_limit,
+                          fmt::format("{} is longer than {} bytes", path.string(), bytes_max),
+                          "check that this is the file you meant");
         }
     }
 }
@@ -104,8 +104,8 @@ Outcome<void> make_private_directory(const fs::path& path) {
         return refuse("make the folder", path, errno);
     }
     if (!fs::is_directory(path, ignored)) {
-        return refused(Refusal::Code::conflict, fmt::format("{} is not a folder", path.string()),
-                       "choose another path, or move that file away");
+        return refuse(Refusal::Code::conflict, fmt::format("{} is not a folder", path.string()),
+                      "choose another path, or move that file away");
     }
     if (::access(path.c_str(), R_OK | W_OK | X_OK) != 0) {
         return refuse("use the folder", path, errno);

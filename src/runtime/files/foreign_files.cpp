@@ -90,7 +90,7 @@ Outcome<std::optional<ForeignFile>> read_foreign_file(const fs::path& path, std:
     struct stat status{};
     if (!file.is_open() || ::fstat(file.value(), &status) != 0) return cannot("read", path);
     if (!S_ISREG(status.st_mode) || static_cast<std::uint64_t>(status.st_size) > bytes_max) {
-        return refused(
+        return refuse(
             Refusal::Code::invalid,
             fmt::format("{} is not a regular file of at most {} bytes", path.string(), bytes_max),
             "check that this is the file you meant");
@@ -158,8 +158,8 @@ Outcome<FileDescriptor> reserve_folder(const fs::path& path) {
     FileDescriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (folder.is_open() && ::flock(folder.value(), LOCK_EX | LOCK_NB) == 0) return folder;
     if (errno != EWOULDBLOCK) return cannot("lock", path);
-    return refused(Refusal::Code::conflict, fmt::format("another process uses {}", path.string()),
-                   "stop it, or choose another folder with --state");
+    return refuse(Refusal::Code::conflict, fmt::format("another process uses {}", path.string()),
+                  "stop it, or choose another folder with --state");
 }
 
 }  // namespace grapevine::runtime

@@ -166,10 +166,10 @@ Outcome<FileDescriptor> lock_folder(const fs::path& folder) {
         const ssize_t count = ::pread(file.value(), owner.data(), owner.size(), 0);
         const std::string_view pid(owner.data(),
                                    static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
-        return refused(Refusal::Code::conflict,
-                       fmt::format("the state folder {} is in use by another process ({})",
-                                   folder.string(), pid.empty() ? "unknown" : pid),
-                       "give this one a folder of its own, or stop the other");
+        return refuse(Refusal::Code::conflict,
+                      fmt::format("the state folder {} is in use by another process ({})",
+                                  folder.string(), pid.empty() ? "unknown" : pid),
+                      "give this one a folder of its own, or stop the other");
     }
     // Only for the message above. If it cannot be written, the lock still works.
     const std::string pid = std::to_string(::getpid());
@@ -351,7 +351,7 @@ struct Store::State {
     Outcome<void> check_schema() {
         const int version = GV_TRY(read_number("PRAGMA user_version"));
         if (version > kSchemaVersion) {
-            return refused(
+            return refuse(
                 Refusal::Code::conflict,
                 fmt::format(
                     "{} was written by a newer version (schema {}; this version supports {})",

@@ -185,7 +185,7 @@ private:
         const error_code failure = wait_for(result, deadline);
         if (!failure) return {};
         if (failure == asio::error::timed_out) return std::unexpected(refuse_transfer(failure));
-        return refused(
+        return refuse(
             Refusal::Code::forbidden,
             fmt::format("no TLS with {}: {}", url_.host_and_port(), failure.message()),
             "give the certificate of its authority as the CA file, and check that the host "
@@ -298,8 +298,8 @@ Outcome<HttpResponse> HttpClient::request(std::string_view method, std::string_v
         text += std::exchange(parser.get().body(), {});
         if (!give_lines(text, on_line)) break;
         if (text.size() > options_.body_bytes_max) {
-            return refused(Refusal::Code::over_limit,
-                           fmt::format("{} sent a line without end", url));
+            return refuse(Refusal::Code::over_limit,
+                          fmt::format("{} sent a line without end", url));
         }
         deadline = deadline_in(options_.stream_timeout);
     }
@@ -316,35 +316,35 @@ std::string HttpUrl::host_and_port() const {
 }
 
 Outcome<HttpUrl> HttpUrl::parse(std::string_view url) {
-    const auto refuse = [url] {
-        return refused(Refusal::Code::invalid,
-                       fmt::format("\"{}\" is not an http or https URL", url),
-                       "write it like http://127.0.0.1:9470/v1");
+    const auto not_a_url = [url] {
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("\"{}\" is not an http or https URL", url),
+                      "write it like http://127.0.0.1:9470/v1");
     };
     HttpUrl parsed;
     std::string_view rest = url;
     parsed.is_https = rest.starts_with("https://");
-    if (!parsed.is_https && !rest.starts_with("http://")) return refuse();
+    if (!parsed.is_https && !rest.starts_with("http://")) return not_a_url();
     rest.remove_prefix(rest.find("//") + 2);
     const std::size_t slash = rest.find_first_of("/?");
     const std::string_view authority = rest.substr(0, slash);
     parsed.target = slash == std::string_view::npos ? "/" : std::string(rest.substr(slash));
     if (parsed.target.starts_with('?')) parsed.target = fmt::format("/{}", parsed.target);
-    if (url.find_first_of(" \r\n\t") != std::string_view::npos) return refuse();
+    if (url.find_first_of(" \r\n\t") != std::string_view::npos) return not_a_url();
 
     const bool is_v6 = authority.starts_with('[');
     const std::size_t host_end = std::min(authority.find(is_v6 ? ']' : ':'), authority.size());
-    if (is_v6 && host_end == authority.size()) return refuse();
+    if (is_v6 && host_end == authority.size()) return not_a_url();
     parsed.host = std::string(authority.substr(0, host_end).substr(is_v6 ? 1 : 0));
     const std::string_view colon_and_port = authority.substr(host_end + (is_v6 ? 1 : 0));
-    if (!colon_and_port.empty() && !colon_and_port.starts_with(':')) return refuse();
+    if (!colon_and_port.empty() && !colon_and_port.starts_with(':')) return not_a_url();
     parsed.port = parsed.is_https ? 443 : 80;
     if (colon_and_port.size() > 1) {
         const auto port = parse_whole<std::uint16_t>(colon_and_port.substr(1));
-        if (!port) return refuse();
+        if (!port) return not_a_url();
         parsed.port = *port;
     }
-    if (parsed.host.empty() || parsed.host.find('@') != std::string::npos) return refuse();
+    if (parsed.host.empty() || parsed.host.find('@') != std::string::npos) return not_a_url();
     return parsed;
 }
 

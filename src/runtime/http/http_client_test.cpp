@@ -59,7 +59,7 @@ TEST(HttpClient, a_server_that_is_not_the_right_one_gets_nothing) {
     HttpClientOptions options;
     options.check_server = [&](const Endpoint& endpoint, const Endpoint&) -> Outcome<void> {
         asked = endpoint;
-        return std::unexpected(Refusal{Refusal::Code::forbidden, "not this one", "", ""});
+        return refuse(Refusal::Code::forbidden, "not this one", "");
     };
     const auto refused = HttpClient(options).request("GET", server.url("/echo"));
     ASSERT_FALSE(refused.has_value());

@@ -39,13 +39,13 @@ Outcome<void> check_folder(const fs::path& folder, const std::string& group) {
         "/run/grapevine (with systemd: RuntimeDirectory=grapevine)";
     const bool is_trusted = status.st_uid == ::geteuid() || status.st_uid == 0;
     if (!is_trusted || (status.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-        return refused(
+        return refuse(
             Refusal::Code::invalid,
             fmt::format("no socket in {}: other users can write this folder", folder.string()),
             kCure);
     }
     if (!group.empty() && (status.st_mode & (S_IXGRP | S_IXOTH)) == 0) {
-        return refused(
+        return refuse(
             Refusal::Code::invalid,
             fmt::format("no socket in {}: the group {} cannot enter it", folder.string(), group),
             kCure);
@@ -58,9 +58,9 @@ Outcome<void> check_free(const fs::path& path, const stream_protocol::endpoint& 
     struct stat status{};
     if (::lstat(path.c_str(), &status) != 0) return {};
     if (!S_ISSOCK(status.st_mode)) {
-        return refused(Refusal::Code::conflict,
-                       fmt::format("{} is in the place of the socket", path.string()),
-                       "remove it, or choose another path for the socket");
+        return refuse(Refusal::Code::conflict,
+                      fmt::format("{} is in the place of the socket", path.string()),
+                      "remove it, or choose another path for the socket");
     }
     // Without blocking: a daemon with a full backlog is alive too.
     const FileDescriptor probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
@@ -68,9 +68,9 @@ Outcome<void> check_free(const fs::path& path, const stream_protocol::endpoint& 
         errno == ECONNREFUSED) {
         return {};
     }
-    return refused(Refusal::Code::conflict,
-                   fmt::format("another process listens on {}", path.string()),
-                   "stop that daemon, or choose another path for the socket");
+    return refuse(Refusal::Code::conflict,
+                  fmt::format("another process listens on {}", path.string()),
+                  "stop that daemon, or choose another path for the socket");
 }
 
 Outcome<gid_t> group_id(const std::string& name) {
@@ -80,8 +80,8 @@ Outcome<gid_t> group_id(const std::string& name) {
     ::group* found = nullptr;
     ::getgrnam_r(name.c_str(), &entry, room.data(), room.size(), &found);
     if (found != nullptr) return found->gr_gid;
-    return refused(Refusal::Code::not_found, fmt::format("there is no group {}", name),
-                   fmt::format("create it (groupadd --system {}), or name another one", name));
+    return refuse(Refusal::Code::not_found, fmt::format("there is no group {}", name),
+                  fmt::format("create it (groupadd --system {}), or name another one", name));
 }
 
 Outcome<void> share_with(const fs::path& file, const std::string& group) {
@@ -121,9 +121,9 @@ LocalPeer peer_of(int socket) {
 Outcome<stream_protocol::endpoint> to_local(const fs::path& path) {
     const std::string text = path.string();
     if (!text.empty() && text.size() <= kSocketPathBytesMax) return stream_protocol::endpoint(text);
-    return refused(Refusal::Code::over_limit,
-                   fmt::format("the path of the socket has {} bytes: \"{}\"", text.size(), text),
-                   fmt::format("choose one of 1 to {} bytes", kSocketPathBytesMax));
+    return refuse(Refusal::Code::over_limit,
+                  fmt::format("the path of the socket has {} bytes: \"{}\"", text.size(), text),
+                  fmt::format("choose one of 1 to {} bytes", kSocketPathBytesMax));
 }
 
 LocalListener::LocalListener(Loop& loop, Accepted on_accepted)

@@ -77,15 +77,15 @@ private:
 Outcome<void> check_file(const error_code& failure, std::string_view what, std::string cure) {
     if (!failure) return {};
     ERR_clear_error();
-    return refused(Refusal::Code::invalid,
-                   fmt::format("cannot use {}: {}", what, failure.message()), std::move(cure));
+    return refuse(Refusal::Code::invalid, fmt::format("cannot use {}: {}", what, failure.message()),
+                  std::move(cure));
 }
 
 Outcome<TlsContext> make_context(asio::ssl::context::method method) {
     auto context = std::make_shared<asio::ssl::context>(method);
     SSL_CTX* native = context->native_handle();
     if (SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION) != 1) {
-        return refused(Refusal::Code::internal, "OpenSSL cannot speak TLS 1.2");
+        return refuse(Refusal::Code::internal, "OpenSSL cannot speak TLS 1.2");
     }
     // An idle connection releases its 34 KiB of buffers.
     SSL_CTX_set_mode(native, SSL_MODE_RELEASE_BUFFERS);

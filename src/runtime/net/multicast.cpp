@@ -41,9 +41,9 @@ Outcome<std::vector<std::uint32_t>> named(const std::vector<Interface>& interfac
                               ip_to_string(group.interface_address))));
     }
     if (!found->is_up) {
-        return refused(Refusal::Code::unavailable,
-                       fmt::format("the interface {} is down", found->name),
-                       fmt::format("bring it up: ip link set {} up", found->name));
+        return refuse(Refusal::Code::unavailable,
+                      fmt::format("the interface {} is down", found->name),
+                      fmt::format("bring it up: ip link set {} up", found->name));
     }
     return std::vector<std::uint32_t>{found->index};
 }
@@ -71,15 +71,15 @@ bool is_multicast(const Endpoint& endpoint) {
 Outcome<void> check_group(const Endpoint& group, const Endpoint& bind) {
     const std::string text = ip_to_string(group);
     if (!is_multicast(group)) {
-        return refused(Refusal::Code::invalid, fmt::format("{} is not a multicast group", text),
-                       "choose one from 239.0.0.0 to 239.255.255.255, or one of ff12::/16");
+        return refuse(Refusal::Code::invalid, fmt::format("{} is not a multicast group", text),
+                      "choose one from 239.0.0.0 to 239.255.255.255, or one of ff12::/16");
     }
     if (group.is_v4() == bind.is_v4()) return {};
-    return refused(Refusal::Code::invalid,
-                   fmt::format("the group {} is {} and {} is not", text,
-                               group.is_v4() ? "IPv4" : "IPv6", ip_to_string(bind)),
-                   group.is_v4() ? "bind to an IPv4 address, such as 0.0.0.0"
-                                 : "bind to an IPv6 address, such as [::]");
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("the group {} is {} and {} is not", text,
+                              group.is_v4() ? "IPv4" : "IPv6", ip_to_string(bind)),
+                  group.is_v4() ? "bind to an IPv4 address, such as 0.0.0.0"
+                                : "bind to an IPv6 address, such as [::]");
 }
 
 Outcome<std::vector<std::uint32_t>> GroupMembership::wanted() const {
@@ -106,12 +106,12 @@ Outcome<std::vector<std::uint32_t>> GroupMembership::wanted() const {
         if (interface.is_up && interface.is_loopback) found.push_back(interface.index);
     }
     if (!found.empty()) return found;
-    return refused(Refusal::Code::unavailable,
-                   fmt::format("no interface of this host is up and has an {} address",
-                               is_v4 ? "IPv4" : "IPv6"),
-                   is_v4 ? "connect it to a network: ip link, ip address"
-                         : "connect it to a network, or switch IPv6 on: sysctl "
-                           "net.ipv6.conf.all.disable_ipv6=0");
+    return refuse(Refusal::Code::unavailable,
+                  fmt::format("no interface of this host is up and has an {} address",
+                              is_v4 ? "IPv4" : "IPv6"),
+                  is_v4 ? "connect it to a network: ip link, ip address"
+                        : "connect it to a network, or switch IPv6 on: sysctl "
+                          "net.ipv6.conf.all.disable_ipv6=0");
 }
 
 // With the options of each family: qemu's user emulation does not know MCAST_JOIN_GROUP.

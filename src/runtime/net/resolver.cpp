@@ -75,10 +75,9 @@ Outcome<std::vector<Endpoint>> resolve_now(std::string_view host_and_port) {
         return look_up(std::string(host.substr(1, host.size() - 2)), *port);
     }
     if (!port || host.empty() || host.find_first_of("[]: ") != std::string_view::npos) {
-        return refused(Refusal::Code::invalid,
-                       fmt::format("\"{}\" is not host:port", host_and_port),
-                       "write it like db1.example:9471, 10.0.0.1:9471 or "
-                       "[fd00::1]:9471");
+        return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not host:port", host_and_port),
+                      "write it like db1.example:9471, 10.0.0.1:9471 or "
+                      "[fd00::1]:9471");
     }
     return look_up(std::string(host), *port);
 }
@@ -142,9 +141,9 @@ void Resolver::resolve(std::string host_and_port, Loop& loop, Callback callback)
         ++state_->refused;
         return State::answer_on(
             loop, std::move(callback),
-            refused(Refusal::Code::over_limit,
-                    fmt::format("{} names already wait for their lookup", kResolverQueueMax),
-                    "try again later"));
+            refuse(Refusal::Code::over_limit,
+                   fmt::format("{} names already wait for their lookup", kResolverQueueMax),
+                   "try again later"));
     }
     state_->questions.push_back({std::move(host_and_port), &loop, std::move(callback)});
     if (state_->thread_count == kResolverThreadsMax) return;

@@ -197,8 +197,8 @@ Outcome<Account> find_user(const std::string& name) {
     const int failure = ::getpwnam_r(name.c_str(), &entry, room.data(), room.size(), &found);
     if (failure != 0) return std::unexpected(system_refusal("cannot look up users", failure));
     if (found == nullptr) {
-        return refused(Refusal::Code::not_found, fmt::format("there is no user '{}'", name),
-                       "create it, or name one that 'getent passwd' lists");
+        return refuse(Refusal::Code::not_found, fmt::format("there is no user '{}'", name),
+                      "create it, or name one that 'getent passwd' lists");
     }
     Account account{entry.pw_uid, entry.pw_gid, {entry.pw_gid}, entry.pw_dir};
     int count = 1;
@@ -216,13 +216,13 @@ Outcome<gid_t> find_group(const std::string& name) {
     const int failure = ::getgrnam_r(name.c_str(), &entry, room.data(), room.size(), &found);
     if (failure != 0) return std::unexpected(system_refusal("cannot look up groups", failure));
     if (found != nullptr) return entry.gr_gid;
-    return refused(Refusal::Code::not_found, fmt::format("there is no group '{}'", name),
-                   "create it, or name one that 'getent group' lists");
+    return refuse(Refusal::Code::not_found, fmt::format("there is no group '{}'", name),
+                  "create it, or name one that 'getent group' lists");
 }
 
 Outcome<ChildProcess> ChildProcess::spawn(ProcessOptions options) {
     if (options.arguments.empty()) {
-        return refused(Refusal::Code::invalid, "no program was named", "name one");
+        return refuse(Refusal::Code::invalid, "no program was named", "name one");
     }
     Redirection output = GV_TRY(redirect(options.standard_output));
     const bool is_one_pipe = options.standard_error.kind == OutputTarget::Kind::pipe;

@@ -16,12 +16,9 @@ namespace {
 
 constexpr Duration kSlice = std::chrono::milliseconds(100);
 
-std::unexpected<Refusal> failed(std::string message, std::string cure) {
-    return refused(Refusal::Code::unavailable, std::move(message), std::move(cure));
-}
-
 std::unexpected<Refusal> too_slow(Duration time_max) {
-    return failed(
+    return refuse(
+        Refusal::Code::unavailable,
         fmt::format("it took longer than {} ms",
                     std::chrono::duration_cast<std::chrono::milliseconds>(time_max).count()),
         "give it more time, or less to do");
@@ -34,7 +31,7 @@ Outcome<std::string> read_all(int descriptor, const SteadyClock& clock, Duration
     for (;;) {
         const Duration left = time_max - clock.now().time_since_epoch();
         if (left <= Duration::zero()) return too_slow(time_max);
-        if (is_cancelled) return failed("it was cancelled", "");
+        if (is_cancelled) return refuse(Refusal::Code::unavailable, "it was cancelled", "");
         pollfd waiting{descriptor, POLLIN, 0};
         const auto slice = std::chrono::ceil<std::chrono::milliseconds>(std::min(left, kSlice));
         const int ready = ::poll(&waiting, 1, static_cast<int>(slice.count()));
@@ -45,7 +42,8 @@ Outcome<std::string> read_all(int descriptor, const SteadyClock& clock, Duration
         if (count <= 0) return text;
         text.append(buffer.data(), static_cast<std::size_t>(count));
         if (text.size() > bytes_max) {
-            return failed(fmt::format("it wrote more than {} bytes", bytes_max),
+            return refuse(Refusal::Code::unavailable,
+                          fmt::format("it wrote more than {} bytes", bytes_max),
                           "let it print nothing but what is asked for");
         }
     }
@@ -71,7 +69,8 @@ Outcome<std::string> output_of(const std::vector<std::string>& arguments, Durati
     const auto status = child.wait_for(std::max(left, Duration::zero()));
     if (!status) return too_slow(time_max);
     if (status->is_success()) return text;
-    return failed(status->code
+    return refuse(Refusal::Code::unavailable,
+                  status->code
                       ? fmt::format("it ended with code {}", *status->code)
                       : fmt::format("signal {} ended it", status->signal_number.value_or(0)),
                   "run it by hand to see what is wrong");

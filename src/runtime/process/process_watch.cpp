@@ -33,8 +33,8 @@ std::uint64_t start_of(std::int64_t pid) {
 }
 
 std::unexpected<Refusal> has_ended(std::int64_t pid) {
-    return refused(Refusal::Code::not_found, fmt::format("process {} has ended", pid),
-                   "register the service again when it has started");
+    return refuse(Refusal::Code::not_found, fmt::format("process {} has ended", pid),
+                  "register the service again when it has started");
 }
 
 }  // namespace

@@ -31,8 +31,8 @@ public:
           ended_(loop.context()),
           output_(loop.context()),
           timer_(loop, [this] {
-              end(refused(Refusal::Code::unavailable,
-                          fmt::format("it took longer than {} ms", milliseconds(time_max_))));
+              end(refuse(Refusal::Code::unavailable,
+                         fmt::format("it took longer than {} ms", milliseconds(time_max_))));
           }) {}
 
     enum class Until : std::uint8_t { output_ends, program_ends };

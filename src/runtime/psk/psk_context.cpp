@@ -115,7 +115,7 @@ Outcome<std::shared_ptr<PskContext>> make_context(asio::ssl::context::method met
                         SSL_CTX_set_num_tickets(native, 0) == 1 &&
                         SSL_CTX_set_ex_data(native, context_slot(), made.get()) == 1;
     if (!is_set) {
-        return refused(Refusal::Code::internal, "OpenSSL cannot speak TLS 1.3 with a shared key");
+        return refuse(Refusal::Code::internal, "OpenSSL cannot speak TLS 1.3 with a shared key");
     }
     SSL_CTX_set_options(native, SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION);
     SSL_CTX_set_session_cache_mode(native, SSL_SESS_CACHE_OFF);

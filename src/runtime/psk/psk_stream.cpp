@@ -27,7 +27,7 @@ PskStream::State::State(Loop& its_loop, std::unique_ptr<Transport> its_transport
       pace(loop, [this] { write_more(); }) {}
 
 void PskStream::State::fail(std::string_view why, Refusal::Code code) {
-    end(refused(code, fmt::format("the stream with {}: {}", to_string(peer), why)));
+    end(refuse(code, fmt::format("the stream with {}: {}", to_string(peer), why)));
 }
 
 void PskStream::State::touch() {

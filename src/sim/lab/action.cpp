@@ -13,10 +13,6 @@ namespace {
 
 using Do = Action::Do;
 
-Refusal refusal(std::string message, std::string cure) {
-    return {Refusal::Code::invalid, std::move(message), std::move(cure), "action"};
-}
-
 Outcome<std::int64_t> parse_whole(std::string_view text, std::int64_t maximum,
                                   std::string_view what) {
     std::int64_t value = 0;
@@ -25,8 +21,8 @@ Outcome<std::int64_t> parse_whole(std::string_view text, std::int64_t maximum,
         value <= maximum) {
         return value;
     }
-    return std::unexpected(refusal(fmt::format("\"{}\" is not {}", text.substr(0, 40), what),
-                                   fmt::format("give a whole number from 0 to {}", maximum)));
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not {}", text.substr(0, 40), what),
+                  fmt::format("give a whole number from 0 to {}", maximum), "action");
 }
 
 Outcome<HostIndex> parse_member(std::string_view text) {
@@ -42,9 +38,9 @@ Outcome<std::vector<HostIndex>> parse_members(std::string_view text) {
         const HostIndex first = GV_TRY(parse_member(take_part(part, '-')));
         const HostIndex last = part.empty() ? first : GV_TRY(parse_member(part));
         if (last < first) {
-            return std::unexpected(
-                refusal(fmt::format("the range {}-{} is in the wrong order", first, last),
-                        "write the smaller number first"));
+            return refuse(Refusal::Code::invalid,
+                          fmt::format("the range {}-{} is in the wrong order", first, last),
+                          "write the smaller number first", "action");
         }
         for (HostIndex member = first; member <= last; ++member) members.push_back(member);
         // Ranges may overlap, so a short text could describe a very long list.
@@ -53,7 +49,8 @@ Outcome<std::vector<HostIndex>> parse_members(std::string_view text) {
     std::ranges::sort(members);
     members.erase(std::ranges::unique(members).begin(), members.end());
     if (members.empty() || members.size() > kLabMembersMax) {
-        return std::unexpected(refusal("a partition needs members", "partition:0-9,12"));
+        return refuse(Refusal::Code::invalid, "a partition needs members", "partition:0-9,12",
+                      "action");
     }
     return members;
 }
@@ -74,8 +71,9 @@ std::string text_of(const std::vector<HostIndex>& members) {
 Outcome<Do> parse_do(std::string_view name) {
     const auto found = std::ranges::find(kActionNames, name);
     if (found == std::end(kActionNames)) {
-        return std::unexpected(refusal(fmt::format("there is no action \"{}\"", name.substr(0, 40)),
-                                       nearest_cure(name, kActionNames)));
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("there is no action \"{}\"", name.substr(0, 40)),
+                      nearest_cure(name, kActionNames), "action");
     }
     return static_cast<Do>(found - std::begin(kActionNames));
 }
@@ -115,9 +113,9 @@ Outcome<Action> parse_action(std::string_view text) {
             break;
     }
     if (!rest.empty()) {
-        return std::unexpected(
-            refusal(fmt::format("\"{}\" has extra text at its end", text.substr(0, 80)),
-                    fmt::format("write {}", to_string(action))));
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("\"{}\" has extra text at its end", text.substr(0, 80)),
+                      fmt::format("write {}", to_string(action)), "action");
     }
     return action;
 }

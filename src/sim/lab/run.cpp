@@ -36,10 +36,9 @@ Outcome<std::unique_ptr<Run>> Run::create(Settings settings) {
         GV_TRY_VOID(check_members(timed.action, members, members_max(settings)));
         if (timed.action.what == Action::Do::add) members += timed.action.count;
         if (std::chrono::milliseconds(timed.at_ms) < duration) continue;
-        return std::unexpected(
-            Refusal{Refusal::Code::invalid,
-                    fmt::format("\"{}\" is after the end of the run", to_string(timed)),
-                    "make duration_ms longer", "actions"});
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("\"{}\" is after the end of the run", to_string(timed)),
+                      "make duration_ms longer", "actions");
     }
     return std::unique_ptr<Run>(new Run(std::move(settings)));
 }
@@ -74,8 +73,8 @@ bool Run::has_ended() const {
 
 Outcome<TimedAction> Run::act(Action action) {
     if (now_ >= end_) {
-        return std::unexpected(Refusal{Refusal::Code::conflict, "the run has ended",
-                                       "start a new run, or go back to an earlier moment", ""});
+        return refuse(Refusal::Code::conflict, "the run has ended",
+                      "start a new run, or go back to an earlier moment");
     }
     GV_TRY_VOID(trial_->check(action));
     TimedAction timed{has_begun_ ? now_ms() + 1 : 0, std::move(action)};

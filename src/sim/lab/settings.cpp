@@ -20,11 +20,6 @@ using Type = Setting::Type;
 /// Room for all settings of one experiment as text: a dozen, each at most 40 bytes.
 constexpr std::size_t kSettingsBytesMax = 1024;
 
-Refusal refusal(std::string_view field, std::string message, std::string cure,
-                Refusal::Code code = Refusal::Code::invalid) {
-    return {code, std::move(message), std::move(cure), std::string(field)};
-}
-
 /// Decodes percent signs (RFC 3986, section 2.1). Anything that is not an encoding stays as it is.
 std::string decoded(std::string_view text) {
     std::string plain;
@@ -59,15 +54,15 @@ Outcome<std::size_t> find_name(const std::vector<std::string_view>& names, std::
                                std::string_view field, std::string message) {
     const auto found = std::ranges::find(names, wanted);
     if (found != names.end()) return static_cast<std::size_t>(found - names.begin());
-    return std::unexpected(refusal(field, std::move(message), nearest_cure(wanted, names)));
+    return refuse(Refusal::Code::invalid, std::move(message), nearest_cure(wanted, names), field);
 }
 
 Outcome<Kind> kind_of(const Pairs& pairs) {
     const auto given =
         std::ranges::find(pairs, "experiment", &std::pair<std::string, std::string>::first);
     if (given == pairs.end()) {
-        return std::unexpected(refusal("experiment", "the link names no experiment",
-                                       "begin it with experiment=rumor"));
+        return refuse(Refusal::Code::invalid, "the link names no experiment",
+                      "begin it with experiment=rumor", "experiment");
     }
     const std::string_view name = given->second;
     std::vector<std::string_view> names;
@@ -86,11 +81,12 @@ Outcome<double> parse_number(const Setting& setting, std::string_view text) {
     if (is_number && is_whole && value >= setting.minimum && value <= setting.maximum) {
         return value + 0.0;  // Never a negative zero, because equal settings have equal texts.
     }
-    return std::unexpected(
-        refusal(setting.name, fmt::format("{} cannot be \"{}\"", setting.name, text.substr(0, 40)),
-                fmt::format("give a {} from {} to {}",
-                            setting.type == Type::integer ? "whole number" : "number",
-                            number_text(setting.minimum), number_text(setting.maximum))));
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("{} cannot be \"{}\"", setting.name, text.substr(0, 40)),
+                  fmt::format("give a {} from {} to {}",
+                              setting.type == Type::integer ? "whole number" : "number",
+                              number_text(setting.minimum), number_text(setting.maximum)),
+                  setting.name);
 }
 
 Outcome<double> parse_value(const Setting& setting, std::string_view text) {
@@ -100,9 +96,9 @@ Outcome<double> parse_value(const Setting& setting, std::string_view text) {
     if (setting.type == Type::boolean) {
         if (text == "true") return 1;
         if (text == "false") return 0;
-        return std::unexpected(refusal(
-            setting.name, fmt::format("\"{}\" is neither true nor false", text.substr(0, 40)),
-            "give true or false"));
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("\"{}\" is neither true nor false", text.substr(0, 40)),
+                      "give true or false", setting.name);
     }
     std::vector<std::string_view> values;
     for (const Choice& choice : setting.choices) values.push_back(choice.value);
@@ -125,17 +121,16 @@ Settings::Settings(Kind kind) : kind_(kind) {
 
 Outcome<Settings> Settings::parse_link(std::string_view link) {
     if (link.size() > kLabLinkBytesMax) {
-        return std::unexpected(refusal("link", fmt::format("the link has {} bytes", link.size()),
-                                       fmt::format("at most {}", kLabLinkBytesMax),
-                                       Refusal::Code::over_limit));
+        return refuse(Refusal::Code::over_limit, fmt::format("the link has {} bytes", link.size()),
+                      fmt::format("at most {}", kLabLinkBytesMax), "link");
     }
     const Pairs pairs = pairs_of(link);
     Settings settings(GV_TRY(kind_of(pairs)));
     std::vector<std::string_view> seen;
     for (const auto& [key, value] : pairs) {
         if (std::ranges::find(seen, key) != seen.end()) {
-            return std::unexpected(
-                refusal(key, fmt::format("{} is given twice", key), "give it once"));
+            return refuse(Refusal::Code::invalid, fmt::format("{} is given twice", key),
+                          "give it once", key);
         }
         seen.push_back(key);
         if (key == "experiment") continue;
@@ -212,10 +207,9 @@ Outcome<void> Settings::add(TimedAction timed) {
     const std::size_t bytes = to_string(timed).size() + 1;
     if (actions_.size() >= kLabActionsMax ||
         action_bytes_ + bytes > kLabLinkBytesMax - kSettingsBytesMax) {
-        return std::unexpected(
-            refusal("actions", "the run has too many actions for one link",
-                    fmt::format("at most {} are possible; start a new run", kLabActionsMax),
-                    Refusal::Code::over_limit));
+        return refuse(Refusal::Code::over_limit, "the run has too many actions for one link",
+                      fmt::format("at most {} are possible; start a new run", kLabActionsMax),
+                      "actions");
     }
     const std::string_view name = name_of(timed.action.what);
     GV_TRY_VOID(find_name({experiment().actions.begin(), experiment().actions.end()}, name,

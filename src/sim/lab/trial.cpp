@@ -34,19 +34,17 @@ Outcome<void> check_members(const Action& action, std::size_t members, std::size
     }
     if (action.what == Do::clog) highest = std::max(action.member, action.to);
     if (highest >= members) {
-        return std::unexpected(Refusal{Refusal::Code::not_found,
-                                       fmt::format("there is no member {}", highest),
-                                       fmt::format("members are 0 to {}", members - 1), "member"});
+        return refuse(Refusal::Code::not_found, fmt::format("there is no member {}", highest),
+                      fmt::format("members are 0 to {}", members - 1), "member");
     }
     if (action.what == Do::clog && action.member == action.to) {
-        return std::unexpected(Refusal{Refusal::Code::invalid, "a link needs two different members",
-                                       "name another member", "to"});
+        return refuse(Refusal::Code::invalid, "a link needs two different members",
+                      "name another member", "to");
     }
     if (action.what == Do::add && members + action.count > members_max) {
-        return std::unexpected(
-            Refusal{Refusal::Code::over_limit,
-                    fmt::format("that would be {} members", members + action.count),
-                    fmt::format("at most {}", members_max), "count"});
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("that would be {} members", members + action.count),
+                      fmt::format("at most {}", members_max), "count");
     }
     return {};
 }

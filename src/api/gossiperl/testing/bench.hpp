@@ -120,7 +120,7 @@ private:
 
     [[nodiscard]] Outcome<void> known(const std::string& overlay) const {
         if (overlays.contains(overlay)) return {};
-        return std::unexpected(Refusal{Refusal::Code::not_found, "no such overlay", "", "overlay"});
+        return refuse(Refusal::Code::not_found, "no such overlay", "", "overlay");
     }
     Outcome<Passage> reach(const std::string& name) override {
         auto passage = FakeControl::reach("a");

@@ -42,9 +42,8 @@ std::vector<std::uint8_t> numbers_of(const std::vector<KeyId>& ids) {
 Outcome<crypto::Secret<32>> parse_secret(const std::string& text) {
     auto secret = crypto::parse_secret(text);
     if (secret) return std::move(*secret);
-    return std::unexpected(Refusal{Refusal::Code::invalid, "the key is not base64url of 32 bytes",
-                                   "give what `grapevine keys generate` prints behind the colon",
-                                   "key"});
+    return refuse(Refusal::Code::invalid, "the key is not base64url of 32 bytes",
+                  "give what `grapevine keys generate` prints behind the colon", "key");
 }
 
 control::WipeView view_of(const protocol::WipeOrder& order) {
@@ -106,11 +105,10 @@ Outcome<control::Decided<control::KeysView>> Pump::rotate_keys(const control::Ro
     }
     if (wanted.secret) order.key = GV_TRY(parse_secret(*wanted.secret));
     if (wanted.without.size() > kRotationWithoutMax) {
-        return std::unexpected(Refusal{Refusal::Code::over_limit,
-                                       fmt::format("{} members to go on without, more than {}",
-                                                   wanted.without.size(), kRotationWithoutMax),
-                                       "remove dead members that will not return: grapevine forget",
-                                       "without"});
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("{} members to go on without, more than {}",
+                                  wanted.without.size(), kRotationWithoutMax),
+                      "remove dead members that will not return: grapevine forget", "without");
     }
     for (const std::string& member : wanted.without) {
         order.without.push_back(GV_TRY(find_awaited(member)));

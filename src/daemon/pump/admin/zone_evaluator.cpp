@@ -75,9 +75,8 @@ Outcome<void> ZoneEvaluator::check(const std::string& sql) {
     sql::TableSet all = allowed;
     all.add(checked.tables);
     if (all != allowed || checked.parameters != 0) {
-        return std::unexpected(Refusal{Refusal::Code::invalid,
-                                       "a summary reads the rows of zones and nothing else",
-                                       "use the tables members and records, and no ?", "sql"});
+        return refuse(Refusal::Code::invalid, "a summary reads the rows of zones and nothing else",
+                      "use the tables members and records, and no ?", "sql");
     }
     // The names of its columns are known when it has run.
     GV_TRY_VOID(evaluate(sql, snapshot_of({})));

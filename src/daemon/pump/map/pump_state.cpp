@@ -45,10 +45,10 @@ Outcome<std::optional<Stamp>> stamp_of(const std::optional<control::StateVersion
     const char* const last = text->data() + text->size();
     const auto [end, failure] = std::from_chars(text->data(), last, value, 16);
     if (failure == std::errc() && end == last && text->size() == 16) return Stamp(value);
-    return std::unexpected(Refusal{Refusal::Code::invalid, "that is not a valid version of a key",
-                                   "give it as it was read: 16 hexadecimal digits; empty for a "
-                                   "key that must not exist",
-                                   "version"});
+    return refuse(Refusal::Code::invalid, "that is not a valid version of a key",
+                  "give it as it was read: 16 hexadecimal digits; empty for a "
+                  "key that must not exist",
+                  "version");
 }
 
 control::StateEntryView view_of(protocol::StateEntry entry) {

@@ -25,8 +25,8 @@ Outcome<Enum> parse(std::span<const std::string_view> names, const std::string& 
                     std::string_view field) {
     const auto found = std::ranges::find(names, name);
     if (found != names.end()) return static_cast<Enum>(found - names.begin() + 1);
-    return std::unexpected(Refusal{Refusal::Code::invalid, fmt::format("\"{}\" is not known", name),
-                                   nearest_cure(name, names), std::string(field)});
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not known", name),
+                  nearest_cure(name, names), field);
 }
 
 }  // namespace

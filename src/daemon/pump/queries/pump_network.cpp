@@ -81,9 +81,9 @@ void Pump::round_trip(const std::string& from, const std::string& to,
     const auto end = to.empty() ? Outcome<MemberId>(self) : find(to);
     if (!end) return reply(std::unexpected(end.error()));
     if (*start == *end) {
-        return reply(std::unexpected(Refusal{Refusal::Code::invalid,
-                                             "there is no round trip from a member to itself",
-                                             "name two members", from.empty() ? "to" : "from"}));
+        return reply(refuse(Refusal::Code::invalid,
+                            "there is no round trip from a member to itself", "name two members",
+                            from.empty() ? "to" : "from"));
     }
     const control::RoundTripView known = round_trip_view(*start, *end);
     if (known.measured_us && known.estimated_us) return reply(known);
@@ -152,13 +152,13 @@ void Pump::reachability(std::chrono::milliseconds age_max,
         }
     });
     if (targets.size() > kReachMatrixMax) {
-        return finish_reachability(std::unexpected(
-            Refusal{Refusal::Code::over_limit,
-                    fmt::format("a matrix of {} members is too large", targets.size()),
-                    fmt::format("up to {} it is made; `grapevine members` shows the paths from "
-                                "here in any overlay",
-                                kReachMatrixMax),
-                    "overlay"}));
+        return finish_reachability(
+            refuse(Refusal::Code::over_limit,
+                   fmt::format("a matrix of {} members is too large", targets.size()),
+                   fmt::format("up to {} it is made; `grapevine members` shows the paths from "
+                               "here in any overlay",
+                               kReachMatrixMax),
+                   "overlay"));
     }
     const protocol::ReachQuestion question{age_max, kNobody};
     const Duration patience = overlay_->node().paths().examination_time() + kMatrixPatience;

@@ -130,9 +130,9 @@ void Pump::trace(const control::TraceEvent& wanted, control::Reply<control::Trac
                         protocol::report_trace(publisher, *gathered, node.wall_zero_us()));
             view.event = id;
             if (view.nodes.empty() && view.untraced.empty()) {
-                return reply(std::unexpected(Refusal{
+                return reply(refuse(
                     Refusal::Code::not_found, "no member that answered knows this event",
-                    "events are remembered for the overlay's retention; check the id", "event"}));
+                    "events are remembered for the overlay's retention; check the id", "event"));
             }
             reply(std::move(view));
         });

@@ -175,9 +175,8 @@ void QueryRun::ended(Instant now, const protocol::Membership& membership,
 }
 
 void QueryRun::break_off() {
-    take_(std::unexpected(Refusal{Refusal::Code::unavailable,
-                                  "the overlay ended before all had answered",
-                                  "ask again when it is running", "overlay"}));
+    take_(refuse(Refusal::Code::unavailable, "the overlay ended before all had answered",
+                 "ask again when it is running", "overlay"));
 }
 
 }  // namespace grapevine::daemon
