@@ -6,6 +6,7 @@
 
 #include "api/problem.hpp"
 #include "api/text.hpp"
+#include "base/text.hpp"
 
 namespace grapevine::api {
 namespace {

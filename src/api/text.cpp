@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <fmt/core.h>
 
 #include "api/limits.hpp"
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 
 namespace grapevine::api {
 namespace {
@@ -45,12 +45,6 @@ int hex_digit(char digit) {
     if (digit >= 'a' && digit <= 'f') return digit - 'a' + 10;
     if (digit >= 'A' && digit <= 'F') return digit - 'A' + 10;
     return -1;
-}
-
-std::string_view trim(std::string_view text) {
-    while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-    while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-    return text;
 }
 
 Outcome<void> parse_query(std::string_view text, Target& target) {
@@ -182,19 +176,7 @@ Outcome<Target> parse_target(std::string_view text) {
 
 std::optional<std::uint64_t> parse_whole(std::string_view text) {
     if (text.size() > 1 && text.front() == '0') return std::nullopt;
-    std::uint64_t value = 0;
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, value);
-    if (error != std::errc{} || stop != end) return std::nullopt;
-    return value;
-}
-
-std::string to_lower(std::string_view text) {
-    std::string lower(text);
-    for (char& letter : lower) {
-        if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-    }
-    return lower;
+    return parse_number<std::uint64_t>(text);
 }
 
 std::vector<std::string_view> split_list(std::string_view value) {

@@ -58,9 +58,6 @@ struct Target {
 /// Decimal digits only; no sign, and no leading zero except in "0".
 [[nodiscard]] std::optional<std::uint64_t> parse_whole(std::string_view text);
 
-/// Lower case of ASCII letters.
-[[nodiscard]] std::string to_lower(std::string_view text);
-
 /// The elements of a comma-separated header value (RFC 9110, section 5.6.1), without blanks and
 /// empty elements.
 [[nodiscard]] std::vector<std::string_view> split_list(std::string_view value);

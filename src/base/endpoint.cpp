@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <arpa/inet.h>
-#include <charconv>
 #include <cstring>
 #include <fmt/core.h>
+
+#include "base/text.hpp"
 
 namespace grapevine {
 namespace {
@@ -14,12 +15,6 @@ constexpr std::array<std::uint8_t, 12> kMappedPrefix = {0, 0, 0, 0, 0, 0, 0, 0, 
 std::unexpected<Error> refuse(std::string_view field, std::size_t offset) {
     return std::unexpected(
         Error{Error::Code::malformed, field, static_cast<std::uint32_t>(offset)});
-}
-
-template <typename T>
-bool parse_number(std::string_view text, T& value) {
-    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return failure == std::errc() && end == text.data() + text.size() && !text.empty();
 }
 
 }  // namespace
@@ -65,9 +60,9 @@ Result<Endpoint> Endpoint::parse(std::string_view text) {
     const std::size_t colon = text.rfind(':');
     if (colon == std::string_view::npos) return refuse("endpoint.port", text.size());
     Endpoint endpoint;
-    if (!parse_number(text.substr(colon + 1), endpoint.port)) {
-        return refuse("endpoint.port", colon + 1);
-    }
+    const auto port = parse_number<std::uint16_t>(text.substr(colon + 1));
+    if (!port) return refuse("endpoint.port", colon + 1);
+    endpoint.port = *port;
     std::string_view host = text.substr(0, colon);
     // inet_pton reads only up to the first zero byte.
     if (host.find('\0') != std::string_view::npos) return refuse("endpoint.address", 0);
@@ -75,9 +70,9 @@ Result<Endpoint> Endpoint::parse(std::string_view text) {
         if (!host.ends_with(']')) return refuse("endpoint.address", 0);
         host = host.substr(1, host.size() - 2);
         if (const std::size_t percent = host.find('%'); percent != std::string_view::npos) {
-            if (!parse_number(host.substr(percent + 1), endpoint.scope)) {
-                return refuse("endpoint.scope", percent + 1);
-            }
+            const auto scope = parse_number<std::uint32_t>(host.substr(percent + 1));
+            if (!scope) return refuse("endpoint.scope", percent + 1);
+            endpoint.scope = *scope;
             host = host.substr(0, percent);
         }
         if (::inet_pton(AF_INET6, std::string(host).c_str(), endpoint.ip.data()) != 1) {

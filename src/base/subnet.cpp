@@ -1,7 +1,8 @@
 #include "base/subnet.hpp"
 
-#include <charconv>
 #include <fmt/core.h>
+
+#include "base/text.hpp"
 
 namespace grapevine {
 
@@ -16,11 +17,10 @@ std::optional<Subnet> Subnet::parse(std::string_view text) {
     const std::size_t slash = text.find('/');
     const auto first = parse_address(text.substr(0, slash));
     if (!first || slash == std::string_view::npos) return std::nullopt;
-    const char* const end = text.data() + text.size();
-    std::uint8_t length = 0;
-    const auto read = std::from_chars(text.data() + slash + 1, end, length);
-    const Subnet subnet{*first, length + (first->is_v4() ? kMappedBits : 0U)};
-    if (read.ec != std::errc() || read.ptr != end || subnet.bits > 128) return std::nullopt;
+    const auto length = parse_number<std::uint8_t>(text.substr(slash + 1));
+    if (!length) return std::nullopt;
+    const Subnet subnet{*first, *length + (first->is_v4() ? kMappedBits : 0U)};
+    if (subnet.bits > 128) return std::nullopt;
     return subnet;
 }
 

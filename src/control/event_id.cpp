@@ -1,10 +1,11 @@
 #include "control/event_id.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <fmt/core.h>
 #include <limits>
 #include <optional>
+
+#include "base/text.hpp"
 
 namespace grapevine::control {
 namespace {
@@ -20,10 +21,8 @@ std::string_view take_part(std::string_view& text) {
 /// A whole number without sign and leading zeros, from `min` to `max`.
 std::optional<std::uint64_t> number_of(std::string_view part, std::uint64_t min,
                                        std::uint64_t max) {
-    std::uint64_t value = 0;
-    const char* const last = part.data() + part.size();
-    const auto [end, failure] = std::from_chars(part.data(), last, value);
-    if (failure != std::errc() || end != last || value < min || value > max) return std::nullopt;
+    const auto value = parse_number<std::uint64_t>(part);
+    if (!value || *value < min || *value > max) return std::nullopt;
     if (part.size() > 1 && part.front() == '0') return std::nullopt;
     return value;
 }

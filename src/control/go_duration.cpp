@@ -1,8 +1,9 @@
 #include "control/go_duration.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
+
+#include "base/text.hpp"
 
 namespace grapevine::control {
 
@@ -21,12 +22,10 @@ std::optional<std::uint64_t> parse_go_duration_ms(std::string_view text) {
         text.remove_prefix(digits.size());
         const Unit* const unit =
             std::ranges::find(kUnits, text.substr(0, text.find_first_of(kDigits)), &Unit::name);
-        double number = 0;
-        const auto read = std::from_chars(digits.data(), text.data(), number);
-        if (read.ec != std::errc() || read.ptr != text.data() || unit == std::end(kUnits))
-            return std::nullopt;
+        const auto number = parse_number<double>(digits);
+        if (!number || unit == std::end(kUnits)) return std::nullopt;
         text.remove_prefix(unit->name.size());
-        nanoseconds += std::round(number * unit->nanoseconds);
+        nanoseconds += std::round(*number * unit->nanoseconds);
     } while (!text.empty());
     if (nanoseconds >= 0x1p63) return std::nullopt;
     return static_cast<std::uint64_t>(std::ceil(nanoseconds / 1e6));

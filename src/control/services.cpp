@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 #include "control/services_lookup.hpp"
 
 namespace grapevine::control {
@@ -179,9 +180,8 @@ Outcome<void> name_checks(std::vector<ServiceCheck>& checks) {
 }  // namespace
 
 std::string dns_label(std::string_view text) {
-    std::string label(text.substr(0, kDnsLabelBytes));
+    std::string label = to_lower(text.substr(0, kDnsLabelBytes));
     for (char& letter : label) {
-        if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
         if (!is_letter_or_digit(letter)) letter = '-';
     }
     return label;

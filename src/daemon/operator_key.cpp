@@ -6,6 +6,7 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/reader.hpp"
+#include "base/text.hpp"
 #include "crypto/identity.hpp"
 #include "crypto/key_ring.hpp"
 #include "runtime/os_random.hpp"
@@ -51,9 +52,7 @@ OperatorKey make_operator_key() {
 }
 
 Outcome<OperatorKey> read_operator_key(std::string_view text) {
-    constexpr std::string_view kBlank = " \t\r\n";
-    text.remove_prefix(std::min(text.find_first_not_of(kBlank), text.size()));
-    return key_of(GV_TRY(parse_seed(text.substr(0, text.find_last_not_of(kBlank) + 1))));
+    return key_of(GV_TRY(parse_seed(trim(text, kBlanksAndLineEnds))));
 }
 
 Outcome<crypto::Identity> signer_of(const std::string& secret) {

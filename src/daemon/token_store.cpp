@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/reader.hpp"
+#include "base/text.hpp"
 #include "crypto/hash.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/files/files.hpp"
@@ -80,16 +81,15 @@ api::TokenBook::Environment environment_of(StoreGate& store) {
 /// The token in an existing file; empty if the file is blank.
 Outcome<std::string> read_token_file(const std::string& file) {
     constexpr std::size_t kSecretBytes = 32;
-    constexpr std::string_view kBlanks = " \t\r\n\xEF\xBB\xBF";  // With the byte order mark.
     const auto foreign = refuse(
         Refusal::Code::conflict, fmt::format("{} exists and holds no token", file),
         "the daemon writes this file itself: name another one, or move it away", "http.token_file");
     // What is not a regular file has the largest size here.
     if (std::error_code failure; std::filesystem::file_size(file, failure) > kTextMax)
         return foreign;
-    std::string text(as_text(GV_TRY(runtime::read_file(file, kTextMax))));
-    text.erase(text.find_last_not_of(kBlanks) + 1);
-    text.erase(0, text.find_first_not_of(kBlanks));
+    const Bytes content = GV_TRY(runtime::read_file(file, kTextMax));
+    constexpr std::string_view kBlanksAndByteOrderMark = " \t\r\n\xEF\xBB\xBF";
+    std::string text(trim(as_text(content), kBlanksAndByteOrderMark));
     if (text.empty()) return text;
     if (!text.starts_with("gv_")) return foreign;
     const auto secret = from_base64url(text.substr(3));

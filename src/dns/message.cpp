@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/reader.hpp"
+#include "base/text.hpp"
 #include "control/services_lookup.hpp"
 
 namespace grapevine::dns {
@@ -48,14 +49,6 @@ std::string pointer_to(std::size_t offset) {
     return pointer;
 }
 
-std::string lowered(std::string_view text) {
-    std::string lower(text);
-    for (char& letter : lower) {
-        if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-    }
-    return lower;
-}
-
 Type type_of_address(std::string_view address) {
     return address.size() == 4 ? Type::a : Type::aaaa;
 }
@@ -70,7 +63,7 @@ Result<Name> read_name(Reader& reader) {
         if (length > control::kDnsLabelBytes || bytes > kNameBytes) {
             return reader.refuse<Name>(Error::Code::malformed, "name");
         }
-        name.push_back(lowered(as_text(GV_TRY(reader.bytes(length, "name")))));
+        name.push_back(to_lower(as_text(GV_TRY(reader.bytes(length, "name")))));
     }
 }
 
@@ -129,7 +122,7 @@ std::optional<Name> parse_name(std::string_view text) {
     if (text.ends_with('.')) text.remove_suffix(1);
     if (text.size() + 2 > kNameBytes) return std::nullopt;
     for (Name name;; text.remove_prefix(name.back().size() + 1)) {
-        const std::string& label = name.emplace_back(lowered(text.substr(0, text.find('.'))));
+        const std::string& label = name.emplace_back(to_lower(text.substr(0, text.find('.'))));
         const bool is_legal =
             !label.empty() && label.size() <= control::kDnsLabelBytes &&
             label.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") == std::string::npos;

@@ -3,8 +3,8 @@
 #include <cmath>
 
 #include "base/overloaded.hpp"
+#include "base/text.hpp"
 #include "protocol/node.hpp"
-#include "protocol/parse_number.hpp"
 
 namespace grapevine::protocol {
 

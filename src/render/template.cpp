@@ -5,17 +5,15 @@
 #include <span>
 
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 #include "render/limits.hpp"
 
 namespace grapevine::render {
 namespace {
 
-constexpr std::size_t kNowhere = std::string_view::npos;
+constexpr std::string_view kTagBlanks = " \t\n";
 
-std::string_view trimmed(std::string_view text) {
-    text.remove_prefix(std::min(text.find_first_not_of(" \t\n"), text.size()));
-    return text.substr(0, text.find_last_not_of(" \t\n") + 1);
-}
+constexpr std::size_t kNowhere = std::string_view::npos;
 
 std::unexpected<Refusal> refuse_line(std::size_t line, std::string_view what, std::string cure) {
     return refuse(Refusal::Code::invalid, fmt::format("line {}: {}", line, what), std::move(cure));
@@ -110,7 +108,8 @@ private:
         }
         add_text(begin);
         const std::size_t name = inside + (std::string_view("#^/!={&>").contains(sign) ? 1 : 0);
-        GV_TRY_VOID(add_tag(sign, std::string(trimmed(source_.substr(name, close - name)))));
+        GV_TRY_VOID(
+            add_tag(sign, std::string(trim(source_.substr(name, close - name), kTagBlanks))));
         skip_to(end);
         return {};
     }
@@ -149,13 +148,13 @@ private:
     }
 
     Outcome<void> set_delimiters(std::string_view text) {
-        const std::string_view both = trimmed(text.substr(0, text.size() - 1));
+        const std::string_view both = trim(text.substr(0, text.size() - 1), kTagBlanks);
         const std::size_t blank = both.find(' ');
         if (!text.ends_with('=') || blank == kNowhere) {
             return refuse_line(line_, "two delimiters are needed", "write it like {{=<% %>=}}");
         }
         opening_ = both.substr(0, blank);
-        closing_ = trimmed(both.substr(blank));
+        closing_ = trim(both.substr(blank), kTagBlanks);
         return {};
     }
 

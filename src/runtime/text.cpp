@@ -1,6 +1,5 @@
 #include "runtime/text.hpp"
 
-#include <algorithm>
 #include <fmt/core.h>
 
 namespace grapevine::runtime {
@@ -20,14 +19,6 @@ std::string json_string(std::string_view text) {
         }
     }
     return quoted + '"';
-}
-
-std::string in_lower_case(std::string_view text) {
-    std::string result(text);
-    std::ranges::transform(result, result.begin(), [](char letter) {
-        return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
-    });
-    return result;
 }
 
 }  // namespace grapevine::runtime

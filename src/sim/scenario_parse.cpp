@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <fmt/core.h>
 #include <span>
@@ -10,6 +9,7 @@
 
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 #include "sim/scenario.hpp"
 
 namespace grapevine::sim {
@@ -31,14 +31,13 @@ constexpr std::array<std::string_view, 3> kProfileNames = {"fast", "lan", "wan"}
 std::optional<Duration> parse_duration(std::string_view text) {
     const std::size_t digits = text.find_first_not_of("0123456789.");
     if (digits == 0 || digits == std::string_view::npos) return std::nullopt;
-    double number = 0;
-    const auto end = text.data() + digits;
-    if (std::from_chars(text.data(), end, number).ptr != end) return std::nullopt;
+    const auto number = parse_number<double>(text.substr(0, digits));
+    if (!number) return std::nullopt;
     constexpr std::array<std::pair<std::string_view, double>, 5> kUnits{
         {{"us", 1e3}, {"ms", 1e6}, {"s", 1e9}, {"min", 60e9}, {"h", 3600e9}}};
     for (const auto& [unit, nanoseconds] : kUnits) {
-        if (text.substr(digits) == unit && number * nanoseconds < 1e17) {
-            return Duration(static_cast<std::int64_t>(std::round(number * nanoseconds)));
+        if (text.substr(digits) == unit && *number * nanoseconds < 1e17) {
+            return Duration(static_cast<std::int64_t>(std::round(*number * nanoseconds)));
         }
     }
     return std::nullopt;
@@ -68,21 +67,17 @@ std::optional<Target> parse_target(const toml::node& node) {
     if (text.starts_with("random")) {
         target.kind = Target::Kind::random;
         if (text == "random") return target;
-        const char* first = text.data() + std::string_view("random ").size();
-        const char* last = text.data() + text.size();
-        if (first >= last || std::from_chars(first, last, target.count).ptr != last) {
-            return std::nullopt;
-        }
+        const std::size_t start = std::min(std::string_view("random ").size(), text.size());
+        const auto count = parse_number<decltype(target.count)>(text.substr(start));
+        if (!count) return std::nullopt;
+        target.count = *count;
         return target;
     }
     if (text.ends_with('%')) {
         target.kind = Target::Kind::fraction;
-        double percent = 0;
-        const char* last = text.data() + text.size() - 1;
-        if (std::from_chars(text.data(), last, percent).ptr != last || percent > 100) {
-            return std::nullopt;
-        }
-        target.fraction = percent / 100;
+        const auto percent = parse_number<double>(text.substr(0, text.size() - 1));
+        if (!percent || *percent > 100) return std::nullopt;
+        target.fraction = *percent / 100;
         return target;
     }
     return std::nullopt;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <fmt/core.h>
 #include <memory>
 #include <new>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "sql/exact_sum.hpp"
 #include "sql/sketch_functions.hpp"
 #include "sql/values.hpp"
@@ -54,10 +54,8 @@ void on_record_number(sqlite3_context* context, int, sqlite3_value** values) {
     evaluation.ask(member, number ? Evaluation::Found::yes : Evaluation::Found::no);
     if (!number) return;
     evaluation.use(*row);
-    std::int64_t whole = 0;
-    const char* const last = row->value.data() + row->value.size();
-    const auto [end, failure] = std::from_chars(row->value.data(), last, whole);
-    if (failure == std::errc() && end == last) return sqlite3_result_int64(context, whole);
+    if (const auto whole = parse_number<std::int64_t>(row->value))
+        return sqlite3_result_int64(context, *whole);
     sqlite3_result_double(context, *number);
 }
 

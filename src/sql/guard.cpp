@@ -7,6 +7,7 @@
 
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 #include "sql/limits.hpp"
 #include "sql/rewrite.hpp"
 #include "sql/tables.hpp"
@@ -160,7 +161,7 @@ int Guard::authorize(int action, std::string_view first, std::string_view second
 }
 
 int Guard::read(std::string_view table, std::string_view column) {
-    const std::string name = lower(table);
+    const std::string name = to_lower(table);
     if (const auto known = find_table(name)) {
         tables_.add(*known);
         has_read_records_ = has_read_records_ || *known == Table::records;
@@ -173,7 +174,7 @@ int Guard::read(std::string_view table, std::string_view column) {
 }
 
 int Guard::call(std::string_view function) {
-    const std::string name = lower(function);
+    const std::string name = to_lower(function);
     if (std::ranges::binary_search(kAllowedFunctions, name)) {
         if (name == "label") tables_.add(Table::labels);
         if (name == "record" || name == "record_number") {

@@ -4,6 +4,8 @@
 #include <array>
 #include <cstddef>
 
+#include "base/text.hpp"
+
 namespace grapevine::sql {
 namespace {
 
@@ -151,20 +153,12 @@ std::optional<std::string> literal_of(const Tokens& tokens, const Arguments& arg
 bool ends_table_head(const Tokens& tokens, std::size_t close) {
     const std::size_t first = skip_blanks(tokens, close + 1);
     const std::size_t second = skip_blanks(tokens, first + 1);
-    if (second >= tokens.size() || lower(tokens[first].text) != "as") return false;
-    const std::string next = lower(tokens[second].text);
+    if (second >= tokens.size() || to_lower(tokens[first].text) != "as") return false;
+    const std::string next = to_lower(tokens[second].text);
     return next == "(" || next == "not" || next == "materialized";
 }
 
 }  // namespace
-
-std::string lower(std::string_view text) {
-    std::string result(text);
-    for (char& c : result) {
-        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    }
-    return result;
-}
 
 Outcome<Rewritten> rewrite(std::string_view sql, Typing typing) {
     const Tokens tokens = GV_TRY(tokens_of(sql));
@@ -177,7 +171,7 @@ Outcome<Rewritten> rewrite(std::string_view sql, Typing typing) {
         result.text += token.text;
         if (ends_cast[index]) result.text += kCastClose;
         if (token.kind != Token::Kind::name) continue;
-        const std::string name = lower(token.text);
+        const std::string name = to_lower(token.text);
         if (std::ranges::find(kFunctions, name) == kFunctions.end()) continue;
         const std::size_t open = skip_blanks(tokens, index + 1);
         if (open == tokens.size() || tokens[open].kind != Token::Kind::bracket_open) continue;

@@ -13,9 +13,6 @@ namespace grapevine::sql {
 /// The hidden column of `members` with the member's id: `select *` does not show it.
 inline constexpr std::string_view kMemberColumn = "_member";
 
-/// With A to Z in lower case, as SQLite compares names.
-std::string lower(std::string_view text);
-
 /// A statement as it is passed to SQLite.
 struct Rewritten {
     std::string text;

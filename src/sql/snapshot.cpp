@@ -1,9 +1,10 @@
 #include "sql/snapshot.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <tuple>
+
+#include "base/text.hpp"
 
 namespace grapevine::sql {
 namespace {
@@ -63,15 +64,8 @@ const RecordRow* Snapshot::find_record(std::string_view member, std::string_view
 }
 
 std::optional<double> number_of(std::string_view text) {
-    constexpr std::string_view kBlanks = " \t\r\n";
-    const std::size_t first = text.find_first_not_of(kBlanks);
-    if (first == std::string_view::npos) return std::nullopt;
-    text = text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
-    double number = 0;
-    const char* const last = text.data() + text.size();
-    const auto [end, failure] = std::from_chars(text.data(), last, number);
-    if (failure != std::errc() || end != last || !std::isfinite(number)) return std::nullopt;
-    return number;
+    const auto number = parse_number<double>(trim(text, kBlanksAndLineEnds));
+    return number && std::isfinite(*number) ? number : std::nullopt;
 }
 
 double quantile_of(std::span<double> numbers, double q) {

@@ -6,11 +6,11 @@
 #include <boost/json/serialize.hpp>
 #include <boost/system/error_code.hpp>
 #include <cassert>
-#include <charconv>
 #include <fmt/core.h>
 #include <utility>
 
 #include "base/overloaded.hpp"
+#include "base/text.hpp"
 #include "maelstrom/limits.hpp"
 #include "wire/limits.hpp"
 #include "wire/native/codec.hpp"
@@ -282,10 +282,8 @@ void Adapter::deliver(const protocol::Event& event) {
     std::string text(as_text(*event.payload));
     if (event.topic == kCounterTopic) {
         std::uint64_t& row = rows_[event.stream.publisher];
-        std::uint64_t total = 0;
-        const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), total);
-        if (error != std::errc{} || total > kMaelstromRowMax) return;
-        row = std::max(row, total);
+        const auto total = parse_number<std::uint64_t>(text);
+        if (total && *total <= kMaelstromRowMax) row = std::max(row, *total);
         return;
     }
     boost::system::error_code error;

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "api/text.hpp"
+#include "base/text.hpp"
 
 namespace grapevine::api {
 namespace {

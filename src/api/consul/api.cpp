@@ -10,6 +10,7 @@
 #include "api/consul/call.hpp"
 #include "api/text.hpp"
 #include "base/random.hpp"
+#include "base/text.hpp"
 
 namespace grapevine::api::consul {
 namespace {

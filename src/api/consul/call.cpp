@@ -6,6 +6,7 @@
 
 #include "api/problem.hpp"
 #include "api/text.hpp"
+#include "base/text.hpp"
 #include "control/go_duration.hpp"
 
 namespace grapevine::api::consul {

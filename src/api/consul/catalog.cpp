@@ -7,6 +7,7 @@
 #include "api/consul/call.hpp"
 #include "api/consul/documents.hpp"
 #include "api/text.hpp"
+#include "base/text.hpp"
 
 namespace grapevine::api::consul {
 namespace {

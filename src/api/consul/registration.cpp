@@ -8,6 +8,7 @@
 #include "api/json/json_value.hpp"
 #include "api/text.hpp"
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 #include "control/go_duration.hpp"
 
 namespace grapevine::api::consul {

@@ -11,6 +11,7 @@
 #include "api/problem.hpp"
 #include "api/routes.hpp"
 #include "api/text.hpp"
+#include "base/text.hpp"
 
 namespace grapevine::api {
 namespace {

@@ -1,6 +1,6 @@
-#include <charconv>
 #include <cmath>
 
+#include "base/text.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/deciding.hpp"
 
@@ -12,11 +12,9 @@ namespace {
 /// "0.1" or "10%", in thousandths.
 Attempt<std::uint64_t> permille_of(const std::string& text) {
     const bool is_percent = text.ends_with('%');
-    const char* const end = text.data() + text.size() - (is_percent ? 1 : 0);
-    double share = 0;
-    const auto [last, error] = std::from_chars(text.data(), end, share);
-    const double permille = share * (is_percent ? 10 : 1000);
-    if (error != std::errc{} || last != end || !(permille >= 1 && permille <= 1000)) {
+    const auto share = parse_number<double>(text.substr(0, text.size() - (is_percent ? 1 : 0)));
+    const double permille = share.value_or(0) * (is_percent ? 10 : 1000);
+    if (!(permille >= 1 && permille <= 1000)) {
         return fail(ExitCode::usage, "--canary is not a share", "write it like 0.1 or 10%");
     }
     return static_cast<std::uint64_t>(std::llround(permille));

@@ -1,7 +1,7 @@
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 
+#include "base/text.hpp"
 #include "cli/commands/pages.hpp"
 #include "cli/daemon_command.hpp"
 
@@ -25,15 +25,9 @@ json::value parameter_of(const std::string& text) {
     const std::string_view digits = std::string_view(text).substr(text.starts_with('-') ? 1 : 0);
     const std::size_t digit_count = std::min(digits.find_first_not_of("0123456789"), digits.size());
     if (digits.starts_with('0') && digit_count > 1) return json::value(text);
-    const char* const last = text.data() + text.size();
-    const auto is_read = [&](auto& number) {
-        const auto [end, error] = std::from_chars(text.data(), last, number);
-        return error == std::errc() && end == last;
-    };
-    std::int64_t whole = 0;
-    if (is_read(whole)) return whole;
-    double number = 0;
-    if (digit_count < digits.size() && is_read(number) && std::isfinite(number)) return number;
+    if (const auto whole = parse_number<std::int64_t>(text)) return *whole;
+    const auto number = parse_number<double>(text);
+    if (digit_count < digits.size() && number && std::isfinite(*number)) return *number;
     return json::value(text);
 }
 

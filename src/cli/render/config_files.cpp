@@ -1,6 +1,5 @@
 #include "cli/render/config_files.hpp"
 
-#include <charconv>
 #include <fmt/core.h>
 #include <list>
 #include <set>
@@ -8,6 +7,7 @@
 
 #include "base/nearest.hpp"
 #include "base/query_names.hpp"
+#include "base/text.hpp"
 #include "cli/render/settings.hpp"
 #include "client/topic_pattern.hpp"
 #include "control/services.hpp"
@@ -122,9 +122,8 @@ render::GroupSpec read_group(Settings& from) {
 
 void read_rights(Settings& from, render::TemplateSpec& spec) {
     if (const std::string mode = from.text("mode"); from.has("mode")) {
-        const char* const end = mode.data() + mode.size();
-        const auto read = std::from_chars(mode.data(), end, spec.mode.emplace(), 8);
-        if (read.ec != std::errc() || read.ptr != end || *spec.mode > 0777) {
+        spec.mode = parse_number<std::uint32_t>(mode, 8);
+        if (!spec.mode || *spec.mode > 0777) {
             from.refuse("mode", "is not a mode", "write it like \"0640\"");
         }
     }

@@ -4,11 +4,11 @@
 #include <map>
 #include <utility>
 
+#include "base/text.hpp"
 #include "control/limits.hpp"
 #include "runtime/http/http_client.hpp"
 #include "runtime/http/probe.hpp"
 #include "runtime/process/program_run.hpp"
-#include "runtime/text.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -73,7 +73,7 @@ void probe(runtime::Loop& loop, const control::ServiceCheck& check, const Endpoi
     runtime::HttpProbe wanted{url_of(check, host_and_port), to};
     wanted.method = check.method;
     for (const auto& [name, value] : check.headers) {
-        wanted.headers.push_back({runtime::in_lower_case(name), value});
+        wanted.headers.push_back({to_lower(name), value});
     }
     wanted.timeout = timeout_of(check);
     wanted.is_insecure = check.is_certificate_ignored;

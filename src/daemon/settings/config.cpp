@@ -9,6 +9,7 @@
 #include "api/limits.hpp"
 #include "base/endpoint.hpp"
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 #include "daemon/settings/config_file.hpp"
 #include "daemon/settings/config_keys.hpp"
 #include "daemon/settings/config_listeners.hpp"

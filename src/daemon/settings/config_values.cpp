@@ -9,6 +9,7 @@
 
 #include "base/error.hpp"
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 #include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 
@@ -64,12 +65,6 @@ std::string format_quantity(std::uint64_t value, std::span<const Unit> units) {
     return fmt::format("{}", value);
 }
 
-std::string_view trimmed(std::string_view text) {
-    const std::size_t first = text.find_first_not_of(" \t");
-    if (first == std::string_view::npos) return {};
-    return text.substr(first, text.find_last_not_of(" \t") - first + 1);
-}
-
 /// "rack=r1": split at the first '='.
 Outcome<std::pair<std::string, std::string>> parse_label(std::string_view text) {
     const std::size_t equals = text.find('=');
@@ -77,8 +72,8 @@ Outcome<std::pair<std::string, std::string>> parse_label(std::string_view text) 
         return refuse(Refusal::Code::invalid, fmt::format("'{}' is not a label", printable(text)),
                       "write KEY=VALUE, such as rack=r1");
     }
-    return std::pair(std::string(trimmed(text.substr(0, equals))),
-                     std::string(trimmed(text.substr(equals + 1))));
+    return std::pair(std::string(trim(text.substr(0, equals))),
+                     std::string(trim(text.substr(equals + 1))));
 }
 
 }  // namespace
@@ -127,10 +122,10 @@ std::size_t index_of(std::span<const std::string_view> choices, std::string_view
 
 std::vector<std::string> split_list(std::string_view text) {
     std::vector<std::string> parts;
-    if (trimmed(text).empty()) return parts;
+    if (trim(text).empty()) return parts;
     for (std::size_t start = 0;;) {
         const std::size_t comma = text.find(',', start);
-        parts.emplace_back(trimmed(text.substr(start, comma - start)));
+        parts.emplace_back(trim(text.substr(start, comma - start)));
         if (comma == std::string_view::npos) return parts;
         start = comma + 1;
     }

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/error.hpp"
-#include "protocol/parse_number.hpp"
+#include "base/text.hpp"
 
 namespace grapevine::overlay {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "protocol/parse_number.hpp"
+#include "base/text.hpp"
 #include "protocol/records/records.hpp"
 #include "protocol/records/reserved_keys.hpp"
 

@@ -12,6 +12,7 @@
 #include <fmt/core.h>
 #include <optional>
 
+#include "base/text.hpp"
 #include "runtime/http/http_fields.hpp"
 #include "runtime/http/http_local.hpp"
 #include "runtime/http/transport.hpp"
@@ -19,7 +20,6 @@
 #include "runtime/net/socket_address.hpp"
 #include "runtime/net/tcp.hpp"
 #include "runtime/system_refusal.hpp"
-#include "runtime/text.hpp"
 
 namespace grapevine::runtime {
 namespace asio = boost::asio;
@@ -340,7 +340,7 @@ Outcome<HttpUrl> HttpUrl::parse(std::string_view url) {
     if (!colon_and_port.empty() && !colon_and_port.starts_with(':')) return not_a_url();
     parsed.port = parsed.is_https ? 443 : 80;
     if (colon_and_port.size() > 1) {
-        const auto port = parse_whole<std::uint16_t>(colon_and_port.substr(1));
+        const auto port = parse_number<std::uint16_t>(colon_and_port.substr(1));
         if (!port) return not_a_url();
         parsed.port = *port;
     }

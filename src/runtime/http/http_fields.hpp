@@ -2,8 +2,8 @@
 
 #include <boost/beast/http/fields.hpp>
 
+#include "base/text.hpp"
 #include "runtime/http/http_types.hpp"
-#include "runtime/text.hpp"
 
 namespace grapevine::runtime {
 
@@ -11,7 +11,7 @@ namespace grapevine::runtime {
 inline HttpHeaders headers_of(const boost::beast::http::fields& fields) {
     HttpHeaders headers;
     for (const auto& field : fields) {
-        headers.push_back({in_lower_case(field.name_string()), std::string(field.value())});
+        headers.push_back({to_lower(field.name_string()), std::string(field.value())});
     }
     return headers;
 }

@@ -10,10 +10,10 @@
 #include <unistd.h>
 #include <vector>
 
+#include "base/text.hpp"
 #include "runtime/files/file_descriptor.hpp"
 #include "runtime/net/tcp.hpp"
 #include "runtime/system_refusal.hpp"
-#include "runtime/text.hpp"
 
 namespace grapevine::runtime {
 namespace fs = std::filesystem;
@@ -74,7 +74,7 @@ Outcome<void> check_free(const fs::path& path, const stream_protocol::endpoint& 
 }
 
 Outcome<gid_t> group_id(const std::string& name) {
-    if (const auto number = parse_whole<gid_t>(name)) return *number;
+    if (const auto number = parse_number<gid_t>(name)) return *number;
     std::vector<char> room(64 * 1024);  // Groups may have thousands of members.
     ::group entry{};
     ::group* found = nullptr;

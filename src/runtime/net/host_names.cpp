@@ -4,8 +4,8 @@
 #include <sstream>
 
 #include "base/endpoint.hpp"
+#include "base/text.hpp"
 #include "runtime/files/files.hpp"
-#include "runtime/text.hpp"
 
 namespace grapevine::runtime {
 namespace {
@@ -27,7 +27,7 @@ std::vector<std::string> loopback_names(const std::string& host_name) {
 }
 
 std::vector<std::string> loopback_names(const std::string& host_name, std::string_view hosts_file) {
-    const std::string own = in_lower_case(host_name);
+    const std::string own = to_lower(host_name);
     std::vector<std::string> names;
     if (!own.empty()) names.push_back(own);
     std::istringstream lines{std::string(hosts_file)};
@@ -36,7 +36,7 @@ std::vector<std::string> loopback_names(const std::string& host_name, std::strin
         std::string address;
         if (!(words >> address) || !is_loopback_address(address)) continue;
         std::vector<std::string> aliases;
-        for (std::string word; words >> word;) aliases.push_back(in_lower_case(word));
+        for (std::string word; words >> word;) aliases.push_back(to_lower(word));
         const bool is_ours = std::ranges::any_of(aliases, [&own](const std::string& name) {
             return name == own || name == "localhost";
         });

@@ -7,10 +7,10 @@
 #include <mutex>
 #include <netdb.h>
 
+#include "base/text.hpp"
 #include "runtime/limits.hpp"
 #include "runtime/net/socket_address.hpp"
 #include "runtime/system_refusal.hpp"
-#include "runtime/text.hpp"
 #include "runtime/threads.hpp"
 
 namespace grapevine::runtime {
@@ -69,7 +69,7 @@ Outcome<std::vector<Endpoint>> resolve_now(std::string_view host_and_port) {
     const std::string_view host = host_and_port.substr(0, colon);
     const std::string_view digits =
         colon == std::string_view::npos ? std::string_view() : host_and_port.substr(colon + 1);
-    const auto port = parse_whole<std::uint16_t>(digits);
+    const auto port = parse_number<std::uint16_t>(digits);
     if (port && host.starts_with('[') && host.ends_with(']') && host.contains('%')) {
         // getaddrinfo knows the names of interfaces in "fe80::1%eth0".
         return look_up(std::string(host.substr(1, host.size() - 2)), *port);

@@ -9,15 +9,15 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/text.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/text.hpp"
 
 namespace grapevine::runtime {
 namespace {
 
 std::optional<long long> number_in_environment(const char* name) {
     const char* text = std::getenv(name);
-    return parse_whole<long long>(text == nullptr ? "" : text);
+    return parse_number<long long>(text == nullptr ? "" : text);
 }
 
 std::optional<Duration> watchdog_in_environment() {

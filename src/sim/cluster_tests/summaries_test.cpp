@@ -3,10 +3,10 @@
 #include "overlay/admin/summaries.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "base/text.hpp"
 #include "overlay/limits.hpp"
 #include "protocol/limits.hpp"
 #include "sim/testing.hpp"
@@ -29,10 +29,7 @@ const crypto::Identity& chief() {
 std::int64_t number_of(const ZoneAttributes& attributes, const std::string& key) {
     const auto found = attributes.find(key);
     if (found == attributes.end()) return 0;
-    std::int64_t number = 0;
-    const std::string& text = found->second;
-    std::from_chars(text.data(), text.data() + text.size(), number);
-    return number;
+    return parse_number<std::int64_t>(found->second).value_or(0);
 }
 
 /// Instead of SQL: a statement is a key, whose numbers are added up.

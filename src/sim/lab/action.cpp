@@ -1,12 +1,12 @@
 #include "sim/lab/action.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <fmt/core.h>
 #include <optional>
 
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 
 namespace grapevine::sim::lab {
 namespace {
@@ -15,12 +15,8 @@ using Do = Action::Do;
 
 Outcome<std::int64_t> parse_whole(std::string_view text, std::int64_t maximum,
                                   std::string_view what) {
-    std::int64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error == std::errc() && end == text.data() + text.size() && value >= 0 &&
-        value <= maximum) {
-        return value;
-    }
+    const auto value = parse_number<std::int64_t>(text);
+    if (value && *value >= 0 && *value <= maximum) return *value;
     return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not {}", text.substr(0, 40), what),
                   fmt::format("give a whole number from 0 to {}", maximum), "action");
 }

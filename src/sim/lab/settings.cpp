@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cassert>
-#include <charconv>
 #include <cmath>
 #include <fmt/core.h>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "base/bytes.hpp"
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
+#include "base/text.hpp"
 #include "sim/limits.hpp"
 
 namespace grapevine::sim::lab {
@@ -72,11 +72,9 @@ Outcome<Kind> kind_of(const Pairs& pairs) {
                          fmt::format("there is no experiment \"{}\"", name.substr(0, 40)))));
 }
 
-Outcome<double> parse_number(const Setting& setting, std::string_view text) {
-    double value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    const bool is_number =
-        error == std::errc() && end == text.data() + text.size() && std::isfinite(value);
+Outcome<double> parse_value_of(const Setting& setting, std::string_view text) {
+    const double value = parse_number<double>(text).value_or(NAN);
+    const bool is_number = std::isfinite(value);
     const bool is_whole = setting.type != Type::integer || value == std::floor(value);
     if (is_number && is_whole && value >= setting.minimum && value <= setting.maximum) {
         return value + 0.0;  // Never a negative zero, because equal settings have equal texts.
@@ -91,7 +89,7 @@ Outcome<double> parse_number(const Setting& setting, std::string_view text) {
 
 Outcome<double> parse_value(const Setting& setting, std::string_view text) {
     if (setting.type == Type::integer || setting.type == Type::number) {
-        return parse_number(setting, text);
+        return parse_value_of(setting, text);
     }
     if (setting.type == Type::boolean) {
         if (text == "true") return 1;
