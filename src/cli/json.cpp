@@ -1,12 +1,9 @@
 #include "cli/json.hpp"
 
 #include <boost/json/object.hpp>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <fmt/core.h>
 #include <utility>
-
-#include "base/bytes.hpp"
 
 namespace grapevine::cli {
 
@@ -15,13 +12,6 @@ namespace {
 /// As people write numbers: 40, where the library writes 4E1.
 std::string leaf(const json::value& value) {
     return value.is_double() ? fmt::format("{}", value.get_double()) : json::serialize(value);
-}
-
-std::int64_t to_number(const json::value& value) {
-    if (value.is_int64()) return value.get_int64();
-    if (value.is_uint64()) return static_cast<std::int64_t>(value.get_uint64());
-    if (value.is_double()) return static_cast<std::int64_t>(value.get_double());
-    return 0;
 }
 
 /// `line`: a line feed and the indentation of `value`.
@@ -67,43 +57,8 @@ std::string text_of(const json::value& value) {
     return list;
 }
 
-const json::value& value_at(const json::value& object, std::string_view key) {
-    static const json::value kNothing;
-    if (!object.is_object()) return kNothing;
-    const json::value* found =
-        object.get_object().if_contains(json::string_view(key.data(), key.size()));
-    return found == nullptr ? kNothing : *found;
-}
-
 std::string text_at(const json::value& object, std::string_view key) {
     return text_of(value_at(object, key));
-}
-
-std::string bytes_at(const json::value& object, std::string_view key) {
-    const std::string encoded = text_at(object, fmt::format("{}_base64", key));
-    if (encoded.empty()) return text_at(object, key);
-    const auto bytes = from_base64(encoded);
-    return bytes ? std::string(as_text(*bytes)) : std::string();
-}
-
-std::int64_t number_at(const json::value& object, std::string_view key) {
-    return to_number(value_at(object, key));
-}
-
-double real_at(const json::value& object, std::string_view key) {
-    const json::value& value = value_at(object, key);
-    return value.is_double() ? value.get_double() : static_cast<double>(number_at(object, key));
-}
-
-bool truth_at(const json::value& object, std::string_view key) {
-    const json::value& value = value_at(object, key);
-    return value.is_bool() && value.get_bool();
-}
-
-const json::array& items_at(const json::value& object, std::string_view key) {
-    static const json::array kNone;
-    const json::value& value = value_at(object, key);
-    return value.is_array() ? value.get_array() : kNone;
 }
 
 std::string name_of(const json::value& member) {
@@ -116,12 +71,6 @@ std::string names_of(const json::array& members) {
     for (const json::value& member : members)
         names += (names.empty() ? "" : ", ") + name_of(member);
     return names;
-}
-
-json::value parsed(std::string_view text) {
-    boost::system::error_code error;
-    json::value value = json::parse(json::string_view(text.data(), text.size()), error);
-    return error ? json::value(nullptr) : value;
 }
 
 std::string pretty(const json::value& value) {
@@ -139,7 +88,7 @@ std::string show_name(const json::value& member, const Paint& /*paint*/) {
 }
 
 std::string show_age(const json::value& cell, const Paint& /*paint*/) {
-    return cell.is_null() ? std::string() : format_age(to_number(cell));
+    return cell.is_null() ? std::string() : format_age(integer_of(cell));
 }
 
 std::string show_status(const json::value& cell, const Paint& paint) {

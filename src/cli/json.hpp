@@ -9,10 +9,11 @@
 #include <string_view>
 #include <vector>
 
+#include "base/json.hpp"
 #include "cli/views/text.hpp"
 
-// Reading the daemon's answers without trusting their shape: what is missing, or has another type,
-// is empty or zero. An older or newer daemon must not crash the tool.
+// Shows the daemon's answers to people. They are read by base/json.hpp, so that an older or newer
+// daemon cannot crash the tool.
 namespace grapevine::cli {
 
 namespace json = boost::json;
@@ -20,23 +21,13 @@ namespace json = boost::json;
 /// A text as it is; everything else as people write it: "3", "true", "a, b", "rack=r1 dc=fra".
 std::string text_of(const json::value& value);
 
-/// Null if there is none.
-const json::value& value_at(const json::value& object, std::string_view key);
+/// The same for a field.
 std::string text_at(const json::value& object, std::string_view key);
-/// A text, or the bytes that the API gives as "KEY_base64" because they are not UTF-8.
-std::string bytes_at(const json::value& object, std::string_view key);
-std::int64_t number_at(const json::value& object, std::string_view key);
-double real_at(const json::value& object, std::string_view key);
-bool truth_at(const json::value& object, std::string_view key);
-const json::array& items_at(const json::value& object, std::string_view key);
 
 /// The name of a member, or its id if it has no name. Safe to print.
 std::string name_of(const json::value& member);
 /// "web-1, web-2"
 std::string names_of(const json::array& members);
-
-/// Null if it is not JSON.
-json::value parsed(std::string_view text);
 
 /// For people: indented by two blanks, with a line feed at the end.
 std::string pretty(const json::value& value);

@@ -64,7 +64,7 @@ LocalDaemon find_local_daemon(const Console& console, const std::filesystem::pat
         const auto content =
             runtime::read_file(std::filesystem::path(folder) / "run.json", kRunJsonBytesMax);
         if (!content) continue;
-        const json::value run = parsed(as_text(*content));
+        const json::value run = json_or_null(as_text(*content));
         found.url = url_of_bind(text_at(run, "http"), truth_at(run, "tls"));
         socket = text_at(run, "socket");
         if (folder != own_folder) found.token_file = daemon::default_token_file(folder);

@@ -49,7 +49,7 @@ ExitCode code_of(unsigned status) {
 
 /// Why the daemon ended a stream of events; nothing if it only stops, and may return.
 std::optional<Failure> reason_of_end(const ServerEvent& ended) {
-    const std::string reason = text_at(parsed(ended.data), "reason");
+    const std::string reason = text_at(json_or_null(ended.data), "reason");
     if (reason == "shutting_down") return std::nullopt;
     if (reason == "overlay_removed") {
         return Failure{ExitCode::not_found, "the overlay was removed", {}};
@@ -74,7 +74,7 @@ void add_query(std::string& path, std::string_view key, std::string_view value) 
 Failure failure_of(unsigned status, std::string_view body, std::string_view token_hint) {
     Failure failure;
     failure.code = code_of(status);
-    const json::value document = parsed(body);
+    const json::value document = json_or_null(body);
     failure.message = text_at(document, "detail");
     failure.cure = text_at(document, "cure");
     if (failure.message.empty()) failure.message = text_at(document, "title");

@@ -32,7 +32,7 @@ public:
                                   static_cast<std::size_t>(in.gcount()) - (in.eof() ? 0 : 1));
             if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
             if (line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
-            GV_TRY_VOID(take(parsed(line)));
+            GV_TRY_VOID(take(json_or_null(line)));
         }
         if (in.bad()) return refuse("cannot be read", "check the file and its disk");
         if (!in.eof())

@@ -10,16 +10,16 @@ namespace {
 
 std::string changed_subject(const Change& change) {
     const json::value& row = change.after.is_null() ? change.before : change.after;
-    if (change.kind == Kind::keys) return fmt::format("the key {}", text_in(row, "key"));
-    if (change.kind == Kind::members) return text_in(row, "name");
-    return fmt::format("{} on {}", text_in(row, "name"), text_in(row, "host"));
+    if (change.kind == Kind::keys) return fmt::format("the key {}", string_at(row, "key"));
+    if (change.kind == Kind::members) return string_at(row, "name");
+    return fmt::format("{} on {}", string_at(row, "name"), string_at(row, "host"));
 }
 
 }  // namespace
 
 void Causes::note(const Change& change) {
     // A number is assigned because a member has joined, so the member is the cause.
-    if (text_in(change.after, "key").starts_with("render/numbers/")) return;
+    if (string_at(change.after, "key").starts_with("render/numbers/")) return;
     const std::string subject = changed_subject(change);
     if (by_subject_.size() == kCausesMax && !by_subject_.contains(subject)) {
         ++unnamed_;
@@ -29,9 +29,9 @@ void Causes::note(const Change& change) {
     is_taken = false;
     if (!change.record_key.empty()) {
         what = fmt::format("changed {}", change.record_key);
-    } else if (field(change.before, "status") != field(change.after, "status")) {
+    } else if (value_at(change.before, "status") != value_at(change.after, "status")) {
         what = fmt::format("is {}",
-                           change.after.is_null() ? "removed" : text_in(change.after, "status"));
+                           change.after.is_null() ? "removed" : string_at(change.after, "status"));
     }
 }
 

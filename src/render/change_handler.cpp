@@ -20,8 +20,9 @@ json::array differences(const Selections& reads, const json::value& before,
                 json::object{{"list", read.name}, {"kind", kind}, {"old", old}, {"new", present}});
         };
         std::map<std::string, json::value> left;
-        for (const json::value& row : list_in(before, read.name)) left[id_of(read.kind, row)] = row;
-        for (const json::value& row : list_in(after, read.name)) {
+        for (const json::value& row : items_at(before, read.name))
+            left[id_of(read.kind, row)] = row;
+        for (const json::value& row : items_at(after, read.name)) {
             const std::string id = id_of(read.kind, row);
             const json::value& old = left[id];
             if (old != row) add(old.is_null() ? "added" : "changed", old, row);
@@ -49,7 +50,7 @@ class ChangeHandler final : public Handler {
 public:
     ChangeHandler(Context& context, const HandlerSpec& spec, Feed& feed, const json::value& saved)
         : Handler(context, spec, feed),
-          handled_(field(field(saved, saved_name()), "lists")),
+          handled_(value_at(value_at(saved, saved_name()), "lists")),
           is_start_owed_(spec.is_run_at_start || GV_NAIVE(handle_at_start)) {
         // Serf reports all members as joined at first.
         if (spec.is_serf && handled_.is_null()) handled_.emplace_object();

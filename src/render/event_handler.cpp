@@ -11,26 +11,26 @@ namespace grapevine::render {
 namespace {
 
 std::string publisher_of(const Item& item) {
-    return fmt::format("{}-{}-{}", text_in(item.data, "publisher"), number_in(item.data, "epoch"),
-                       number_in(item.data, "channel"));
+    return fmt::format("{}-{}-{}", string_at(item.data, "publisher"), number_at(item.data, "epoch"),
+                       number_at(item.data, "channel"));
 }
 
 std::int64_t sequence_of(const Item& item) {
-    return number_in(item.data, item.kind == "gap" ? "last" : "sequence");
+    return number_at(item.data, item.kind == "gap" ? "last" : "sequence");
 }
 
 bool is_behind(const Item& item, const json::value& positions) {
-    return item.kind != "missed" && sequence_of(item) <= number_in(positions, publisher_of(item));
+    return item.kind != "missed" && sequence_of(item) <= number_at(positions, publisher_of(item));
 }
 
 class EventHandler final : public Handler {
 public:
     EventHandler(Context& context, const HandlerSpec& spec, Feed& feed, const json::value& saved)
         : Handler(context, spec, feed) {
-        const json::value& state = field(saved, saved_name());
-        cursor_ = read_cursor_ = text_in(state, "cursor");
-        first_start_ms_ = number_in(state, "first_start_ms");
-        positions_ = table_in(state, "positions");
+        const json::value& state = value_at(saved, saved_name());
+        cursor_ = read_cursor_ = string_at(state, "cursor");
+        first_start_ms_ = number_at(state, "first_start_ms");
+        positions_ = table_at(state, "positions");
     }
 
 private:
@@ -69,9 +69,9 @@ private:
         if (std::exchange(is_opening_, false) || item.kind == "ended") return;
         read_cursor_ = item.cursor;
         // Only a restarted daemon delivers events that are older than this handler.
-        if (field(item.data, "reason") == "unknown_position") has_daemon_restarted_ = true;
+        if (value_at(item.data, "reason") == "unknown_position") has_daemon_restarted_ = true;
         const bool is_before_us = has_daemon_restarted_ && item.kind == "event" &&
-                                  number_in(item.data, "published_at_ms") < first_start_ms_;
+                                  number_at(item.data, "published_at_ms") < first_start_ms_;
         if (!item.kind.empty() && !is_before_us && !is_behind(item, positions_)) {
             waiting_.push_back({std::move(item), context_.moment.now});
             pace_.note_change(context_.moment.now);
@@ -84,7 +84,7 @@ private:
 
     void look() override {
         if (has_failed_ || waiting_.empty()) return;
-        const json::value done = from_json(done_anywhere());
+        const json::value done = json_or_null(done_anywhere());
         batch_ = 0;
         for (const Waiting& each : waiting_) {
             if (!is_behind(each.item, done)) break;

@@ -67,53 +67,53 @@ void Feed::begin_reading() {
 void Feed::take_members(const json::array& members) {
     for (const json::value& member : members) {
         context_.view.put_member(member);
-        if (field(member, "is_self") == true) {
-            const std::chrono::milliseconds age(number_in(member, "status_age_ms"));
+        if (value_at(member, "is_self") == true) {
+            const std::chrono::milliseconds age(number_at(member, "status_age_ms"));
             young_until_ = std::max(young_until_, context_.moment.now + kDaemonYoung - age);
             is_confirmed_ = young_until_ <= context_.moment.now;
         }
         if (!wants_records_) continue;
-        unread_.push_back({"GET", fmt::format("/members/{}", text_in(member, "id")), "record"});
+        unread_.push_back({"GET", fmt::format("/members/{}", string_at(member, "id")), "record"});
     }
 }
 
 Outcome<void> Feed::take(const Request& request, const json::value& answer) {
     View& view = context_.view;
     if (request.path.empty()) {
-        overlay_ = text_in(answer, "name");
-        expects_others_ |= !list_in(answer, "seeds").empty();
-        if (field(answer, "state") == "running") return {};
+        overlay_ = string_at(answer, "name");
+        expects_others_ |= !items_at(answer, "seeds").empty();
+        if (value_at(answer, "state") == "running") return {};
         return refuse(Refusal::Code::invalid,
-                      fmt::format("the state of the overlay is '{}'", text_in(answer, "state")),
+                      fmt::format("the state of the overlay is '{}'", string_at(answer, "state")),
                       "see 'grapevine info'");
     }
     if (request.path == "/v1/info") {
-        for (const json::value& condition : list_in(answer, "conditions")) {
-            if (field(condition, "name") != "members_missing") continue;
-            if (text_in(condition, "subject") != overlay_) continue;
-            return refuse(Refusal::Code::invalid, text_in(condition, "text"),
-                          text_in(condition, "cure"));
+        for (const json::value& condition : items_at(answer, "conditions")) {
+            if (value_at(condition, "name") != "members_missing") continue;
+            if (string_at(condition, "subject") != overlay_) continue;
+            return refuse(Refusal::Code::invalid, string_at(condition, "text"),
+                          string_at(condition, "cure"));
         }
     } else if (request.path == "/members") {
-        take_members(list_in(answer, "members"));
+        take_members(items_at(answer, "members"));
     } else if (request.path == "/services" && request.name.empty()) {
         const std::uint64_t hash = hash_of(to_json(answer));
         const bool is_same = std::exchange(services_hash_, hash) == hash;
         is_confirmed_ |= std::exchange(is_second_reading_, false) && is_same;
-        for (const json::value& service : list_in(answer, "services")) {
-            const std::string name = text_in(service, "name");
+        for (const json::value& service : items_at(answer, "services")) {
+            const std::string name = string_at(service, "name");
             if (!services_.contains(name) && !services_.contains("*")) continue;
             unread_.push_back({"GET", "/services", name});
         }
     } else if (request.path == "/services") {
-        for (const auto& instance : list_in(answer, "instances")) view.put_instance(instance);
-        for (const auto& instance : list_in(answer, "missing")) view.put_instance(instance);
+        for (const auto& instance : items_at(answer, "instances")) view.put_instance(instance);
+        for (const auto& instance : items_at(answer, "missing")) view.put_instance(instance);
     } else if (request.path == "/state") {
-        for (const json::value& entry : list_in(answer, "entries")) view.put_key(entry);
-        const std::string next = text_in(answer, "next");
+        for (const json::value& entry : items_at(answer, "entries")) view.put_key(entry);
+        const std::string next = string_at(answer, "next");
         if (!next.empty()) unread_.push_back(page_of_keys(request.query.front().second, next));
     } else {
-        view.put_record(text_in(answer, "member"), list_in(answer, "items"));
+        view.put_record(string_at(answer, "member"), items_at(answer, "items"));
     }
     return {};
 }
@@ -125,7 +125,7 @@ Outcome<void> Feed::read() {
         reading_.reset();
         const Request& request = unread_.front();
         if (*result) {
-            GV_TRY_VOID(take(request, from_json(**result)));
+            GV_TRY_VOID(take(request, json_or_null(**result)));
         } else {
             const bool has_no_record = request.path.starts_with("/members/") &&
                                        result->error().code == Refusal::Code::not_found;
@@ -154,7 +154,7 @@ Outcome<void> Feed::follow() {
             return {};
         }
         if (item->kind == "state") {
-            const std::string key = text_in(item->data, "key");
+            const std::string key = string_at(item->data, "key");
             const auto is_prefix = [&](const std::string& each) { return key.starts_with(each); };
             if (std::ranges::none_of(prefixes_, is_prefix)) continue;
         }
@@ -187,7 +187,7 @@ bool Feed::misses_others() const {
     if (context_.view.count(Kind::members) > 1) return false;
     // Services are on the daemon's disk, members are not.
     for (const json::value* instance : context_.view.rows(Kind::service)) {
-        if (field(*instance, "is_self") != true) return true;
+        if (value_at(*instance, "is_self") != true) return true;
     }
     return expects_others_;
 }

@@ -30,8 +30,8 @@ Group::Group(Context& context, const GroupSpec& spec, Feed& feed, const json::va
       spec_(spec),
       reads_(all_reads(spec)),
       pace_(spec.timing, context.options.show ? Selections() : reads_),
-      installer_(context, spec, field(saved, std::string(kJournalPrefix) + spec.name)),
-      slots_(table_in(saved, fmt::format("slots.{}", spec.name))) {
+      installer_(context, spec, value_at(saved, std::string(kJournalPrefix) + spec.name)),
+      slots_(table_at(saved, fmt::format("slots.{}", spec.name))) {
     feed.want(reads_);
     if (context.options.show) return;
     if (const auto restored = installer_.restore(); !restored) {
@@ -61,7 +61,7 @@ void Group::note_view() {
 
 void Group::note(const Change& change) {
     const bool is_self = change.kind == Kind::members && change.record_key.empty() &&
-                         field(change.after, "is_self") == true;
+                         value_at(change.after, "is_self") == true;
     if (!is_self && !concerns(change, reads_)) return;
     pace_.note_change(context_.moment.now);
     causes_.note(change);
@@ -69,7 +69,7 @@ void Group::note(const Change& change) {
 
 Outcome<Replacement> Group::plan_file(const TemplateSpec& spec) {
     const Target& target = spec.target;
-    json::object slots = table_in(slots_, target.path);
+    json::object slots = table_at(slots_, target.path);
     auto lists = lists_of(context_, spec.reads, slots);
     is_held_ = !lists && lists.error().code == Refusal::Code::conflict;
     json::object model = GV_TRY(std::move(lists));

@@ -139,12 +139,12 @@ void Handler::keep_stream(const Request& request) {
 bool Handler::is_ours(Instant since) {
     if (!spec_.is_on_one_host) return true;
     const View& view = context_.view;
-    const std::string running = text_in(view.find(Kind::keys, key("running")), "value");
+    const std::string running = string_at(view.find(Kind::keys, key("running")), "value");
     if (running != view.self_id() && view.is_alive(running)) return false;
     const std::string prefix = key("hosts/");
     const std::uint64_t own_score = hash_of(prefix + view.self_id());
     for (const json::value* row : view.rows(Kind::keys, prefix)) {
-        const std::string entry = text_in(*row, "key");
+        const std::string entry = string_at(*row, "key");
         if (hash_of(entry) > own_score && view.is_alive(entry.substr(prefix.size()))) {
             since += kNextHostDelay;
         }
@@ -155,7 +155,7 @@ bool Handler::is_ours(Instant since) {
 
 std::string Handler::done_anywhere() const {
     if (!spec_.is_on_one_host) return {};
-    return text_in(context_.view.find(Kind::keys, key("done")), "value");
+    return string_at(context_.view.find(Kind::keys, key("done")), "value");
 }
 
 void Handler::announce_done(const std::string& done) {

@@ -63,11 +63,11 @@ Outcome<void> Installer::move_into_place(const Target& target, const std::string
 
 Outcome<void> Installer::restore_file(const json::value& entry) {
     System& system = context_.system;
-    const Target target{text_in(entry, "path"), text_in(entry, "block"),
-                        field(entry, "in_place") == true};
-    if (field(entry, "mode").is_null()) return system.remove(target.path);
-    const auto number = [&](auto key) { return static_cast<std::uint32_t>(number_in(entry, key)); };
-    File old{bytes_in(entry, "content"), number("mode"), number("user"), number("group")};
+    const Target target{string_at(entry, "path"), string_at(entry, "block"),
+                        value_at(entry, "in_place") == true};
+    if (value_at(entry, "mode").is_null()) return system.remove(target.path);
+    const auto number = [&](auto key) { return static_cast<std::uint32_t>(number_at(entry, key)); };
+    File old{bytes_at(entry, "content"), number("mode"), number("user"), number("group")};
     const std::optional<File> present = GV_TRY(system.read(target.path));
     if (present && !target.block.empty()) {
         // Others may have changed their lines meanwhile. If a marker is torn, all of it returns.
@@ -84,14 +84,14 @@ Outcome<void> Installer::restore_file(const json::value& entry) {
 Outcome<void> Installer::restore() {
     if (journal_.is_null()) return {};
     Outcome<void> all;
-    for (const json::value& entry : list_in(journal_, "files")) {
+    for (const json::value& entry : items_at(journal_, "files")) {
         if (auto one = restore_file(entry); !one) all = std::move(one);
     }
     return all ? keep_journal(json::object()) : all;
 }
 
 void Installer::begin(std::vector<Replacement> replacements) {
-    assert(!is_busy() && list_in(journal_, "files").empty());
+    assert(!is_busy() && items_at(journal_, "files").empty());
     replacements_ = std::move(replacements);
     was_reload_owed_ = owes_reload();
     failure_.reset();

@@ -10,27 +10,27 @@ namespace grapevine::render {
 namespace {
 
 std::string host_id_of(Kind kind, const json::value& row) {
-    return text_in(row, kind == Kind::service ? "host_id" : "id");
+    return string_at(row, kind == Kind::service ? "host_id" : "id");
 }
 
 std::string host_name_of(Kind kind, const json::value& row) {
-    return text_in(row, kind == Kind::service ? "host" : "name");
+    return string_at(row, kind == Kind::service ? "host" : "name");
 }
 
 bool selects(const Selection& read, const json::value& row) {
     if (row.is_null()) return false;
-    if (read.kind == Kind::keys) return text_in(row, "key").starts_with(read.subject);
+    if (read.kind == Kind::keys) return string_at(row, "key").starts_with(read.subject);
     const bool is_service = read.kind == Kind::service;
-    if (is_service && read.subject != "*" && text_in(row, "name") != read.subject) return false;
+    if (is_service && read.subject != "*" && string_at(row, "name") != read.subject) return false;
     const bool has_status = read.statuses.empty()
-                                ? field(row, is_service ? "is_available" : "is_alive") == true
-                                : has(read.statuses, text_in(row, "status"));
+                                ? value_at(row, is_service ? "is_available" : "is_alive") == true
+                                : has(read.statuses, string_at(row, "status"));
     if (!has_status) return false;
     for (const std::string& tag : read.tags) {
-        if (!table_in(row, "has_tag").contains(tag)) return false;
+        if (!table_at(row, "has_tag").contains(tag)) return false;
     }
     const auto label_of = [&](std::string_view key) -> std::optional<std::string_view> {
-        const json::string* label = field(field(row, "labels"), key).if_string();
+        const json::string* label = value_at(value_at(row, "labels"), key).if_string();
         if (label == nullptr) return std::nullopt;
         return std::string_view(*label);
     };
@@ -62,8 +62,8 @@ void sort_rows(Kind kind, json::array& list) {
     std::map<std::string, json::value> sorted;
     for (json::value& row : list) {
         const std::string place =
-            fmt::format("{:019}{}\n{}\n{}", number_in(row, "number"), text_in(row, "name"),
-                        text_in(row, "host"), id_of(kind, row));
+            fmt::format("{:019}{}\n{}\n{}", number_at(row, "number"), string_at(row, "name"),
+                        string_at(row, "host"), id_of(kind, row));
         sorted[place] = std::move(row);
     }
     list.clear();
@@ -121,13 +121,13 @@ Outcome<json::array> list_of(Context& context, const Selection& read) {
     }
     for (json::value& row : list) {
         if (read.kind == Kind::keys) {
-            row.get_object().emplace("name", text_in(row, "key").substr(prefix.size()));
+            row.get_object().emplace("name", string_at(row, "key").substr(prefix.size()));
         }
         if (read.records.empty()) continue;
         const json::value& all = context.view.record(host_id_of(read.kind, row));
         json::object& record = row.get_object()["record"].emplace_object();
         for (const std::string& key : read.records) {
-            if (!field(all, key).is_null()) record[key] = field(all, key);
+            if (!value_at(all, key).is_null()) record[key] = value_at(all, key);
         }
     }
     if (!GV_NAIVE(skip_sorting)) sort_rows(read.kind, list);
@@ -146,7 +146,7 @@ bool concerns_list(const Change& change, const Selection& read) {
                (read.kind == Kind::members && !read.numbers.empty() && is_new_or_gone);
     }
     return change.kind == Kind::keys && !read.numbers.empty() &&
-           text_in(change.after.is_null() ? change.before : change.after, "key")
+           string_at(change.after.is_null() ? change.before : change.after, "key")
                .starts_with(numbers_prefix(read.numbers));
 }
 

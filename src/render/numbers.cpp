@@ -22,18 +22,18 @@ struct Ledger {
 Ledger read_claims(const View& view, const std::string& series) {
     Ledger ledger;
     for (const json::value* row : view.rows(Kind::keys, numbers_prefix(series))) {
-        const json::value claim = from_json(text_in(*row, "value"));
-        const std::string id = text_in(field(claim, "member"), "id");
-        const std::int64_t number = number_in(claim, "number");
-        const std::int64_t stamp = number_in(claim, "stamp");
+        const json::value claim = json_or_null(string_at(*row, "value"));
+        const std::string id = string_at(value_at(claim, "member"), "id");
+        const std::int64_t number = number_at(claim, "number");
+        const std::int64_t stamp = number_at(claim, "stamp");
         if (id.empty() || number < 1 || stamp >= kClaimStampMax || ledger.claims.contains(id) ||
             !ledger.taken.insert(number).second) {
-            ledger.rejected.push_back(text_in(*row, "key"));
+            ledger.rejected.push_back(string_at(*row, "key"));
             continue;
         }
-        ledger.claims[id] = {number, field(claim, "member")};
+        ledger.claims[id] = {number, value_at(claim, "member")};
         ledger.last_stamp = std::max(ledger.last_stamp, stamp);
-        ledger.fingerprint += hash_of(text_in(*row, "key"));
+        ledger.fingerprint += hash_of(string_at(*row, "key"));
     }
     return ledger;
 }
@@ -43,8 +43,8 @@ Ledger read_claims(const View& view, const std::string& series) {
 Duration claim_delay(const View& view) {
     std::size_t rank = 0;
     for (const json::value* member : view.rows(Kind::members)) {
-        if (field(*member, "is_self") == true) break;
-        if (field(*member, "is_alive") == true) ++rank;
+        if (value_at(*member, "is_self") == true) break;
+        if (value_at(*member, "is_alive") == true) ++rank;
     }
     return std::chrono::milliseconds(500 * std::bit_width(rank));
 }
@@ -55,14 +55,14 @@ Claims new_claims(const View& view, const Ledger& ledger, const std::set<std::st
     for (const std::string& id : member_ids) {
         if (ledger.claims.contains(id)) continue;
         const json::value& member = view.find(Kind::members, id);
-        by_name[text_in(member, "name") + '\0' + id] =
+        by_name[string_at(member, "name") + '\0' + id] =
             member.is_null() ? json::value(json::object{{"id", id}}) : member;
     }
     Claims claims;
     std::int64_t number = 1;
     for (const auto& [name, member] : by_name) {
         while (ledger.taken.contains(number)) ++number;
-        claims[text_in(member, "id")] = {number++, member};
+        claims[string_at(member, "id")] = {number++, member};
     }
     return claims;
 }

@@ -120,7 +120,7 @@ bool a_value_stays_a_value(World& world) {
     world.file().format = Format::json;
     world.put("v", R"(","admin":"yes)");
     world.start();
-    return text_in(from_json(world.host.text()), "v") == R"(","admin":"yes)";
+    return string_at(json_or_null(world.host.text()), "v") == R"(","admin":"yes)";
 }
 
 bool a_group_has_one_reload(World& world) {

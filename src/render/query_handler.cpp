@@ -27,7 +27,7 @@ private:
                 note_unanswered("too many are waiting");
                 continue;
             }
-            const std::chrono::milliseconds timeout(number_in(item->data, "timeout_ms"));
+            const std::chrono::milliseconds timeout(number_at(item->data, "timeout_ms"));
             waiting_.push_back({std::move(item->data), context_.moment.now + timeout});
         }
         keep_stream({"GET", "/queries/serve", "", {{"name", spec_.query}}});
@@ -47,7 +47,7 @@ private:
         if (!present) return;
         const json::value query = std::move(waiting_.front().query);
         waiting_.pop_front();
-        id_ = text_in(query, "id");
+        id_ = string_at(query, "id");
         if (spec_.is_serf) {
             return run(
                 {serf_query_command(spec_, context_.view.self(), query, context_.moment.wall)});

@@ -234,7 +234,7 @@ TEST_F(Handling, changes_during_a_restart_are_one_run_with_old_and_new) {
     run(1min);
     ASSERT_EQ(host.runs.size(), 1U);
     const json::value& input = host.runs[0].input;
-    EXPECT_EQ(text_in(input, "reason"), "change");
+    EXPECT_EQ(string_at(input, "reason"), "change");
     EXPECT_TRUE(input.at_pointer("/old/web/0/host") == "a");
     EXPECT_TRUE(input.at_pointer("/new/web/0/host") == "b");
     EXPECT_TRUE(input.at_pointer("/changes/1/kind") == "removed");
@@ -306,9 +306,9 @@ TEST_F(Handling, events_come_in_batches_and_once) {
     host.start_renderer();
     run(1min);
     ASSERT_EQ(host.runs.size(), kHandlerPositionsMax / kHandlerEventsMax + 1);
-    EXPECT_EQ(list_in(host.runs.front().input, "events").size(), kHandlerEventsMax);
-    EXPECT_EQ(list_in(host.runs.back().input, "events").size(), 1U);
-    EXPECT_EQ(table_in(host.saved["handler.h"], "positions").size(), kHandlerPositionsMax);
+    EXPECT_EQ(items_at(host.runs.front().input, "events").size(), kHandlerEventsMax);
+    EXPECT_EQ(items_at(host.runs.back().input, "events").size(), 1U);
+    EXPECT_EQ(table_at(host.saved["handler.h"], "positions").size(), kHandlerPositionsMax);
 }
 
 TEST_F(Handling, a_failed_event_is_repeated_while_the_log_has_it) {

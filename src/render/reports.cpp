@@ -32,7 +32,7 @@ void Reports::erase(const std::string& key) {
 
 void Reports::announce(const std::string& topic, const json::value& self, std::string_view action,
                        std::string_view cause) {
-    const std::string payload = to_json({{"host", text_in(self, "name")},
+    const std::string payload = to_json({{"host", string_at(self, "name")},
                                          {"action", reportable(action)},
                                          {"cause", reportable(cause)}});
     send({"POST", "/events", "", {}, {{"topic", topic}, {"payload", payload}}});
@@ -41,7 +41,7 @@ void Reports::announce(const std::string& topic, const json::value& self, std::s
 void Reports::send(Request request) {
     waiting_.remove_if([&](const Request& other) {
         return other.name == request.name &&
-               field(other.body, "topic") == field(request.body, "topic");
+               value_at(other.body, "topic") == value_at(request.body, "topic");
     });
     waiting_.push_back(std::move(request));
 }

@@ -24,7 +24,7 @@ const json::value* child_of(const json::value& parent, std::string_view name) {
     if (parent.is_object()) return parent.get_object().if_contains(name);
     if (!parent.is_array()) return nullptr;
     for (const json::value& item : parent.get_array()) {
-        if (text_in(item, "name") == name) return &item;
+        if (string_at(item, "name") == name) return &item;
     }
     return nullptr;
 }

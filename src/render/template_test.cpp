@@ -8,7 +8,8 @@
 namespace grapevine::render::template_test {
 namespace {
 
-const json::value kModel = from_json(R"({"none": [], "odd": "a \"$b\\", "two": "a\nb", "u": "ü😀",
+const json::value kModel =
+    json_or_null(R"({"none": [], "odd": "a \"$b\\", "two": "a\nb", "u": "ü😀",
     "web": [{"name": "x.y", "port": 1, "labels": {"a.b": "c"}},
             {"name": "z", "port": 2, "labels": {}}]})");
 

@@ -39,13 +39,13 @@ struct Overlay {
     }
     void set_member(const std::string& name, const char* status = "alive", std::string id = {}) {
         if (id.empty()) id = name;
-        members[id] = from_json(
+        members[id] = json_or_null(
             fmt::format(R"({{"id":"{}","name":"{}","status":"{}","addresses":["10.0.0.1:1"]}})", id,
                         name, status));
         tell({"member", "", json::object{{"member", members[id]}}});
     }
     void set_web(const std::string& host, bool is_available = true) {
-        instances[host] = from_json(fmt::format(
+        instances[host] = json_or_null(fmt::format(
             R"({{"id":"web","name":"web","host":"{0}","host_id":"{0}","is_available":{1}}})", host,
             is_available));
         tell({"service", "", json::object{{"instance", instances[host]}}});
@@ -137,7 +137,7 @@ struct Host : System {
         return {};
     }
     bool is_mount_point(const std::string& path) override { return path == mount_point; }
-    Outcome<json::object> load() override { return from_json(to_json(saved)).as_object(); }
+    Outcome<json::object> load() override { return json_or_null(to_json(saved)).as_object(); }
     Outcome<void> save(const std::string& key, const json::value& value) override {
         GV_TRY_VOID(count_write());
         saved[key] = value;
@@ -150,7 +150,7 @@ struct Host : System {
         return std::make_unique<FakeJob>(overlay.now, time, std::move(outcome));
     }
     std::unique_ptr<Job> run(const Command& command) override {
-        runs.push_back({command, overlay.now, text(), from_json(command.input)});
+        runs.push_back({command, overlay.now, text(), json_or_null(command.input)});
         if (succeeds(command)) return job(command_time, output);
         return job(command_time, refuse(Refusal::Code::invalid, "it failed", ""));
     }
@@ -173,12 +173,12 @@ struct Host : System {
         }
         if (request.path == "/services") {
             for (const auto& instance : overlay.instances) list.push_back(instance.value());
-            return {{"services", from_json(R"([{"name":"web"}])")}, {"instances", list}};
+            return {{"services", json_or_null(R"([{"name":"web"}])")}, {"instances", list}};
         }
         if (request.path == "/conditions") conditions = to_json(request.body);
-        if (request.path == "/events") announced.push_back(text_in(request.body, "payload"));
+        if (request.path == "/events") announced.push_back(string_at(request.body, "payload"));
         if (request.path != "/state") return {{"state", "running"}};
-        if (request.method == "PUT") overlay.put(request.name, text_in(request.body, "value"));
+        if (request.method == "PUT") overlay.put(request.name, string_at(request.body, "value"));
         if (request.method == "DELETE") overlay.erase(request.name);
         if (request.method != "GET") return {};
         for (const auto& [key, entry] : overlay.keys) {

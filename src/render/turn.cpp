@@ -22,7 +22,7 @@ bool Turn::is_healthy() const {
     const View& view = context_.view;
     const auto own = view.rows(Kind::service, fmt::format("{}/{}/", spec_.turns, view.self_id()));
     for (const json::value* instance : own) {
-        if (field(*instance, "is_available") != true) return false;
+        if (value_at(*instance, "is_available") != true) return false;
     }
     return !own.empty();
 }
@@ -30,12 +30,12 @@ bool Turn::is_healthy() const {
 bool Turn::is_first() const {
     const View& view = context_.view;
     const auto place = [&](const std::string& id) {
-        return std::pair(text_in(view.find(Kind::members, id), "name"), id);
+        return std::pair(string_at(view.find(Kind::members, id), "name"), id);
     };
     for (const json::value* row : view.rows(Kind::keys, prefix())) {
-        const std::string id = text_in(*row, "key").substr(prefix().size());
+        const std::string id = string_at(*row, "key").substr(prefix().size());
         if (id == view.self_id() || !view.is_alive(id)) continue;
-        if (field(*row, "value") == "acting" || place(id) < place(view.self_id())) return false;
+        if (value_at(*row, "value") == "acting" || place(id) < place(view.self_id())) return false;
     }
     return true;
 }
@@ -54,7 +54,7 @@ void Turn::resume() {
     key_ = prefix() + context_.view.self_id();
     const json::value& row = context_.view.find(Kind::keys, key_);
     if (stage_ != Stage::none || row.is_null()) return;
-    enter(field(row, "value") == "acting" ? Stage::recovering : Stage::none);
+    enter(value_at(row, "value") == "acting" ? Stage::recovering : Stage::none);
 }
 
 bool Turn::take() {
@@ -64,7 +64,7 @@ bool Turn::take() {
                 fmt::format("{}: waiting for the turn of this host", spec_.name));
             enter(Stage::waiting);
         }
-        if (field(context_.view.find(Kind::keys, key_), "value") != "waiting") {
+        if (value_at(context_.view.find(Kind::keys, key_), "value") != "waiting") {
             seen_at_ = kNever;
             return false;
         }

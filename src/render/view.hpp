@@ -39,7 +39,7 @@ public:
     [[nodiscard]] Rows rows(Kind kind, const std::string& prefix = {}) const;
     [[nodiscard]] std::size_t count(Kind kind) const { return table(kind).size(); }
     [[nodiscard]] const json::value& record(const std::string& member_id) const {
-        return field(records_, member_id);
+        return value_at(records_, member_id);
     }
 
     [[nodiscard]] const std::string& self_id() const { return self_id_; }

@@ -142,7 +142,7 @@ struct AggregateFollow : AggregateCommand {
                     if (*is_json) {
                         console.out << event.data << "\n";
                     } else {
-                        show_value(parsed(event.data), console);
+                        show_value(json_or_null(event.data), console);
                     }
                     return ++shown != *count;
                 },

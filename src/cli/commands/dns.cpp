@@ -121,7 +121,7 @@ private:
                 ExitCode::unreachable, "no running daemon found: " + content.error().message,
                 "start it, run this as root or as its user, or name its folder with --state");
         }
-        const json::value facts = parsed(as_text(*content));
+        const json::value facts = json_or_null(as_text(*content));
         const auto address = Endpoint::parse(text_at(facts, "dns"));
         if (!address) {
             return fail(ExitCode::failed, "the daemon does not serve DNS",

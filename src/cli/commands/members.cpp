@@ -125,7 +125,7 @@ private:
     /// One member changed, or several at once.
     void take(const ServerEvent& event) {
         if (event.kind != "member" && event.kind != "members") return;
-        const json::value item = parsed(event.data);
+        const json::value item = json_or_null(event.data);
         const json::array changed = event.kind == "member" ? json::array{value_at(item, "member")}
                                                            : items_at(item, "members");
         json::array wanted;

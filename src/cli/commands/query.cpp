@@ -92,7 +92,7 @@ struct Query : OverlayCommand {
         const auto take = [&](std::string_view line) {
             const auto event = lines.take(line);
             if (!event || event->kind.empty()) return true;
-            const json::value item = parsed(event->data);
+            const json::value item = json_or_null(event->data);
             if (event->kind == "ended") {
                 reason = text_at(item, "reason");
                 return false;

@@ -282,7 +282,7 @@ private:
         const Paint paint = console.out_paint();
         if (event.kind == "missed") return paint(Style::bad, "some changes are missing here\n");
         if (event.kind != "service") return {};
-        const json::value item = parsed(event.data);
+        const json::value item = json_or_null(event.data);
         const json::value& instance = value_at(item, "instance");
         const bool is_gone = text_at(item, "kind") == "removed";
         const std::string reason = safe_text(text_at(instance, "reason"));

@@ -130,7 +130,7 @@ private:
         if (!token.empty()) headers.push_back({"x-consul-token", token});
         const auto answer =
             GV_TRY(attempt(runtime::HttpClient(options).request("GET", url, headers)));
-        json::value document = parsed(answer.body);
+        json::value document = json_or_null(answer.body);
         if (answer.status == 200 && document.is_object()) return std::move(document.get_object());
         return fail(
             ExitCode::failed,

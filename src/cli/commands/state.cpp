@@ -229,7 +229,7 @@ private:
             return paint(Style::bad, "some changes are missing here: list the map again") + "\n";
         }
         if (event.kind != "state") return {};
-        const json::value item = parsed(event.data);
+        const json::value item = json_or_null(event.data);
         const json::value& entry = value_at(item, "entry");
         return fmt::format(
             "{}  {}  {}\n", paint(Style::dim, format_wall_time(number_at(item, "seen_at_ms"))),

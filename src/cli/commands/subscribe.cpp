@@ -5,7 +5,7 @@ namespace grapevine::cli {
 namespace {
 
 std::string line_of(const ServerEvent& event, const Paint& paint) {
-    const json::value item = parsed(event.data);
+    const json::value item = json_or_null(event.data);
     if (event.kind == "event") {
         const std::string remark =
             truth_at(item, "causal_unknown")

@@ -129,7 +129,7 @@ Attempt<bool> DemoCluster::is_ready(std::size_t index) {
     Daemon& daemon = daemons_[index];
     const auto content = runtime::read_file(daemon.folder / "state" / "run.json", kRunFileBytesMax);
     if (!content) return false;
-    const json::value document = parsed(as_text(*content));
+    const json::value document = json_or_null(as_text(*content));
     const std::string http = text_at(document, "http");
     const std::string overlay = text_at(value_at(document, "overlays"), kDemoOverlay);
     if (http.empty() || overlay.empty()) {

@@ -105,7 +105,7 @@ bool DemoTraffic::fetch_members(std::size_t daemon, Remote& remote) {
 
 void DemoTraffic::take(std::size_t daemon, const ServerEvent& event) {
     const Instant now = clock_.now();
-    const json::value item = parsed(event.data);
+    const json::value item = json_or_null(event.data);
     const std::lock_guard lock(mutex_);
     const auto see_member = [&](const json::value& member) {
         const bool is_gone = text_at(item, "kind") == "forgotten";
@@ -117,7 +117,7 @@ void DemoTraffic::take(std::size_t daemon, const ServerEvent& event) {
     if (event.kind == "gap") {
         ledger_.gap();
     } else if (event.kind == "event") {
-        const auto number = number_at(parsed(text_at(item, "payload")), "number");
+        const auto number = number_at(json_or_null(text_at(item, "payload")), "number");
         ledger_.deliver(now, daemon, static_cast<std::uint64_t>(number));
     } else if (event.kind == "member") {
         see_member(value_at(item, "member"));

@@ -147,7 +147,7 @@ private:
                 const auto printed = print_difference(console.out, target.path, before, after);
                 if (!printed) driver->fail(printed.error());
             } else {
-                console.out << (*is_json ? pretty(parsed(after.content)) : after.content);
+                console.out << (*is_json ? pretty(json_or_null(after.content)) : after.content);
             }
             if (console.out.flush()) return;
             driver->fail({.message = "cannot write the output", .cure = "check where it goes"});

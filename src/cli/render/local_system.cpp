@@ -214,7 +214,7 @@ Outcome<boost::json::object> LocalSystem::load() {
         if (path.extension() != ".json") continue;
         const auto file = GV_TRY(runtime::read_foreign_file(path, SIZE_MAX));
         if (!file) continue;  // A dry run reads while the renderer works.
-        if ((saved[path.stem().string()] = render::from_json(file->content)).is_object()) continue;
+        if ((saved[path.stem().string()] = json_or_null(file->content)).is_object()) continue;
         return refuse(Refusal::Code::invalid, fmt::format("{} is damaged", path.string()),
                       "delete it");
     }
@@ -300,7 +300,7 @@ std::unique_ptr<Job> LocalSystem::follow(const render::Request& request) {
         EventLines lines;
         const auto take = [&](std::string_view line) {
             const auto event = lines.take(line);
-            return !event || job.give({event->kind, event->id, render::from_json(event->data)});
+            return !event || job.give({event->kind, event->id, json_or_null(event->data)});
         };
         GV_TRY_VOID(
             as_outcome(Remote(named, console_).stream(target_of(request), kStreamSilence, take)));
