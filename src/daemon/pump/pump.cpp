@@ -33,11 +33,10 @@ Pump::Pump(runtime::Loop& loop, runtime::Resolver& resolver, Sinks sinks)
                         [this](Instant now) { return pressure_of(*overlay_, now); }}),
       timer_(loop, [this] { on_timer(); }),
       farewell_timer_(loop, [] {}),
-      record_ages_(started_at_),
-      self_(std::make_shared<Pump*>(this)) {}
+      record_ages_(started_at_) {}
 
 Pump::~Pump() {
-    *self_ = nullptr;
+    lifetime_.end();
     for (auto& [number, done] : std::exchange(gathering_, {})) {
         done(refuse(Refusal::Code::unavailable, "the overlay ended before all had answered",
                     "ask again when it is running", "overlay"));
@@ -298,18 +297,13 @@ void Pump::tell_clients(const protocol::Event& event) {
 
 void Pump::resolve(const std::string& name) {
     if (!resolving_.insert(name).second) return;
-    resolver_.resolve(name, loop_,
-                      [self = self_, name](const Outcome<std::vector<Endpoint>>& found) {
-                          Pump* pump = *self;
-                          if (pump == nullptr) return;
-                          pump->resolving_.erase(name);
-                          if (!found) {
-                              runtime::log::warn("discovery", "{}", describe(found.error()));
-                          }
-                          pump->overlay_->resolved(pump->loop_.now(), name,
-                                                   found ? *found : std::vector<Endpoint>{});
-                          (void)pump->drain();
-                      });
+    resolver_.resolve(
+        name, loop_, lifetime_.guard([this, name](const Outcome<std::vector<Endpoint>>& found) {
+            resolving_.erase(name);
+            if (!found) runtime::log::warn("discovery", "{}", describe(found.error()));
+            overlay_->resolved(loop_.now(), name, found ? *found : std::vector<Endpoint>{});
+            drain();
+        }));
 }
 
 control::MemberView Pump::view_of_change(const protocol::MemberChange& change) const {

@@ -10,6 +10,7 @@
 
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
+#include "base/lifetime.hpp"
 #include "base/time.hpp"
 #include "control/control.hpp"
 #include "daemon/gossiperl/client_door.hpp"
@@ -252,8 +253,7 @@ private:
     std::optional<StateCopies> copies_;
     JoinWatch join_watch_{started_at_};
     std::set<std::string> resolving_;  ///< Seeds whose lookup is under way.
-    /// Null after our end, for callbacks that come later.
-    std::shared_ptr<Pump*> self_;
+    Lifetime lifetime_;
 };
 
 }  // namespace grapevine::daemon

@@ -38,11 +38,10 @@ Writes::Writes(runtime::Loop& loop, std::string overlay, Persist persist, Persis
       on_written_(std::move(on_written)),
       patience_max_(patience),
       patience_(loop, [this] { give_up(); }),
-      retry_(loop, [this] { write_map(); }),
-      self_(std::make_shared<Writes*>(this)) {}
+      retry_(loop, [this] { write_map(); }) {}
 
 Writes::~Writes() {
-    *self_ = nullptr;
+    lifetime_.end();
     if (!changes_.is_empty()) persist_map_(take_changes(), [](const Outcome<void>&) {});
     refuse_waiting({Refusal::Code::unavailable, "the overlay ended before the change was written",
                     "ask again when it is running", "overlay"});
@@ -72,11 +71,10 @@ void Writes::write(const storage::Batch& batch) {
 
 control::Reply<void> Writes::watch(control::Reply<void> done) {
     if (open_++ == 0) patience_.arm(loop_.now() + patience_max_);
-    return [self = self_, done = std::move(done)](const Outcome<void>& written) {
-        if (*self == nullptr) return;
-        (*self)->note(written);
+    return lifetime_.guard([this, done = std::move(done)](const Outcome<void>& written) {
+        note(written);
         done(written);
-    };
+    });
 }
 
 void Writes::note(const Outcome<void>& written) {

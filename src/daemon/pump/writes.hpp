@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/error.hpp"
+#include "base/lifetime.hpp"
 #include "base/time.hpp"
 #include "control/overlay.hpp"
 #include "runtime/loop.hpp"
@@ -109,8 +110,7 @@ private:
     std::shared_ptr<storage::BucketChanges> writing_;
     runtime::Timer patience_;
     runtime::Timer retry_;
-    /// Null after our end, for answers that come later.
-    std::shared_ptr<Writes*> self_;
+    Lifetime lifetime_;
 };
 
 }  // namespace grapevine::daemon

@@ -49,14 +49,9 @@ AggregateKeeper::AggregateKeeper(runtime::Loop& loop, SqlThread& thread,
       source_(std::move(source)),
       take_(std::move(take)),
       timer_(loop, [this] { begin_round(); }),
-      untold_timer_(loop, [this] { on_untold(); }),
-      self_(std::make_shared<AggregateKeeper*>(this)) {
+      untold_timer_(loop, [this] { on_untold(); }) {
     source_->on_change([this] { on_definitions(); });
     on_definitions();
-}
-
-AggregateKeeper::~AggregateKeeper() {
-    *self_ = nullptr;
 }
 
 // -- Definitions --
@@ -89,38 +84,34 @@ void AggregateKeeper::check_statement(const std::string& sql, CheckDone done) {
         return done(std::unexpected(started.error()));
     }
     thread_.post(
-        [self = self_, &loop = loop_, sql, done = std::move(done)](sql::Engine& engine) mutable {
+        [&loop = loop_, sql, done = lifetime_.guard(std::move(done))](sql::Engine& engine) mutable {
             auto checked = engine.check(sql, sql::Limits::of_aggregate());
             if (checked && checked->parameters > 0) {
                 checked = refuse(Refusal::Code::invalid, "an aggregate has no values for ?",
                                  "write the values into the statement", "sql");
             }
-            loop.post([self, done = std::move(done), checked = std::move(checked)] {
-                if (*self != nullptr) done(checked);
-            });
+            loop.post([done = std::move(done), checked = std::move(checked)] { done(checked); });
         });
 }
 
 void AggregateKeeper::put(const AggregateSpec& spec, SetDone done) {
     source_->put(spec.name, api::encode(spec),
-                 [this, self = self_, name = spec.name, done](const Outcome<void>& outcome) {
-                     if (*self == nullptr) return;
+                 lifetime_.guard([this, name = spec.name, done](const Outcome<void>& outcome) {
                      if (!outcome) return done(std::unexpected(outcome.error()));
                      // The source reports the change too, but perhaps later.
                      on_definitions();
                      auto view = find(name);
                      if (!view) return done(no_aggregate(name));
                      done(*std::move(view));
-                 });
+                 }));
 }
 
 void AggregateKeeper::erase(const std::string& name, DefinitionSource::Done done) {
     if (!entries_.contains(name)) return done(no_aggregate(name));
-    source_->erase(name, [this, self = self_, done = std::move(done)](Outcome<void> outcome) {
-        if (*self == nullptr) return;
+    source_->erase(name, lifetime_.guard([this, done = std::move(done)](Outcome<void> outcome) {
         if (outcome) on_definitions();
         done(std::move(outcome));
-    });
+    }));
 }
 
 void AggregateKeeper::on_definitions() {
@@ -317,12 +308,11 @@ void AggregateKeeper::begin_round() {
     round_began_ = loop_.now();
     ++counters_.rounds;
     take_(tables,
-          [this, self = self_, jobs = std::move(jobs)](Outcome<TakenSnapshot> rows) mutable {
-              if (*self == nullptr) return;
+          lifetime_.guard([this, jobs = std::move(jobs)](Outcome<TakenSnapshot> rows) mutable {
               if (rows) return compute(std::move(jobs), std::move(*rows));
               // The overlay is not running; `refresh` is called when it runs again.
               is_computing_ = false;
-          });
+          }));
 }
 
 void AggregateKeeper::compute(std::vector<Job> jobs, TakenSnapshot rows) {
@@ -333,7 +323,9 @@ void AggregateKeeper::compute(std::vector<Job> jobs, TakenSnapshot rows) {
         }
         return end_round(std::move(refused), rows.at);
     }
-    thread_.post([self = self_, &loop = loop_, jobs = std::move(jobs),
+    const auto finish = lifetime_.guard(
+        [this, at = rows.at](std::vector<Result> results) { end_round(std::move(results), at); });
+    thread_.post([&loop = loop_, finish, jobs = std::move(jobs),
                   rows = std::move(rows)](sql::Engine& engine) mutable {
         rows.rows->arrange();
         std::vector<Result> results;
@@ -344,9 +336,7 @@ void AggregateKeeper::compute(std::vector<Job> jobs, TakenSnapshot rows) {
                      ? Outcome<sql::Engine::Answer>(sql::compute(job.spec, *rows.rows))
                      : engine.run(job.spec.sql, {}, *rows.rows, sql::Limits::of_aggregate())});
         }
-        loop.post([self, at = rows.at, results = std::move(results)]() mutable {
-            if (*self != nullptr) (*self)->end_round(std::move(results), at);
-        });
+        loop.post([finish, results = std::move(results)]() mutable { finish(std::move(results)); });
     });
 }
 

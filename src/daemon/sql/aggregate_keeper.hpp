@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/lifetime.hpp"
 #include "control/control.hpp"
 #include "daemon/limits.hpp"
 #include "daemon/sql/definition_source.hpp"
@@ -52,7 +53,6 @@ public:
     /// `thread` outlives the keeper.
     AggregateKeeper(runtime::Loop& loop, SqlThread& thread,
                     std::unique_ptr<DefinitionSource> source, TakeSnapshot take);
-    ~AggregateKeeper() override;
 
     /// Checks the definition, sends it to all members, and answers with its view. Refused: what
     /// `sql::check_aggregate` or the engine refuses, and more than kAggregatesMax.
@@ -129,8 +129,7 @@ private:
     bool is_computing_ = false;
     bool has_warned_ = false;
     Counters counters_;
-    /// Callbacks check whether the keeper still exists.
-    std::shared_ptr<AggregateKeeper*> self_;
+    Lifetime lifetime_;
 };
 
 }  // namespace grapevine::daemon

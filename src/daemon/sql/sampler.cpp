@@ -54,11 +54,7 @@ struct Sampler::Task {
 /// The part that lives on the thread of the sampler.
 struct Sampler::Bench {
     Bench(Sampler& owner_in, const runtime::SteadyClock& clock)
-        : owner(owner_in),
-          home(owner.home_),
-          sampler(owner.self_),
-          is_ending(owner.is_ending_),
-          loop(clock) {}
+        : owner(owner_in), home(owner.home_), is_ending(owner.is_ending_), loop(clock) {}
 
     void set(const std::string& overlay, std::vector<Sample> samples, const SampleRules& rules) {
         if (samples.empty()) {
@@ -106,18 +102,16 @@ struct Sampler::Bench {
     }
 
     void write(const std::string& overlay, const std::string& key, std::string value) {
-        home.post([this, alive = sampler, overlay, key, value = std::move(value)] {
-            if (*alive == nullptr) return;
-            const auto done = [this, alive, overlay, key](const Outcome<void>& outcome) {
-                if (*alive == nullptr) return;
-                (*alive)->count(overlay, {0, outcome ? 1U : 0U, outcome ? 0U : 1U});
-                loop.post([this, overlay, key,
-                           error = outcome ? std::string() : describe(outcome.error())] {
+        const auto done = owner.lifetime_.guard([this, overlay, key](const Outcome<void>& outcome) {
+            owner.count(overlay, {0, outcome ? 1U : 0U, outcome ? 0U : 1U});
+            loop.post(
+                [this, overlay, key, error = outcome ? std::string() : describe(outcome.error())] {
                     written(overlay, key, error);
                 });
-            };
-            (*alive)->write_(overlay, key, value, done);
         });
+        home.post(owner.lifetime_.guard([this, overlay, key, value = std::move(value), done] {
+            owner.write_(overlay, key, value, done);
+        }));
     }
 
     /// `error` is empty if the value was written.
@@ -135,17 +129,15 @@ struct Sampler::Bench {
 
     Sampler& owner;  ///< Waits for our thread before it ends.
     runtime::Loop& home;
-    std::shared_ptr<Sampler*> sampler;
     const std::atomic<bool>& is_ending;
     runtime::Loop loop;
     std::map<std::string, Task> tasks;
 };
 
-Sampler::Sampler(runtime::Loop& home, Write write)
-    : home_(home), write_(std::move(write)), self_(std::make_shared<Sampler*>(this)) {}
+Sampler::Sampler(runtime::Loop& home, Write write) : home_(home), write_(std::move(write)) {}
 
 Sampler::~Sampler() {
-    *self_ = nullptr;
+    lifetime_.end();
     is_ending_ = true;
     if (!bench_) return;
     bench_->loop.stop();

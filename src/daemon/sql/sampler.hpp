@@ -10,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/lifetime.hpp"
 #include "daemon/settings/sample_rules.hpp"
 #include "runtime/loop.hpp"
 
@@ -58,7 +59,7 @@ private:
     Write write_;
     mutable std::mutex counting_;
     std::map<std::string, Counters> counters_;  ///< Also of the separate thread.
-    std::shared_ptr<Sampler*> self_;
+    Lifetime lifetime_;
     std::atomic<bool> is_ending_ = false;
     std::unique_ptr<Bench> bench_;
     std::jthread thread_;

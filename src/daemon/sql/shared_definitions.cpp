@@ -15,10 +15,7 @@ std::string key_of(const std::string& name) {
 
 SharedDefinitions::SharedDefinitions(control::Control& control, std::string overlay,
                                      std::shared_ptr<control::Log> log)
-    : control_(control),
-      overlay_(std::move(overlay)),
-      log_(std::move(log)),
-      self_(std::make_shared<SharedDefinitions*>(this)) {
+    : control_(control), overlay_(std::move(overlay)), log_(std::move(log)) {
     offset_ = log_->next();
     waking_ = log_->on_append([this] { follow(); });
 }
@@ -51,29 +48,25 @@ void SharedDefinitions::read(std::string after, std::map<std::string, std::strin
             control::NativeOverlay& overlay, control::Reply<control::StatePage> listed) {
             overlay.list_state(list, std::move(listed));
         },
-        [weak = std::weak_ptr(self_),
-         found = std::move(found)](const Outcome<control::StatePage>& page) {
-            const auto self = weak.lock();
-            if (!self) return;
-            SharedDefinitions& us = **self;
+        lifetime_.guard([this, found = std::move(found)](const Outcome<control::StatePage>& page) {
             auto all = found;
             if (page) {
                 for (const control::StateEntryView& entry : page->entries) {
                     all[entry.key.substr(kPrefix.size())] = entry.value;
                 }
-                if (!page->next.empty()) return us.read(page->next, std::move(all));
+                if (!page->next.empty()) return read(page->next, std::move(all));
             }
-            us.is_reading_ = false;
+            is_reading_ = false;
             // Refused: the overlay does not run yet, or not any more. The log reports when it runs.
-            us.is_unread_ = !page;
-            if (us.is_unread_) return;
-            const bool is_other = all != us.texts_;
-            us.texts_ = std::move(all);
-            if (is_other && us.changed_) us.changed_();
-            if (!std::exchange(us.is_stale_, false)) return;
-            us.is_reading_ = true;
-            us.read("", {});
-        });
+            is_unread_ = !page;
+            if (is_unread_) return;
+            const bool is_other = all != texts_;
+            texts_ = std::move(all);
+            if (is_other && changed_) changed_();
+            if (!std::exchange(is_stale_, false)) return;
+            is_reading_ = true;
+            read("", {});
+        }));
 }
 
 void SharedDefinitions::put(const std::string& name, std::string text, Done done) {
@@ -82,15 +75,13 @@ void SharedDefinitions::put(const std::string& name, std::string text, Done done
         [put = control::PutState{key_of(name), text}](control::NativeOverlay& overlay) {
             return overlay.put_state(put);
         },
-        [weak = std::weak_ptr(self_), name, text,
-         done = std::move(done)](const Outcome<control::StateEntryView>& entry) {
-            const auto self = weak.lock();
-            if (!self) return;
+        lifetime_.guard([this, name, text,
+                         done = std::move(done)](const Outcome<control::StateEntryView>& entry) {
             if (!entry) return done(std::unexpected(entry.error()));
-            (*self)->texts_[name] = text;
+            texts_[name] = text;
             done({});
-            if ((*self)->changed_) (*self)->changed_();
-        });
+            if (changed_) changed_();
+        }));
 }
 
 void SharedDefinitions::erase(const std::string& name, Done done) {
@@ -99,15 +90,13 @@ void SharedDefinitions::erase(const std::string& name, Done done) {
         [key = key_of(name)](control::NativeOverlay& overlay) {
             return overlay.erase_state(key, std::nullopt);
         },
-        [weak = std::weak_ptr(self_), name, done = std::move(done)](const Outcome<void>& erased) {
-            const auto self = weak.lock();
-            if (!self) return;
+        lifetime_.guard([this, name, done = std::move(done)](const Outcome<void>& erased) {
             const bool is_gone = erased || erased.error().code == Refusal::Code::not_found;
             if (!is_gone) return done(erased);
-            (*self)->texts_.erase(name);
+            texts_.erase(name);
             done({});
-            if ((*self)->changed_) (*self)->changed_();
-        });
+            if (changed_) changed_();
+        }));
 }
 
 }  // namespace grapevine::daemon

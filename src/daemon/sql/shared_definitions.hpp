@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "base/lifetime.hpp"
 #include "control/control.hpp"
 #include "daemon/sql/definition_source.hpp"
 
@@ -40,8 +41,7 @@ private:
     bool is_unread_ = false;  ///< The last reading was refused.
     std::map<std::string, std::string> texts_;
     std::function<void()> changed_;
-    /// Lets callbacks ignore answers that arrive after this object is destroyed.
-    std::shared_ptr<SharedDefinitions*> self_;
+    Lifetime lifetime_;
 };
 
 }  // namespace grapevine::daemon

@@ -11,7 +11,7 @@ ZoneThread::ZoneThread(runtime::Loop& loop, Done done)
     : loop_(loop), done_(std::move(done)), evaluator_([&loop] { return loop.now(); }) {}
 
 ZoneThread::~ZoneThread() {
-    *self_ = nullptr;
+    lifetime_.end();
     for (const Checked& checked : checks_) checked(std::unexpected(overlay_ended()));
 }
 
@@ -32,17 +32,16 @@ bool ZoneThread::run(const std::vector<protocol::SummaryStatement>& statements, 
 
 void ZoneThread::begin_next() {
     if (waiting_.empty() || std::exchange(is_busy_, true)) return;
-    auto work = [this, self = self_, statements = statements_, task = std::move(waiting_.front())] {
+    auto work = [this, statements = statements_, task = std::move(waiting_.front())] {
         auto attributes = evaluator_.run(task.level, statements, task.rows);
         Errors errors;
         for (const auto& each : statements) errors[each.name] = evaluator_.error(each.name);
-        loop_.post([this, self, task, errors, attributes] {
-            if (*self == nullptr) return;
+        loop_.post(lifetime_.guard([this, task, errors, attributes] {
             is_busy_ = false;
             errors_ = errors;
             if (attributes) done_(task, *attributes);
             begin_next();
-        });
+        }));
     };
     waiting_.pop_front();
     post(std::move(work));
@@ -50,13 +49,12 @@ void ZoneThread::begin_next() {
 
 void ZoneThread::check(std::string sql, Checked checked) {
     checks_.push_back(std::move(checked));
-    post([this, self = self_, sql = std::move(sql)] {
-        loop_.post([this, self, outcome = evaluator_.check(sql)] {
-            if (*self == nullptr) return;
+    post([this, sql = std::move(sql)] {
+        loop_.post(lifetime_.guard([this, outcome = evaluator_.check(sql)] {
             const Checked first = std::move(checks_.front());
             checks_.pop_front();
             first(outcome);
-        });
+        }));
     });
 }
 

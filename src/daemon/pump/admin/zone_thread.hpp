@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/lifetime.hpp"
 #include "daemon/pump/admin/zone_evaluator.hpp"
 #include "daemon/workers.hpp"
 #include "protocol/aggregate/astrolabe.hpp"
@@ -48,8 +49,8 @@ private:
     Errors errors_;
     bool is_busy_ = false;
     ZoneEvaluator evaluator_;  ///< Only touched by the running task.
+    Lifetime lifetime_;        ///< Before the thread, which uses it until it ends.
     std::unique_ptr<SlowThread> thread_;
-    std::shared_ptr<ZoneThread*> self_ = std::make_shared<ZoneThread*>(this);
 };
 
 }  // namespace grapevine::daemon

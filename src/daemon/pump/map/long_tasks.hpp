@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/error.hpp"
+#include "base/lifetime.hpp"
 #include "daemon/limits.hpp"
 #include "runtime/loop.hpp"
 
@@ -32,7 +33,7 @@ public:
     explicit LongTasks(runtime::Loop& loop) : loop_(loop) {}
     /// Refuses the tasks that are left.
     ~LongTasks() {
-        *self_ = nullptr;
+        lifetime_.end();
         for (Task& task : tasks_) task.done(std::unexpected(overlay_ended()));
     }
     LongTasks(const LongTasks&) = delete;
@@ -58,9 +59,7 @@ private:
                           std::move(task));
         }
         if (tasks_.empty() || std::exchange(is_posted_, true)) return;
-        loop_.post_yielding([self = self_] {
-            if (*self != nullptr) (*self)->advance_first();
-        });
+        loop_.post_yielding(lifetime_.guard([this] { advance_first(); }));
     }
 
     void advance_first() {
@@ -73,7 +72,7 @@ private:
     runtime::Loop& loop_;
     std::deque<Task> tasks_;
     bool is_posted_ = false;
-    std::shared_ptr<LongTasks*> self_ = std::make_shared<LongTasks*>(this);
+    Lifetime lifetime_;
 };
 
 }  // namespace grapevine::daemon

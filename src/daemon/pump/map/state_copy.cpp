@@ -72,14 +72,13 @@ void StateCopies::serve(runtime::PskStream stream) {
     serving_.push_back(serving);
     runtime::log::info("state", "'{}': {} copies the shared map", overlay_,
                        to_string(serving->stream->peer()));
-    serving->stream->start({[this, serving](ByteView frame) { on_request(serving, frame); },
-                            // The stream is destroyed later, because it calls this itself.
-                            [this, serving, alive = is_alive_](const Outcome<void>&) {
-                                serving->is_ended = true;
-                                loop_.post([this, alive] {
-                                    if (*alive) sweep();
-                                });
-                            }});
+    serving->stream->start(
+        {[this, serving](ByteView frame) { on_request(serving, frame); },
+         // The stream is destroyed later, because it calls this itself.
+         [this, serving, later = lifetime_.guard([this] { sweep(); })](const Outcome<void>&) {
+             serving->is_ended = true;
+             loop_.post(later);
+         }});
 }
 
 void StateCopies::sweep() {
@@ -125,9 +124,7 @@ void StateCopies::send_page(const std::shared_ptr<Serving>& serving) {
 
 void StateCopies::fetch(std::vector<Endpoint> from) {
     fetching_.emplace(std::move(from));
-    loop_.post([this, alive = is_alive_] {
-        if (*alive) connect();
-    });
+    loop_.post(lifetime_.guard([this] { connect(); }));
 }
 
 void StateCopies::connect() {
@@ -144,18 +141,16 @@ void StateCopies::on_connected(Outcome<runtime::PskStream> stream) {
     if (!stream) {
         runtime::log::info("state", "'{}': no copy of the shared map: {}", overlay_,
                            describe(stream.error()));
-        loop_.post([this, alive = is_alive_] {
-            if (*alive) connect();
-        });
+        loop_.post(lifetime_.guard([this] { connect(); }));
         return;
     }
     fetching_->stream.emplace(*std::move(stream));
+    const auto ended =
+        lifetime_.guard([this](const Outcome<void>& outcome) { on_fetch_ended(outcome); });
     fetching_->stream->start({[this](ByteView frame) { on_page(frame); },
-                              [this, alive = is_alive_](const Outcome<void>& outcome) {
+                              [this, ended](const Outcome<void>& outcome) {
                                   // From within the stream, which this destroys.
-                                  loop_.post([this, alive, outcome] {
-                                      if (*alive) on_fetch_ended(outcome);
-                                  });
+                                  loop_.post([ended, outcome] { ended(outcome); });
                               }});
     Bytes request;
     Writer writer(request);
@@ -175,9 +170,7 @@ void StateCopies::on_page(ByteView frame) {
                            to_string(fetching_->stream->peer()));
         // Ignore any further frames.
         fetching_->stream.reset();
-        loop_.post([this, alive = is_alive_] {
-            if (*alive) on_fetch_ended({});
-        });
+        loop_.post(lifetime_.guard([this] { on_fetch_ended({}); }));
         return;
     }
     // The copy made progress: reset the count of attempts.
@@ -205,7 +198,7 @@ void StateCopies::finish(bool is_whole) {
 }
 
 StateCopies::~StateCopies() {
-    *is_alive_ = false;
+    lifetime_.end();
     // Each stream holds callbacks into this object, which would outlive it.
     for (const auto& serving : serving_) serving->cut();
 }

@@ -10,6 +10,7 @@
 #include "base/bytes.hpp"
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
+#include "base/lifetime.hpp"
 #include "base/time.hpp"
 #include "crypto/key_ring.hpp"
 #include "protocol/map/map.hpp"
@@ -105,7 +106,7 @@ private:
     std::optional<runtime::PskListener> listener_;
     std::list<std::shared_ptr<Serving>> serving_;
     std::optional<Fetching> fetching_;
-    std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
+    Lifetime lifetime_;
 };
 
 }  // namespace grapevine::daemon

@@ -136,13 +136,11 @@ void Pump::answer_query(MemberId to, std::uint64_t number, client::QueryDesk::Ve
 
 /// Posted as a separate input, so that it does not run within the one that brought the question.
 void Pump::reply(MemberId to, std::uint64_t number, const protocol::QueryReply& what) {
-    loop_.post([self = self_, to, number, body = encode(what)]() mutable {
-        if (*self == nullptr) return;
-        Pump& pump = **self;
-        const Instant now = pump.loop_.now();
-        pump.overlay_->node(now)->gather(now)->answer(now, to, number, std::move(body));
-        (void)pump.drain();
-    });
+    loop_.post(lifetime_.guard([this, to, number, body = encode(what)]() mutable {
+        const Instant now = loop_.now();
+        overlay_->node(now)->gather(now)->answer(now, to, number, std::move(body));
+        (void)drain();
+    }));
 }
 
 /// As JSON, for people and programs alike.
