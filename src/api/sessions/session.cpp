@@ -15,26 +15,20 @@ std::string session_item(std::string_view json) {
 
 Session::Session(control::Control& control, std::shared_ptr<control::Log> log, std::string overlay,
                  std::string token_id, std::shared_ptr<StreamSink> sink)
-    : Stream(std::move(overlay), std::move(token_id)),
+    : HttpStream(std::move(overlay), std::move(token_id), std::move(sink)),
       control_(control),
-      log_(std::move(log)),
-      outlet_(std::move(sink)) {}
+      log_(std::move(log)) {}
 
 void Session::start() {
     append_handle_ = log_->on_append(waker());
-    outlet_.sink().on_drained(waker());
-    outlet_.sink().on_closed([weak = weak_from_this(), this] {
+    connect();
+    // Not in `on_closed`: a failed write calls that too, and the part that writes must outlive it.
+    sink().on_closed([weak = weak_from_this(), this] {
         const auto self = weak.lock();
         if (!self) return;
         is_closed_ = true;
         const auto ended = std::exchange(parts_, {});
     });
-}
-
-std::function<void()> Session::waker() {
-    return [weak = weak_from_this(), this] {
-        if (const auto self = weak.lock()) pump();
-    };
 }
 
 bool Session::holds(std::string_view instance) const {
@@ -61,8 +55,8 @@ std::shared_ptr<SessionPart> Session::take_out(const std::string& name) {
 
 void Session::send(std::string_view json) {
     if (!is_open()) return;
-    if (outlet_.unsent_bytes() > kSocketUnsentBytesMax) return end("not_reading");
-    outlet_.write(session_item(json));
+    if (unsent_bytes() > kSocketUnsentBytesMax) return end("not_reading");
+    write(session_item(json));
 }
 
 void Session::advance() {
@@ -71,41 +65,25 @@ void Session::advance() {
     // A copy, because a part may end the session.
     const auto parts = parts_;
     for (const auto& [name, part] : parts) part->advance();
-    if (is_open() && outlet_.is_empty()) outlet_.write(": heartbeat\n\n");
+    if (is_open() && !is_backed_up()) write(": heartbeat\n\n");
     pump();
 }
 
 void Session::end(std::string_view reason) {
     if (!is_open()) return;
-    is_ended_ = true;
-    outlet_.write(session_item(encode_ended(reason)));
+    write(session_item(encode_ended(reason)));
     const auto ended = std::exchange(parts_, {});
-    pump();
+    close_when_sent();
 }
 
-void Session::pump() {
-    if (is_pumping_ || is_closed_) return;
-    is_pumping_ = true;
-    outlet_.flush();
-    read_parts();
-    if (is_ended_ && outlet_.is_empty()) {
-        outlet_.sink().close();
-        is_closed_ = true;
-    }
-    if (outlet_.is_lost()) is_closed_ = true;
-    is_pumping_ = false;
-}
-
-void Session::read_parts() {
-    std::size_t idle_in_a_row = 0;
-    while (idle_in_a_row < parts_.size() && outlet_.room_bytes() > 0) {
-        auto next = parts_.upper_bound(last_read_);
-        if (next == parts_.end()) next = parts_.begin();
-        last_read_ = next->first;
-        std::string items = next->second->read(outlet_.room_bytes());
-        idle_in_a_row = items.empty() ? idle_in_a_row + 1 : 0;
-        if (!items.empty()) outlet_.write(std::move(items));
-    }
+bool Session::read_next_source(std::size_t room_bytes) {
+    auto next = parts_.upper_bound(last_read_);
+    if (next == parts_.end()) next = parts_.begin();
+    last_read_ = next->first;
+    std::string items = next->second->read(room_bytes);
+    if (items.empty()) return false;
+    write(std::move(items));
+    return true;
 }
 
 }  // namespace grapevine::api

@@ -8,8 +8,7 @@
 #include <string_view>
 
 #include "api/http.hpp"
-#include "api/streams/outlet.hpp"
-#include "api/streams/stream.hpp"
+#include "api/streams/buffered_stream.hpp"
 
 namespace grapevine::api {
 
@@ -34,7 +33,7 @@ public:
 ///
 /// Bounds: `kSessionPartsMax`. Parts are read in turns while the outlet has room. The session ends
 /// if more than `kSocketUnsentBytesMax` wait when `send` is called.
-class Session final : public Stream {
+class Session final : public HttpStream {
 public:
     Session(control::Control& control, std::shared_ptr<control::Log> log, std::string overlay,
             std::string token_id, std::shared_ptr<StreamSink> sink);
@@ -42,7 +41,6 @@ public:
     /// Once, after construction.
     void start();
 
-    [[nodiscard]] bool is_open() const { return !is_closed_ && !is_ended_; }
     [[nodiscard]] const std::shared_ptr<control::Log>& log() const { return log_; }
     [[nodiscard]] bool holds(std::string_view instance) const;
 
@@ -55,24 +53,19 @@ public:
 
     /// Sends an item that cannot be read later.
     void send(std::string_view json);
-    /// A function that makes the session read its parts. It may outlive the session.
-    [[nodiscard]] std::function<void()> waker();
 
     void advance() override;
     void end(std::string_view reason) override;
 
 private:
-    void pump() override;
-    void read_parts();
+    [[nodiscard]] std::size_t source_count() const override { return parts_.size(); }
+    bool read_next_source(std::size_t room_bytes) override;
 
     control::Control& control_;
     std::shared_ptr<control::Log> log_;
-    Outlet<StreamSink> outlet_;
     std::shared_ptr<void> append_handle_;
     std::map<std::string, std::shared_ptr<SessionPart>> parts_;
     std::string last_read_;  ///< The name of the part that had the last turn.
-    bool is_pumping_ = false;
-    bool is_ended_ = false;
 };
 
 }  // namespace grapevine::api

@@ -6,8 +6,7 @@
 #include <string_view>
 
 #include "api/http.hpp"
-#include "api/streams/outlet.hpp"
-#include "api/streams/stream.hpp"
+#include "api/streams/buffered_stream.hpp"
 #include "control/control.hpp"
 
 namespace grapevine::api {
@@ -20,7 +19,7 @@ namespace grapevine::api {
 ///
 /// A value replaces the one before it, so nothing is kept for a slow reader: it gets the newest
 /// when it has read what it has. A heartbeat is a comment.
-class AggregateStream final : public Stream {
+class AggregateStream final : public HttpStream {
 public:
     AggregateStream(control::Control& control, std::shared_ptr<control::Aggregates> aggregates,
                     std::string overlay, std::string token_id, std::string name,
@@ -33,18 +32,15 @@ public:
     void end(std::string_view reason) override;
 
 private:
-    void pump() override;
-    void write(std::string chunk);
+    [[nodiscard]] std::size_t source_count() const override { return 1; }
+    bool read_next_source(std::size_t room_bytes) override;
 
     control::Control& control_;
     std::shared_ptr<control::Aggregates> aggregates_;
     std::string name_;
-    Outlet<StreamSink> outlet_;
     std::shared_ptr<void> change_handle_;
     std::uint64_t sent_revision_ = 0;
-    bool has_sent_ = false;     ///< A value.
-    bool has_written_ = false;  ///< Since the last heartbeat was due.
-    bool is_ended_ = false;
+    bool has_sent_ = false;  ///< A value.
 };
 
 }  // namespace grapevine::api

@@ -18,63 +18,40 @@ constexpr int kRetryMs = 1000;
 EventStream::EventStream(control::Control& control, std::shared_ptr<control::Log> log,
                          std::string overlay, std::string token_id, Feed feed,
                          std::shared_ptr<StreamSink> sink)
-    : Stream(std::move(overlay), std::move(token_id)),
+    : HttpStream(std::move(overlay), std::move(token_id), std::move(sink)),
       control_(control),
       log_(std::move(log)),
-      feed_(std::move(feed)),
-      outlet_(std::move(sink)) {}
+      feed_(std::move(feed)) {}
 
 void EventStream::start() {
     assert(!append_handle_);
-    append_handle_ = connect(outlet_.sink(), *log_);
+    connect();
+    append_handle_ = log_->on_append(waker());
     write(fmt::format("retry: {}\nid: {}\n\n", kRetryMs, feed_.cursor()));
     pump();
 }
 
 void EventStream::advance() {
-    if (is_closed_ || is_ended_) return;
+    if (!is_open()) return;
     if (control_.log(overlay()) != log_) {
         end("overlay_removed");
         return;
     }
-    if (!has_written_) write(fmt::format(": heartbeat\nid: {}\n\n", feed_.cursor()));
-    has_written_ = false;
+    keep_alive(fmt::format(": heartbeat\nid: {}\n\n", feed_.cursor()));
 }
 
 void EventStream::end(std::string_view reason) {
-    if (is_closed_ || is_ended_) return;
+    if (!is_open()) return;
     write(fmt::format("event: ended\ndata: {}\n\n", encode_ended(reason)));
-    is_ended_ = true;
-    pump();
+    close_when_sent();
 }
 
-void EventStream::pump() {
-    // A sink or log that calls back from within our own call must not make us read twice.
-    if (is_pumping_ || is_closed_) return;
-    is_pumping_ = true;
-    outlet_.flush();
-    while (!is_ended_ && !feed_.is_at_end()) {
-        const std::size_t room = outlet_.room_bytes();
-        if (room == 0) break;
-        const auto items = feed_.read(kStreamReadItemsMax, room);
-        if (items.empty()) break;
-        for (const StreamItem& item : items) {
-            write(
-                fmt::format("id: {}\nevent: {}\ndata: {}\n\n", item.cursor, item.kind, item.json));
-        }
+bool EventStream::read_next_source(std::size_t room_bytes) {
+    const auto items = feed_.read(kStreamReadItemsMax, room_bytes);
+    for (const StreamItem& item : items) {
+        write(fmt::format("id: {}\nevent: {}\ndata: {}\n\n", item.cursor, item.kind, item.json));
     }
-    if (is_ended_ && outlet_.is_empty()) {
-        outlet_.sink().close();
-        is_closed_ = true;
-    }
-    if (outlet_.is_lost()) is_closed_ = true;
-    is_pumping_ = false;
-}
-
-void EventStream::write(std::string chunk) {
-    has_written_ = true;
-    outlet_.write(std::move(chunk));
-    if (outlet_.is_lost()) is_closed_ = true;
+    return !items.empty();
 }
 
 }  // namespace grapevine::api

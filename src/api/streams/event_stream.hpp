@@ -6,9 +6,8 @@
 
 #include "api/http.hpp"
 #include "api/limits.hpp"
+#include "api/streams/buffered_stream.hpp"
 #include "api/streams/feed.hpp"
-#include "api/streams/outlet.hpp"
-#include "api/streams/stream.hpp"
 #include "control/control.hpp"
 
 namespace grapevine::api {
@@ -24,7 +23,7 @@ namespace grapevine::api {
 /// filter passes little does not fall out of the log that way.
 ///
 /// Bounds: reads the log only while less than `kStreamPendingBytesMax` are pending in the sink.
-class EventStream final : public Stream {
+class EventStream final : public HttpStream {
 public:
     EventStream(control::Control& control, std::shared_ptr<control::Log> log, std::string overlay,
                 std::string token_id, Feed feed, std::shared_ptr<StreamSink> sink);
@@ -36,17 +35,13 @@ public:
     void end(std::string_view reason) override;
 
 private:
-    void pump() override;
-    void write(std::string chunk);
+    [[nodiscard]] std::size_t source_count() const override { return 1; }
+    bool read_next_source(std::size_t room_bytes) override;
 
     control::Control& control_;
     std::shared_ptr<control::Log> log_;
     Feed feed_;
-    Outlet<StreamSink> outlet_;
     std::shared_ptr<void> append_handle_;
-    bool has_written_ = false;  ///< Since the last heartbeat was due.
-    bool is_pumping_ = false;
-    bool is_ended_ = false;  ///< The last item was written, but may not be sent yet.
 };
 
 }  // namespace grapevine::api

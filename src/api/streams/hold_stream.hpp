@@ -6,8 +6,7 @@
 #include <string_view>
 
 #include "api/http.hpp"
-#include "api/streams/outlet.hpp"
-#include "api/streams/stream.hpp"
+#include "api/streams/buffered_stream.hpp"
 
 namespace grapevine::api {
 
@@ -18,7 +17,7 @@ namespace grapevine::api {
 ///     event: ended      service_removed; or another reason, then connect again
 ///
 /// The end of the connection is known at once and without any interval.
-class HoldStream final : public Stream {
+class HoldStream final : public HttpStream {
 public:
     HoldStream(std::string overlay, std::string token_id, std::shared_ptr<StreamSink> sink);
 
@@ -30,13 +29,9 @@ public:
     void end(std::string_view reason) override;
 
 private:
-    void pump() override;
-    void write(std::string chunk);
-    void close();
+    void on_closed() override { held_.reset(); }
 
-    Outlet<StreamSink> outlet_;
     std::shared_ptr<void> held_;
-    bool is_ended_ = false;
 };
 
 }  // namespace grapevine::api

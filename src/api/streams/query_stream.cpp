@@ -9,48 +9,37 @@ namespace grapevine::api {
 
 QueryStream::QueryStream(control::Control& control, std::string overlay, std::string token_id,
                          std::shared_ptr<StreamSink> sink)
-    : Stream(std::move(overlay), std::move(token_id)),
-      control_(control),
-      outlet_(std::move(sink)) {}
+    : HttpStream(std::move(overlay), std::move(token_id), std::move(sink)), control_(control) {}
 
 void QueryStream::start() {
-    const auto self = [weak = weak_from_this()] {
-        return std::static_pointer_cast<QueryStream>(weak.lock());
-    };
-    outlet_.sink().on_drained([self] {
-        if (const auto stream = self()) stream->pump();
-    });
-    outlet_.sink().on_closed([self] {
-        if (const auto stream = self()) stream->close();
-    });
+    connect();
 }
 
 void QueryStream::hold(std::shared_ptr<void> source) {
     // The stream may have ended within the call that returned the source.
-    if (is_closed_ || is_ended_) return;
+    if (!is_open()) return;
     source_ = std::move(source);
 }
 
 void QueryStream::tell(std::string_view kind, std::string_view json) {
-    if (is_closed_ || is_ended_) return;
+    if (!is_open()) return;
     write(fmt::format("event: {}\ndata: {}\n\n", kind, json));
 }
 
 void QueryStream::finish() {
-    if (is_closed_ || is_ended_) return;
-    is_ended_ = true;
-    source_.reset();
-    pump();
+    if (!is_open()) return;
+    // The producer may call this stream when it ends, so release it after the stream has ended.
+    const auto source = std::exchange(source_, nullptr);
+    close_when_sent();
 }
 
 void QueryStream::advance() {
-    if (is_closed_ || is_ended_) return;
+    if (!is_open()) return;
     if (!control_.log(overlay())) {
         end("overlay_removed");
         return;
     }
-    if (!has_written_) write(": heartbeat\n\n");
-    has_written_ = false;
+    keep_alive(": heartbeat\n\n");
 }
 
 void QueryStream::end(std::string_view reason) {
@@ -58,23 +47,7 @@ void QueryStream::end(std::string_view reason) {
     finish();
 }
 
-void QueryStream::pump() {
-    if (is_closed_) return;
-    outlet_.flush();
-    if (outlet_.is_lost()) return close();
-    if (!is_ended_ || !outlet_.is_empty()) return;
-    outlet_.sink().close();
-    close();
-}
-
-void QueryStream::write(std::string chunk) {
-    has_written_ = true;
-    outlet_.write(std::move(chunk));
-    if (outlet_.is_lost()) close();
-}
-
-void QueryStream::close() {
-    is_closed_ = true;
+void QueryStream::on_closed() {
     // Release the source last: the producer may end with its handle.
     const auto source = std::exchange(source_, nullptr);
 }

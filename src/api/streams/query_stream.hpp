@@ -5,8 +5,7 @@
 #include <string_view>
 
 #include "api/http.hpp"
-#include "api/streams/outlet.hpp"
-#include "api/streams/stream.hpp"
+#include "api/streams/buffered_stream.hpp"
 #include "control/control.hpp"
 
 namespace grapevine::api {
@@ -19,7 +18,7 @@ namespace grapevine::api {
 ///
 /// It has no cursors, because its items cannot be read again. A comment is sent after every 15
 /// seconds without other output. The producer is released when the reader disconnects.
-class QueryStream final : public Stream {
+class QueryStream final : public HttpStream {
 public:
     QueryStream(control::Control& control, std::string overlay, std::string token_id,
                 std::shared_ptr<StreamSink> sink);
@@ -34,22 +33,14 @@ public:
     /// Ends the stream after the items that were written.
     void finish();
 
-    /// Bytes that were written and that the reader has not taken yet.
-    [[nodiscard]] std::size_t unsent_bytes() const { return outlet_.unsent_bytes(); }
-
     void advance() override;
     void end(std::string_view reason) override;
 
 private:
-    void pump() override;
-    void write(std::string chunk);
-    void close();
+    void on_closed() override;
 
     control::Control& control_;
-    Outlet<StreamSink> outlet_;
     std::shared_ptr<void> source_;
-    bool has_written_ = false;
-    bool is_ended_ = false;
 };
 
 }  // namespace grapevine::api

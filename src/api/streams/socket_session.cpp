@@ -19,41 +19,39 @@ constexpr std::size_t kSocketReadItemsMax = 64;
 
 SocketSession::SocketSession(control::Control& control, std::shared_ptr<control::Log> log,
                              std::string overlay, Caller caller, std::shared_ptr<SocketSink> sink)
-    : Stream(std::move(overlay), caller.token_id()),
+    : BufferedStream(std::move(overlay), caller.token_id(), std::move(sink)),
       control_(control),
       log_(std::move(log)),
-      caller_(std::move(caller)),
-      outlet_(std::move(sink)) {}
+      caller_(std::move(caller)) {}
 
 void SocketSession::start() {
     assert(!append_handle_);
-    append_handle_ = connect(outlet_.sink(), *log_);
-    outlet_.sink().on_message([weak = weak_from_this()](const std::string& message) {
+    connect();
+    append_handle_ = log_->on_append(waker());
+    sink().on_message([weak = weak_from_this()](const std::string& message) {
         const auto self = weak.lock();
         if (self) static_cast<SocketSession&>(*self).take(message);
     });
 }
 
 void SocketSession::advance() {
-    if (is_closed_ || is_ended_) return;
+    if (!is_open()) return;
     if (control_.log(overlay()) != log_) {
         end("overlay_removed");
         return;
     }
-    if (!has_written_) write(encode_heartbeat());
-    has_written_ = false;
+    keep_alive(encode_heartbeat());
 }
 
 void SocketSession::end(std::string_view reason) {
-    if (is_closed_ || is_ended_) return;
-    write(encode_ended(reason));
+    if (!is_open()) return;
+    send(encode_ended(reason));
     end_reason_ = reason;
-    is_ended_ = true;
-    pump();
+    close_when_sent();
 }
 
 void SocketSession::take(const std::string& message) {
-    if (is_closed_ || is_ended_) return;
+    if (!is_open()) return;
     if (message.size() > kSocketMessageBytesMax) {
         close(kMessageTooBig, "the message is too large");
         return;
@@ -95,7 +93,7 @@ void SocketSession::handle(SubscribeMessage message) {
                                 message.with_records, std::move(message.state_prefixes),
                                 std::move(message.services)};
     feeds_.emplace_back(log_, std::move(filter), *start, message.id);
-    write(encode_subscribed(message.id, feeds_.back().cursor()));
+    send(encode_subscribed(message.id, feeds_.back().cursor()));
     pump();
 }
 
@@ -108,7 +106,7 @@ void SocketSession::handle(const UnsubscribeMessage& message) {
         return;
     }
     feeds_.erase(feed);
-    write(encode_unsubscribed(message.id));
+    send(encode_unsubscribed(message.id));
 }
 
 void SocketSession::handle(PublishMessage message) {
@@ -138,41 +136,31 @@ void SocketSession::handle(PublishMessage message) {
             if (!alive) return;
             auto* const self = static_cast<SocketSession*>(alive.get());
             --self->publishes_in_flight_;
-            if (self->is_closed_ || self->is_ended_) return;
+            if (!self->is_open()) return;
             if (!receipt) return self->refuse(id, to_problem(receipt.error()));
-            self->write(encode_published(id, *receipt));
+            self->send(encode_published(id, *receipt));
         });
 }
 
 void SocketSession::refuse(std::string_view id, const Problem& problem) {
-    write(encode_error(id, to_json(problem)));
+    send(encode_error(id, to_json(problem)));
 }
 
-void SocketSession::pump() {
-    if (is_pumping_ || is_closed_) return;
-    is_pumping_ = true;
-    outlet_.flush();
-    // In turns, so that one busy subscription does not starve the others.
-    std::size_t idle_in_a_row = 0;
-    while (!is_closed_ && !is_ended_ && idle_in_a_row < feeds_.size()) {
-        const std::size_t room = outlet_.room_bytes();
-        if (room == 0) break;
-        next_feed_ = (next_feed_ + 1) % feeds_.size();
-        const auto items = feeds_[next_feed_].read(kSocketReadItemsMax, room);
-        idle_in_a_row = items.empty() ? idle_in_a_row + 1 : 0;
-        for (const StreamItem& item : items) write(item.json);
-    }
-    if (is_ended_ && outlet_.is_empty()) close(kGoingAway, end_reason_);
-    if (outlet_.is_lost()) is_closed_ = true;
-    is_pumping_ = false;
+bool SocketSession::read_next_source(std::size_t room_bytes) {
+    next_feed_ = (next_feed_ + 1) % feeds_.size();
+    const auto items = feeds_[next_feed_].read(kSocketReadItemsMax, room_bytes);
+    for (const StreamItem& item : items) send(item.json);
+    return !items.empty();
 }
 
-void SocketSession::write(std::string message) {
-    if (is_closed_ || is_ended_) return;
-    has_written_ = true;
-    outlet_.write(std::move(message));
-    if (outlet_.is_lost()) is_closed_ = true;
-    if (outlet_.unsent_bytes() > kSocketUnsentBytesMax) {
+void SocketSession::close_sink() {
+    close(kGoingAway, end_reason_);
+}
+
+void SocketSession::send(std::string message) {
+    if (!is_open()) return;
+    write(std::move(message));
+    if (unsent_bytes() > kSocketUnsentBytesMax) {
         close(kPolicyViolation, "answers are not being read");
     }
 }
@@ -180,7 +168,7 @@ void SocketSession::write(std::string message) {
 void SocketSession::close(std::uint16_t status, std::string_view reason) {
     if (is_closed_) return;
     is_closed_ = true;
-    outlet_.sink().close(status, reason);
+    sink().close(status, reason);
 }
 
 }  // namespace grapevine::api

@@ -11,9 +11,8 @@
 #include "api/http.hpp"
 #include "api/json/decode.hpp"
 #include "api/limits.hpp"
+#include "api/streams/buffered_stream.hpp"
 #include "api/streams/feed.hpp"
-#include "api/streams/outlet.hpp"
-#include "api/streams/stream.hpp"
 #include "control/control.hpp"
 
 namespace grapevine::api {
@@ -36,7 +35,7 @@ namespace grapevine::api {
 /// Bounds: `kSocketSubscriptionsMax`, `kSocketPublishesMax` in flight (the newest is refused), and
 /// as for `EventStream`. A peer that sends but does not read is closed with 1008 when
 /// `kSocketUnsentBytesMax` wait for it.
-class SocketSession final : public Stream {
+class SocketSession final : public BufferedStream<SocketSink> {
 public:
     SocketSession(control::Control& control, std::shared_ptr<control::Log> log, std::string overlay,
                   Caller caller, std::shared_ptr<SocketSink> sink);
@@ -48,27 +47,25 @@ public:
     void end(std::string_view reason) override;
 
 private:
+    [[nodiscard]] std::size_t source_count() const override { return feeds_.size(); }
+    bool read_next_source(std::size_t room_bytes) override;
+    void close_sink() override;
     void take(const std::string& message);
     void handle(SubscribeMessage message);
     void handle(const UnsubscribeMessage& message);
     void handle(PublishMessage message);
     void refuse(std::string_view id, const Problem& problem);
-    void pump() override;
-    void write(std::string message);
+    void send(std::string message);
     void close(std::uint16_t status, std::string_view reason);
 
     control::Control& control_;
     std::shared_ptr<control::Log> log_;
     Caller caller_;
-    Outlet<SocketSink> outlet_;
     std::shared_ptr<void> append_handle_;
     std::vector<Feed> feeds_;
     std::size_t next_feed_ = 0;  ///< Whose turn it is.
     std::size_t publishes_in_flight_ = 0;
-    bool has_written_ = false;
-    bool is_pumping_ = false;
     std::string end_reason_;
-    bool is_ended_ = false;  ///< The last message was written, but may not be sent yet.
 };
 
 }  // namespace grapevine::api

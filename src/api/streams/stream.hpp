@@ -38,19 +38,6 @@ protected:
     /// Writes new items while there is room.
     virtual void pump() = 0;
 
-    /// Lets `sink` and `log` call this stream. Keep the result while the stream follows the log.
-    template <typename Sink>
-    [[nodiscard]] std::shared_ptr<void> connect(Sink& sink, control::Log& log) {
-        const auto wake = [weak = weak_from_this()] {
-            if (const auto self = weak.lock()) self->pump();
-        };
-        sink.on_drained(wake);
-        sink.on_closed([weak = weak_from_this()] {
-            if (const auto self = weak.lock()) self->is_closed_ = true;
-        });
-        return log.on_append(wake);
-    }
-
     bool is_closed_ = false;  ///< Nothing can be sent any more.
 
 private:
