@@ -36,12 +36,12 @@ find_package(fmt REQUIRED)
 pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3)
 # 0.14 has TConfiguration, which bounds what a reader follows.
 pkg_check_modules(THRIFT REQUIRED IMPORTED_TARGET thrift>=0.14)
+pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 # We use a dozen functions of libthrift. The static archive links only these; the shared library
 # adds its servers and sockets, and 1.1 MB, to every daemon.
-find_library(THRIFT_ARCHIVE libthrift.a HINTS ${THRIFT_LIBRARY_DIRS})
-if(THRIFT_ARCHIVE)
-  set_property(TARGET PkgConfig::THRIFT PROPERTY INTERFACE_LINK_LIBRARIES ${THRIFT_ARCHIVE})
-endif()
+grapevine_prefer_archives(THRIFT)
+# Its shared library has another name in each release of Debian, so the package needs the archive.
+grapevine_prefer_archives(RE2)
 pkg_check_modules(TOMLPLUSPLUS REQUIRED IMPORTED_TARGET tomlplusplus)
 find_package(Threads REQUIRED)
 enable_testing()
@@ -73,7 +73,8 @@ grapevine_module(sim LABELS simulated soak LINKS gv_overlay gv_client gv_service
                  PkgConfig::TOMLPLUSPLUS)
 grapevine_module(runtime UNOPTIMIZED LABELS threads LINKS gv_base Boost::headers OpenSSL::SSL
                  OpenSSL::Crypto PkgConfig::SQLITE Threads::Threads)
-grapevine_module(api FUZZED UNOPTIMIZED LINKS gv_control gv_client Boost::json Boost::url)
+grapevine_module(api FUZZED UNOPTIMIZED LINKS gv_control gv_client Boost::json Boost::url
+                 PkgConfig::RE2)
 grapevine_module(overlay FUZZED LABELS simulated LINKS gv_protocol gv_gossiperl gv_crypto
                  gv_discovery gv_storage gv_control)
 grapevine_module(gossiperl FUZZED LABELS simulated LINKS gv_wire gv_client)

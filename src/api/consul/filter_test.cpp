@@ -43,35 +43,61 @@ TEST(ConsulFilter, refuses_what_it_does_not_understand) {
     }
 }
 
+/// A regular expression of exactly this many steps.
+std::string pattern_of(std::size_t steps) {
+    std::size_t letters = steps - (Pattern::parse("a").value().size() - 1);
+    std::string text;
+    for (char letter = 'a'; letters > 0; ++letter) {
+        const std::size_t count = std::min<std::size_t>(letters, 1000);  // Go's largest count.
+        text += letter + ("{" + std::to_string(count) + "}");
+        letters -= count;
+    }
+    return text;
+}
+
 TEST(ConsulFilter, has_limits) {
     for (const std::size_t above : {0U, 1U}) {
         const auto nested = [&](const char* text) {
             const std::size_t depth = kConsulFilterDepthMax + above;
             return std::string(depth, '(') + text + std::string(depth, ')');
         };
-        const std::string steps = std::to_string(kConsulPatternStepsMax - 1 + above);
+        const std::string letter = "Name matches w";
+        const std::size_t others = Pattern::parse("w").value().size();
         for (const std::string& text :
              {std::string(kConsulFilterBytesMax + above, ' '), nested("Port == 80"),
-              "Name matches `" + nested("w") + "`", "Name not matches `ba{" + steps + "}`",
-              "Name matches w or Name matches `a{" + steps + "}`"}) {
+              "Name not matches `" + pattern_of(kConsulPatternStepsMax + above) + "`",
+              letter + " or Name matches `" + pattern_of(kConsulPatternStepsMax - others + above) +
+                  "`"}) {
             EXPECT_EQ(verdict(text), above == 0 ? "kept" : "refused") << text;
         }
     }
 }
 
 TEST(ConsulPattern, matches_one_text_and_not_the_other) {
-    const char* const cases[][3] = {
-        {"eb", "web1", "wb"},      {"^(web|db|)$", "db", "webdb"}, {"^a.*z$", "az", "aza"},
-        {"^(?:ab)+$", "abab", ""}, {"^ab??c", "ac", "abbc"},       {"^a{2,3}$", "aaa", "aaaa"},
-        {"^a{2,}$", "aaaa", "a"},  {"^[a-c\\d-]+$", "b-7", "d"},   {"(?i)^w[^e]b", "WAB", "wEb"},
-        {"a\\.b", "a.b", "axb"},   {"\\S\\s\\W", "a -", "a b"},    {"^(a*)*b", "aab", "aac"}};
+    const char* const cases[][3] = {{"eb", "web1", "wb"},
+                                    {"^(web|db|)$", "db", "webdb"},
+                                    {"^a.*z$", "az", "aza"},
+                                    {"^(?:ab)+$", "abab", ""},
+                                    {"^ab??c", "ac", "abbc"},
+                                    {"^a{2,3}$", "aaa", "aaaa"},
+                                    {"^a{2,}$", "aaaa", "a"},
+                                    {"^[a-c\\d-]+$", "b-7", "d"},
+                                    {"(?i)^w[^e]b", "WAB", "wEb"},
+                                    {"a\\.b", "a.b", "axb"},
+                                    {"\\S\\s\\W", "a -", "a b"},
+                                    {"^(a*)*b", "aab", "aac"},
+                                    {"\\bweb\\b", "a web 1", "web1"},
+                                    {"^[[:alpha:]]+$", "web", "web1"},
+                                    {"^\\pL.$", "äö", "1ö"}};
     for (const auto& [text, yes, no] : cases) {
         EXPECT_TRUE(Pattern::parse(text).value().matches(yes)) << text;
         EXPECT_FALSE(Pattern::parse(text).value().matches(no)) << text;
     }
+    EXPECT_TRUE(Pattern::parse("^.{0,500}$"));
+    EXPECT_TRUE(Pattern::parse("\\S{1000}"));
     EXPECT_FALSE(Pattern::parse("(a+)+b").value().matches(std::string(512, 'a'))) << "and it ends";
-    for (const char* text : {"a)", "[a", "*a", "a**", "a{3,2}", "a{", "\\1", "\\b", "a\\", "(?=a)",
-                             "[z-a]", "[[:alpha:]]", "(a{99}){99}"}) {
+    for (const char* text : {"a)", "[a", "*a", "a**", "a{3,2}", "\\1", "a\\", "(?=a)", "[z-a]",
+                             "(a{99}){99}", "\\pL{1000}"}) {
         EXPECT_FALSE(Pattern::parse(text)) << text;
     }
 }

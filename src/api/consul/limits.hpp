@@ -12,13 +12,13 @@ inline constexpr std::size_t kConsulWaitingMax = 8'000;
 /// Bytes of a filter expression of Consul's API.
 /// At the limit: 400.
 inline constexpr std::size_t kConsulFilterBytesMax = 2048;
-/// Nesting of brackets and `not` in such a filter, and of groups in its regular expressions.
+/// Nesting of brackets and `not` in such a filter.
 /// At the limit: 400.
 inline constexpr std::size_t kConsulFilterDepthMax = 16;
-/// Steps of all regular expressions of such a filter: about one for each letter, with counted
-/// repetitions written out.
+/// Steps of all regular expressions of such a filter: about one for each letter and ten for each
+/// `.`, with counted repetitions written out.
 /// At the limit: 400.
-inline constexpr std::size_t kConsulPatternStepsMax = 1024;
+inline constexpr std::size_t kConsulPatternStepsMax = 16'384;
 /// Keys below the prefix of one key-value request of Consul's API, which has no pages.
 /// At the limit: 413, and nothing is deleted.
 inline constexpr std::size_t kConsulKeysMax = 10'000;
