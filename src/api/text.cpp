@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/url/encode.hpp>
+#include <boost/url/pct_string_view.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 #include <fmt/core.h>
 
 #include "api/limits.hpp"
@@ -40,11 +43,12 @@ std::size_t sequence_bytes(std::string_view text) {
     return count;
 }
 
-int hex_digit(char digit) {
-    if (digit >= '0' && digit <= '9') return digit - '0';
-    if (digit >= 'a' && digit <= 'f') return digit - 'a' + 10;
-    if (digit >= 'A' && digit <= 'F') return digit - 'A' + 10;
-    return -1;
+/// Where the first % without two hexadecimal digits is, in a text that has one.
+std::size_t find_bad_escape(std::string_view text) {
+    std::size_t index = text.find('%');
+    while (boost::urls::make_pct_string_view(text.substr(index, 3)))
+        index = text.find('%', index + 1);
+    return index;
 }
 
 Outcome<void> parse_query(std::string_view text, Target& target) {
@@ -103,27 +107,16 @@ bool has_control_character(std::string_view text) {
 }
 
 Outcome<std::string> percent_decode(std::string_view text, Plus plus, std::string_view field) {
-    std::string decoded;
-    decoded.reserve(text.size());
-    for (std::size_t index = 0; index < text.size(); ++index) {
-        if (text[index] == '+' && plus == Plus::is_space) {
-            decoded += ' ';
-            continue;
-        }
-        if (text[index] != '%') {
-            decoded += text[index];
-            continue;
-        }
-        const int high = index + 1 < text.size() ? hex_digit(text[index + 1]) : -1;
-        const int low = index + 2 < text.size() ? hex_digit(text[index + 2]) : -1;
-        if (high < 0 || low < 0) {
-            return refuse(Refusal::Code::invalid,
-                          fmt::format("a % without two hexadecimal digits at byte {}", index),
-                          "write a literal % as %25", field);
-        }
-        decoded += static_cast<char>(high << 4 | low);
-        index += 2;
+    const auto encoded = boost::urls::make_pct_string_view(text);
+    if (!encoded) {
+        return refuse(
+            Refusal::Code::invalid,
+            fmt::format("a % without two hexadecimal digits at byte {}", find_bad_escape(text)),
+            "write a literal % as %25", field);
     }
+    boost::urls::encoding_opts options;
+    options.space_as_plus = plus == Plus::is_space;
+    std::string decoded = encoded->decode(options);
     if (!is_utf8(decoded)) {
         return refuse(Refusal::Code::invalid, "not valid UTF-8",
                       "encode text as UTF-8, then percent-encode it", field);
@@ -136,19 +129,7 @@ Outcome<std::string> percent_decode(std::string_view text, Plus plus, std::strin
 }
 
 std::string percent_encode(std::string_view text) {
-    std::string encoded;
-    for (const char letter : text) {
-        const bool is_plain = (letter >= 'a' && letter <= 'z') ||
-                              (letter >= 'A' && letter <= 'Z') ||
-                              (letter >= '0' && letter <= '9') || letter == '-' || letter == '.' ||
-                              letter == '_' || letter == '~';
-        if (is_plain) {
-            encoded += letter;
-        } else {
-            encoded += fmt::format("%{:02X}", static_cast<unsigned char>(letter));
-        }
-    }
-    return encoded;
+    return boost::urls::encode(text, boost::urls::unreserved_chars);
 }
 
 Outcome<Target> parse_target(std::string_view text) {
