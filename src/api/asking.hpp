@@ -71,13 +71,13 @@ void ask(Service& service, const CallPointer& call, Question question, Then then
                          answer(call, std::move(then)));
 }
 
-/// Reads the body of the call, and puts `question(overlay, body)`.
+/// Reads the body of the call, and puts `question(admin, body)`.
 template <typename Body, typename On>
 void ask_with_body(Service& service, const CallPointer& call, On question) {
     auto body = decode<Body>(call->request.body);
     if (!body) return call->refuse(body.error());
-    ask(service, call, [question, body = *std::move(body)](control::NativeOverlay& overlay) {
-        return question(overlay, body);
+    ask(service, call, [question, body = *std::move(body)](control::OverlayAdmin& admin) {
+        return question(admin, body);
     });
 }
 

@@ -79,7 +79,7 @@ public:
 
     // -- One overlay --
     /// Puts `question` to a running overlay, on the thread of that overlay, and gives the answer to
-    /// `reply` here: `on("a", [](const NativeOverlay& overlay) { return overlay.keys(); }, reply)`.
+    /// `reply` here: `on("a", [](const OverlayAdmin& admin) { return admin.keys(); }, reply)`.
     /// Refused if the overlay does not run, or is of the other protocol.
     template <typename Question, typename Then>
     void on(const std::string& overlay, Question question, Then reply);
@@ -146,10 +146,16 @@ Outcome<On*> part_of(Overlay& overlay) {
     On* found = nullptr;
     if constexpr (std::is_same_v<On, Overlay>) {
         found = &overlay;
+    } else if constexpr (std::is_same_v<On, GossiperlOverlay>) {
+        found = overlay.gossiperl();
     } else if constexpr (std::is_same_v<On, NativeOverlay>) {
         found = overlay.native();
+    } else if constexpr (std::is_same_v<On, OverlayMap>) {
+        if (overlay.native()) found = &overlay.native()->map();
+    } else if constexpr (std::is_same_v<On, OverlayQueries>) {
+        if (overlay.native()) found = &overlay.native()->queries();
     } else {
-        found = overlay.gossiperl();
+        if (overlay.native()) found = &overlay.native()->admin();
     }
     if (found != nullptr) return found;
     return std::unexpected(other_protocol(overlay));

@@ -80,32 +80,12 @@ inline constexpr auto kListMembers = [](Overlay& overlay, Reply<std::vector<Memb
     overlay.list_members(std::move(reply));
 };
 
-class NativeOverlay {
+/// The shared map of a native overlay. Large requests take several turns, between which the map can
+/// change.
+class OverlayMap {
 public:
-    virtual ~NativeOverlay() = default;
+    virtual ~OverlayMap() = default;
 
-    // -- Records of members --
-    [[nodiscard]] virtual Outcome<RecordView> record(const std::string& member) const = 0;
-    virtual Outcome<KeyValue> set_record(const std::string& key, const std::string& value) = 0;
-    virtual Outcome<void> erase_record(const std::string& key) = 0;
-
-    // -- Members and the network between them --
-    /// Removes a dead or left member from the view.
-    virtual Outcome<void> forget(const std::string& member) = 0;
-    /// Contacts these seeds now.
-    virtual Outcome<void> join(const std::vector<std::string>& seeds) = 0;
-    /// Empty names: this member.
-    virtual void round_trip(const std::string& from, const std::string& to,
-                            Reply<RoundTripView> reply) = 0;
-    /// Asks all members which members they reach. Members measure again what is older than
-    /// `age_max`.
-    virtual void reachability(std::chrono::milliseconds age_max, Reply<ReachabilityView> reply) = 0;
-    [[nodiscard]] virtual Outcome<TopologyView> topology() const = 0;
-    virtual void trace(const TraceEvent& wanted, Reply<TraceView> reply) = 0;
-    virtual void estimate(const Estimate& wanted, Reply<EstimateView> reply) = 0;
-
-    // -- The shared map --
-    // Large requests take several turns, between which the map can change.
     /// Of a set it lists the elements above `elements_after`.
     [[nodiscard]] virtual Outcome<StateEntryView> state(const std::string& key,
                                                         const std::string& elements_after) = 0;
@@ -118,8 +98,29 @@ public:
                                       const std::optional<StateVersion>& expected) = 0;
     virtual Outcome<StateEntryView> count_state(const std::string& key, std::int64_t change) = 0;
     virtual void change_state_set(ChangeStateSet wanted, Reply<StateEntryView> reply) = 0;
+};
 
-    // -- What is decided for all members --
+/// What a native overlay finds out by asking its members.
+class OverlayQueries {
+public:
+    virtual ~OverlayQueries() = default;
+
+    /// Empty names: this member.
+    virtual void round_trip(const std::string& from, const std::string& to,
+                            Reply<RoundTripView> reply) = 0;
+    /// Asks all members which members they reach. Members measure again what is older than
+    /// `age_max`.
+    virtual void reachability(std::chrono::milliseconds age_max, Reply<ReachabilityView> reply) = 0;
+    [[nodiscard]] virtual Outcome<TopologyView> topology() const = 0;
+    virtual void trace(const TraceEvent& wanted, Reply<TraceView> reply) = 0;
+    virtual void estimate(const Estimate& wanted, Reply<EstimateView> reply) = 0;
+};
+
+/// What is decided for all members of a native overlay.
+class OverlayAdmin {
+public:
+    virtual ~OverlayAdmin() = default;
+
     [[nodiscard]] virtual KeysView keys() const = 0;
     virtual Outcome<Decided<KeysView>> rotate_keys(const RotateKeys& wanted) = 0;
     [[nodiscard]] virtual std::vector<WipeView> wipes() const = 0;
@@ -132,6 +133,26 @@ public:
     /// A value of this host for the summary of its zone; nothing: remove it.
     virtual Outcome<SummaryView> set_zone_value(const std::string& key,
                                                 const std::optional<std::string>& value) = 0;
+};
+
+class NativeOverlay {
+public:
+    virtual ~NativeOverlay() = default;
+
+    [[nodiscard]] virtual OverlayMap& map() = 0;
+    [[nodiscard]] virtual OverlayQueries& queries() = 0;
+    [[nodiscard]] virtual OverlayAdmin& admin() = 0;
+
+    // -- Records of members --
+    [[nodiscard]] virtual Outcome<RecordView> record(const std::string& member) const = 0;
+    virtual Outcome<KeyValue> set_record(const std::string& key, const std::string& value) = 0;
+    virtual Outcome<void> erase_record(const std::string& key) = 0;
+
+    // -- Members --
+    /// Removes a dead or left member from the view.
+    virtual Outcome<void> forget(const std::string& member) = 0;
+    /// Contacts these seeds now.
+    virtual Outcome<void> join(const std::vector<std::string>& seeds) = 0;
 };
 
 class GossiperlOverlay {

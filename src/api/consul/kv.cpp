@@ -10,7 +10,7 @@
 namespace grapevine::api::consul {
 namespace {
 
-using control::NativeOverlay;
+using control::OverlayMap;
 using control::StateEntryView;
 using control::StatePage;
 using Values = std::vector<StateEntryView>;
@@ -39,7 +39,7 @@ struct Errand : std::enable_shared_from_this<Errand> {
                                 query.is_prefix() ? kKeysReadAtOnce : 1};
         control.on(
             overlay,
-            [list](NativeOverlay& map, control::Reply<StatePage> listed) {
+            [list](OverlayMap& map, control::Reply<StatePage> listed) {
                 map.list_state(list, std::move(listed));
             },
             [self = shared_from_this(), then](Outcome<StatePage> page) {
@@ -115,7 +115,7 @@ struct Errand : std::enable_shared_from_this<Errand> {
         }
         control.on(
             overlay,
-            [batch](NativeOverlay& map) -> Outcome<void> {
+            [batch](OverlayMap& map) -> Outcome<void> {
                 for (const std::string& key : batch) {
                     const auto erased = map.erase_state(key, std::nullopt);
                     // Somebody else may have deleted it meanwhile.
@@ -162,8 +162,8 @@ Attempt<void> write_key(const Call& call) {
     }
     call.control.on(
         call.overlay,
-        [wanted = control::PutState{call.query.argument, call.body}](
-            NativeOverlay& map) -> Outcome<void> {
+        [wanted =
+             control::PutState{call.query.argument, call.body}](OverlayMap& map) -> Outcome<void> {
             GV_TRY_VOID(map.put_state(wanted));
             return {};
         },

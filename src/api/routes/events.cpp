@@ -321,7 +321,7 @@ void handle_trace(Service& service, const CallPointer& call) {
         [wanted =
              control::TraceEvent{std::move(*event), static_cast<std::int64_t>(
                                                         patience->value_or(kPatienceDefaultMs))}](
-            control::NativeOverlay& overlay, control::Reply<control::TraceView> reply) {
+            control::OverlayQueries& overlay, control::Reply<control::TraceView> reply) {
             overlay.trace(wanted, std::move(reply));
         });
 }

@@ -65,23 +65,23 @@ void add_fields(AnswerFields& to, const std::vector<control::WipeView>& wipes) {
 namespace {
 
 void handle_show_keys(Service& service, const CallPointer& call) {
-    ask(service, call, [](const control::NativeOverlay& overlay) { return overlay.keys(); });
+    ask(service, call, [](const control::OverlayAdmin& overlay) { return overlay.keys(); });
 }
 
 void handle_rotate_keys(Service& service, const CallPointer& call) {
     ask_with_body<control::RotateKeys>(
-        service, call, [](control::NativeOverlay& overlay, const control::RotateKeys& wanted) {
+        service, call, [](control::OverlayAdmin& overlay, const control::RotateKeys& wanted) {
             return overlay.rotate_keys(wanted);
         });
 }
 
 void handle_list_wipes(Service& service, const CallPointer& call) {
-    ask(service, call, [](const control::NativeOverlay& overlay) { return overlay.wipes(); });
+    ask(service, call, [](const control::OverlayAdmin& overlay) { return overlay.wipes(); });
 }
 
 void handle_wipe(Service& service, const CallPointer& call) {
     ask_with_body<control::Wipe>(service, call,
-                                 [](control::NativeOverlay& overlay, const control::Wipe& wanted) {
+                                 [](control::OverlayAdmin& overlay, const control::Wipe& wanted) {
                                      return overlay.wipe(wanted);
                                  });
 }

@@ -128,7 +128,7 @@ namespace {
 void handle_round_trip(Service& service, const CallPointer& call) {
     ask(service, call,
         [from = call->query_value("from").value_or(""), to = call->query_value("to").value_or("")](
-            control::NativeOverlay& overlay, control::Reply<control::RoundTripView> reply) {
+            control::OverlayQueries& overlay, control::Reply<control::RoundTripView> reply) {
             overlay.round_trip(from, to, std::move(reply));
         });
 }
@@ -139,13 +139,13 @@ void handle_reachability(Service& service, const CallPointer& call) {
     if (!age) return call->refuse(age.error());
     ask(service, call,
         [age_max = std::chrono::milliseconds(age->value_or(kAgeDefaultMs))](
-            control::NativeOverlay& overlay, control::Reply<control::ReachabilityView> reply) {
+            control::OverlayQueries& overlay, control::Reply<control::ReachabilityView> reply) {
             overlay.reachability(age_max, std::move(reply));
         });
 }
 
 void handle_topology(Service& service, const CallPointer& call) {
-    ask(service, call, [](const control::NativeOverlay& overlay) { return overlay.topology(); });
+    ask(service, call, [](const control::OverlayQueries& overlay) { return overlay.topology(); });
 }
 
 constexpr std::array<std::string_view, 4> kStatuses = {"alive", "suspect", "dead", "left"};

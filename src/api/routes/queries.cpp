@@ -296,7 +296,7 @@ void handle_estimate(Service& service, const CallPointer& call) {
                     fmt::format("keys have at most {}", kRecordKeyBytesMax), "key"});
     }
     ask(service, call,
-        [wanted = std::move(wanted)](control::NativeOverlay& overlay,
+        [wanted = std::move(wanted)](control::OverlayQueries& overlay,
                                      control::Reply<control::EstimateView> reply) {
             overlay.estimate(wanted, std::move(reply));
         });

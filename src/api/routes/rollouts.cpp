@@ -60,18 +60,18 @@ void add_fields(AnswerFields& to, const control::RolloutView& view) {
 namespace {
 
 void handle_show_rollout(Service& service, const CallPointer& call) {
-    ask(service, call, [](const control::NativeOverlay& overlay) { return overlay.rollout(); });
+    ask(service, call, [](const control::OverlayAdmin& overlay) { return overlay.rollout(); });
 }
 
 void handle_propose_rollout(Service& service, const CallPointer& call) {
     ask_with_body<control::ProposeRollout>(
-        service, call, [](control::NativeOverlay& overlay, const control::ProposeRollout& wanted) {
+        service, call, [](control::OverlayAdmin& overlay, const control::ProposeRollout& wanted) {
             return overlay.propose_rollout(wanted);
         });
 }
 
 void handle_return_rollout(Service& service, const CallPointer& call) {
-    ask(service, call, [](control::NativeOverlay& overlay) { return overlay.return_rollout(); });
+    ask(service, call, [](control::OverlayAdmin& overlay) { return overlay.return_rollout(); });
 }
 
 }  // namespace

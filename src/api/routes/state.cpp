@@ -235,7 +235,7 @@ void handle_get_state(Service& service, const CallPointer& call) {
     ask(
         service, call,
         [key = call->path_value("key"), after = call->query_value("elements_after").value_or("")](
-            control::NativeOverlay& overlay) { return overlay.state(key, after); },
+            control::OverlayMap& overlay) { return overlay.state(key, after); },
         reply_entry);
 }
 
@@ -246,7 +246,7 @@ void handle_list_state(Service& service, const CallPointer& call) {
         [list = control::ListState{call->query_value("prefix").value_or(""),
                                    call->query_value("after").value_or(""),
                                    to_size(limit->value_or(kLimitDefault))}](
-            control::NativeOverlay& overlay, control::Reply<control::StatePage> reply) {
+            control::OverlayMap& overlay, control::Reply<control::StatePage> reply) {
             overlay.list_state(list, std::move(reply));
         });
 }
@@ -259,7 +259,7 @@ void handle_load_state(Service& service, const CallPointer& call) {
             return call->refuse(checked.error());
     }
     ask(service, call,
-        [wanted = *std::move(load)](control::NativeOverlay& overlay,
+        [wanted = *std::move(load)](control::OverlayMap& overlay,
                                     control::Reply<void> reply) mutable {
             overlay.load_state(std::move(wanted), std::move(reply));
         });
@@ -273,17 +273,16 @@ void handle_put_state(Service& service, const CallPointer& call) {
     if (const auto* value = std::get_if<StateChange::Value>(&change->what)) {
         const control::PutState wanted{key, value->bytes, value->lifetime_ms,
                                        call->query_value("version")};
-        return put([wanted](control::NativeOverlay& map) { return map.put_state(wanted); });
+        return put([wanted](control::OverlayMap& map) { return map.put_state(wanted); });
     }
     if (const auto* add = std::get_if<StateChange::Add>(&change->what)) {
-        return put([key, by = add->change](control::NativeOverlay& map) {
-            return map.count_state(key, by);
-        });
+        return put(
+            [key, by = add->change](control::OverlayMap& map) { return map.count_state(key, by); });
     }
     auto& elements = std::get<StateChange::Elements>(change->what);
     put([wanted =
              control::ChangeStateSet{key, std::move(elements.added), std::move(elements.removed)}](
-            control::NativeOverlay& map, control::Reply<control::StateEntryView> reply) mutable {
+            control::OverlayMap& map, control::Reply<control::StateEntryView> reply) mutable {
         map.change_state_set(std::move(wanted), std::move(reply));
     });
 }
@@ -292,7 +291,7 @@ void handle_erase_state(Service& service, const CallPointer& call) {
     const std::string& key = call->path_value("key");
     if (const auto checked = check_key(key); !checked) return call->refuse(checked.error());
     ask(service, call,
-        [key, expected = call->query_value("version")](control::NativeOverlay& overlay) {
+        [key, expected = call->query_value("version")](control::OverlayMap& overlay) {
             return overlay.erase_state(key, expected);
         });
 }

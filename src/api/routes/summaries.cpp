@@ -76,13 +76,13 @@ void add_fields(AnswerFields& to, const control::SummaryView& view) {
 namespace {
 
 void handle_show_summary(Service& service, const CallPointer& call) {
-    ask(service, call, [](const control::NativeOverlay& overlay) { return overlay.summary(); });
+    ask(service, call, [](const control::OverlayAdmin& overlay) { return overlay.summary(); });
 }
 
 void order_summary(Service& service, const CallPointer& call, control::SetSummary wanted) {
     wanted.name = call->path_value("name");
     ask(service, call,
-        [wanted = std::move(wanted)](control::NativeOverlay& overlay,
+        [wanted = std::move(wanted)](control::OverlayAdmin& overlay,
                                      control::Reply<control::Decided<control::SummaryView>> reply) {
             overlay.set_summary(wanted, std::move(reply));
         });
@@ -102,7 +102,7 @@ void handle_remove_summary(Service& service, const CallPointer& call) {
 
 void set_zone_value(Service& service, const CallPointer& call, std::optional<std::string> value) {
     ask(service, call,
-        [key = call->path_value("key"), value = std::move(value)](control::NativeOverlay& overlay) {
+        [key = call->path_value("key"), value = std::move(value)](control::OverlayAdmin& overlay) {
             return overlay.set_zone_value(key, value);
         });
 }

@@ -44,11 +44,18 @@ struct AskedAnswer {
 };
 
 /// Answers every question about an overlay with two members, and remembers it.
-class FakeOverlay : public control::Overlay, public control::NativeOverlay {
+class FakeOverlay : public control::Overlay,
+                    public control::NativeOverlay,
+                    public control::OverlayMap,
+                    public control::OverlayQueries,
+                    public control::OverlayAdmin {
 public:
     explicit FakeOverlay(std::vector<std::any>& asked) : asked_(asked) {}
 
     control::NativeOverlay* native() override { return this; }
+    control::OverlayMap& map() override { return *this; }
+    control::OverlayQueries& queries() override { return *this; }
+    control::OverlayAdmin& admin() override { return *this; }
     control::OverlayView view() const override { return overlay("a"); }
     std::vector<control::MemberView> members() const override {
         return {member_of("00000000000000cc", "gamma", "dead"),

@@ -109,11 +109,11 @@ void Host::open_native(const std::string& name, Stored stored, const Location& l
     const auto groups = parse_groups(*entry.spec.multicast, location.bind);
     if (!groups) return reply(std::unexpected(groups.error()));
     settings.groups = *groups;
-    std::optional<Pump::Clients> clients;
+    std::optional<OldClients> clients;
     if (entry.spec.client_key) {
         clients =
-            Pump::Clients{*entry.spec.client_key, client_port_of(entry.spec),
-                          entry.spec.is_local_delivery.value_or(false), std::move(stored.sessions)};
+            OldClients{*entry.spec.client_key, client_port_of(entry.spec),
+                       entry.spec.is_local_delivery.value_or(false), std::move(stored.sessions)};
     }
     launch(
         name,

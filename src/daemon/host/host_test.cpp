@@ -53,15 +53,15 @@ protected:
     }
     Outcome<control::Decided<control::KeysView>> rotate(const std::string& overlay,
                                                         const control::RotateKeys& wanted = {}) {
-        return ask([wanted](control::NativeOverlay& native) { return native.rotate_keys(wanted); },
+        return ask([wanted](control::OverlayAdmin& native) { return native.rotate_keys(wanted); },
                    overlay);
     }
     Outcome<control::Decided<control::WipeView>> wipe(const control::Wipe& wanted) {
-        return ask([wanted](control::NativeOverlay& native) { return native.wipe(wanted); });
+        return ask([wanted](control::OverlayAdmin& native) { return native.wipe(wanted); });
     }
     Outcome<control::Decided<control::RolloutView>> propose(const control::ProposeRollout& wanted) {
         return ask(
-            [wanted](control::NativeOverlay& native) { return native.propose_rollout(wanted); });
+            [wanted](control::OverlayAdmin& native) { return native.propose_rollout(wanted); });
     }
     void publish_half_a_log() {
         // Two of these do not fit into the smallest log.
@@ -154,7 +154,7 @@ TEST_F(HostTest, takes_decisions_that_were_signed_elsewhere) {
                                 {"a", Kind::settings}),
               3U);
     const auto set = [this](const control::SetSummary& each) {
-        return ask([each](control::NativeOverlay& native,
+        return ask([each](control::OverlayAdmin& native,
                           control::Reply<control::Decided<control::SummaryView>> reply) {
             native.set_summary(each, std::move(reply));
         });
@@ -301,7 +301,7 @@ TEST_F(HostTest, changes_nothing_before_the_operator_has_signed) {
     wanted.by.signatures = {std::string(86, 'A')};
     EXPECT_TRUE(std::holds_alternative<control::ToSign>(*wipe(wanted))) << "a false signature";
     EXPECT_TRUE(
-        ask([](const control::NativeOverlay& native) { return native.wipes(); }).value().empty());
+        ask([](const control::OverlayAdmin& native) { return native.wipes(); }).value().empty());
     wanted.by.signatures = {"short"};
     EXPECT_EQ(wipe(wanted).error().code, Refusal::Code::invalid);
 }

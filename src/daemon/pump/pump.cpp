@@ -1,17 +1,15 @@
 #include "daemon/pump/pump.hpp"
 
-#include <algorithm>
-#include <charconv>
 #include <fmt/core.h>
 #include <span>
 #include <utility>
 
 #include "base/overloaded.hpp"
-#include "daemon/gossiperl/gossiperl_views.hpp"
 #include "daemon/host/definitions.hpp"
 #include "daemon/pump/views.hpp"
+#include "overlay/admin/rollout.hpp"
+#include "overlay/peers/record_cache.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/limits.hpp"
 #include "runtime/log.hpp"
 
 namespace grapevine::daemon {
@@ -25,28 +23,92 @@ Pump::Pump(runtime::Loop& loop, runtime::Resolver& resolver, Sinks sinks)
     : loop_(loop),
       resolver_(resolver),
       sinks_(std::move(sinks)),
-      started_at_(loop.now()),
-      started_wall_(runtime::wall_now()),
-      publishes_(loop, {[this](Instant now) { return publish_at(now); },
-                        [this] { overlay_->node(loop_.now())->held_up(); },
-                        [this](control::Publish wanted) { return publish_now(std::move(wanted)); },
-                        [this](Instant now) { return pressure_of(*overlay_, now); }}),
       timer_(loop, [this] { on_timer(); }),
-      farewell_timer_(loop, [] {}),
-      record_ages_(started_at_) {}
+      farewell_timer_(loop, [] {}) {}
 
-Pump::~Pump() {
-    lifetime_.end();
-    for (auto& [number, done] : std::exchange(gathering_, {})) {
-        done(refuse(Refusal::Code::unavailable, "the overlay ended before all had answered",
-                    "ask again when it is running", "overlay"));
+Pump::Parts::Parts(Pump& pump)
+    : context{.loop = pump.loop_,
+              .overlay = *pump.overlay_,
+              .writes = *pump.writes_,
+              .long_tasks = pump.long_tasks_,
+              .drain = [&pump] { pump.drain(); },
+              .note = [&pump](control::LogItem::What what) { pump.note(std::move(what)); }},
+      events(context, *pump.socket_),
+      named_queries(context, pump.sinks_.query) {}
+
+// -- Starting --
+
+Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver& resolver,
+                                          const Endpoint& bind, overlay::Settings settings,
+                                          overlay::Start start, Sinks sinks,
+                                          std::optional<OldClients> clients) {
+    std::unique_ptr<Pump> pump(new Pump(loop, resolver, std::move(sinks)));
+    runtime::UdpOptions options;
+    options.bind = bind;
+    auto socket = runtime::UdpSocket::open(
+        loop, options,
+        {[pump = pump.get()](std::span<const runtime::Received> datagrams) {
+             if (!pump->starting_) pump->on_received(datagrams);
+         },
+         [pump = pump.get()](const Endpoint& to, Obstacle obstacle) {
+             pump->on_unreachable(to, obstacle);
+         }});
+    if (!socket) return std::unexpected(socket.error());
+    pump->socket_.emplace(std::move(*socket));
+
+    pump->set_ports(settings.addresses);
+    settings.summarise_later = [pump = pump.get()](const auto& statements, const auto& task) {
+        return pump->parts_->admin.summarise_later(statements, task);
+    };
+    settings.is_written_later = true;
+    pump->writes_.emplace(loop, settings.name, pump->sinks_.persist, pump->sinks_.persist_map,
+                          [pump = pump.get()] {
+                              pump->overlay_->written();
+                              pump->settle();
+                          });
+    pump->starting_ = Starting{bind, std::exchange(start.state.cells, {}), 0, std::move(clients)};
+    pump->overlay_ = std::make_unique<overlay::Overlay>(std::move(settings), std::move(start),
+                                                        std::make_shared<overlay::RecordCache>());
+    pump->parts_.emplace(*pump);
+    return pump;
+}
+
+// In steps, because other overlays share the thread, and a million cells take seconds.
+void Pump::start(LongTasks::Done done) {
+    long_tasks_.run(
+        [this]() -> Outcome<Progress> {
+            for (std::size_t count = 0; starting_->restored < starting_->cells.size(); ++count) {
+                if (count == protocol::SharedMap::kStepCells) return Progress::more;
+                overlay_->restore_cell(std::exchange(starting_->cells[starting_->restored++], {}));
+            }
+            GV_TRY_VOID(begin(*std::exchange(starting_, std::nullopt)));
+            return Progress::done;
+        },
+        [this, done = std::move(done)](const Outcome<void>& begun) mutable {
+            if (!begun) return done(begun);
+            when_written(std::move(done));
+        });
+}
+
+Outcome<void> Pump::begin(Starting starting) {
+    // Identity and incarnation are the first writes. Until they are on the disk, nothing is sent.
+    parts_->context.drain_change();
+    parts_->context.sync_wall_clock(loop_.now());
+    if (const overlay::Settings& settings = overlay_->settings(); !settings.groups.empty()) {
+        groups_.emplace(
+            loop_, settings.name, starting.bind, settings.groups,
+            [this](const Endpoint& from, ByteView bytes) { on_announcement(from, bytes); });
     }
-    for (auto& [number, run] : std::exchange(queries_, {})) run.break_off();
-    for (auto& [run, waiting] : std::exchange(estimating_, {})) {
-        waiting.reply(refuse(Refusal::Code::unavailable,
-                             "the overlay ended before the estimate was made",
-                             "ask again when it is running", "overlay"));
+    parts_->map.open_copies(bound());
+    overlay_->advance(loop_.now());
+    drain();
+    tell_retention();
+    if (sinks_.statistics) {
+        statistics_feed_.emplace(
+            loop_, [this] { return statistics_.take_new(); }, sinks_.statistics);
     }
+    if (starting.clients) return parts_->events.open_clients(*std::move(starting.clients));
+    return {};
 }
 
 const Endpoint& Pump::bound() const {
@@ -57,7 +119,7 @@ const Endpoint& Pump::bound() const {
 
 void Pump::on_received(std::span<const runtime::Received> datagrams) {
     const Instant now = loop_.now();
-    tell_wall(now);
+    parts_->context.sync_wall_clock(now);
     for (const runtime::Received& datagram : datagrams) {
         statistics_.count(now, "datagram", overlay::Statistics::Direction::in,
                           datagram.bytes.size());
@@ -85,22 +147,10 @@ void Pump::on_timer() {
     if (conditions && sinks_.conditions) sinks_.conditions(*std::move(conditions));
 }
 
-void Pump::publish(control::Publish wanted, control::Reply<control::PublishReceipt> reply) {
-    publishes_.publish(std::move(wanted), std::move(reply));
-}
-
-// Waits until our own network has sent the queued datagrams. Those that do not fit into the queue
-// of the socket are lost, and other members must repair the loss.
-Instant Pump::publish_at(Instant now) {
-    constexpr Duration kSendPause = std::chrono::milliseconds(2);
-    if (socket_->waiting() > kSendQueueDatagramsMax / 2) return now + kSendPause;
-    return overlay_->node(now)->publish_at(now);
-}
-
 Outcome<control::KeyValue> Pump::set_record(const std::string& key, const std::string& value) {
     const Instant now = loop_.now();
     const auto version = overlay_->node(now)->set_record(now, key, value);
-    drain_change();
+    parts_->context.drain_change();
     if (!version) return std::unexpected(version.error());
     return control::KeyValue{key, value, version->value()};
 }
@@ -108,13 +158,13 @@ Outcome<control::KeyValue> Pump::set_record(const std::string& key, const std::s
 Outcome<void> Pump::erase_record(const std::string& key) {
     const Instant now = loop_.now();
     const auto version = overlay_->node(now)->erase_record(now, key);
-    drain_change();
+    parts_->context.drain_change();
     if (!version) return std::unexpected(version.error());
     return {};
 }
 
 Outcome<void> Pump::forget(const std::string& member) {
-    const MemberId id = GV_TRY(find(member, Prefer::gone));
+    const MemberId id = GV_TRY(find_member(overlay_->node().membership(), member, Prefer::gone));
     const Instant now = loop_.now();
     auto outcome = overlay_->node(now)->forget(now, id);
     drain();
@@ -131,7 +181,7 @@ void Pump::change(const control::OverlaySpec& before, const control::OverlaySpec
     overlay::Settings settings = settings_of(after);
     if (before.keys != after.keys) {
         overlay_->set_keys(loop_.now(), std::move(settings.keys));
-        copies_->use_keys(overlay_->copy_keys());
+        parts_->map.update_copy_keys();
     }
     drain();
     if (before.seeds != after.seeds) (void)join(settings.seeds);
@@ -162,20 +212,46 @@ void Pump::wait_for_farewell(Instant until, std::function<void()> done) {
     farewell_timer_.arm(loop_.now() + kFarewellPoll);
 }
 
+void Pump::set_ports(std::vector<Endpoint>& addresses) const {
+    for (Endpoint& address : addresses) {
+        if (address.port == 0) address.port = bound().port;
+    }
+}
+
+void Pump::relocate(std::vector<Endpoint> addresses, std::vector<Subnet> subnets) {
+    set_ports(addresses);
+    const overlay::Settings& settings = overlay_->settings();
+    if (addresses != settings.addresses) {
+        runtime::log::info("overlay", "'{}' is now at {}", settings.name,
+                           to_string(addresses.front()));
+    }
+    if (groups_) groups_->look();
+    overlay_->relocate(loop_.now(), std::move(addresses), std::move(subnets));
+    drain();
+}
+
 // -- Outputs --
+
+void Pump::transmit(overlay::Overlay::Transmit transmit) {
+    runtime::Outgoing datagram{
+        .to = transmit.to, .bytes = std::move(transmit.bytes), .from = transmit.from};
+    if (!writes_->must_wait(transmit.is_dependent)) return socket_->queue(std::move(datagram));
+    writes_->hold(
+        [this, held = std::move(datagram)]() mutable { socket_->queue(std::move(held)); });
+}
+
+void Pump::tell_retention() {
+    const protocol::ProtocolConfig config = overlay_->rollout().config();
+    sinks_.retain({config.retention_bytes, config.retention_age});
+}
 
 void Pump::drain() {
     perform(loop_.now());
     settle();
 }
 
-void Pump::drain_change() {
-    writes_->collect([this] { drain(); });
-}
-
 void Pump::when_written(std::move_only_function<void(Outcome<void>)> done) {
-    if (!rest_of_change_) return writes_->when_written(std::move(done));
-    write_in_steps(std::exchange(rest_of_change_, nullptr), std::move(done));
+    parts_->map.when_written(std::move(done));
 }
 
 void Pump::settle() {
@@ -212,9 +288,10 @@ void Pump::perform(Instant now) {
                 [&](overlay::Overlay::Persist& write) { writes_->write(write.batch); },
                 [&](overlay::Overlay::Resolve& wanted) { resolve(wanted.name); },
                 [&](overlay::Overlay::MemberChanged& changed) {
-                    if (clients_) clients_->member_changed(changed.change);
+                    parts_->events.on_member_changed(changed.change);
                     if (changed.change.kind == protocol::MemberChange::Kind::forgotten) {
-                        record_ages_.forget(changed.change.member.record->member);
+                        parts_->snapshots.record_ages().forget(
+                            changed.change.member.record->member);
                     }
                     note(control::LogItem::Member{std::string(kind_text(changed.change.kind)),
                                                   view_of_change(changed.change)});
@@ -222,7 +299,8 @@ void Pump::perform(Instant now) {
                 [&](overlay::Overlay::PathChanged& changed) {
                     const auto* member = overlay_->node().membership().find(changed.member);
                     if (member == nullptr) return;
-                    note(control::LogItem::Member{"path", view_of_member(*member)});
+                    note(control::LogItem::Member{"path",
+                                                  view_of(overlay_->node(), *member, loop_.now())});
                     runtime::log::info("overlay", "'{}': the path to {} is {}",
                                        overlay_->settings().name, member->record->name,
                                        to_string(changed.path));
@@ -231,7 +309,7 @@ void Pump::perform(Instant now) {
                     control::LogItem::Members members;
                     members.kind = kind_text(together.changes.front().kind);
                     for (const protocol::MemberChange& change : together.changes) {
-                        if (clients_) clients_->member_changed(change);
+                        parts_->events.on_member_changed(change);
                         members.members.push_back(view_of_change(change));
                     }
                     note(std::move(members));
@@ -241,7 +319,7 @@ void Pump::perform(Instant now) {
                                                 fmt::format("{:016x}", view.fingerprint)});
                 },
                 [&](overlay::Overlay::RecordChanged& changed) {
-                    record_ages_.changed(now, changed.member, changed.items);
+                    parts_->snapshots.record_ages().changed(now, changed.member, changed.items);
                     control::LogItem::Record record{
                         id_text(changed.member), {}, changed.version.value()};
                     for (wire::StateItem& item : changed.items) {
@@ -253,9 +331,7 @@ void Pump::perform(Instant now) {
                     note(std::move(record));
                 },
                 [&](overlay::Overlay::EventDelivered& delivered) {
-                    const protocol::Event& event = *delivered.event;
-                    tell_clients(event);
-                    note(log_item_of(delivered));
+                    parts_->events.on_delivered(delivered);
                 },
                 [&](const overlay::Overlay::LiarFound& liar) {
                     runtime::log::warn("overlay", "{}: member {} sends false votes",
@@ -266,33 +342,39 @@ void Pump::perform(Instant now) {
                                                gap.stream.epoch.value(), gap.first.value(),
                                                gap.last.value(), gap.stream.channel});
                 },
-                [&](overlay::Overlay::Gathered& gathered) { on_gathered(std::move(gathered)); },
-                [&](const overlay::Overlay::StateChanged& changed) { note_state(changed); },
-                [&](const overlay::Overlay::StateReloaded& reloaded) { note_reload(reloaded); },
-                [&](const overlay::Overlay::CopyWanted& wanted) {
-                    copies_->fetch(wanted.addresses);
+                [&](overlay::Overlay::Gathered& gathered) {
+                    if (parts_->named_queries.on_gathered(gathered)) return;
+                    parts_->queries.on_gathered(std::move(gathered));
                 },
-                [&](overlay::Overlay::Answered& answered) { on_answered(answered); },
-                [&](overlay::Overlay::Asked& asked) { on_asked(std::move(asked)); },
-                [&](const overlay::Overlay::KeysChanged& changed) { keys_changed(changed); },
-                [&](const overlay::Overlay::ConfigChanged& changed) { config_changed(changed); },
-                [&](const overlay::Overlay::Estimated& told) { on_estimated(told); },
+                [&](const overlay::Overlay::StateChanged& changed) {
+                    parts_->map.note_state(changed);
+                },
+                [&](const overlay::Overlay::StateReloaded& reloaded) {
+                    parts_->map.note_reload(reloaded);
+                },
+                [&](const overlay::Overlay::CopyWanted& wanted) {
+                    parts_->map.fetch_copy(wanted.addresses);
+                },
+                [&](overlay::Overlay::Answered& answered) {
+                    parts_->named_queries.on_answered(answered);
+                },
+                [&](overlay::Overlay::Asked& asked) {
+                    parts_->named_queries.on_asked(std::move(asked));
+                },
+                [&](const overlay::Overlay::KeysChanged& changed) {
+                    parts_->map.update_copy_keys();
+                    parts_->admin.log_keys(changed);
+                },
+                [&](const overlay::Overlay::ConfigChanged& changed) {
+                    tell_retention();
+                    parts_->admin.log_settings(changed);
+                },
+                [&](const overlay::Overlay::Estimated& told) {
+                    parts_->queries.on_estimated(told);
+                },
             },
             *action);
     }
-}
-
-bool Pump::is_refill(const protocol::Event& event) const {
-    constexpr Duration kRefillMax = std::chrono::seconds(10);
-    return loop_.now() < started_at_ + kRefillMax && event.published_at < started_wall_;
-}
-
-void Pump::tell_clients(const protocol::Event& event) {
-    if (!clients_ || is_refill(event)) return;
-    const bool is_ours = event.stream.publisher == overlay_->node().membership().self();
-    clients_->event(event, is_ours && !is_publishing_for_others_
-                               ? overlay::ClientPort::Publisher::client_here
-                               : overlay::ClientPort::Publisher::anybody);
 }
 
 void Pump::resolve(const std::string& name) {
@@ -307,7 +389,7 @@ void Pump::resolve(const std::string& name) {
 }
 
 control::MemberView Pump::view_of_change(const protocol::MemberChange& change) const {
-    control::MemberView view = view_of_member(change.member);
+    control::MemberView view = view_of(overlay_->node(), change.member, loop_.now());
     view.is_refused = change.is_refused;
     return view;
 }
@@ -318,42 +400,15 @@ void Pump::note(control::LogItem::What what) {
 
 // -- Questions --
 
-Outcome<MemberId> Pump::find(const std::string& member, Prefer prefer) const {
-    const auto& membership = overlay_->node().membership();
-    std::uint64_t number = 0;
-    const auto [end, failure] =
-        std::from_chars(member.data(), member.data() + member.size(), number, 16);
-    const bool is_id = member.size() == 16 && failure == std::errc() && *end == '\0';
-    if (is_id && membership.find(MemberId(number)) != nullptr) return MemberId(number);
-
-    std::vector<MemberId> preferred;
-    std::vector<MemberId> others;
-    membership.for_each([&](const protocol::Member& known) {
-        if (known.record->name != member) return;
-        (known.is_present() == (prefer == Prefer::present) ? preferred : others)
-            .push_back(known.record->member);
-    });
-    const auto& named = preferred.empty() ? others : preferred;
-    if (named.size() == 1) return named.front();
-    if (named.empty()) {
-        return refuse(Refusal::Code::not_found,
-                      fmt::format("no member has the name or id '{}'", member),
-                      "list them with: grapevine members", "member");
-    }
-    return refuse(Refusal::Code::conflict,
-                  fmt::format("{} members have the name '{}'", named.size(), member),
-                  "give the id instead; grapevine members shows it", "member");
-}
-
 Outcome<control::MemberView> Pump::member(const std::string& member) const {
     const auto& membership = overlay_->node().membership();
-    const MemberId id = GV_TRY(find(member));
-    return view_of_member(*membership.find(id));
+    const MemberId id = GV_TRY(find_member(overlay_->node().membership(), member));
+    return view_of(overlay_->node(), *membership.find(id), loop_.now());
 }
 
 Outcome<control::RecordView> Pump::record(const std::string& member) const {
-    const MemberId id =
-        member.empty() ? overlay_->node().membership().self() : GV_TRY(find(member));
+    const MemberId id = member.empty() ? overlay_->node().membership().self()
+                                       : GV_TRY(find_member(overlay_->node().membership(), member));
     return view_of(id, overlay_->node().records().find(id));
 }
 
@@ -361,13 +416,24 @@ std::vector<control::MemberView> Pump::members() const {
     const auto& membership = overlay_->node().membership();
     std::vector<control::MemberView> views;
     views.reserve(membership.member_count());
-    membership.for_each(
-        [&](const protocol::Member& member) { views.push_back(view_of_member(member)); });
+    membership.for_each([&](const protocol::Member& member) {
+        views.push_back(view_of(overlay_->node(), member, loop_.now()));
+    });
     return views;
 }
 
 Outcome<control::gossiperl::StatisticsView> Pump::statistics(const std::string& window) const {
     return overlay::view_of(statistics_, loop_.now(), window);
+}
+
+void Pump::snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) {
+    std::vector<sql::MetricRow> metrics;
+    if (tables.has(sql::Table::metrics)) {
+        for (auto& [name, value] : view().counters) {
+            metrics.push_back({std::move(name), static_cast<std::int64_t>(value)});
+        }
+    }
+    parts_->snapshots.snapshot(tables, std::move(metrics), std::move(reply));
 }
 
 control::OverlayView Pump::view() const {
@@ -379,7 +445,7 @@ control::OverlayView Pump::view() const {
     view.counters.emplace_back("socket_send_failed_total", socket.send_failed);
     view.counters.emplace_back("socket_unreachable_total", socket.unreachable);
     view.counters.emplace_back("socket_oversize_total", socket.received_oversize);
-    if (clients_) add_counters(view.counters, clients_->port().sessions());
+    parts_->events.add_client_counters(view.counters);
     view.pressure = pressure_of(*overlay_, loop_.now());
     view.counters.emplace_back("publish_limit", view.pressure ? view.pressure->limit : 0);
     view.counters.emplace_back("members_left_behind",
@@ -387,9 +453,10 @@ control::OverlayView Pump::view() const {
                                    overlay_->node().channels().left_behind(loop_.now()));
     view.counters.emplace_back("datagrams_held", writes_->held());
     view.counters.emplace_back("datagrams_held_dropped_total", writes_->dropped());
-    view.counters.emplace_back("publishes_waiting", publishes_.size());
-    view.counters.emplace_back("publishes_delayed_total", publishes_.counters().delayed);
-    view.counters.emplace_back("publishes_refused_total", publishes_.counters().refused);
+    const PublishQueue& publishes = parts_->events.publishes();
+    view.counters.emplace_back("publishes_waiting", publishes.size());
+    view.counters.emplace_back("publishes_delayed_total", publishes.counters().delayed);
+    view.counters.emplace_back("publishes_refused_total", publishes.counters().refused);
     view.counters.emplace_back("multicast_interfaces", groups_ ? groups_->interface_count() : 0);
     return view;
 }

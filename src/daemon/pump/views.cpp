@@ -1,5 +1,6 @@
 #include "daemon/pump/views.hpp"
 
+#include <charconv>
 #include <fmt/core.h>
 
 #include "overlay/admin/rollout.hpp"
@@ -49,7 +50,9 @@ std::string_view kind_text(protocol::MemberChange::Kind kind) {
     return "unknown";
 }
 
-control::MemberView view_of(const protocol::Member& member, MemberId self, Instant now) {
+control::MemberView view_of(const protocol::Node& node, const protocol::Member& member,
+                            Instant now) {
+    const MemberId self = node.membership().self();
     const wire::MemberRecord& record = *member.record;
     control::MemberView view;
     view.id = id_text(record.member);
@@ -61,7 +64,51 @@ control::MemberView view_of(const protocol::Member& member, MemberId self, Insta
     view.status_age_ms =
         std::chrono::duration_cast<std::chrono::milliseconds>(now - member.since).count();
     view.is_self = record.member == self;
+    if (view.is_self) return view;
+    view.path = to_string(node.paths().of(now, record.member).path);
+    const auto trip = node.coordinates().between(self, record.member);
+    if (const auto away = trip.measured ? trip.measured : trip.estimate) {
+        view.rtt_us = std::chrono::duration_cast<std::chrono::microseconds>(*away).count();
+        view.is_rtt_measured = trip.measured.has_value();
+    }
     return view;
+}
+
+Outcome<MemberId> find_member(const protocol::Membership& membership, const std::string& member,
+                              Prefer prefer) {
+    std::uint64_t number = 0;
+    const auto [end, failure] =
+        std::from_chars(member.data(), member.data() + member.size(), number, 16);
+    const bool is_id = member.size() == 16 && failure == std::errc() && *end == '\0';
+    if (is_id && membership.find(MemberId(number)) != nullptr) return MemberId(number);
+
+    std::vector<MemberId> preferred;
+    std::vector<MemberId> others;
+    membership.for_each([&](const protocol::Member& known) {
+        if (known.record->name != member) return;
+        (known.is_present() == (prefer == Prefer::present) ? preferred : others)
+            .push_back(known.record->member);
+    });
+    const auto& named = preferred.empty() ? others : preferred;
+    if (named.size() == 1) return named.front();
+    if (named.empty()) {
+        return refuse(Refusal::Code::not_found,
+                      fmt::format("no member has the name or id '{}'", member),
+                      "list them with: grapevine members", "member");
+    }
+    return refuse(Refusal::Code::conflict,
+                  fmt::format("{} members have the name '{}'", named.size(), member),
+                  "give the id instead; grapevine members shows it", "member");
+}
+
+std::vector<MemberId> present_members(const protocol::Membership& membership) {
+    std::vector<MemberId> ids;
+    membership.for_each([&](const protocol::Member& member) {
+        if (member.status == wire::Status::alive || member.status == wire::Status::suspect) {
+            ids.push_back(member.record->member);
+        }
+    });
+    return ids;
 }
 
 control::RecordView view_of(MemberId member, const protocol::Record* record) {

@@ -22,7 +22,16 @@ std::string id_text(MemberId member);
 std::string_view status_text(wire::Status status);
 std::string_view kind_text(protocol::MemberChange::Kind kind);
 
-control::MemberView view_of(const protocol::Member& member, MemberId self, Instant now);
+/// Which member is meant if a living and a dead or left one have the same name.
+enum class Prefer : std::uint8_t { present, gone };
+/// `member` is an id, or a name that only one member has.
+Outcome<MemberId> find_member(const protocol::Membership& membership, const std::string& member,
+                              Prefer prefer = Prefer::present);
+/// The alive and suspect ones, ourselves included.
+std::vector<MemberId> present_members(const protocol::Membership& membership);
+
+control::MemberView view_of(const protocol::Node& node, const protocol::Member& member,
+                            Instant now);
 control::RecordView view_of(MemberId member, const protocol::Record* record);
 
 /// Every counter and gauge of one overlay by the name it has in /metrics, in a fixed order. Names

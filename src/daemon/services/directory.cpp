@@ -103,7 +103,7 @@ void ServiceDirectory::read(std::string after) {
     control_.on(
         overlay_,
         [list = control::ListState{std::string(service::kPrefix), std::move(after), kPageEntries}](
-            control::NativeOverlay& overlay, control::Reply<control::StatePage> listed) {
+            control::OverlayMap& overlay, control::Reply<control::StatePage> listed) {
             overlay.list_state(list, std::move(listed));
         },
         take_page);

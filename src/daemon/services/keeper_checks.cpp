@@ -307,7 +307,7 @@ void ServiceKeeper::clean_up() {
     for (const service::EntryName& name : directory_.catalogue().abandoned(loop_.now())) {
         control_.on(
             overlay_,
-            [key = service::key_of(name.host, name.id)](control::NativeOverlay& overlay) {
+            [key = service::key_of(name.host, name.id)](control::OverlayMap& overlay) {
                 return overlay.erase_state(key, std::nullopt);
             },
             [](const Outcome<void>&) {});  // Refused: it is gone, or will be tried again.

@@ -45,7 +45,7 @@ void SharedDefinitions::read(std::string after, std::map<std::string, std::strin
     control_.on(
         overlay_,
         [list = control::ListState{std::string(kPrefix), std::move(after), kPageItemsMax}](
-            control::NativeOverlay& overlay, control::Reply<control::StatePage> listed) {
+            control::OverlayMap& overlay, control::Reply<control::StatePage> listed) {
             overlay.list_state(list, std::move(listed));
         },
         lifetime_.guard([this, found = std::move(found)](const Outcome<control::StatePage>& page) {
@@ -72,7 +72,7 @@ void SharedDefinitions::read(std::string after, std::map<std::string, std::strin
 void SharedDefinitions::put(const std::string& name, std::string text, Done done) {
     control_.on(
         overlay_,
-        [put = control::PutState{key_of(name), text}](control::NativeOverlay& overlay) {
+        [put = control::PutState{key_of(name), text}](control::OverlayMap& overlay) {
             return overlay.put_state(put);
         },
         lifetime_.guard([this, name, text,
@@ -87,7 +87,7 @@ void SharedDefinitions::put(const std::string& name, std::string text, Done done
 void SharedDefinitions::erase(const std::string& name, Done done) {
     control_.on(
         overlay_,
-        [key = key_of(name)](control::NativeOverlay& overlay) {
+        [key = key_of(name)](control::OverlayMap& overlay) {
             return overlay.erase_state(key, std::nullopt);
         },
         lifetime_.guard([this, name, done = std::move(done)](const Outcome<void>& erased) {

@@ -1,4 +1,4 @@
-// What a native overlay knows, as lists and as rows for SQL and aggregates. See pump.hpp.
+#include "daemon/pump/queries/snapshot_reader.hpp"
 
 #include <algorithm>
 #include <boost/json/object.hpp>
@@ -9,7 +9,6 @@
 
 #include "api/text.hpp"
 #include "daemon/limits.hpp"
-#include "daemon/pump/pump.hpp"
 #include "daemon/pump/views.hpp"
 
 namespace grapevine::daemon {
@@ -64,16 +63,16 @@ std::size_t member_rows(const sql::Snapshot& rows) {
 
 }  // namespace
 
-void Pump::list_members(control::Reply<std::vector<control::MemberView>> reply) {
-    const auto& membership = overlay_->node().membership();
+void SnapshotReader::list_members(control::Reply<std::vector<control::MemberView>> reply) {
+    const auto& membership = overlay_.node().membership();
     const auto views = std::make_shared<std::vector<control::MemberView>>();
     views->reserve(membership.member_count());
-    long_tasks_.run(
+    pump_.long_tasks.run(
         [this, &membership, views, ids = ids_of(membership)]() mutable {
             for (std::size_t count = 0; !ids.empty(); ids.pop_front(), ++count) {
                 if (count == kMemberStepRows) return Progress::more;
                 if (const auto* known = membership.find(ids.front()))
-                    views->push_back(view_of_member(*known));
+                    views->push_back(view_of(overlay_.node(), *known, pump_.loop.now()));
             }
             return Progress::done;
         },
@@ -83,21 +82,21 @@ void Pump::list_members(control::Reply<std::vector<control::MemberView>> reply) 
         });
 }
 
-void Pump::add_member(MemberId member, sql::TableSet tables, sql::Snapshot& rows) const {
-    const protocol::Member* const known = overlay_->node().membership().find(member);
+void SnapshotReader::add_member(MemberId member, sql::TableSet tables, sql::Snapshot& rows) const {
+    const protocol::Member* const known = overlay_.node().membership().find(member);
     if (known == nullptr) return;
     const std::string id = id_text(member);
     if (tables.has(sql::Table::members)) {
-        rows.members.push_back(
-            row_of(view_of_member(*known), overlay_->settings().protocol.zone_label));
+        rows.members.push_back(row_of(view_of(overlay_.node(), *known, pump_.loop.now()),
+                                      overlay_.settings().protocol.zone_label));
     }
     if (tables.has(sql::Table::labels)) {
         for (const wire::Label& label : known->record->labels)
             rows.labels.push_back({id, label.key, label.value});
     }
-    const protocol::Record* const record = overlay_->node().records().find(member);
+    const protocol::Record* const record = overlay_.node().records().find(member);
     if (record == nullptr || !tables.has(sql::Table::records)) return;
-    const Instant now = loop_.now();
+    const Instant now = pump_.loop.now();
     for (const auto& [key, item] : record->items) {
         if (item.is_tombstone) continue;
         rows.records.push_back({id, key, item.value,
@@ -106,11 +105,11 @@ void Pump::add_member(MemberId member, sql::TableSet tables, sql::Snapshot& rows
     }
 }
 
-LongTasks::Step Pump::state_reader(std::shared_ptr<sql::Snapshot> rows) {
+LongTasks::Step SnapshotReader::state_reader(const std::shared_ptr<sql::Snapshot>& rows) {
     // Growing would move all rows in one turn.
-    rows->state.reserve(std::min(kSqlStateMax, 2 * overlay_->node().state().cells().count()));
-    return map_reader({"", "", kSqlStateMax}, [rows, bytes = std::size_t{0}](
-                                                  control::StateEntryView entry) mutable {
+    rows->state.reserve(std::min(kSqlStateMax, 2 * overlay_.node().state().cells().count()));
+    return map_.map_reader({"", "", kSqlStateMax}, [rows, bytes = std::size_t{0}](
+                                                       control::StateEntryView entry) mutable {
         if (rows->state.size() == kSqlStateMax || bytes >= kSqlStateBytesMax) {
             rows->cut = fmt::format("only the first {} keys of state", rows->state.size());
             return false;
@@ -121,8 +120,8 @@ LongTasks::Step Pump::state_reader(std::shared_ptr<sql::Snapshot> rows) {
     });
 }
 
-void Pump::add_zones(sql::Snapshot& rows) const {
-    const control::SummaryView shown = summary();
+void SnapshotReader::add_zones(sql::Snapshot& rows) const {
+    const control::SummaryView shown = admin_.summary();
     std::int64_t level = 0;
     for (const control::SummaryView::Level& table : shown.levels) {
         ++level;
@@ -149,22 +148,19 @@ void Pump::add_zones(sql::Snapshot& rows) const {
     }
 }
 
-void Pump::snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) {
+void SnapshotReader::snapshot(sql::TableSet tables, std::vector<sql::MetricRow> metrics,
+                              control::Reply<sql::Snapshot> reply) {
     using sql::Table;
     const auto rows = std::make_shared<sql::Snapshot>();
     if (tables.has(Table::zones)) add_zones(*rows);
-    if (tables.has(Table::metrics)) {
-        for (auto& [name, value] : view().counters) {
-            rows->metrics.push_back({std::move(name), static_cast<std::int64_t>(value)});
-        }
-    }
+    rows->metrics = std::move(metrics);
     std::deque<MemberId> ids;
     if (tables.has(Table::members) || tables.has(Table::labels) || tables.has(Table::records)) {
-        ids = ids_of(overlay_->node().membership());
+        ids = ids_of(overlay_.node().membership());
     }
     LongTasks::Step read_state = [] { return Progress::done; };
     if (tables.has(Table::state)) read_state = state_reader(rows);
-    long_tasks_.run(
+    pump_.long_tasks.run(
         [this, rows, tables, ids = std::move(ids),
          read_state = std::move(read_state)]() mutable -> Outcome<Progress> {
             const std::size_t before = member_rows(*rows);

@@ -1,4 +1,4 @@
-// Queries that a native overlay puts to its members, and theirs to us. See pump.hpp.
+#include "daemon/pump/queries/named_queries.hpp"
 
 #include <algorithm>
 #include <fmt/core.h>
@@ -6,7 +6,6 @@
 
 #include "base/query_names.hpp"
 #include "control/member_filter.hpp"
-#include "daemon/pump/pump.hpp"
 #include "daemon/pump/views.hpp"
 #include "daemon/settings/config_fingerprint.hpp"
 #include "overlay/admin/rollout.hpp"
@@ -49,67 +48,72 @@ protocol::QueryReply::State state_of(client::QueryDesk::Verdict verdict) {
 
 }  // namespace
 
-void Pump::query(std::uint64_t ticket, control::AskQuery wanted, control::QueryTaker take) {
+NamedQueries::~NamedQueries() {
+    lifetime_.end();
+    for (auto& [number, run] : std::exchange(queries_, {})) run.break_off();
+}
+
+void NamedQueries::query(std::uint64_t ticket, control::AskQuery wanted, control::QueryTaker take) {
     const auto filter = control::MemberFilter::parse(wanted.filters, "filter");
     if (!filter) return take(std::unexpected(filter.error()));
     std::vector<MemberId> targets;
     std::vector<MemberId> excluded;
-    overlay_->node().membership().for_each([&](const protocol::Member& member) {
+    overlay_.node().membership().for_each([&](const protocol::Member& member) {
         const bool is_there =
             member.status == wire::Status::alive || member.status == wire::Status::suspect;
         if (!is_there) return;
         (matches(*filter, *member.record) ? targets : excluded).push_back(member.record->member);
     });
-    const Instant now = loop_.now();
-    tell_wall(now);
+    const Instant now = pump_.loop.now();
+    pump_.sync_wall_clock(now);
     const std::chrono::milliseconds patience(wanted.patience_ms);
     const bool is_reachability = wanted.name == "reachability";
     Bytes body = is_reachability
                      ? encode(protocol::ReachQuestion{kReachAge, kNobody})
                      : encode(protocol::Query{patience, wanted.name, std::move(wanted.payload)});
-    const auto number = overlay_->node(now)->ask(
+    const auto number = overlay_.node(now)->ask(
         now, targets,
         is_reachability ? protocol::QuestionKind::reachability : protocol::QuestionKind::query,
         std::move(body), patience, Telling::as_they_come);
     if (!number) {
-        drain();
+        pump_.drain();
         return take(std::unexpected(number.error()));
     }
     queries_.emplace(*number, QueryRun(ticket, std::move(wanted.name), now, std::move(excluded),
                                        std::move(take)));
-    drain();
+    pump_.drain();
 }
 
-void Pump::end_query(std::uint64_t ticket) {
+void NamedQueries::end_query(std::uint64_t ticket) {
     const auto found = std::ranges::find_if(
         queries_, [ticket](const auto& entry) { return entry.second.ticket() == ticket; });
     if (found == queries_.end()) return;
     const std::uint64_t number = found->first;
     queries_.erase(found);
-    const Instant now = loop_.now();
-    overlay_->node(now)->gather(now)->cancel(number);
-    drain();
+    const Instant now = pump_.loop.now();
+    overlay_.node(now)->gather(now)->cancel(number);
+    pump_.drain();
 }
 
-void Pump::on_answered(const overlay::Overlay::Answered& answered) {
+void NamedQueries::on_answered(const overlay::Overlay::Answered& answered) {
     const auto found = queries_.find(answered.number);
     if (found == queries_.end()) return;
-    const protocol::Node& node = overlay_->node();
+    const protocol::Node& node = overlay_.node();
     found->second.answered(node.membership(), node.wall_zero_us(), answered.answer);
 }
 
-bool Pump::on_query_end(const Gathered& gathered) {
+bool NamedQueries::on_gathered(const overlay::Overlay::Gathered& gathered) {
     const auto found = queries_.find(gathered.number);
     if (found == queries_.end()) return false;
     QueryRun run = std::move(found->second);
     queries_.erase(found);
-    run.ended(loop_.now(), overlay_->node().membership(), gathered.silent);
+    run.ended(pump_.loop.now(), overlay_.node().membership(), gathered.silent);
     return true;
 }
 
 // -- Being asked --
 
-void Pump::on_asked(overlay::Overlay::Asked asked) {
+void NamedQueries::on_asked(overlay::Overlay::Asked asked) {
     auto query = protocol::decode_query(asked.body);
     // An invalid query gets no answer.
     if (!query) return;
@@ -121,35 +125,35 @@ void Pump::on_asked(overlay::Overlay::Asked asked) {
                                                      built_in_answer(query->name)}
                               : protocol::QueryReply{protocol::QueryReply::State::not_served, {}});
     }
-    if (!sinks_.query) {
+    if (!deliver_) {
         return reply(asked.from, asked.number, {protocol::QueryReply::State::not_served, {}});
     }
-    const protocol::Member* from = overlay_->node().membership().find(asked.from);
-    sinks_.query({asked.from, asked.number, from != nullptr ? from->record->name : std::string(),
-                  std::move(query->name), std::move(query->payload), query->patience});
+    const protocol::Member* from = overlay_.node().membership().find(asked.from);
+    deliver_({asked.from, asked.number, from != nullptr ? from->record->name : std::string(),
+              std::move(query->name), std::move(query->payload), query->patience});
 }
 
-void Pump::answer_query(MemberId to, std::uint64_t number, client::QueryDesk::Verdict verdict,
-                        Bytes payload) {
+void NamedQueries::answer_query(MemberId to, std::uint64_t number,
+                                client::QueryDesk::Verdict verdict, Bytes payload) {
     reply(to, number, {state_of(verdict), std::move(payload)});
 }
 
 /// Posted as a separate input, so that it does not run within the one that brought the question.
-void Pump::reply(MemberId to, std::uint64_t number, const protocol::QueryReply& what) {
-    loop_.post(lifetime_.guard([this, to, number, body = encode(what)]() mutable {
-        const Instant now = loop_.now();
-        overlay_->node(now)->gather(now)->answer(now, to, number, std::move(body));
-        (void)drain();
+void NamedQueries::reply(MemberId to, std::uint64_t number, const protocol::QueryReply& what) {
+    pump_.loop.post(lifetime_.guard([this, to, number, body = encode(what)]() mutable {
+        const Instant now = pump_.loop.now();
+        overlay_.node(now)->gather(now)->answer(now, to, number, std::move(body));
+        pump_.drain();
     }));
 }
 
 /// As JSON, for people and programs alike.
-Bytes Pump::built_in_answer(std::string_view name) const {
-    const overlay::Settings& settings = overlay_->settings();
+Bytes NamedQueries::built_in_answer(std::string_view name) const {
+    const overlay::Settings& settings = overlay_.settings();
     std::string text;
     if (name == "version") {
         text = fmt::format(R"({{"version":"{}","protocol":{}}})", GRAPEVINE_VERSION,
-                           overlay_->node().membership().self_record()->protocol_max);
+                           overlay_.node().membership().self_record()->protocol_max);
     } else if (name == "keys") {
         std::string ids;
         for (const auto& key : settings.keys) {
@@ -160,7 +164,7 @@ Bytes Pump::built_in_answer(std::string_view name) const {
     } else if (name == "clock") {
         text = fmt::format(R"({{"wall_us":{}}})", runtime::wall_microseconds());
     } else {
-        text = fmt::format(R"({{"epoch":{},"fingerprint":"{}"}})", overlay_->rollout().running(),
+        text = fmt::format(R"({{"epoch":{},"fingerprint":"{}"}})", overlay_.rollout().running(),
                            config_fingerprint(settings));
     }
     const ByteView bytes = as_bytes(text);

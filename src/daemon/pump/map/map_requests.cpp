@@ -1,13 +1,13 @@
-// The shared map of a native overlay, as users see it. See pump.hpp and protocol/map/map.hpp.
+#include "daemon/pump/map/map_requests.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <charconv>
 #include <fmt/core.h>
 #include <utility>
 
 #include "crypto/signed_bytes.hpp"
 #include "daemon/pump/map/state_load.hpp"
-#include "daemon/pump/pump.hpp"
 #include "daemon/pump/views.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -16,10 +16,10 @@
 namespace grapevine::daemon {
 namespace {
 
-constexpr std::size_t kListBytesMax = 1024 * 1024;
+constexpr std::size_t kListBytesMax = std::size_t{1024} * 1024;
 /// What one step reads, to stay below a millisecond.
 constexpr std::size_t kReadStepKeys = 128;
-constexpr std::size_t kReadStepBytes = 32 * 1024;
+constexpr std::size_t kReadStepBytes = std::size_t{32} * 1024;
 constexpr std::size_t kStepCells = protocol::SharedMap::kStepCells;
 /// A large set changes in many steps, and each report lists up to kStateElementsMax elements. So
 /// its changes within this time are reported as one.
@@ -74,37 +74,42 @@ Refusal no_such_key() {
 
 }  // namespace
 
-Outcome<control::StateEntryView> Pump::state(const std::string& key,
-                                             const std::string& elements_after) {
-    const Instant now = loop_.now();
-    tell_wall(now);
-    const auto& node = overlay_->node();
+void MapRequests::when_written(LongTasks::Done done) {
+    if (!rest_of_change_) return pump_.writes.when_written(std::move(done));
+    write_in_steps(std::exchange(rest_of_change_, nullptr), std::move(done));
+}
+
+Outcome<control::StateEntryView> MapRequests::state(const std::string& key,
+                                                    const std::string& elements_after) {
+    const Instant now = pump_.loop.now();
+    pump_.sync_wall_clock(now);
+    const auto& node = overlay_.node();
     auto entry = node.state().find(node.moment(now), key, kStateElementsMax, elements_after);
     if (!entry) return std::unexpected(no_such_key());
     return view_of(*std::move(entry));
 }
 
 template <typename Write>
-std::invoke_result_t<Write, Instant> Pump::write_state(Write write) {
+std::invoke_result_t<Write, Instant> MapRequests::write_state(Write write) {
     GV_TRY_VOID(check_store());
-    const Instant now = loop_.now();
-    tell_wall(now);
+    const Instant now = pump_.loop.now();
+    pump_.sync_wall_clock(now);
     auto written = write(now);
     // If the disk write fails, the change is refused, although other members have it already.
-    drain_change();
+    pump_.drain_change();
     return written;
 }
 
-Outcome<control::StateEntryView> Pump::put_state(const control::PutState& wanted) {
+Outcome<control::StateEntryView> MapRequests::put_state(const control::PutState& wanted) {
     const auto expected = GV_TRY(stamp_of(wanted.expected));
     GV_TRY_VOID(write_state([&](Instant now) {
-        return overlay_->node(now)->state(now)->put(overlay_->node().moment(now), wanted.key,
-                                                    wanted.value, {wanted.lifetime_ms, expected});
+        return overlay_.node(now)->state(now)->put(overlay_.node().moment(now), wanted.key,
+                                                   wanted.value, {wanted.lifetime_ms, expected});
     }));
     return state(wanted.key, {});
 }
 
-void Pump::write_in_steps(WriteStep step, LongTasks::Done done) {
+void MapRequests::write_in_steps(WriteStep step, LongTasks::Done done) {
     struct Open {
         std::size_t count = 1;  ///< The task, and each step that is not on the disk.
         Outcome<void> outcome;
@@ -116,25 +121,25 @@ void Pump::write_in_steps(WriteStep step, LongTasks::Done done) {
         if (open->outcome) open->outcome = std::move(outcome);
         if (--open->count == 0) open->done(open->outcome);
     };
-    long_tasks_.run(
+    pump_.long_tasks.run(
         [this, open, end_one, step = std::move(step)]() mutable {
             auto progress = write_state(std::ref(step));
             ++open->count;
-            writes_->when_written(end_one);
+            pump_.writes.when_written(end_one);
             return progress;
         },
         end_one);
 }
 
-void Pump::load_state(control::LoadState wanted, control::Reply<void> reply) {
+void MapRequests::load_state(control::LoadState wanted, control::Reply<void> reply) {
     write_in_steps(
         [this, load = StateLoad(std::move(wanted))](Instant now) mutable -> Outcome<Progress> {
-            const protocol::Moment moment = overlay_->node().moment(now);
-            GV_TRY_VOID(load.check_some(overlay_->node().state(), moment));
+            const protocol::Moment moment = overlay_.node().moment(now);
+            GV_TRY_VOID(load.check_some(overlay_.node().state(), moment));
             if (load.is_checked() && !load.is_done()) {
                 std::size_t loaded = 0;
                 const auto written =
-                    overlay_->node(now)->state(now)->load(moment, load.next_writes(), loaded);
+                    overlay_.node(now)->state(now)->load(moment, load.next_writes(), loaded);
                 if (!written) return std::unexpected(load.explain(written.error(), loaded));
             }
             return load.is_done() ? Progress::done : Progress::more;
@@ -142,16 +147,17 @@ void Pump::load_state(control::LoadState wanted, control::Reply<void> reply) {
         std::move(reply));
 }
 
-Outcome<void> Pump::erase_state(const std::string& key,
-                                const std::optional<control::StateVersion>& expected) {
+Outcome<void> MapRequests::erase_state(const std::string& key,
+                                       const std::optional<control::StateVersion>& expected) {
     const auto version = GV_TRY(stamp_of(expected));
-    const auto held = overlay_->node().state().find(overlay_->node().moment(loop_.now()), key, 0);
+    const auto held =
+        overlay_.node().state().find(overlay_.node().moment(pump_.loop.now()), key, 0);
     const bool is_large = held && held->element_count > kStepCells;
     if (is_large && version.value_or(held->version) == held->version && !rest_of_change_) {
         rest_of_change_ = [this, key, up_to = held->version,
                            start = std::string()](Instant now) mutable -> Outcome<Progress> {
-            const auto next = GV_TRY(overlay_->node(now)->state(now)->shrink_set(
-                overlay_->node().moment(now), key, up_to, start));
+            const auto next = GV_TRY(overlay_.node(now)->state(now)->shrink_set(
+                overlay_.node().moment(now), key, up_to, start));
             start = next.value_or("");
             return next ? Progress::more : Progress::done;
         };
@@ -159,20 +165,21 @@ Outcome<void> Pump::erase_state(const std::string& key,
     }
     return write_state([&](Instant now) -> Outcome<void> {
         GV_TRY_VOID(
-            overlay_->node(now)->state(now)->erase(overlay_->node().moment(now), key, version));
+            overlay_.node(now)->state(now)->erase(overlay_.node().moment(now), key, version));
         return {};
     });
 }
 
-Outcome<control::StateEntryView> Pump::count_state(const std::string& key, std::int64_t change) {
+Outcome<control::StateEntryView> MapRequests::count_state(const std::string& key,
+                                                          std::int64_t change) {
     return write_state([&](Instant now) -> Outcome<control::StateEntryView> {
         return view_of(GV_TRY(
-            overlay_->node(now)->state(now)->count(overlay_->node().moment(now), key, change)));
+            overlay_.node(now)->state(now)->count(overlay_.node().moment(now), key, change)));
     });
 }
 
-void Pump::change_state_set(control::ChangeStateSet wanted,
-                            control::Reply<control::StateEntryView> reply) {
+void MapRequests::change_state_set(control::ChangeStateSet wanted,
+                                   control::Reply<control::StateEntryView> reply) {
     // All elements are checked before the first step.
     for (auto* elements : {&wanted.added, &wanted.removed}) {
         const auto checked = protocol::check_elements(*elements);
@@ -183,8 +190,8 @@ void Pump::change_state_set(control::ChangeStateSet wanted,
         [this, entry, rest = std::move(wanted)](Instant now) mutable -> Outcome<Progress> {
             const auto removed = take_last(rest.removed, kStepCells);
             const auto added = take_last(rest.added, kStepCells - removed.size());
-            *entry = GV_TRY(overlay_->node(now)->state(now)->change_set(
-                overlay_->node().moment(now), rest.key, added, removed));
+            *entry = GV_TRY(overlay_.node(now)->state(now)->change_set(overlay_.node().moment(now),
+                                                                       rest.key, added, removed));
             return rest.added.empty() && rest.removed.empty() ? Progress::done : Progress::more;
         },
         [entry, reply = std::move(reply)](const Outcome<void>& written) {
@@ -193,8 +200,8 @@ void Pump::change_state_set(control::ChangeStateSet wanted,
         });
 }
 
-Outcome<void> Pump::publish_services(const ServiceEntries& entries) {
-    const MemberId self = overlay_->node().membership().self();
+Outcome<void> MapRequests::publish_services(const OverlayPump::ServiceEntries& entries) {
+    const MemberId self = overlay_.node().membership().self();
     std::vector<std::pair<std::string, std::string>> written;
     std::vector<std::string> erased;
     for (const auto& [id, content] : entries) {
@@ -205,39 +212,39 @@ Outcome<void> Pump::publish_services(const ServiceEntries& entries) {
         }
         Bytes bytes = *content;
         if (!id.empty()) {
-            const std::string place = service::signed_place(overlay_->settings().name, key);
-            bytes = crypto::sign_bytes(overlay_->signer(), place, bytes);
+            const std::string place = service::signed_place(overlay_.settings().name, key);
+            bytes = crypto::sign_bytes(overlay_.signer(), place, bytes);
         }
         written.emplace_back(std::move(key), as_text(bytes));
     }
     // Do not wait for the disk: the death of a service must be published even if the disk is full.
-    const Instant now = loop_.now();
-    tell_wall(now);
-    const protocol::Moment moment = overlay_->node().moment(now);
+    const Instant now = pump_.loop.now();
+    pump_.sync_wall_clock(now);
+    const protocol::Moment moment = overlay_.node().moment(now);
     const auto published = [&]() -> Outcome<void> {
         for (const std::string& key : erased) {
-            const auto gone = overlay_->node(now)->state(now)->erase(moment, key, std::nullopt);
+            const auto gone = overlay_.node(now)->state(now)->erase(moment, key, std::nullopt);
             const bool is_gone = gone || gone.error().code == Refusal::Code::not_found;
             if (!is_gone) return std::unexpected(gone.error());
         }
-        return overlay_->node(now)->state(now)->put_all(moment, written);
+        return overlay_.node(now)->state(now)->put_all(moment, written);
     }();
-    drain();
+    pump_.drain();
     return published;
 }
 
 /// While writes to the disk fail, the map is read-only.
-Outcome<void> Pump::check_store() {
-    if (!writes_->failure()) return {};
+Outcome<void> MapRequests::check_store() {
+    if (!pump_.writes.failure()) return {};
     // It may have room again: try a write that changes nothing.
-    const auto meta = overlay_->node().state().meta();
-    writes_->write({{storage::save_state_meta(overlay_->settings().name, meta.salt, meta.floor)},
-                    storage::Durability::lazy});
-    return std::unexpected(*writes_->failure());
+    const auto meta = overlay_.node().state().meta();
+    pump_.writes.write({{storage::save_state_meta(overlay_.settings().name, meta.salt, meta.floor)},
+                        storage::Durability::lazy});
+    return std::unexpected(*pump_.writes.failure());
 }
 
-LongTasks::Step Pump::map_reader(control::ListState wanted,
-                                 std::function<bool(control::StateEntryView)> take) {
+LongTasks::Step MapRequests::map_reader(control::ListState wanted,
+                                        std::function<bool(control::StateEntryView)> take) {
     // A short list needs its keys, and one more to know whether it is complete.
     const std::size_t first_keys = std::min(wanted.limit + 1, kReadStepKeys);
     return [this, rest = std::move(wanted), take = std::move(take), keys = first_keys]() mutable {
@@ -245,11 +252,11 @@ LongTasks::Step Pump::map_reader(control::ListState wanted,
         const auto is_hidden = [&](const std::string& key) {
             return key.starts_with(service::kPrefix) && !rest.prefix.starts_with(service::kPrefix);
         };
-        const Instant now = loop_.now();
-        tell_wall(now);
+        const Instant now = pump_.loop.now();
+        pump_.sync_wall_clock(now);
         auto page =
-            overlay_->node().state().list(overlay_->node().moment(now), rest.prefix, rest.after,
-                                          std::exchange(keys, kReadStepKeys), kReadStepBytes);
+            overlay_.node().state().list(overlay_.node().moment(now), rest.prefix, rest.after,
+                                         std::exchange(keys, kReadStepKeys), kReadStepBytes);
         for (protocol::StateEntry& entry : page.entries) {
             if (!is_hidden(entry.key) && !take(view_of(std::move(entry)))) return Progress::done;
         }
@@ -261,7 +268,8 @@ LongTasks::Step Pump::map_reader(control::ListState wanted,
     };
 }
 
-void Pump::list_state(const control::ListState& wanted, control::Reply<control::StatePage> reply) {
+void MapRequests::list_state(const control::ListState& wanted,
+                             control::Reply<control::StatePage> reply) {
     assert(wanted.limit > 0);
     const auto page = std::make_shared<control::StatePage>();
     auto take = [page, limit = wanted.limit,
@@ -271,93 +279,105 @@ void Pump::list_state(const control::ListState& wanted, control::Reply<control::
             return false;
         }
         bytes += entry.key.size() + entry.value.size();
-        for (const std::string& element : entry.elements) bytes += sizeof element + element.size();
+        for (const std::string& element : entry.elements)
+            bytes += sizeof(std::string) + element.size();
         page->entries.push_back(std::move(entry));
         return true;
     };
-    long_tasks_.run(map_reader(wanted, std::move(take)),
-                    [page, reply = std::move(reply)](const Outcome<void>& read) {
-                        if (!read) return reply(std::unexpected(read.error()));
-                        reply(std::move(*page));
-                    });
+    pump_.long_tasks.run(map_reader(wanted, std::move(take)),
+                         [page, reply = std::move(reply)](const Outcome<void>& read) {
+                             if (!read) return reply(std::unexpected(read.error()));
+                             reply(std::move(*page));
+                         });
 }
 
-void Pump::note_reload(const overlay::Overlay::StateReloaded& reloaded) {
+void MapRequests::note_reload(const overlay::Overlay::StateReloaded& reloaded) {
     using Reason = overlay::Overlay::StateReloaded::Reason;
-    const std::string& name = overlay_->settings().name;
+    const std::string& name = overlay_.settings().name;
     switch (reloaded.reason) {
         case Reason::copied:
             runtime::log::info("state", "{}: took a full copy of the shared map", name);
-            return note(control::LogItem::StateReload{"copied", 0});
+            return pump_.note(control::LogItem::StateReload{"copied", 0});
         case Reason::wiped:
             runtime::log::warn("state", "{}: {} cells of the shared map were wiped", name,
                                reloaded.dropped);
-            return note(control::LogItem::StateReload{"wiped", reloaded.dropped});
+            return pump_.note(control::LogItem::StateReload{"wiped", reloaded.dropped});
         case Reason::reset:
             runtime::log::warn("state",
                                "{}: this member was away for too long to know what was deleted "
                                "since: its copy of the shared map, {} cells, is dropped",
                                name, reloaded.dropped);
-            return note(control::LogItem::StateReload{"reset", reloaded.dropped});
+            return pump_.note(control::LogItem::StateReload{"reset", reloaded.dropped});
     }
 }
 
-void Pump::open_copies() {
+void MapRequests::open_copies(const Endpoint& bound) {
     StateCopies::Hooks hooks;
     hooks.page = [this](const wire::StatePosition& start, std::size_t bytes_max) {
-        return overlay_->node().state().copy_page(start, bytes_max);
+        return overlay_.node().state().copy_page(start, bytes_max);
     };
     hooks.take = [this](ByteView page) {
-        const Instant now = loop_.now();
-        tell_wall(now);
+        const Instant now = pump_.loop.now();
+        pump_.sync_wall_clock(now);
         const bool is_right =
-            overlay_->node(now)->state(now)->take_copy(overlay_->node().moment(now), page);
-        drain();
+            overlay_.node(now)->state(now)->take_copy(overlay_.node().moment(now), page);
+        pump_.drain();
         return is_right;
     };
     hooks.ended = [this](bool is_whole) {
-        const Instant now = loop_.now();
-        tell_wall(now);
-        overlay_->node(now)->state(now)->copy_ended(overlay_->node().moment(now), is_whole);
-        drain();
+        const Instant now = pump_.loop.now();
+        pump_.sync_wall_clock(now);
+        overlay_.node(now)->state(now)->copy_ended(overlay_.node().moment(now), is_whole);
+        pump_.drain();
     };
-    copies_.emplace(loop_, overlay_->settings().name, bound(), overlay_->copy_keys(),
+    copies_.emplace(pump_.loop, overlay_.settings().name, bound, overlay_.copy_keys(),
                     std::move(hooks));
 }
 
-void Pump::note_state(const overlay::Overlay::StateChanged& changed) {
+void MapRequests::note_state(const overlay::Overlay::StateChanged& changed) {
     for (const std::string& key : changed.keys) {
-        const auto* const set = overlay_->node().state().cells().set_at(key);
+        const auto* const set = overlay_.node().state().cells().set_at(key);
         if (set == nullptr || set->element_count <= kStepCells) {
             note_entry(key);
             continue;
         }
         changed_sets_.insert(key);
-        if (!changed_sets_timer_.is_armed()) changed_sets_timer_.arm(loop_.now() + kLargeSetPause);
+        if (!changed_sets_timer_.is_armed())
+            changed_sets_timer_.arm(pump_.loop.now() + kLargeSetPause);
     }
 }
 
-void Pump::note_entry(const std::string& key) {
+void MapRequests::note_entry(const std::string& key) {
     changed_sets_.erase(key);
-    const auto& node = overlay_->node();
+    const auto& node = overlay_.node();
     control::LogItem::State item{key, std::nullopt};
-    if (auto entry = node.state().find(node.moment(loop_.now()), key))
+    if (auto entry = node.state().find(node.moment(pump_.loop.now()), key))
         item.entry = view_of(*std::move(entry));
-    note(std::move(item));
+    pump_.note(std::move(item));
 }
 
 /// One in each turn, in the order of keys.
-void Pump::note_large_set() {
+void MapRequests::note_large_set() {
     const auto next = changed_sets_.upper_bound(noted_set_);
     if (next == changed_sets_.end()) {
         noted_set_.clear();
-        if (!changed_sets_.empty()) changed_sets_timer_.arm(loop_.now() + kLargeSetPause);
+        if (!changed_sets_.empty()) changed_sets_timer_.arm(pump_.loop.now() + kLargeSetPause);
         return;
     }
     noted_set_ = *next;
     note_entry(noted_set_);
-    changed_sets_timer_.arm(loop_.now());
-    settle();
+    changed_sets_timer_.arm(pump_.loop.now());
+    pump_.drain();
+}
+
+void MapRequests::fetch_copy(std::vector<Endpoint> holders) {
+    assert(copies_ && "an overlay asks for a copy only after it has begun");
+    copies_->fetch(std::move(holders));
+}
+
+void MapRequests::update_copy_keys() {
+    // Copies that are opened later get the present keys.
+    if (copies_) copies_->use_keys(overlay_.copy_keys());
 }
 
 }  // namespace grapevine::daemon

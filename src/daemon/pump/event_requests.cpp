@@ -1,0 +1,146 @@
+#include "daemon/pump/event_requests.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/gossiperl/gossiperl_views.hpp"
+#include "daemon/pump/event_ids.hpp"
+#include "daemon/pump/views.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/limits.hpp"
+#include "runtime/log.hpp"
+
+namespace grapevine::daemon {
+
+EventRequests::EventRequests(const PumpContext& pump, const runtime::UdpSocket& socket)
+    : pump_(pump),
+      socket_(socket),
+      publishes_(pump.loop,
+                 {[this](Instant now) { return publish_at(now); },
+                  [this] { overlay_.node(pump_.loop.now())->held_up(); },
+                  [this](control::Publish wanted) { return publish_now(std::move(wanted)); },
+                  [this](Instant now) { return pressure_of(overlay_, now); }}) {}
+
+Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publish wanted) {
+    protocol::PublishOptions options;
+    options.is_traced = wanted.is_traced;
+    for (const control::EventId& id : wanted.after) options.after.push_back(GV_TRY(key_of(id)));
+    const std::uint32_t channel = overlay_.node().channels().channel_of(wanted.topic);
+    is_publishing_for_others_ = true;
+    const Instant now = pump_.loop.now();
+    const auto event =
+        overlay_.node(now)->publish(now, runtime::wall_now(), std::move(wanted.topic),
+                                    std::move(wanted.payload), std::move(options));
+    pump_.drain();
+    is_publishing_for_others_ = false;
+    if (!event) return std::unexpected(event.error());
+    const auto& membership = overlay_.node().membership();
+    return control::PublishReceipt{id_text(membership.self()), overlay_.node().epoch().value(),
+                                   event->value(), channel};
+}
+
+void EventRequests::set_interest(std::vector<std::string> patterns) {
+    reader_topics_ = std::move(patterns);
+    tell_interest();
+}
+
+/// What readers of the log want, and clients of the old protocol.
+void EventRequests::tell_interest() {
+    std::vector<std::string> patterns = reader_topics_;
+    if (clients_) {
+        const auto types = clients_->port().sessions().event_types();
+        patterns.insert(patterns.end(), types.begin(), types.end());
+    }
+    std::ranges::sort(patterns);
+    patterns.erase(std::ranges::unique(patterns).begin(), patterns.end());
+    if (patterns == told_interest_) return;
+    told_interest_ = std::move(patterns);
+    const Instant now = pump_.loop.now();
+    overlay_.node(now)->channels(now)->set_interest(now, told_interest_);
+    pump_.drain();
+}
+
+control::LogItem::Event EventRequests::log_item_of(
+    const overlay::Overlay::EventDelivered& delivered) {
+    const protocol::Event& event = *delivered.event;
+    control::LogItem::Event item{id_text(event.stream.publisher),
+                                 event.stream.epoch.value(),
+                                 event.sequence.value(),
+                                 event.published_at,
+                                 event.topic,
+                                 content_of(event)};
+    item.channel = event.stream.channel;
+    item.is_traced = event.is_traced;
+    for (const protocol::EventKey& key : event.after) item.after.push_back(id_of(key));
+    item.is_causal_unknown = delivered.is_causal_unknown;
+    return item;
+}
+
+void EventRequests::publish(control::Publish wanted,
+                            control::Reply<control::PublishReceipt> reply) {
+    publishes_.publish(std::move(wanted), std::move(reply));
+}
+
+// Waits until our own network has sent the queued datagrams. Those that do not fit into the queue
+// of the socket are lost, and other members must repair the loss.
+Instant EventRequests::publish_at(Instant now) {
+    constexpr Duration kSendPause = std::chrono::milliseconds(2);
+    if (socket_.waiting() > kSendQueueDatagramsMax / 2) return now + kSendPause;
+    return overlay_.node(now)->publish_at(now);
+}
+
+bool EventRequests::is_refill(const protocol::Event& event) const {
+    constexpr Duration kRefillMax = std::chrono::seconds(10);
+    return pump_.loop.now() < started_at_ + kRefillMax && event.published_at < started_wall_;
+}
+
+void EventRequests::tell_clients(const protocol::Event& event) {
+    if (!clients_ || is_refill(event)) return;
+    const bool is_ours = event.stream.publisher == overlay_.node().membership().self();
+    clients_->event(event, is_ours && !is_publishing_for_others_
+                               ? overlay::ClientPort::Publisher::client_here
+                               : overlay::ClientPort::Publisher::anybody);
+}
+
+Outcome<void> EventRequests::open_clients(OldClients clients) {
+    overlay::ClientPort::Settings settings;
+    settings.symmetric_key = std::move(clients.symmetric_key);
+    settings.sessions.own_name = overlay_.settings().member_name;
+    settings.sessions.is_local_delivery = clients.is_local_delivery;
+    ClientDoor::Sinks sinks;
+    sinks.persist = [this](const storage::Batch& batch) { pump_.writes.write(batch); };
+    sinks.publish = [this](std::string topic, Bytes payload) {
+        const Instant now = pump_.loop.now();
+        const auto published = overlay_.node(now)->publish(now, runtime::wall_now(),
+                                                           std::move(topic), std::move(payload));
+        if (!published) {
+            // The client has its acknowledgement already: the old protocol gives it at once.
+            runtime::log::warn("overlay", "'{}': a client's message was not published: {}",
+                               overlay_.settings().name, describe(published.error()));
+        }
+        pump_.drain();
+    };
+    sinks.heard = [this] { tell_interest(); };
+    clients_ = GV_TRY(ClientDoor::open(pump_.loop, overlay_.settings().name, clients.port,
+                                       std::move(settings), overlay_.node().membership().self(),
+                                       std::move(clients.saved), std::move(sinks)));
+    runtime::log::info("overlay", "'{}' serves old clients on {}", overlay_.settings().name,
+                       to_string(clients_->bound()));
+    tell_interest();
+    return {};
+}
+
+void EventRequests::on_delivered(const overlay::Overlay::EventDelivered& delivered) {
+    tell_clients(*delivered.event);
+    pump_.note(log_item_of(delivered));
+}
+
+void EventRequests::on_member_changed(const protocol::MemberChange& change) {
+    if (clients_) clients_->member_changed(change);
+}
+
+void EventRequests::add_client_counters(Counters& counters) const {
+    if (clients_) add_counters(counters, clients_->port().sessions());
+}
+
+}  // namespace grapevine::daemon

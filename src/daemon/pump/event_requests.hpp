@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "control/overlay.hpp"
+#include "daemon/gossiperl/client_door.hpp"
+#include "daemon/pump/publish_queue.hpp"
+#include "daemon/pump/pump_context.hpp"
+#include "runtime/net/udp_socket.hpp"
+
+namespace grapevine::daemon {
+
+/// Which applications with a client library of the old protocol are served, and how.
+struct OldClients {
+    std::string symmetric_key;
+    std::uint16_t port = 0;  ///< On loopback.
+    bool is_local_delivery = false;
+    std::vector<client::SavedSession> saved;  ///< Of an earlier start.
+};
+
+/// Publishes the events of this host in a native overlay, and passes delivered events to the log
+/// and to clients of the old protocol. It keeps the overlay informed of the topics that are read
+/// here.
+class EventRequests {
+public:
+    using Counters = std::vector<std::pair<std::string, std::uint64_t>>;
+
+    /// Publishing waits while `socket` has a long queue.
+    EventRequests(const PumpContext& pump, const runtime::UdpSocket& socket);
+
+    Outcome<void> open_clients(OldClients clients);
+    void publish(control::Publish wanted, control::Reply<control::PublishReceipt> reply);
+    /// What the readers of the log want, as patterns of topics.
+    void set_interest(std::vector<std::string> patterns);
+
+    void on_delivered(const overlay::Overlay::EventDelivered& delivered);
+    void on_member_changed(const protocol::MemberChange& change);
+
+    void add_client_counters(Counters& counters) const;
+    [[nodiscard]] const PublishQueue& publishes() const { return publishes_; }
+
+private:
+    [[nodiscard]] Instant publish_at(Instant now);
+    Outcome<control::PublishReceipt> publish_now(control::Publish wanted);
+    [[nodiscard]] static control::LogItem::Event log_item_of(
+        const overlay::Overlay::EventDelivered& delivered);
+    /// Sent again by peers after our start, though old clients may have had it before.
+    [[nodiscard]] bool is_refill(const protocol::Event& event) const;
+    void tell_clients(const protocol::Event& event);
+    void tell_interest();
+
+    const PumpContext& pump_;
+    overlay::Overlay& overlay_ = pump_.overlay;
+    const runtime::UdpSocket& socket_;
+    Instant started_at_ = pump_.loop.now();
+    WallTime started_wall_ = runtime::wall_now();
+    std::unique_ptr<ClientDoor> clients_;
+    std::vector<std::string> reader_topics_;
+    std::vector<std::string> told_interest_;
+    bool is_publishing_for_others_ = false;  ///< And not for one of `clients_`.
+    PublishQueue publishes_;
+};
+
+}  // namespace grapevine::daemon

@@ -1,0 +1,76 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include "control/overlay.hpp"
+#include "daemon/pump/map/state_copy.hpp"
+#include "daemon/pump/overlay_pump.hpp"
+#include "daemon/pump/pump_context.hpp"
+
+namespace grapevine::daemon {
+
+/// Reads and changes the shared map of a native overlay for its users, reports its changes to the
+/// log, and exchanges full copies with other members. The map itself is protocol::SharedMap.
+///
+/// While writes to the disk fail, users' changes are refused.
+class MapRequests final : public control::OverlayMap {
+public:
+    explicit MapRequests(const PumpContext& pump) : pump_(pump) {}
+
+    [[nodiscard]] Outcome<control::StateEntryView> state(
+        const std::string& key, const std::string& elements_after) override;
+    void list_state(const control::ListState& wanted,
+                    control::Reply<control::StatePage> reply) override;
+    Outcome<control::StateEntryView> put_state(const control::PutState& wanted) override;
+    void load_state(control::LoadState wanted, control::Reply<void> reply) override;
+    Outcome<void> erase_state(const std::string& key,
+                              const std::optional<control::StateVersion>& expected) override;
+    Outcome<control::StateEntryView> count_state(const std::string& key,
+                                                 std::int64_t change) override;
+    void change_state_set(control::ChangeStateSet wanted,
+                          control::Reply<control::StateEntryView> reply) override;
+
+    /// As control::Overlay::when_written. Completes the deletion of a large set first.
+    void when_written(LongTasks::Done done);
+    Outcome<void> publish_services(const OverlayPump::ServiceEntries& entries);
+    /// Steps that pass entries of the shared map to `take`, until it returns false.
+    LongTasks::Step map_reader(control::ListState wanted,
+                               std::function<bool(control::StateEntryView)> take);
+
+    /// Serves copies on the TCP port of `bound`. Call once, before the overlay's first input.
+    void open_copies(const Endpoint& bound);
+    void fetch_copy(std::vector<Endpoint> holders);
+    /// After the keys of the overlay have changed.
+    void update_copy_keys();
+
+    void note_state(const overlay::Overlay::StateChanged& changed);
+    void note_reload(const overlay::Overlay::StateReloaded& reloaded);
+
+private:
+    using Progress = LongTasks::Progress;
+    using WriteStep = std::move_only_function<Outcome<Progress>(Instant)>;
+
+    Outcome<void> check_store();
+    /// Changes the shared map, unless writes to the disk are failing.
+    template <typename Write>
+    std::invoke_result_t<Write, Instant> write_state(Write write);
+    /// The same in several turns. Calls `done` when all steps are on the disk.
+    void write_in_steps(WriteStep step, LongTasks::Done done);
+    void note_entry(const std::string& key);
+    void note_large_set();
+
+    const PumpContext& pump_;
+    overlay::Overlay& overlay_ = pump_.overlay;
+    WriteStep rest_of_change_;            ///< For the `when_written` that follows the change.
+    std::set<std::string> changed_sets_;  ///< Large sets with changes not yet reported.
+    std::string noted_set_;               ///< The last one of this pass through them.
+    runtime::Timer changed_sets_timer_{pump_.loop, [this] { note_large_set(); }};
+    std::optional<StateCopies> copies_;
+};
+
+}  // namespace grapevine::daemon
