@@ -4,17 +4,15 @@
 #include <vector>
 
 #include "api/limits.hpp"
-#include "daemon/gossiperl/saved_sessions.hpp"
 #include "daemon/host/host.hpp"
 #include "daemon/settings/address_rule.hpp"
+#include "daemon/settings/gossiperl_settings.hpp"
 #include "daemon/settings/overlay_change.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "runtime/log.hpp"
-#include "storage/overlay_image.hpp"
 
 // How overlays begin, change and end. Operations on one overlay run one after the other, so that
-// none sees another one half done. Everything here happens on the thread of the API; pumps are made
-// and destroyed on their worker.
+// none sees another one half done.
 namespace grapevine::daemon {
 namespace {
 
@@ -22,14 +20,36 @@ namespace {
 /// be in many, and an invitation cannot know which ports it has left.
 constexpr std::uint16_t kDefaultPortLast = kDefaultOverlayPort + kOverlaysMax - 1;
 
-/// Erases the definition first: without it the rest is never read.
-Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
-    GV_TRY_VOID(Definitions(store).erase(name));
-    GV_TRY_VOID(store.erase(storage::bucket_of(name)));
-    GV_TRY_VOID(store.erase(storage::epoch_bucket_of(name)));
-    GV_TRY_VOID(store.erase(storage::state_bucket_of(name)));
-    GV_TRY_VOID(erase_services(store, name));
-    return store.erase(sessions_bucket_of(name));
+control::OverlaySpec spec_of(const std::string& name, control::gossiperl::Settings settings) {
+    control::OverlaySpec spec;
+    spec.name = name;
+    spec.protocol = "gossiperl";
+    spec.gossiperl = std::move(settings);
+    return spec;
+}
+
+/// Refuses changes that a running overlay cannot apply, and copies the computed values.
+Outcome<void> keep_identity(control::gossiperl::Settings& next,
+                            const control::gossiperl::Settings& running) {
+    const auto fixed = [](bool is_same, std::string_view field) -> Outcome<void> {
+        if (is_same) return {};
+        return refuse(Refusal::Code::conflict,
+                      fmt::format("{} cannot be changed while the overlay runs", field),
+                      "remove the overlay and add it again", field);
+    };
+    if (!next.member_name) next.member_name = running.member_name;
+    if (!next.ip) next.ip = running.ip;
+    if (next.multicast && running.multicast) {
+        next.ip = running.ip;
+        if (next.multicast->local_port == 0) {
+            next.multicast->local_port = running.multicast->local_port;
+        }
+    }
+    GV_TRY_VOID(fixed(next.ip == running.ip, "ip"));
+    GV_TRY_VOID(fixed(next.iface == running.iface, "iface"));
+    GV_TRY_VOID(fixed(next.port == running.port, "port"));
+    GV_TRY_VOID(fixed(next.member_name == running.member_name, "member_name"));
+    return fixed(next.multicast == running.multicast, "multicast");
 }
 
 }  // namespace
@@ -42,9 +62,6 @@ Host::Host(runtime::Loop& loop, Workers& workers, StoreGate& store, runtime::Res
       resolver_(resolver),
       config_(std::move(config)),
       definitions_(store),
-      disk_(loop.clock()),
-      sql_thread_(loop.clock()),
-      aggregating_(loop.clock()),
       sampler_(loop,
                [this](const auto& overlay, const auto& key, const auto& value, Sampler::Done done) {
                    on(
@@ -57,13 +74,23 @@ Host::Host(runtime::Loop& loop, Workers& workers, StoreGate& store, runtime::Res
                }),
       lab_(loop),
       prober_(loop, resolver),
-      conditions_timer_(loop, [this] { watch_conditions(); }),
-      self_(std::make_shared<Host*>(this)) {}
+      network_(loop, resolver, [this] { follow_network(); }),
+      sql_(loop, *this, overlays_, sampler_),
+      launcher_({.loop = loop,
+                 .control = *this,
+                 .config = config_,
+                 .workers = workers,
+                 .store = store,
+                 .resolver = resolver,
+                 .prober = prober_,
+                 .sampler = sampler_,
+                 .network = network_,
+                 .sql = sql_,
+                 .queries = queries_},
+                overlays_, [this](const std::string& name) { reopen(name); }),
+      conditions_timer_(loop, [this] { watch_conditions(); }) {}
 
 Host::~Host() {
-    *self_ = nullptr;
-    for (auto& [name, entry] : entries_) close(name, Farewell::no, [] {});
-    way_back_->close();
     resolver_.end();
 }
 
@@ -90,7 +117,7 @@ void Host::in_turn(const std::string& name, Shown reply, std::function<void(Show
 // -- Beginning --
 
 void Host::start(std::function<void(std::vector<Refusal>)> done) {
-    watch_network();
+    network_.start();
     std::vector<std::string> damaged;
     auto stored = definitions_.load(damaged);
     for (const std::string& name : damaged) {
@@ -100,12 +127,11 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
                             name);
     }
     if (!stored) return done({stored.error()});
-    for (const control::OverlaySpec& spec : config_.overlays) entries_[spec.name].spec = spec;
+    for (const control::OverlaySpec& spec : config_.overlays)
+        overlays_.add(spec, OverlayOrigin::file);
     for (const control::OverlaySpec& spec : *stored) {
-        const auto [entry, is_new] = entries_.try_emplace(spec.name);
-        if (is_new) {
-            entry->second.spec = spec;
-            entry->second.origin = Origin::api;
+        if (!overlays_.contains(spec.name)) {
+            overlays_.add(spec, OverlayOrigin::api);
         } else {
             runtime::log::warn("config",
                                "overlay '{}' is defined in the configuration file and over "
@@ -115,8 +141,8 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
     }
 
     const auto refusals = std::make_shared<std::vector<Refusal>>();
-    const auto all_started = std::make_shared<Barrier>(entries_.size() + 1);
-    for (const auto& [name, entry] : entries_) {
+    const auto all_started = std::make_shared<Barrier>(overlays_.size() + 1);
+    for (const auto& [name, entry] : overlays_) {
         const Shown opened = [name, refusals,
                               all_started](const Outcome<control::OverlayView>& view) {
             if (!view) {
@@ -126,7 +152,8 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
             }
             all_started->arrive([] {});
         };
-        in_turn(name, opened, [this, name](Shown reply) { open(name, std::move(reply)); });
+        in_turn(name, opened,
+                [this, name](Shown reply) { launcher_.open(name, std::move(reply)); });
     }
     all_started->arrive([this, refusals, done = std::move(done)] {
         is_started_ = true;
@@ -137,11 +164,11 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
 
 // -- Creating, changing, removing --
 
-void Host::make_from_port(control::OverlaySpec spec, Origin origin, std::uint16_t port,
+void Host::make_from_port(control::OverlaySpec spec, OverlayOrigin origin, std::uint16_t port,
                           Shown reply) {
     auto next = spec;
     spec.bind = fmt::format("0.0.0.0:{}", port);
-    const bool is_last = entries_.contains(spec.name) || port == kDefaultPortLast;
+    const bool is_last = overlays_.contains(spec.name) || port == kDefaultPortLast;
     make(std::move(spec), origin,
          [this, next = std::move(next), origin, port, is_last,
           reply = std::move(reply)](const Outcome<control::OverlayView>& made) {
@@ -151,9 +178,9 @@ void Host::make_from_port(control::OverlaySpec spec, Origin origin, std::uint16_
          });
 }
 
-void Host::make(control::OverlaySpec spec, Origin origin, Shown reply) {
-    if (is_stopping_) return reply(std::unexpected(find(spec.name).error()));
-    if (is_gossiperl(spec) && origin == Origin::api) {
+void Host::make(control::OverlaySpec spec, OverlayOrigin origin, Shown reply) {
+    if (overlays_.is_stopping()) return reply(std::unexpected(overlays_.find(spec.name).error()));
+    if (is_gossiperl(spec) && origin == OverlayOrigin::api) {
         return reply(refuse(
             Refusal::Code::invalid, "overlays of the gossiperl protocol are not made here",
             "define it in the configuration file, or add it over the old REST API (--gossiperl)",
@@ -165,12 +192,12 @@ void Host::make(control::OverlaySpec spec, Origin origin, Shown reply) {
     if (const auto refusals = check_overlay_spec(spec); !refusals.empty()) {
         return reply(std::unexpected(refusals.front()));
     }
-    if (entries_.contains(spec.name)) {
+    if (overlays_.contains(spec.name)) {
         return reply(
             refuse(Refusal::Code::conflict, fmt::format("overlay '{}' exists already", spec.name),
                    "change it (PATCH, grapevine overlay change) or choose another name", "name"));
     }
-    if (entries_.size() == kOverlaysMax) {
+    if (overlays_.size() == kOverlaysMax) {
         return reply(refuse(Refusal::Code::over_limit,
                             fmt::format("a daemon hosts at most {} overlays", kOverlaysMax),
                             "remove one that is no longer needed", "name"));
@@ -186,25 +213,25 @@ void Host::make(control::OverlaySpec spec, Origin origin, Shown reply) {
     if (!is_gossiperl(spec) && !spec.keys) spec.keys = {fresh_key()};
     spec = completed(std::move(spec), config_.name);
     const std::string name = spec.name;
-    entries_[name].spec = spec;
-    entries_[name].origin = origin;
-    open(name, [this, name, spec, origin,
-                reply = std::move(reply)](const Outcome<control::OverlayView>& made) {
+    overlays_.add(spec, origin);
+    launcher_.open(name, [this, name, spec, origin,
+                          reply = std::move(reply)](const Outcome<control::OverlayView>& made) {
         // Store only what works: a definition that cannot be opened would fail at every start.
         Outcome<void> saved;
-        if (made && origin == Origin::api) saved = definitions_.save(spec);
+        if (made && origin == OverlayOrigin::api) saved = definitions_.save(spec);
         if (made && saved) {
             if (is_open(spec)) runtime::log::warn("overlay", "{}", open_warning(name));
             return reply(made);
         }
-        close(name, Farewell::no, [this, name, reply, error = made ? saved.error() : made.error()] {
-            entries_.erase(name);
-            reply(std::unexpected(error));
-        });
+        launcher_.close(name, Farewell::no,
+                        [this, name, reply, error = made ? saved.error() : made.error()] {
+                            overlays_.erase(name);
+                            reply(std::unexpected(error));
+                        });
     });
 }
 
-void Host::create(control::OverlaySpec spec, Origin origin, Shown reply) {
+void Host::create(control::OverlaySpec spec, OverlayOrigin origin, Shown reply) {
     const std::string name = spec.name;
     in_turn(name, std::move(reply), [this, spec = std::move(spec), origin](Shown made) {
         make(spec, origin, std::move(made));
@@ -212,15 +239,15 @@ void Host::create(control::OverlaySpec spec, Origin origin, Shown reply) {
 }
 
 void Host::create_overlay(control::OverlaySpec spec, Shown reply) {
-    create(std::move(spec), Origin::api, std::move(reply));
+    create(std::move(spec), OverlayOrigin::api, std::move(reply));
 }
 
 void Host::change_overlay(control::OverlaySpec spec, Shown reply) {
     const std::string name = spec.name;
     in_turn(name, std::move(reply), [this, spec = std::move(spec)](Shown changed) {
-        const auto entry = find_changeable(spec.name, "change");
+        const auto entry = overlays_.find_changeable(spec.name, "change");
         if (!entry) return changed(std::unexpected(entry.error()));
-        if (auto native = find_native(spec.name); !native) {
+        if (auto native = overlays_.find_native(spec.name); !native) {
             return changed(std::unexpected(native.error()));
         }
         if (const auto refusals = check_overlay_spec(spec); !refusals.empty()) {
@@ -237,29 +264,30 @@ void Host::change_overlay(control::OverlaySpec spec, Shown reply) {
 
 void Host::change(const std::string& name, const control::OverlaySpec& next, Shown reply,
                   const Closed& closed) {
-    Entry& entry = entries_.at(name);
+    HostedOverlay& entry = overlays_.at(name);
     const control::OverlaySpec before = std::exchange(entry.spec, completed(next, config_.name));
     const control::OverlaySpec after = entry.spec;
     const auto put_back = [this, name, before, reply](const Refusal& refusal) {
-        entries_.at(name).spec = before;
+        overlays_.at(name).spec = before;
         reply(std::unexpected(refusal));
     };
     const auto keep = [this, origin = entry.origin, after, reply,
                        put_back](const Outcome<control::OverlayView>& changed) {
         if (!changed) return put_back(changed.error());
-        const auto saved = origin == Origin::api ? definitions_.save(after) : Outcome<void>();
+        const auto saved =
+            origin == OverlayOrigin::api ? definitions_.save(after) : Outcome<void>();
         if (!saved) return put_back(saved.error());
         reply(changed);
     };
     const std::vector<std::string_view> needing_restart =
         overlay_change(before, after).needing_restart;
-    if (entry.state == State::running && needing_restart.empty()) {
+    if (entry.state == OverlayState::running && needing_restart.empty()) {
         closed([] {});
         // Native overlays are opened again for another retention, and report it themselves.
         if (is_gossiperl(after)) entry.log->limit(loop_.now(), retention_of(after));
         entry.company->expect(static_cast<std::size_t>(after.wait_for.value_or(1)));
-        sample(name);
-        relocate(name);
+        launcher_.sample(name);
+        launcher_.relocate(name);
         return on(
             name,
             [before, after](control::Overlay& overlay) {
@@ -276,45 +304,73 @@ void Host::change(const std::string& name, const control::OverlaySpec& next, Sho
                            fmt::join(needing_restart, ", "));
     }
     const auto open_again = [this, name, before, keep, put_back] {
-        open(name,
-             [this, name, before, keep, put_back](const Outcome<control::OverlayView>& opened) {
-                 if (opened) return keep(opened);
-                 // The new settings do not work: restore the previous ones.
-                 entries_.at(name).spec = before;
-                 open(name, [put_back, refusal = opened.error()](
-                                const Outcome<control::OverlayView>&) { put_back(refusal); });
-             });
+        launcher_.open(name, [this, name, before, keep,
+                              put_back](const Outcome<control::OverlayView>& opened) {
+            if (opened) return keep(opened);
+            // The new settings do not work: restore the previous ones.
+            overlays_.at(name).spec = before;
+            launcher_.open(name, [put_back, refusal = opened.error()](
+                                     const Outcome<control::OverlayView>&) { put_back(refusal); });
+        });
     };
-    close(name, Farewell::no, [closed, open_again] { closed(open_again); });
-    entry.state = State::starting;
+    launcher_.close(name, Farewell::no, [closed, open_again] { closed(open_again); });
+    entry.state = OverlayState::starting;
 }
 
 void Host::remove_overlay(const std::string& name, control::Reply<void> reply) {
     in_turn(name, without_view(std::move(reply)), [this, name](const Shown& removed) {
-        const auto entry = find_changeable(name, "remove");
+        const auto entry = overlays_.find_changeable(name, "remove");
         if (!entry) return removed(std::unexpected(entry.error()));
-        if (const auto started = disk_.start(); !started) {
-            return removed(std::unexpected(started.error()));
-        }
-        close(name, Farewell::yes, [this, name, removed] {
-            disk_.post([this, self = self_, &loop = loop_, &store = store_, name, removed] {
-                loop.post([this, self, name, removed, erased = erase_stored(store, name)] {
-                    if (*self == nullptr) return;
-                    entries_.erase(name);
-                    if (!erased) return removed(std::unexpected(erased.error()));
-                    removed(control::OverlayView());
-                });
-            });
+        launcher_.remove(name, [removed](const Outcome<void>& erased) {
+            if (!erased) return removed(std::unexpected(erased.error()));
+            removed(control::OverlayView());
         });
     });
 }
 
 void Host::leave_overlay(const std::string& name, control::Reply<void> reply) {
     in_turn(name, without_view(std::move(reply)), [this, name](const Shown& left) {
-        const auto entry = find(name);
+        const auto entry = overlays_.find(name);
         if (!entry) return left(std::unexpected(entry.error()));
-        if ((*entry)->state == State::left) return left(control::OverlayView());
-        close(name, Farewell::yes, [left] { left(control::OverlayView()); });
+        if ((*entry)->state == OverlayState::left) return left(control::OverlayView());
+        launcher_.close(name, Farewell::yes, [left] { left(control::OverlayView()); });
+    });
+}
+
+// -- For the old REST API --
+
+void Host::create_gossiperl(const std::string& name, control::gossiperl::Settings settings,
+                            control::Reply<void> reply) {
+    create(spec_of(name, std::move(settings)), OverlayOrigin::session,
+           without_view(std::move(reply)));
+}
+
+void Host::change_gossiperl(const std::string& name, control::gossiperl::Settings settings,
+                            control::Reply<void> reply) {
+    const auto changed = without_view(std::move(reply));
+    in_turn(name, changed, [this, name, settings = std::move(settings)](Shown done) {
+        if (const auto entry = overlays_.find_changeable(name, "change"); !entry) {
+            return done(std::unexpected(entry.error()));
+        }
+        const auto refusals = check_gossiperl_settings(settings);
+        if (!refusals.empty()) return done(std::unexpected(refusals.front()));
+        // Only the pump knows the computed values: a generated name, the port chosen for port 0.
+        on(
+            name,
+            [](const control::GossiperlOverlay& overlay) { return overlay.gossiperl_settings(); },
+            [this, name, settings,
+             done = std::move(done)](const Outcome<control::gossiperl::Settings>& running) {
+                if (!running) return done(std::unexpected(running.error()));
+                control::OverlaySpec& spec = overlays_.at(name).spec;
+                control::OverlaySpec next = spec;
+                next.gossiperl = settings;
+                if (auto same = keep_identity(*next.gossiperl, *running); !same) {
+                    return done(std::unexpected(same.error()));
+                }
+                // So that `change` compares with the values in use, not with those that were given.
+                spec.gossiperl = *running;
+                change(name, next, done);
+            });
     });
 }
 
@@ -324,10 +380,10 @@ void Host::leave_overlay(const std::string& name, control::Reply<void> reply) {
 /// port of another.
 void Host::reload(Config config) {
     config_ = std::move(config);
-    for (const auto& [name, entry] : entries_) set_service_files(name);
+    for (const auto& [name, entry] : overlays_) launcher_.set_service_files(name);
     std::map<std::string, std::optional<control::OverlaySpec>> wanted;
-    for (const auto& [name, entry] : entries_) {
-        if (entry.origin == Origin::file) wanted[name] = std::nullopt;
+    for (const auto& [name, entry] : overlays_) {
+        if (entry.origin == OverlayOrigin::file) wanted[name] = std::nullopt;
     }
     for (const control::OverlaySpec& spec : config_.overlays) wanted[spec.name] = spec;
     // First wait until all overlays are idle, so that none is down while another still starts.
@@ -354,85 +410,82 @@ void Host::reload(Config config) {
 
 void Host::follow(const std::string& name, const std::optional<control::OverlaySpec>& listed,
                   const Closed& closed, Shown done) {
-    const auto found = entries_.find(name);
-    const bool is_ours = found != entries_.end() && found->second.origin == Origin::file;
-    const bool is_other = found != entries_.end() && !is_ours;
-    if (is_stopping_ || is_other || (!listed && !is_ours)) {
+    const HostedOverlay* const entry = overlays_.get(name);
+    const bool is_ours = entry != nullptr && entry->origin == OverlayOrigin::file;
+    const bool is_other = entry != nullptr && !is_ours;
+    if (overlays_.is_stopping() || is_other || (!listed && !is_ours)) {
         closed([] {});
         return done(control::OverlayView());
     }
     if (!listed) {
         runtime::log::info("overlay", "'{}' is no longer configured: leaving it", name);
-        return close(name, Farewell::yes, [this, name, closed, done] {
-            entries_.erase(name);
+        return launcher_.close(name, Farewell::yes, [this, name, closed, done] {
+            overlays_.erase(name);
             closed([] {});
             done(control::OverlayView());
         });
     }
     if (!is_ours) {
-        entries_[name].spec = *listed;
-        return closed([this, name, done] { open(name, done); });
+        overlays_.add(*listed, OverlayOrigin::file);
+        return closed([this, name, done] { launcher_.open(name, done); });
     }
     control::OverlaySpec next = completed(*listed, config_.name);
-    if (!next.keys) next.keys = found->second.spec.keys;
-    const bool is_same = !overlay_change(found->second.spec, next).is_any;
-    if (!is_same || found->second.state == State::failed) return change(name, next, done, closed);
+    if (!next.keys) next.keys = entry->spec.keys;
+    const bool is_same = !overlay_change(entry->spec, next).is_any;
+    if (!is_same || entry->state == OverlayState::failed) return change(name, next, done, closed);
     closed([] {});
     done(control::OverlayView());
 }
 
-// -- Ending --
+// -- Following the network --
 
-void Host::close(const std::string& name, Farewell farewell, std::function<void()> done) {
-    Entry& entry = entries_.at(name);
-    auto pump = std::exchange(entry.pump, nullptr);
-    entry.state = State::left;
-    entry.obstacle.reset();
-    sampler_.set(name, {}, {});
-    const auto closed = [&loop = loop_, self = self_, done = std::move(done)] {
-        loop.post([self, done] {
-            if (*self != nullptr) done();
-        });
-    };
-    if (pump == nullptr) return closed();
-    entry.worker->post_yielding([pump = std::move(pump), farewell, worker = entry.worker, closed] {
-        const auto finish = [pump, worker, closed] {
-            // The pump ends on its own thread, and not while it is calling us. Only then is its
-            // port free, and all its writes are queued for the disk.
-            worker->post_yielding([last = pump, closed]() mutable {
-                last.reset();
-                closed();
-            });
-        };
-        if (farewell == Farewell::yes) {
-            pump->leave(finish);
-        } else {
-            finish();
-        }
-    });
+void Host::follow_network() {
+    for (auto& [name, entry] : overlays_) {
+        entry.retry_at = {};
+        launcher_.relocate(name);
+    }
+    retry_failed();
 }
 
+void Host::retry_failed() {
+    for (auto& [name, entry] : overlays_) {
+        if (entry.state != OverlayState::failed || !is_passing(*entry.obstacle) ||
+            loop_.now() < entry.retry_at)
+            continue;
+        // The outcome is in the entry, and is reported as a condition.
+        in_turn(
+            name, [](const auto&) {},
+            [this, name](Shown opened) {
+                const auto found = overlays_.find(name);
+                if (!found || (*found)->state != OverlayState::failed)
+                    return opened(control::OverlayView());
+                launcher_.open(name, std::move(opened));
+            });
+    }
+}
+
+// -- Ending --
+
 void Host::announce_restart() {
-    for (const auto& [name, entry] : entries_) {
+    for (const auto& [name, entry] : overlays_) {
         if (entry.services) entry.services->announce_restart();
     }
 }
 
 void Host::stop(std::function<void()> done) {
-    is_stopping_ = true;
-    const auto missing = std::make_shared<std::size_t>(entries_.size() + 1);
+    overlays_.stop();
+    const auto missing = std::make_shared<std::size_t>(overlays_.size() + 1);
     const auto one_is_done = [missing, done = std::move(done)] {
         if (--*missing == 0) done();
     };
-    for (const auto& [name, entry] : entries_) {
+    for (const auto& [name, entry] : overlays_) {
         const bool is_taken = turns_.run(name, [this, name, one_is_done](const Turns::Done& ended) {
             const auto end = [one_is_done, ended] {
                 ended();
                 one_is_done();
             };
-            const auto found = entries_.find(name);
-            if (found == entries_.end()) return end();
-            close(name, Farewell::yes, end);
+            if (!overlays_.contains(name)) return end();
+            launcher_.close(name, Farewell::yes, end);
         });
         if (!is_taken) one_is_done();
     }
@@ -440,7 +493,7 @@ void Host::stop(std::function<void()> done) {
 }
 
 void Host::renew() {
-    for (const auto& [name, entry] : entries_) {
+    for (const auto& [name, entry] : overlays_) {
         if (!is_gossiperl(entry.spec)) reopen(name);
     }
 }
@@ -452,10 +505,10 @@ void Host::reopen(const std::string& name) {
                             describe(opened.error()));
     };
     in_turn(name, renewed, [this, name](Shown opened) {
-        const auto running = find_running(name);
+        const auto running = overlays_.find_running(name);
         if (!running) return opened(control::OverlayView());
-        close(name, Farewell::no, [this, name, opened] { open(name, opened); });
-        (*running)->state = State::starting;
+        launcher_.close(name, Farewell::no, [this, name, opened] { launcher_.open(name, opened); });
+        (*running)->state = OverlayState::starting;
     });
 }
 

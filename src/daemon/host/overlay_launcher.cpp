@@ -1,0 +1,385 @@
+#include "daemon/host/overlay_launcher.hpp"
+
+#include <algorithm>
+#include <cassert>
+#include <fmt/core.h>
+#include <utility>
+
+#include "daemon/gossiperl/gossiperl_pump.hpp"
+#include "daemon/gossiperl/saved_sessions.hpp"
+#include "daemon/pump/pump.hpp"
+#include "daemon/settings/overlay_spec.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/log.hpp"
+#include "runtime/os_random.hpp"
+
+namespace grapevine::daemon {
+namespace {
+
+/// What the disk has of an overlay. Damaged entries are reported and left out.
+Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string& name) {
+    const auto report = [&name](std::uint32_t count, std::string_view what) {
+        if (count > 0) {
+            runtime::log::error("store", "overlay '{}': {} damaged {} were left out", name, count,
+                                what);
+        }
+    };
+    OverlayLauncher::Stored stored;
+    const auto epoch = GV_TRY(store.list(storage::epoch_bucket_of(name)));
+    stored.image = storage::load_overlay(GV_TRY(store.list(storage::bucket_of(name))), epoch);
+    report(stored.image.damaged_entries, "entries");
+    stored.state = storage::load_state(GV_TRY(store.list(storage::state_bucket_of(name))));
+    report(stored.state.damaged_entries, "cells of the shared map (other members have them)");
+    LoadedSessions loaded = load_sessions(GV_TRY(store.list(sessions_bucket_of(name))));
+    report(loaded.damaged_entries, "sessions of clients");
+    stored.sessions = std::move(loaded.sessions);
+    return stored;
+}
+
+/// Erases the definition first: without it the rest is never read.
+Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
+    GV_TRY_VOID(Definitions(store).erase(name));
+    GV_TRY_VOID(store.erase(storage::bucket_of(name)));
+    GV_TRY_VOID(store.erase(storage::epoch_bucket_of(name)));
+    GV_TRY_VOID(store.erase(storage::state_bucket_of(name)));
+    GV_TRY_VOID(erase_services(store, name));
+    return store.erase(sessions_bucket_of(name));
+}
+
+void warn_without_operators(const control::OverlaySpec& spec) {
+    if (is_gossiperl(spec) || (spec.operators && !spec.operators->empty())) return;
+    runtime::log::warn("overlay",
+                       "'{}' names no operators: everybody who has its key, or access to one of "
+                       "its hosts, can change the keys of all (see 'grapevine operator new')",
+                       spec.name);
+}
+
+}  // namespace
+
+OverlayLauncher::~OverlayLauncher() {
+    lifetime_.end();
+    for (const auto& [name, entry] : overlays_) close(name, Farewell::no, [] {});
+    way_back_->close();
+}
+
+// -- Opening --
+
+void OverlayLauncher::open(const std::string& name, Shown reply) {
+    HostedOverlay& entry = overlays_.at(name);
+    entry.spec = completed(entry.spec, host_.config.name);
+    entry.state = OverlayState::starting;
+    const Shown opened = [this, name,
+                          reply = std::move(reply)](Outcome<control::OverlayView> view) {
+        HostedOverlay& target = overlays_.at(name);
+        if (!view && target.pump == nullptr) note_failure(target, view.error());
+        reply(std::move(view));
+    };
+    prepare(name);
+    if (is_gossiperl(entry.spec)) entry.log->limit(host_.loop.now(), retention_of(entry.spec));
+    if (const auto started = disk_.start(); !started) {
+        return opened(std::unexpected(started.error()));
+    }
+    const auto on_read = lifetime_.guard([this, name, opened](Outcome<Stored> stored) {
+        if (!stored) return opened(std::unexpected(stored.error()));
+        if (is_gossiperl(overlays_.at(name).spec))
+            return open_gossiperl(name, *std::move(stored), opened);
+        locate(overlays_.at(name),
+               [this, name, opened, kept = std::make_shared<Stored>(*std::move(stored))](
+                   const Outcome<Location>& location) {
+                   if (!location) return opened(std::unexpected(location.error()));
+                   open_native(name, std::move(*kept), *location, opened);
+               });
+    });
+    disk_.post([&loop = host_.loop, &store = host_.store, name, on_read] {
+        loop.post(
+            [on_read, stored = read_stored(store, name)]() mutable { on_read(std::move(stored)); });
+    });
+}
+
+void OverlayLauncher::prepare(const std::string& name) {
+    HostedOverlay& entry = overlays_.at(name);
+    if (entry.log == nullptr) {
+        entry.log = std::make_shared<client::EventLog>(
+            retention_of(entry.spec), fmt::format("{:016x}", runtime::os_random_seed()));
+        entry.log->on_want(lifetime_.guard([this, name] { tell_interest(name); }));
+    }
+    if (entry.desk == nullptr) entry.desk = host_.queries.make_desk(name);
+    if (entry.worker == nullptr) entry.worker = &host_.workers.next();
+    if (is_gossiperl(entry.spec)) return;
+    if (entry.aggregates == nullptr) entry.aggregates = host_.sql.make_aggregates(name, entry.log);
+    if (entry.services == nullptr) {
+        entry.services = std::make_shared<ServiceKeeper>(host_.loop, host_.control, host_.store,
+                                                         host_.prober, name, entry.log);
+        set_service_files(name);
+    }
+}
+
+void OverlayLauncher::locate(const HostedOverlay& entry, control::Reply<Location> reply) {
+    host_.network.locate(entry.spec, Endpoint::parse(entry.bound).value_or(Endpoint{}),
+                         std::move(reply));
+}
+
+void OverlayLauncher::open_native(const std::string& name, Stored stored, const Location& location,
+                                  Shown reply) {
+    HostedOverlay& entry = overlays_.at(name);
+    if (!entry.spec.keys) {
+        auto key = Definitions(host_.store).own_key(name);
+        if (!key) return reply(std::unexpected(key.error()));
+        entry.spec.keys = {std::move(*key)};
+    }
+    overlay::Settings settings = settings_of(entry.spec);
+    settings.addresses = location.addresses;
+    settings.subnets = location.subnets;
+    const auto groups = parse_groups(*entry.spec.multicast, location.bind);
+    if (!groups) return reply(std::unexpected(groups.error()));
+    settings.groups = *groups;
+    std::optional<OldClients> clients;
+    if (entry.spec.client_key) {
+        clients =
+            OldClients{*entry.spec.client_key, client_port_of(entry.spec),
+                       entry.spec.is_local_delivery.value_or(false), std::move(stored.sessions)};
+    }
+    launch(
+        name,
+        [&resolver = host_.resolver, worker = entry.worker, bind = location.bind,
+         settings = std::move(settings),
+         start = start_of(std::move(stored.image), std::move(stored.state)),
+         clients](OverlayPump::Sinks sinks) mutable -> Outcome<std::unique_ptr<OverlayPump>> {
+            return Pump::open(*worker, resolver, bind, std::move(settings), std::move(start),
+                              std::move(sinks), std::move(clients));
+        },
+        std::move(reply));
+}
+
+void OverlayLauncher::open_gossiperl(const std::string& name, Stored stored, Shown reply) {
+    const HostedOverlay& entry = overlays_.at(name);
+    launch(
+        name,
+        [worker = entry.worker, name, settings = *entry.spec.gossiperl,
+         sessions = std::move(stored.sessions)](OverlayPump::Sinks sinks) {
+            return GossiperlPump::open(*worker, name, settings, sessions, std::move(sinks));
+        },
+        std::move(reply));
+}
+
+void OverlayLauncher::launch(const std::string& name, MakePump make, Shown reply) {
+    HostedOverlay& entry = overlays_.at(name);
+    entry.company->expect(static_cast<std::size_t>(entry.spec.wait_for.value_or(1)));
+    entry.conditions.clear();
+    using Opened = Outcome<std::unique_ptr<OverlayPump>>;
+    const auto opening = std::make_shared<Opened>(std::unique_ptr<OverlayPump>());
+    const auto adopt = lifetime_.guard([this, name, opening, reply = std::move(reply)] {
+        if (!*opening) return reply(std::unexpected(opening->error()));
+        on_launched(name, std::move(**opening), reply);
+    });
+    const auto opened = [adopt, opening, worker = entry.worker] {
+        adopt();
+        // If the launcher has ended meanwhile, the pump must still end on its own thread.
+        if (*opening && **opening) worker->post_yielding([opening] { (*opening)->reset(); });
+    };
+    entry.worker->post_yielding([opening, make = std::move(make), sinks = make_sinks(name),
+                                 &loop = host_.loop, worker = entry.worker, opened]() mutable {
+        *opening = make(std::move(sinks));
+        if (!*opening) return loop.post(opened);
+        (**opening)->start([opening, opened, worker, &loop](Outcome<void> written) {
+            if (written) return loop.post(opened);
+            // It is calling us, so it ends a little later.
+            worker->post_yielding([opening, opened, &loop, refusal = written.error()] {
+                *opening = std::unexpected(refusal);
+                loop.post(opened);
+            });
+        });
+    });
+}
+
+// The pump calls these on its thread and can outlive the launcher, so they use `this` only behind
+// a guard.
+OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
+    const HostedOverlay& entry = overlays_.at(name);
+    OverlayPump::Sinks sinks;
+    const auto persist = [&store = host_.store, way_back = way_back_, worker = entry.worker](
+                             const auto& batch, control::Reply<void> done) {
+        store.write(batch, [way_back, worker, done = std::move(done)](Outcome<void> written) {
+            way_back->post(*worker, [done, written = std::move(written)] { done(written); });
+        });
+    };
+    sinks.persist = persist;
+    sinks.persist_map = persist;
+    const auto on_news = lifetime_.guard([this, name] { take_news(name); });
+    sinks.news = [&loop = host_.loop, news = entry.news,
+                  on_news](std::vector<control::LogItem> items) {
+        if (news->put(std::move(items))) loop.post(on_news);
+    };
+    sinks.retain = [&loop = host_.loop, log = entry.log](client::EventLog::Limits limits) {
+        loop.post([&loop, log, limits] { log->limit(loop.now(), limits); });
+    };
+    if (influx_) {
+        sinks.statistics = [influx = influx_,
+                            name](std::vector<control::gossiperl::Series> series) {
+            influx->write(name, std::move(series), runtime::wall_now());
+        };
+    }
+    const auto on_conditions =
+        lifetime_.guard([this, name](const std::vector<control::Condition>& present) {
+            if (HostedOverlay* const target = overlays_.get(name)) target->conditions = present;
+        });
+    sinks.conditions = [&loop = host_.loop,
+                        on_conditions](std::vector<control::Condition> present) {
+        loop.post([on_conditions, present = std::move(present)] { on_conditions(present); });
+    };
+    sinks.query = host_.queries.make_sink(name);
+    return sinks;
+}
+
+void OverlayLauncher::on_launched(const std::string& name, std::unique_ptr<OverlayPump> pump,
+                                  const Shown& reply) {
+    HostedOverlay& entry = overlays_.at(name);
+    assert(entry.pump == nullptr && "an overlay that was opened twice");
+    entry.pump = std::move(pump);
+    entry.bound = to_string(entry.pump->bound());
+    entry.state = OverlayState::running;
+    runtime::log::info("overlay", "'{}' is up on {}", name, entry.bound);
+    warn_without_operators(entry.spec);
+    entry.obstacle.reset();
+    relocate(name);  // The network may have changed while it was opened.
+    tell_interest(name);
+    if (entry.aggregates) entry.aggregates->refresh();
+    sample(name);
+    // It runs, even if requests to it are refused because the daemon is ending.
+    host_.control.show_overlay(name, [this, name, reply](Outcome<control::OverlayView> view) {
+        const HostedOverlay& shown = overlays_.at(name);
+        if (view && shown.services) shown.services->start(*view);
+        reply(view ? std::move(view) : stub_view(shown, host_.sampler, host_.config.name));
+    });
+}
+
+void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal) const {
+    // Each attempt reads all that is stored of the overlay.
+    constexpr Duration kPauseFirst = std::chrono::milliseconds(250);
+    constexpr Duration kPauseMax = std::chrono::seconds(4);
+    entry.state = OverlayState::failed;
+    entry.retry_pause =
+        entry.obstacle ? std::clamp(entry.retry_pause * 2, kPauseFirst, kPauseMax) : kPauseFirst;
+    entry.retry_at = host_.loop.now() + entry.retry_pause;
+    entry.obstacle = refusal;
+}
+
+// -- Running --
+
+void OverlayLauncher::take_news(const std::string& name) {
+    if (!overlays_.contains(name)) return;
+    const HostedOverlay& entry = overlays_.at(name);
+    // Copies, because a woken reader may remove the overlay.
+    const auto log = entry.log;
+    const auto company = entry.company;
+    const auto aggregates = entry.aggregates;
+    const auto services = entry.services;
+    News::Taken taken = entry.news->take();
+    for (control::LogItem& item : taken.items) {
+        company->note(item);
+        if (services && services->note(item)) continue;
+        if (aggregates) aggregates->note(item);
+        log->append(host_.loop.now(), std::move(item));
+    }
+    if (taken.lost == 0) return;
+    log->lose(taken.lost);
+    if (aggregates) aggregates->refresh();
+    if (services) services->read_again();
+    host_.control.on(
+        name, [](const control::Overlay& overlay) { return overlay.members(); },
+        [company](const Outcome<std::vector<control::MemberView>>& members) {
+            if (members) company->note({0, {}, control::LogItem::Members{"", *members}});
+        });
+}
+
+void OverlayLauncher::tell_interest(const std::string& name) {
+    const HostedOverlay* const entry = overlays_.get(name);
+    if (entry == nullptr || entry->pump == nullptr) return;
+    entry->post([patterns = entry->log->wanted()](OverlayPump& pump) mutable {
+        pump.set_interest(std::move(patterns));
+    });
+}
+
+void OverlayLauncher::relocate(const std::string& name) {
+    const auto running = overlays_.find_running(name);
+    if (!running || is_gossiperl((*running)->spec)) return;
+    const std::uint64_t ticket = (*running)->locating = next_ticket_++;
+    locate(**running, [this, name, ticket](const Outcome<Location>& location) {
+        const auto found = overlays_.find_running(name);
+        if (!found || (*found)->locating != ticket) return;
+        HostedOverlay& entry = **found;
+        entry.obstacle = location ? std::nullopt : std::optional(location.error());
+        // Until there is a new address, the last one is the best that others can try.
+        if (!location || location->is_offline) return;
+        if (location->bind.ip != Endpoint::parse(entry.bound)->ip) return on_moved_(name);
+        entry.post(
+            [now = *location](OverlayPump& pump) { pump.relocate(now.addresses, now.subnets); });
+    });
+}
+
+void OverlayLauncher::sample(const std::string& name) {
+    const HostedOverlay& entry = overlays_.at(name);
+    std::vector<Sample> samples;
+    if (entry.spec.samples && entry.state == OverlayState::running) {
+        // Checked with the rest of the definition.
+        samples = parse_samples(*entry.spec.samples).value_or(std::vector<Sample>());
+    }
+    host_.sampler.set(name, std::move(samples), SampleRules::of(entry.spec));
+}
+
+void OverlayLauncher::set_service_files(const std::string& name) {
+    const HostedOverlay& entry = overlays_.at(name);
+    if (!entry.services) return;
+    std::vector<control::ServiceSpec> specs;
+    for (const ServiceFile& file : host_.config.services) {
+        const bool is_meant =
+            file.overlays.empty() || std::ranges::find(file.overlays, name) != file.overlays.end();
+        if (is_meant) specs.push_back(file.spec);
+    }
+    entry.services->set_files(specs);
+}
+
+// -- Closing --
+
+void OverlayLauncher::close(const std::string& name, Farewell farewell,
+                            std::function<void()> done) {
+    HostedOverlay& entry = overlays_.at(name);
+    auto pump = std::exchange(entry.pump, nullptr);
+    entry.state = OverlayState::left;
+    entry.obstacle.reset();
+    host_.sampler.set(name, {}, {});
+    const auto closed = [&loop = host_.loop, done = lifetime_.guard(std::move(done))] {
+        loop.post(done);
+    };
+    if (pump == nullptr) return closed();
+    entry.worker->post_yielding([pump = std::move(pump), farewell, worker = entry.worker, closed] {
+        const auto finish = [pump, worker, closed] {
+            // The pump ends on its own thread, and not while it is calling us. Only then is its
+            // port free, and all its writes are queued for the disk.
+            worker->post_yielding([last = pump, closed]() mutable {
+                last.reset();
+                closed();
+            });
+        };
+        if (farewell == Farewell::yes) {
+            pump->leave(finish);
+        } else {
+            finish();
+        }
+    });
+}
+
+void OverlayLauncher::remove(const std::string& name, const control::Reply<void>& reply) {
+    if (const auto started = disk_.start(); !started) return reply(started);
+    const auto on_erased = lifetime_.guard([this, name, reply](const Outcome<void>& erased) {
+        overlays_.erase(name);
+        reply(erased);
+    });
+    close(name, Farewell::yes, [this, name, on_erased] {
+        disk_.post([&loop = host_.loop, &store = host_.store, name, on_erased] {
+            loop.post([on_erased, erased = erase_stored(store, name)] { on_erased(erased); });
+        });
+    });
+}
+
+}  // namespace grapevine::daemon
