@@ -19,9 +19,7 @@ using control::LogItem;
 constexpr std::size_t kItemOverheadBytes = 256;
 
 std::size_t cost_of_member(const control::MemberView& member) {
-    std::size_t cost =
-        member.id.size() + member.name.size() + member.status.size() + member.path.size();
-    for (const std::string& address : member.addresses) cost += sizeof(address) + address.size();
+    std::size_t cost = member.name.size() + member.addresses.size() * sizeof(Endpoint);
     for (const auto& [key, value] : member.labels) cost += 64 + key.size() + value.size();
     return cost;
 }
@@ -33,16 +31,16 @@ struct CostOf {
     }
     std::size_t operator()(const LogItem::Gap& gap) const { return gap.publisher.size(); }
     std::size_t operator()(const LogItem::Member& change) const {
-        return change.kind.size() + cost_of_member(change.member);
+        return cost_of_member(change.member);
     }
     std::size_t operator()(const LogItem::Members& changes) const {
-        std::size_t cost = changes.kind.size();
+        std::size_t cost = 0;
         for (const auto& member : changes.members) cost += sizeof(member) + cost_of_member(member);
         return cost;
     }
     std::size_t operator()(const LogItem::View& view) const { return view.fingerprint.size(); }
     std::size_t operator()(const LogItem::Record& record) const {
-        std::size_t cost = record.member.size();
+        std::size_t cost = 0;
         for (const auto& [key, value] : record.changes) {
             cost += 72 + key.size() + (value ? value->size() : 0);
         }

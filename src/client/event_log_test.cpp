@@ -28,10 +28,10 @@ LogItem gap() {
     return {0, WallTime{8}, LogItem::Gap{"00000000000000aa", 1, 3, 5}};
 }
 LogItem member() {
-    return {0, WallTime{8}, LogItem::Member{"joined", {}}};
+    return {0, WallTime{8}, LogItem::Member{control::MemberEvent::joined, {}}};
 }
 LogItem record() {
-    return {0, WallTime{8}, LogItem::Record{"00000000000000aa", {}, 4}};
+    return {0, WallTime{8}, LogItem::Record{MemberId(0xaa), {}, 4}};
 }
 
 Log::Filter all() {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "control/members.hpp"
 #include "control/operator.hpp"
 
 // What concerns a whole overlay at once: its keys, and what is wiped in it.
@@ -13,9 +14,9 @@ namespace grapevine::control {
 /// Which keys of an overlay are valid here, and how far a rotation has come.
 struct KeysView {
     struct Member {
-        std::string id;
-        std::string name;    ///< Empty: unknown since our restart.
-        std::string status;  ///< Of the membership; "unknown" likewise.
+        MemberId id;
+        std::string name;                    ///< Empty: unknown since our restart.
+        std::optional<MemberStatus> status;  ///< Nothing likewise.
         std::int64_t status_age_ms = 0;
         /// done: has confirmed the stage; behind: an earlier one; silent: nothing; waived: it is
         /// not waited for.

@@ -43,15 +43,14 @@ struct LogItem {
         std::uint64_t last = 0;
         std::uint32_t channel = 0;
     };
-    /// A member joined, left, died, ... (the kinds of the membership reference), or how we reach
-    /// it has changed ("path").
+    /// Something has happened to one member.
     struct Member {
-        std::string kind;
+        MemberEvent kind = MemberEvent::updated;
         MemberView member;
     };
     /// Several members to which the same happened at about the same time: "died".
     struct Members {
-        std::string kind;
+        MemberEvent kind = MemberEvent::updated;
         std::vector<MemberView> members;
     };
     /// No member has come or gone for a while: the view as a whole.
@@ -61,7 +60,7 @@ struct LogItem {
     };
     /// A member's record changed; erased keys have no value.
     struct Record {
-        std::string member;
+        MemberId member;
         std::vector<std::pair<std::string, std::optional<std::string>>> changes;
         std::uint64_t version = 0;
     };

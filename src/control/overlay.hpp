@@ -94,8 +94,7 @@ public:
     /// Checks all entries before it writes one. A later refusal says how many are written.
     virtual void load_state(LoadState wanted, Reply<void> reply) = 0;
     /// `expected`: the version that the key must have here. `when_written` deletes a large set.
-    virtual Outcome<void> erase_state(const std::string& key,
-                                      const std::optional<StateVersion>& expected) = 0;
+    virtual Outcome<void> erase_state(const std::string& key, std::optional<Stamp> expected) = 0;
     virtual Outcome<StateEntryView> count_state(const std::string& key, std::int64_t change) = 0;
     virtual void change_state_set(ChangeStateSet wanted, Reply<StateEntryView> reply) = 0;
 };

@@ -4,7 +4,6 @@
 #include <charconv>
 #include <cstdint>
 #include <fmt/core.h>
-#include <map>
 #include <set>
 #include <tuple>
 
@@ -13,18 +12,24 @@
 namespace grapevine::control {
 namespace {
 
+/// A member, or an instance of a service.
+struct Participant {
+    OwnersView::Owner owner;  ///< Scores are made from the text of its id.
+    std::size_t weight = 1;
+};
+
 struct Candidate {
     std::uint64_t score = 0;
     OwnersView::Owner owner;
 };
 
-std::string label_of(const MemberView& member, std::string_view key) {
-    const auto found = std::ranges::find(member.labels, key, &Labels::value_type::first);
-    return found == member.labels.end() ? std::string() : found->second;
+std::string label_of(const Labels& labels, std::string_view key) {
+    const auto found = std::ranges::find(labels, key, &Labels::value_type::first);
+    return found == labels.end() ? std::string() : found->second;
 }
 
 std::size_t weight_of(const MemberView& member) {
-    const std::string text = label_of(member, "weight");
+    const std::string text = label_of(member.labels, "weight");
     std::size_t weight = 0;
     const char* const last = text.data() + text.size();
     const auto [end, failure] = std::from_chars(text.data(), last, weight);
@@ -42,23 +47,18 @@ std::uint64_t score_of(std::uint64_t key, std::uint64_t member, std::size_t weig
     return best;
 }
 
-}  // namespace
-
-OwnersView owners_of(const OwnersQuestion& question, const std::vector<MemberView>& members) {
+OwnersView choose_owners(const OwnersQuestion& question, std::vector<Participant> participants) {
     OwnersView view;
     view.key = question.key;
     const std::uint64_t key = scatter(fnv1a(as_bytes(question.key)));
     std::uint64_t fingerprint = 0;
     std::vector<Candidate> candidates;
-    for (const MemberView& member : members) {
-        const std::size_t weight = weight_of(member);
-        const bool is_there = member.status == "alive" || member.status == "suspect";
-        if (!is_there || weight == 0) continue;
-        const std::uint64_t id = scatter(fnv1a(as_bytes(member.id)));
-        const std::string zone = label_of(member, question.spread_label);
+    for (auto& [owner, weight] : participants) {
+        if (weight == 0) continue;
+        const std::uint64_t id = scatter(fnv1a(as_bytes(owner.id)));
         // A sum does not depend on the order of the members.
-        fingerprint += scatter(id ^ scatter(weight) ^ fnv1a(as_bytes(zone)));
-        candidates.push_back({score_of(key, id, weight), {member.id, member.name, zone, {}}});
+        fingerprint += scatter(id ^ scatter(weight) ^ fnv1a(as_bytes(owner.zone)));
+        candidates.push_back({score_of(key, id, weight), std::move(owner)});
     }
     view.fingerprint = fmt::format("{:016x}", fingerprint);
     std::ranges::sort(candidates, std::greater<>(), [](const Candidate& candidate) {
@@ -78,25 +78,33 @@ OwnersView owners_of(const OwnersQuestion& question, const std::vector<MemberVie
     return view;
 }
 
+}  // namespace
+
+OwnersView owners_of(const OwnersQuestion& question, const std::vector<MemberView>& members) {
+    std::vector<Participant> participants;
+    for (const MemberView& member : members) {
+        if (!is_present(member.status)) continue;
+        participants.push_back(
+            {{id_text(member.id), member.name, label_of(member.labels, question.spread_label)},
+             weight_of(member)});
+    }
+    return choose_owners(question, std::move(participants));
+}
+
 OwnersView owners_of(const OwnersQuestion& question,
                      const std::vector<ServiceInstance>& instances) {
-    std::vector<MemberView> candidates;
-    std::map<std::string, std::string> addresses;
+    std::vector<Participant> participants;
     for (const ServiceInstance& instance : instances) {
         if (!instance.is_available) continue;
-        MemberView candidate;
-        candidate.id = instance.host_id + '/' + instance.id;
-        candidate.name = instance.id;
-        candidate.status = "alive";
-        candidate.labels = instance.labels;
-        std::erase_if(candidate.labels, [](const auto& label) { return label.first == "weight"; });
-        candidate.labels.emplace_back("weight", std::to_string(instance.weight));
-        addresses[candidate.id] = address_of(instance);
-        candidates.push_back(std::move(candidate));
+        // The weight of an instance replaces the label "weight" of its host.
+        const std::string zone = question.spread_label == "weight"
+                                     ? std::to_string(instance.weight)
+                                     : label_of(instance.labels, question.spread_label);
+        participants.push_back(
+            {{instance.host_id + '/' + instance.id, instance.id, zone, address_of(instance)},
+             static_cast<std::size_t>(std::min<std::uint64_t>(instance.weight, kOwnerWeightMax))});
     }
-    OwnersView view = owners_of(question, candidates);
-    for (OwnersView::Owner& owner : view.owners) owner.address = addresses[owner.id];
-    return view;
+    return choose_owners(question, std::move(participants));
 }
 
 }  // namespace grapevine::control

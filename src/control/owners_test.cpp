@@ -10,9 +10,8 @@ namespace {
 
 MemberView member(int number, Labels labels = {}) {
     MemberView view;
-    view.id = fmt::format("{:016x}", number);
+    view.id = MemberId(static_cast<std::uint64_t>(number));
     view.name = fmt::format("m{}", number);
-    view.status = "alive";
     view.labels = std::move(labels);
     return view;
 }
@@ -81,8 +80,8 @@ TEST(Owners, they_are_spread_over_zones_as_long_as_there_are_some) {
 
 TEST(Owners, equal_members_in_any_order_give_equal_answers) {
     auto members = group(20);
-    members[5].status = "dead";
-    members[6].status = "suspect";
+    members[5].status = MemberStatus::dead;
+    members[6].status = MemberStatus::suspect;
     const auto one = owners_of({"k", 3}, members);
     std::ranges::reverse(members);
     members.erase(members.begin() + 14);  // The dead one.

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "control/members.hpp"
 #include "control/operator.hpp"
 
 // Settings that are rolled out to a whole running overlay.
@@ -23,9 +24,9 @@ struct RolloutView {
         std::string value;   ///< The same, after the roll-out.
     };
     struct Member {
-        std::string id;
+        MemberId id;
         std::string name;
-        std::string status;
+        MemberStatus status = MemberStatus::alive;
         std::int64_t status_age_ms = 0;
         bool is_canary = false;
         /// steady, well, unwell, refused; silent: it has not reported on this roll-out.

@@ -2,26 +2,36 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <fmt/core.h>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "base/ids.hpp"
 #include "base/limits.hpp"
 
 // Requests and answers about the shared map of an overlay.
 namespace grapevine::control {
 
-/// Of the newest change of a key, as known here: 16 hexadecimal digits. Compared, never counted.
-using StateVersion = std::string;
+enum class StateType : std::uint8_t { value, counter, set };
+[[nodiscard]] constexpr std::string_view to_string(StateType type) {
+    return type == StateType::value ? "value" : type == StateType::counter ? "counter" : "set";
+}
+
+/// 16 hexadecimal digits, which sort as the stamps do.
+[[nodiscard]] inline std::string version_text(Stamp version) {
+    return fmt::format("{:016x}", version.value());
+}
 
 struct StateEntryView {
     std::string key;
-    std::string type;  ///< value, counter, set
-    StateVersion version;
-    std::string value;   ///< Bytes.
-    std::string writer;  ///< Member id, of a value; empty otherwise.
+    StateType type = StateType::value;
+    Stamp version;      ///< Of the newest change of the key, as known here.
+    std::string value;  ///< Bytes.
+    MemberId writer;    ///< Of a value; kNobody otherwise.
     std::int64_t count = 0;
     std::vector<std::string> elements;  ///< Sorted; the first kStateElementsMax.
     std::uint64_t element_count = 0;    ///< All of them.
@@ -57,8 +67,8 @@ struct PutState {
     std::string key;
     std::string value;
     std::optional<std::uint64_t> lifetime_ms{};
-    /// The version that the key must have here; empty: it must not exist.
-    std::optional<StateVersion> expected{};
+    /// The version that the key must have here; zero: it must not exist.
+    std::optional<Stamp> expected{};
 };
 
 }  // namespace grapevine::control

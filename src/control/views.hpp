@@ -6,26 +6,27 @@
 #include <utility>
 #include <vector>
 
+#include "base/endpoint.hpp"
 #include "control/conditions.hpp"
+#include "control/members.hpp"
 #include "control/overlay_spec.hpp"
 
 // What users see of the daemon, its overlays and their members.
 namespace grapevine::control {
 
 struct MemberView {
-    std::string id;  ///< 16 hexadecimal digits.
+    MemberId id;
     std::string name;
-    std::string status;  ///< alive, suspect, dead, left
+    MemberStatus status = MemberStatus::alive;
     std::uint32_t incarnation = 0;
-    std::vector<std::string> addresses;  ///< "ip:port", best first.
+    std::vector<Endpoint> addresses;  ///< Best first.
     Labels labels;
     std::int64_t status_age_ms = 0;  ///< How long it has had this status, as seen here.
     bool is_self = false;
     /// In the news that it died: its host refused datagrams, so only its daemon has ended.
     bool is_refused = false;
-    /// How we reach it: unknown, both, "in only", "out only", relayed, none. Empty: of ourselves,
-    /// and in gossiperl overlays.
-    std::string path{};
+    /// Nothing for ourselves, and in gossiperl overlays.
+    std::optional<MemberPath> path{};
     /// The round trip to it: measured if it was, else estimated by coordinates.
     std::optional<std::int64_t> rtt_us{};
     bool is_rtt_measured = false;
@@ -33,8 +34,8 @@ struct MemberView {
 
 /// The round trip between two members, as far as it is known here.
 struct RoundTripView {
-    std::string from;  ///< Member ids.
-    std::string to;
+    MemberId from;
+    MemberId to;
     std::string from_name;
     std::string to_name;
     std::optional<std::int64_t> estimated_us{};   ///< Nothing: a coordinate is not known.
@@ -42,7 +43,7 @@ struct RoundTripView {
     std::optional<std::int64_t> measured_us{};    ///< Nothing: `from` has never measured it.
     std::optional<std::int64_t> measured_age_ms{};
     /// Whose coordinates are not known here.
-    std::vector<std::string> unknown{};
+    std::vector<MemberId> unknown{};
 };
 
 struct KeyValue {
@@ -52,7 +53,7 @@ struct KeyValue {
 };
 
 struct RecordView {
-    std::string member;
+    MemberId member;
     std::uint64_t version = 0;
     std::vector<KeyValue> items;  ///< By key.
 };
@@ -60,9 +61,9 @@ struct RecordView {
 /// Which members reach which, as each member reports it.
 struct ReachabilityView {
     struct Member {
-        std::string id;
+        MemberId id;
         std::string name;
-        std::string status;
+        MemberStatus status = MemberStatus::alive;
         bool has_answered = false;
         /// What it says of each member, in the order of the list: + both, < in only, > out only,
         /// ~ relayed, x none, ? unknown, . itself. Empty if it has not answered.
@@ -73,9 +74,9 @@ struct ReachabilityView {
     /// What is wrong between two of them.
     struct Trouble {
         std::string kind;  ///< one_way (nothing gets from `from` to `to`), both_ways, doubtful
-        std::string from;  ///< Ids.
+        MemberId from;
         std::string from_name;
-        std::string to;
+        MemberId to;
         std::string to_name;
         std::string text;  ///< For people.
     };
@@ -85,7 +86,7 @@ struct ReachabilityView {
 
 /// The member that slows down our publishing in an overlay, and the resulting rate.
 struct PressureView {
-    std::string member;         ///< Id of the slowest.
+    MemberId member;            ///< The slowest.
     std::string member_name;    ///< Empty if it is unknown here.
     std::uint32_t backlog = 0;  ///< Events that it is behind.
     std::uint32_t rate = 0;     ///< Events per second that get through to it.
@@ -104,7 +105,7 @@ struct SeedReport {
 struct OverlayView {
     std::string name;
     std::string protocol;  ///< grapevine, gossiperl
-    std::string id;        ///< Our member id in it.
+    MemberId id;           ///< Ours in it; kNobody unless it runs.
     std::string member_name;
     std::uint32_t incarnation = 0;
     std::string bind;  ///< As bound, with the real port.

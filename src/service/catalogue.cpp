@@ -1,7 +1,6 @@
 #include "service/catalogue.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <fmt/core.h>
 #include <tuple>
 #include <utility>
@@ -17,23 +16,7 @@ bool is_here(std::string_view status) {
 
 /// The part before the port.
 std::string host_of(const control::MemberView& member) {
-    if (member.addresses.empty()) return {};
-    const auto endpoint = Endpoint::parse(member.addresses.front());
-    return endpoint ? ip_to_string(*endpoint) : member.addresses.front();
-}
-
-std::vector<Endpoint> endpoints_of(const control::MemberView& member) {
-    std::vector<Endpoint> endpoints;
-    for (const std::string& address : member.addresses) {
-        if (const auto endpoint = Endpoint::parse(address)) endpoints.push_back(*endpoint);
-    }
-    return endpoints;
-}
-
-MemberId id_of(const control::MemberView& member) {
-    std::uint64_t id = 0;
-    std::from_chars(member.id.data(), member.id.data() + member.id.size(), id, 16);
-    return MemberId(id);
+    return member.addresses.empty() ? std::string() : ip_to_string(member.addresses.front());
 }
 
 std::string reason_of(std::string_view host_status, Status status) {
@@ -195,21 +178,21 @@ void Catalogue::forget_member(Moment moment, MemberId member) {
 }
 
 void Catalogue::take_member(Moment moment, const control::MemberView& member) {
-    const MemberId id = id_of(member);
+    const MemberId id = member.id;
     Host& host = hosts_[id];
     const bool was_here = is_here(host.status);
     std::string address = host_of(member);
     const bool is_other =
         host.name != member.name || host.address != address || host.labels != member.labels;
-    std::vector<Endpoint> addresses = endpoints_of(member);
+    std::vector<Endpoint> addresses = member.addresses;
     const bool is_status_same =
-        host.status == member.status || (was_here && is_here(member.status));
+        host.status == to_string(member.status) || (was_here && is_present(member.status));
     const bool is_changed = is_other || !is_status_same || host.addresses != addresses;
     const std::string old_name = std::exchange(host.name, member.name);
     host.addresses = std::move(addresses);
     host.address = std::move(address);
     host.labels = member.labels;
-    host.status = member.status;
+    host.status = to_string(member.status);
     host.unknown_since.reset();
     if (is_here(host.status)) {
         host.gone_at.reset();

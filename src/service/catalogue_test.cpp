@@ -20,17 +20,17 @@ struct CatalogueTest : testing::Test {
 
     CatalogueTest() { catalogue.set_self(kSelf); }
 
-    void member(MemberId id, const std::string& status, bool is_refused = false) {
+    void member(MemberId id, control::MemberStatus status, bool is_refused = false) {
         control::MemberView view;
-        view.id = fmt::format("{:016x}", id.value());
+        view.id = id;
         view.name = fmt::format("host-{}", id.value());
         view.status = status;
-        view.addresses = {fmt::format("10.0.0.{}:9471", id.value())};
+        view.addresses = {Endpoint::v4(10, 0, 0, static_cast<std::uint8_t>(id.value()), 9471)};
         view.is_refused = is_refused;
         catalogue.take_member(moment, view);
     }
-    void named(MemberId id, const std::string& name, const std::string& status) {
-        catalogue.take_member(moment, {fmt::format("{:016x}", id.value()), name, status});
+    void named(MemberId id, const std::string& name, control::MemberStatus status) {
+        catalogue.take_member(moment, {id, name, status});
     }
     void put(MemberId host, const std::string& id, const PublishedInstance& instance) {
         catalogue.take_entry(moment, {host, id}, encode(instance), moment.unix_ms);
@@ -72,7 +72,7 @@ struct CatalogueTest : testing::Test {
         return ids;
     }
     void serve(MemberId host) {
-        member(host, "alive");
+        member(host, control::MemberStatus::alive);
         put(host, "web-1", {1, "web", "", 8080, 1, {"blue"}, {}});
         say(host, {{1, Status::passing}});
         drain();
@@ -82,7 +82,7 @@ struct CatalogueTest : testing::Test {
 using Texts = std::vector<std::string>;
 
 TEST_F(CatalogueTest, an_instance_is_available_when_its_host_says_that_it_passes) {
-    member(kOther, "alive");
+    member(kOther, control::MemberStatus::alive);
     put(kOther, "web-1", {1, "web", "", 8080, 1, {}, {}});
     EXPECT_EQ(available("web"), Texts());
     EXPECT_EQ(catalogue.find("web", 0).instances.front().reason, "its checks have no result yet");
@@ -96,15 +96,15 @@ TEST_F(CatalogueTest, an_instance_is_available_when_its_host_says_that_it_passes
 TEST_F(CatalogueTest, the_order_of_entries_does_not_matter) {
     say(kOther, {{1, Status::passing}});
     put(kOther, "web-1", {1, "web", "", 8080, 1, {}, {}});
-    member(kOther, "alive");
+    member(kOther, control::MemberStatus::alive);
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
 }
 
 TEST_F(CatalogueTest, a_dead_host_takes_its_services_along_at_once) {
     serve(kOther);
-    member(kOther, "suspect");
+    member(kOther, control::MemberStatus::suspect);
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
-    member(kOther, "dead");
+    member(kOther, control::MemberStatus::dead);
     EXPECT_EQ(available("web"), Texts());
     EXPECT_EQ(catalogue.find("web", 0).instances.front().reason, "its host is dead");
     EXPECT_EQ(drain(), Texts{"web-1 passing -"});
@@ -112,7 +112,7 @@ TEST_F(CatalogueTest, a_dead_host_takes_its_services_along_at_once) {
 
 TEST_F(CatalogueTest, a_host_that_refuses_keeps_them_for_five_seconds) {
     serve(kOther);
-    member(kOther, "dead", true);
+    member(kOther, control::MemberStatus::dead, true);
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
     EXPECT_TRUE(catalogue.find("web", 0).instances.front().is_unwatched);
     pass(4999ms);
@@ -124,12 +124,12 @@ TEST_F(CatalogueTest, a_host_that_refuses_keeps_them_for_five_seconds) {
 TEST_F(CatalogueTest, an_announced_restart_keeps_them_for_thirty_seconds) {
     serve(kOther);
     say(kOther, {{1, Status::passing}}, true);
-    member(kOther, "left");
+    member(kOther, control::MemberStatus::left);
     pass(29'999ms);
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
     pass(1ms);
     EXPECT_EQ(available("web"), Texts());
-    member(kOther, "alive");
+    member(kOther, control::MemberStatus::alive);
     say(kOther, {{1, Status::passing}});
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
     EXPECT_FALSE(catalogue.find("web", 0).instances.front().is_unwatched);
@@ -137,7 +137,7 @@ TEST_F(CatalogueTest, an_announced_restart_keeps_them_for_thirty_seconds) {
 
 TEST_F(CatalogueTest, a_restart_counts_also_if_its_announcement_arrives_after_the_farewell) {
     serve(kOther);
-    member(kOther, "left");
+    member(kOther, control::MemberStatus::left);
     pass(1s);
     say(kOther, {{1, Status::passing}}, true);
     pass(28'999ms);
@@ -148,7 +148,7 @@ TEST_F(CatalogueTest, a_restart_counts_also_if_its_announcement_arrives_after_th
 
 TEST_F(CatalogueTest, a_host_that_leaves_takes_them_along) {
     serve(kOther);
-    member(kOther, "left");
+    member(kOther, control::MemberStatus::left);
     EXPECT_EQ(available("web"), Texts());
     EXPECT_EQ(catalogue.find("web", 0).instances.front().reason, "its host has left the overlay");
 }
@@ -185,7 +185,7 @@ TEST_F(CatalogueTest, an_entry_that_says_the_same_changes_nothing) {
     const std::uint64_t index = catalogue.index_of("web");
     put(kOther, "web-1", {1, "web", "", 8080, 1, {"blue"}, {}});
     say(kOther, {{1, Status::passing}});
-    member(kOther, "alive");
+    member(kOther, control::MemberStatus::alive);
     EXPECT_EQ(catalogue.index_of("web"), index);
     EXPECT_EQ(drain(), Texts());
 }
@@ -262,20 +262,20 @@ TEST_F(CatalogueTest, hosts_that_share_a_name_get_their_ids_unless_only_one_is_u
     constexpr MemberId kTwin{0xabcdef01'00000000};
     serve(kOther);
     const std::uint64_t alone = catalogue.index_of("web");
-    named(kTwin, "Host.2", "alive");
+    named(kTwin, "Host.2", control::MemberStatus::alive);
     EXPECT_GT(catalogue.index_of("web"), alone) << "the name of its host has changed";
     EXPECT_EQ(catalogue.host(kOther).value().name, "host-2-00000000");
     EXPECT_EQ(catalogue.host_named("host-2-abcdef01").value().name, "Host.2-abcdef01");
     EXPECT_FALSE(catalogue.host_named("host-2"));
-    member(kOther, "dead");
+    member(kOther, control::MemberStatus::dead);
     EXPECT_EQ(catalogue.host_named("host-2").value().name, "Host.2");
     catalogue.forget_member(moment, kTwin);
     EXPECT_EQ(catalogue.host(kOther).value().name, "host-2");
 }
 
 TEST_F(CatalogueTest, the_longest_names_of_hosts_stay_distinct_as_labels) {
-    named(kOther, std::string(63, 'a') + '1', "alive");
-    named(MemberId(1ULL << 32U), std::string(63, 'a') + '2', "alive");
+    named(kOther, std::string(63, 'a') + '1', control::MemberStatus::alive);
+    named(MemberId(1ULL << 32U), std::string(63, 'a') + '2', control::MemberStatus::alive);
     ASSERT_EQ(catalogue.hosts().size(), 2U);
     for (const auto& host : catalogue.hosts())
         EXPECT_EQ(catalogue.host_named(host.name).value().id, host.id);
@@ -285,14 +285,14 @@ TEST_F(CatalogueTest, a_status_leaves_the_indexes_of_hosts_and_registrations) {
     serve(kOther);
     const control::ServiceIndexes before = catalogue.indexes();
     say(kOther, {{1, Status::critical}});
-    member(kOther, "suspect");
+    member(kOther, control::MemberStatus::suspect);
     EXPECT_EQ(catalogue.indexes().registrations, before.registrations);
     put(kOther, "db", {2, "My_DB", "", 1, 1, {}, {}});
     EXPECT_EQ(catalogue.names_like("my-db"), std::vector<std::string>{"My_DB"});
     EXPECT_GT(catalogue.indexes().registrations, before.registrations);
     EXPECT_EQ(catalogue.indexes().hosts, before.hosts);
     const std::uint64_t failing = catalogue.index_of("web");
-    member(kOther, "dead");
+    member(kOther, control::MemberStatus::dead);
     EXPECT_GT(catalogue.indexes().hosts, before.hosts);
     EXPECT_GT(catalogue.index_of("web"), failing) << "its host fails too now";
 }
@@ -308,7 +308,7 @@ TEST_F(CatalogueTest, an_index_does_not_go_back_at_a_restart_after_a_burst) {
 
 TEST_F(CatalogueTest, a_host_is_listed_during_a_restart_that_it_announced_late) {
     serve(kOther);
-    member(kOther, "left");
+    member(kOther, control::MemberStatus::left);
     const std::uint64_t left = catalogue.indexes().hosts;
     say(kOther, {{1, Status::passing}}, true);
     EXPECT_TRUE(catalogue.host(kOther).value().is_listed());

@@ -14,8 +14,6 @@
 namespace grapevine::sql {
 namespace {
 
-constexpr std::string_view kStatuses[] = {"alive", "suspect", "dead", "left"};
-
 Outcome<void> check_name(std::string_view name) {
     const bool is_legal = std::ranges::all_of(name, [](char c) {
         return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
@@ -60,8 +58,8 @@ control::SqlValue value_of(Group& group, std::string_view function) {
 
 bool passes(const control::AggregateSpec& spec, const Snapshot& rows, const MemberRow& member) {
     if (spec.statuses.empty()) {
-        if (member.status != "alive" && member.status != "suspect") return false;
-    } else if (std::ranges::find(spec.statuses, member.status) == spec.statuses.end()) {
+        if (!is_present(member.status)) return false;
+    } else if (std::ranges::find(spec.statuses, to_string(member.status)) == spec.statuses.end()) {
         return false;
     }
     return std::ranges::all_of(spec.labels, [&](const auto& wanted) {
@@ -187,9 +185,11 @@ Outcome<void> check_aggregate(const control::AggregateSpec& spec) {
                       fmt::format("a key has at most {} bytes", kRecordKeyBytesMax), "key");
     }
     for (const std::string& status : spec.statuses) {
-        if (std::ranges::find(kStatuses, status) != std::end(kStatuses)) continue;
+        if (std::ranges::find(control::kMemberStatusNames, status) !=
+            std::end(control::kMemberStatusNames))
+            continue;
         return refuse(Refusal::Code::invalid, fmt::format("there is no status \"{}\"", status),
-                      nearest_cure(status, kStatuses), "statuses");
+                      nearest_cure(status, control::kMemberStatusNames), "statuses");
     }
     if (spec.group_by.size() > kLabelKeyBytesMax) {
         return refuse(Refusal::Code::invalid, "the key is too long",

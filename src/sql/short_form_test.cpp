@@ -60,9 +60,9 @@ TEST(ShortForm, takes_only_members_of_the_statuses_and_labels_wanted) {
 
 TEST(ShortForm, a_suspect_member_still_counts) {
     Snapshot rows = small_overlay();
-    rows.members[0].status = "suspect";
+    rows.members[0].status = control::MemberStatus::suspect;
     EXPECT_EQ(text_of(spec_of("count", ""), rows), "count|3");
-    rows.members[0].status = "left";
+    rows.members[0].status = control::MemberStatus::left;
     EXPECT_EQ(text_of(spec_of("count", ""), rows), "count|2");
 }
 

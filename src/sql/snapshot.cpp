@@ -76,4 +76,32 @@ double quantile_of(std::span<double> numbers, double q) {
     return *wanted;
 }
 
+MemberRow row_of(const control::MemberView& member, std::string_view zone_label) {
+    const auto zone =
+        std::ranges::find(member.labels, zone_label, &control::Labels::value_type::first);
+    return {.id = control::id_text(member.id),
+            .name = member.name,
+            .status = member.status,
+            .incarnation = member.incarnation,
+            .address = member.addresses.empty() ? "" : to_string(member.addresses.front()),
+            .zone = zone == member.labels.end() ? "" : zone->second,
+            .status_age_ms = member.status_age_ms,
+            .is_self = member.is_self,
+            .rtt_us = member.rtt_us,
+            .path = member.path ? std::string(to_string(*member.path)) : ""};
+}
+
+void add_state_row(const control::StateEntryView& entry, Snapshot& rows) {
+    using control::StateType;
+    StateRow& row = rows.state.emplace_back();
+    row.key = rows.keep(entry.key);
+    row.type = to_string(entry.type);
+    row.value = entry.type == StateType::value     ? rows.keep(entry.value)
+                : entry.type == StateType::counter ? rows.keep(std::to_string(entry.count))
+                                                   : rows.keep(std::to_string(entry.element_count));
+    if (entry.expires_at_ms != 0) row.expires_at = entry.expires_at_ms;
+    row.stamp = rows.keep(control::version_text(entry.version));
+    row.writer = rows.keep(control::id_text(entry.writer));
+}
+
 }  // namespace grapevine::sql

@@ -10,6 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "control/state.hpp"
+#include "control/views.hpp"
+
 namespace grapevine::sql {
 
 /// In the order of docs/reference/sql.md.
@@ -47,7 +50,7 @@ private:
 struct MemberRow {
     std::string id;  ///< 16 hexadecimal digits.
     std::string name;
-    std::string status;
+    control::MemberStatus status = control::MemberStatus::alive;
     std::int64_t incarnation = 0;
     std::string address;  ///< The best one; empty: unknown.
     std::string zone;     ///< Empty: no zones, or unknown.
@@ -171,5 +174,9 @@ struct Snapshot {
 /// The ceil(q n)-th smallest of n numbers, for q = 0 the smallest. Reorders them; there is at least
 /// one.
 [[nodiscard]] double quantile_of(std::span<double> numbers, double q);
+
+/// `zone_label`: the label whose value is the zone of a member.
+[[nodiscard]] MemberRow row_of(const control::MemberView& member, std::string_view zone_label);
+void add_state_row(const control::StateEntryView& entry, Snapshot& rows);
 
 }  // namespace grapevine::sql

@@ -44,6 +44,9 @@ void give(sqlite3_context* to, std::string_view text) {
     // The snapshot outlives the statement, so SQLite need not copy.
     sqlite3_result_text64(to, text.data(), text.size(), SQLITE_STATIC, SQLITE_UTF8);
 }
+void give(sqlite3_context* to, control::MemberStatus status) {
+    give(to, to_string(status));
+}
 void give(sqlite3_context* to, std::int64_t number) {
     sqlite3_result_int64(to, number);
 }
@@ -73,6 +76,9 @@ constexpr Column column(std::string_view name) {
         made.text = [](const void* row) -> std::string_view {
             return static_cast<const Row*>(row)->*Field;
         };
+    } else if constexpr (std::is_enum_v<
+                             std::remove_cvref_t<decltype(std::declval<Row>().*Field)>>) {
+        made.text = [](const void* row) { return to_string(static_cast<const Row*>(row)->*Field); };
     }
     return made;
 }

@@ -20,7 +20,7 @@ inline Guard::Clock standing_clock() {
 }
 
 inline MemberRow member(const std::string& id, const std::string& name,
-                        const std::string& status = "alive") {
+                        control::MemberStatus status = control::MemberStatus::alive) {
     MemberRow row;
     row.id = id;
     row.name = name;
@@ -31,8 +31,8 @@ inline MemberRow member(const std::string& id, const std::string& name,
 /// Four members in two datacenters; delta is dead, and gamma has no load.
 inline Snapshot small_overlay() {
     Snapshot rows;
-    rows.members = {member("b", "beta"), member("a", "alpha"), member("d", "delta", "dead"),
-                    member("c", "gamma")};
+    rows.members = {member("b", "beta"), member("a", "alpha"),
+                    member("d", "delta", control::MemberStatus::dead), member("c", "gamma")};
     rows.labels = {{"a", "dc", "fra"}, {"b", "dc", "ams"}, {"c", "dc", "fra"}, {"d", "dc", "ams"}};
     rows.records = {{"a", "load", "1.5", 3, 100},
                     {"b", "load", "0.5", 1, 4000},

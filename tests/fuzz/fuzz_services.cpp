@@ -14,11 +14,10 @@ void expect(bool holds) {
 }
 
 control::MemberView member_of(std::uint8_t host, std::uint8_t what) {
-    constexpr std::string_view kStatuses[] = {"alive", "suspect", "dead", "left"};
     control::MemberView view;
-    view.id = std::to_string(host);
-    view.name = "host-" + view.id;
-    view.status = kStatuses[what % 4];
+    view.id = MemberId(host);
+    view.name = "host-" + std::to_string(host);
+    view.status = static_cast<control::MemberStatus>(what % 4);
     view.is_refused = what % 8 > 3;
     if (what > 128) view.labels = {{"rack", std::to_string(what)}};
     return view;

@@ -73,8 +73,9 @@ private:
 
     /// Hosts without a known distance come last.
     static json::array sorted(std::map<std::string, OfHost>& by_name, const Members& members) {
-        std::map<std::string_view, std::optional<std::int64_t>> rtt_us;
-        for (const auto& member : members) rtt_us[member.id] = member.is_self ? -1 : member.rtt_us;
+        std::map<std::string, std::optional<std::int64_t>> rtt_us;
+        for (const auto& member : members)
+            rtt_us[control::id_text(member.id)] = member.is_self ? -1 : member.rtt_us;
         std::multimap<std::int64_t, OfHost*> by_distance;
         for (auto& [name, host] : by_name)
             by_distance.emplace(rtt_us[host.id].value_or(INT64_MAX), &host);

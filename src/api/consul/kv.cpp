@@ -57,11 +57,12 @@ struct Errand : std::enable_shared_from_this<Errand> {
         const bool needs_values = query.is_read() && !query.has("keys");
         for (StateEntryView& entry : page) {
             if (!is_prefix && entry.key != query.argument) continue;
-            if (!is_prefix && entry.type != "value") {
-                return unsupported(fmt::format("a {} in Consul's API", entry.type),
+            if (!is_prefix && entry.type != control::StateType::value) {
+                return unsupported(fmt::format("a {} in Consul's API", to_string(entry.type)),
                                    "that knows only values; use 'grapevine state'");
             }
-            if (entry.type != "value" || entry.key.starts_with(kOwnKeys)) continue;
+            if (entry.type != control::StateType::value || entry.key.starts_with(kOwnKeys))
+                continue;
             if (!needs_values) std::string().swap(entry.value);
             bytes += entry.value.size();
             values.push_back(std::move(entry));

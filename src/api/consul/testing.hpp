@@ -22,12 +22,11 @@ struct MapOverlay : api::testing::FakeOverlay {
                 page.next = page.entries.back().key;
                 break;
             }
-            page.entries.push_back({each->first, "value", "", each->second});
+            page.entries.push_back({.key = each->first, .value = each->second});
         }
         reply(page);
     }
-    Outcome<void> erase_state(const std::string& key,
-                              const std::optional<control::StateVersion>&) override {
+    Outcome<void> erase_state(const std::string& key, std::optional<Stamp>) override {
         values.erase(key);
         return {};
     }

@@ -8,6 +8,8 @@
 #include <type_traits>
 
 #include "api/json/schema.hpp"
+#include "control/members.hpp"
+#include "control/state.hpp"
 
 namespace grapevine::api {
 
@@ -94,6 +96,12 @@ private:
     static boost::json::value value_of(const T& value) {
         if constexpr (Text<T>) {
             return text_of(value);
+        } else if constexpr (std::is_same_v<T, MemberId>) {
+            return text_of(control::id_text(value));
+        } else if constexpr (std::is_same_v<T, Stamp>) {
+            return text_of(control::version_text(value));
+        } else if constexpr (Formatted<T>) {
+            return text_of(to_string(value));
         } else if constexpr (std::is_arithmetic_v<T>) {
             return value;
         } else if constexpr (kIsOptional<T>) {
@@ -143,7 +151,7 @@ boost::json::object schema_of_answer(Schemas& schemas) {
 
 template <typename T>
 boost::json::object AnswerFields::schema_of(Schemas& schemas) {
-    if constexpr (Text<T> || std::is_arithmetic_v<T> || kIsMap<T>) {
+    if constexpr (Text<T> || Formatted<T> || std::is_arithmetic_v<T> || kIsMap<T>) {
         return simple_schema<T>();
     } else if constexpr (kIsOptional<T>) {
         return or_null(schema_of<typename T::value_type>(schemas));

@@ -16,8 +16,6 @@
 // schemas of the OpenAPI document come from the same functions.
 namespace grapevine::api {
 
-inline constexpr std::string_view kMemberStatuses[] = {"alive", "suspect", "dead", "left"};
-
 void add_fields(AnswerFields& to, const control::InfoView& info);
 void add_fields(AnswerFields& to, const control::Condition& condition);
 void add_fields(AnswerFields& to, const control::OverlayView& overlay);

@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/endpoint.hpp"
+#include "base/ids.hpp"
 #include "control/sql.hpp"
 
 // Schemas of the OpenAPI document. They come from the functions that also write answers
@@ -95,6 +97,11 @@ private:
 
 template <typename T>
 concept Text = std::convertible_to<const T&, std::string_view>;
+
+/// A typed value of a view that answers show as a string.
+template <typename T>
+concept Formatted = std::is_enum_v<T> || std::same_as<T, MemberId> || std::same_as<T, Stamp> ||
+                    std::same_as<T, Endpoint>;
 
 template <typename T>
 inline constexpr bool kIsOptional = false;

@@ -38,8 +38,8 @@ void add_definition(Fields& fields, Spec& spec) {
     fields.add_optional("group_by", spec.group_by, {"A label: one row for each of its values."});
     fields.add_optional("statuses", spec.statuses,
                         {.about = "Only members with one of these; alive and suspect when absent.",
-                         .one_of = kMemberStatuses,
-                         .max = std::size(kMemberStatuses)});
+                         .one_of = control::kMemberStatusNames,
+                         .max = std::size(control::kMemberStatusNames)});
     fields.add_optional("labels", spec.labels, {.max = kLabelsMax, .schema = "Labels"});
 }
 

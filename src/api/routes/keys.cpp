@@ -26,7 +26,8 @@ void add_fields(BodyFields& from, control::Wipe& body) {
 void add_fields(AnswerFields& to, const control::KeysView::Member& member) {
     to.add("id", member.id);
     to.add("name", member.name);
-    to.add("status", member.status, {.one_of = {"alive", "suspect", "dead", "left", "unknown"}});
+    to.add("status", member.status ? to_string(*member.status) : "unknown",
+           {.one_of = {"alive", "suspect", "dead", "left", "unknown"}});
     to.add("status_age_ms", member.status_age_ms);
     to.add("step", member.step,
            {.about = "done: confirmed this stage. behind: confirmed an earlier one. silent: "

@@ -20,7 +20,7 @@ namespace grapevine::api {
 namespace {
 
 struct MemberEnd {
-    std::string_view id;
+    MemberId id;
     std::string_view name;
 };
 void add_fields(AnswerFields& to, const MemberEnd& end) {
@@ -41,7 +41,7 @@ void add_fields(AnswerFields& to, const control::MemberView& member) {
     to.name("Member");
     to.add("id", member.id, {"16 hexadecimal digits."});
     to.add("name", member.name);
-    to.add("status", member.status, {.one_of = kMemberStatuses});
+    to.add("status", member.status, {.one_of = control::kMemberStatusNames});
     to.add("incarnation", member.incarnation);
     to.add("addresses", member.addresses, {"Best first."});
     to.add("labels", member.labels, {.schema = "Labels"});
@@ -53,7 +53,7 @@ void add_fields(AnswerFields& to, const control::MemberView& member) {
                      "ended."});
     to.add_optional("path", member.path,
                     {.about = "How this daemon reaches it. Absent for the daemon's own member.",
-                     .one_of = {"unknown", "both", "in only", "out only", "relayed", "none"}});
+                     .one_of = control::kMemberPathNames});
     to.add_optional("rtt_us", member.rtt_us, {"The round trip in microseconds, if it is known."});
     to.add_if(member.rtt_us.has_value(), "is_rtt_measured", member.is_rtt_measured,
               {"Whether rtt_us was measured; otherwise it is an estimate by coordinates."});
@@ -148,7 +148,6 @@ void handle_topology(Service& service, const CallPointer& call) {
     ask(service, call, [](const control::OverlayQueries& overlay) { return overlay.topology(); });
 }
 
-constexpr std::array<std::string_view, 4> kStatuses = {"alive", "suspect", "dead", "left"};
 constexpr std::array<std::string_view, 2> kOrders = {"name", "rtt"};
 
 /// Which members of the list are wanted: every given filter must hold.
@@ -159,7 +158,8 @@ struct MemberFilter {
     bool is_by_rtt = false;
 
     [[nodiscard]] bool passes(const control::MemberView& member) const {
-        if (!statuses.empty() && std::ranges::find(statuses, member.status) == statuses.end()) {
+        if (!statuses.empty() &&
+            std::ranges::find(statuses, to_string(member.status)) == statuses.end()) {
             return false;
         }
         return labels.matches(member.labels);
@@ -170,9 +170,11 @@ Outcome<MemberFilter> parse_member_filter(const Call& call) {
     MemberFilter filter;
     filter.statuses = call.query_values("status");
     for (const std::string& status : filter.statuses) {
-        if (std::ranges::find(kStatuses, status) != kStatuses.end()) continue;
+        if (std::ranges::find(control::kMemberStatusNames, status) !=
+            control::kMemberStatusNames.end())
+            continue;
         return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid status", status),
-                      nearest_cure(status, kStatuses), "status");
+                      nearest_cure(status, control::kMemberStatusNames), "status");
     }
     filter.labels =
         GV_TRY(control::MemberFilter::parse_labels(call.query_values("label"), "label"));

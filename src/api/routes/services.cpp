@@ -143,8 +143,8 @@ void reply_view(const Call& call, const InstanceFilter& filter, control::Service
 
 /// Adds the distance to each host, and sorts by it.
 void sort_by_distance(control::ServiceView& view, const std::vector<control::MemberView>& members) {
-    std::map<std::string_view, const control::MemberView*> by_id;
-    for (const control::MemberView& member : members) by_id[member.id] = &member;
+    std::map<std::string, const control::MemberView*> by_id;
+    for (const control::MemberView& member : members) by_id[control::id_text(member.id)] = &member;
     for (ServiceInstance& instance : view.instances) {
         const auto found = by_id.find(instance.host_id);
         if (found == by_id.end()) continue;

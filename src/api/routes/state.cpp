@@ -12,10 +12,13 @@
 #include "api/text.hpp"
 #include "base/limits.hpp"
 #include "base/size.hpp"
+#include "base/text.hpp"
 
 // The map that all members of an overlay share.
 namespace grapevine::api {
 namespace {
+
+using control::StateType;
 
 /// A year. A key that must live longer gets no lifetime and never expires.
 constexpr std::uint64_t kStateLifetimeMaxMs = std::uint64_t{366} * 24 * 3600 * 1000;
@@ -100,6 +103,18 @@ void add_fields(BodyFields& from, LoadBody& body) {
                       {.about = "Only check keys, types and elements."});
 }
 
+/// The version that a key must have; zero if it must not exist.
+Outcome<std::optional<Stamp>> parse_version(const std::optional<std::string>& text) {
+    if (!text) return std::nullopt;
+    if (text->empty()) return Stamp{};
+    const auto number = parse_number<std::uint64_t>(*text, 16);
+    if (number && text->size() == 16) return Stamp(*number);
+    return refuse(
+        Refusal::Code::invalid, "that is not a valid version of a key",
+        "give it as it was read: 16 hexadecimal digits; empty for a key that must not exist",
+        "version");
+}
+
 Outcome<control::StateEntryView> view_of_loaded(LoadedEntry entry) {
     const std::string field = "entries." + entry.key;
     const int kinds =
@@ -116,7 +131,9 @@ Outcome<control::StateEntryView> view_of_loaded(LoadedEntry entry) {
     }
     control::StateEntryView view;
     view.key = std::move(entry.key);
-    view.type = entry.has_value ? "value" : entry.count ? "counter" : "set";
+    view.type = entry.has_value ? StateType::value
+                : entry.count   ? StateType::counter
+                                : StateType::set;
     view.value = as_text(entry.value);
     view.expires_at_ms = static_cast<std::int64_t>(entry.expires_at_ms.value_or(0));
     view.count = static_cast<std::int64_t>(entry.count.value_or(0));
@@ -163,7 +180,7 @@ Outcome<control::LoadState> decode_state_load(std::string_view json) {
         GV_TRY_VOID(check_size("values." + key, value.size(), kStateValueBytesMax));
         control::StateEntryView& entry = load.entries.emplace_back();
         entry.key = std::move(key);
-        entry.type = "value";
+        entry.type = StateType::value;
         entry.value = std::move(value);
     }
     for (LoadedEntry& entry : body.entries)
@@ -172,8 +189,8 @@ Outcome<control::LoadState> decode_state_load(std::string_view json) {
 }
 
 void add_fields(AnswerFields& to, const control::StateEntryView& entry) {
-    const bool is_value = entry.type == "value";
-    const bool is_set = entry.type == "set";
+    const bool is_value = entry.type == StateType::value;
+    const bool is_set = entry.type == StateType::set;
     to.name("StateEntry", "One key of the shared map, as this daemon has it.");
     to.add("key", entry.key);
     to.add("type", entry.type, {.one_of = {"value", "counter", "set"}});
@@ -182,7 +199,7 @@ void add_fields(AnswerFields& to, const control::StateEntryView& entry) {
     to.add_if(is_value, "writer", entry.writer, {"The id of the member that wrote the value."});
     to.add_if(is_value && entry.expires_at_ms != 0, "expires_at_ms", entry.expires_at_ms,
               {"Since 1970. Absent: the value does not expire."});
-    to.add_if(entry.type == "counter", "count", entry.count);
+    to.add_if(entry.type == StateType::counter, "count", entry.count);
     to.add_if(is_set, "elements", entry.elements, {"Sorted; at most 1024 of them."});
     to.add_if(is_set, "element_count", entry.element_count);
 }
@@ -200,7 +217,8 @@ constexpr std::size_t kLimitDefault = 100;
 constexpr std::string_view kReserved = ".grapevine/";
 
 void reply_entry(const Call& call, const control::StateEntryView& entry) {
-    call.reply(encode(entry), {{"etag", fmt::format("\"{}\"", entry.version)}});
+    call.reply(encode(entry),
+               {{"etag", fmt::format("\"{}\"", control::version_text(entry.version))}});
 }
 
 /// What the daemon itself keeps in the map has commands of its own.
@@ -271,9 +289,12 @@ void handle_put_state(Service& service, const CallPointer& call) {
     const std::string& key = call->path_value("key");
     const auto put = [&](auto question) { ask(service, call, std::move(question), reply_entry); };
     if (const auto* value = std::get_if<StateChange::Value>(&change->what)) {
-        const control::PutState wanted{key, value->bytes, value->lifetime_ms,
-                                       call->query_value("version")};
-        return put([wanted](control::OverlayMap& map) { return map.put_state(wanted); });
+        return put([wanted = control::PutState{key, value->bytes, value->lifetime_ms},
+                    version = call->query_value("version")](
+                       control::OverlayMap& map) mutable -> Outcome<control::StateEntryView> {
+            wanted.expected = GV_TRY(parse_version(version));
+            return map.put_state(wanted);
+        });
     }
     if (const auto* add = std::get_if<StateChange::Add>(&change->what)) {
         return put(
@@ -291,8 +312,8 @@ void handle_erase_state(Service& service, const CallPointer& call) {
     const std::string& key = call->path_value("key");
     if (const auto checked = check_key(key); !checked) return call->refuse(checked.error());
     ask(service, call,
-        [key, expected = call->query_value("version")](control::OverlayMap& overlay) {
-            return overlay.erase_state(key, expected);
+        [key, version = call->query_value("version")](control::OverlayMap& map) -> Outcome<void> {
+            return map.erase_state(key, GV_TRY(parse_version(version)));
         });
 }
 

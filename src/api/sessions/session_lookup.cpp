@@ -101,7 +101,7 @@ void SessionLookup::ask_for_distances() {
 
 void SessionLookup::take_distances(const std::vector<control::MemberView>& members) {
     for (const control::MemberView& member : members) {
-        const auto host = rtt_us_.find(member.id);
+        const auto host = rtt_us_.find(control::id_text(member.id));
         if (host == rtt_us_.end() || !member.rtt_us) continue;
         // Round trips vary all the time. Nothing special in a quarter.
         if (host->second && std::abs(*member.rtt_us - *host->second) <= *host->second / 4) continue;

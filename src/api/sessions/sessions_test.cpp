@@ -94,8 +94,8 @@ TEST_F(Sessions, other_topics_are_no_gap_and_move_the_cursor_with_a_heartbeat) {
 TEST_F(Sessions, members_that_died_together_come_one_by_one) {
     put("subscriptions/1", R"({"members":true})");
     control::MemberView member;
-    member.status = "dead";
-    log.append(LogItem::Members{"died", {member, member}});
+    member.status = control::MemberStatus::dead;
+    log.append(LogItem::Members{control::MemberEvent::died, {member, member}});
     EXPECT_EQ(take("cursor"), (Texts{"at:life1-1", "at:life1-2"}));
 }
 

@@ -137,12 +137,16 @@ TEST(EventStream, passes_the_filter_on) {
     log.append_event("a.x", "1");
     log.append_event("c", "2");
     log.append(control::LogItem::Gap{"00000000000000bb", 1, 4, 9});
-    log.append(control::LogItem::Member{"died", FakeOverlay::member_of("cc", "gamma", "dead")});
-    log.append(control::LogItem::Members{"died",
-                                         {FakeOverlay::member_of("dd", "delta", "dead"),
-                                          FakeOverlay::member_of("ee", "epsilon", "dead")}});
+    log.append(control::LogItem::Member{
+        control::MemberEvent::died,
+        FakeOverlay::member_of(MemberId(0xcc), "gamma", control::MemberStatus::dead)});
+    log.append(control::LogItem::Members{
+        control::MemberEvent::died,
+        {FakeOverlay::member_of(MemberId(0xdd), "delta", control::MemberStatus::dead),
+         FakeOverlay::member_of(MemberId(0xee), "epsilon", control::MemberStatus::dead)}});
     log.append(control::LogItem::View{3, "00000000000000ff"});
-    log.append(control::LogItem::Record{"bb", {{"color", "red"}, {"size", std::nullopt}}, 8});
+    log.append(
+        control::LogItem::Record{MemberId(0xbb), {{"color", "red"}, {"size", std::nullopt}}, 8});
 
     const auto kinds = [](Follower& follower) {
         std::string text;
@@ -158,9 +162,10 @@ TEST(EventStream, members_that_died_together_are_one_item) {
     Bench bench;
     Follower follower(bench, "?members=1");
     FakeLog& log = *bench.control.current_log;
-    log.append(control::LogItem::Members{"died",
-                                         {FakeOverlay::member_of("dd", "delta", "dead"),
-                                          FakeOverlay::member_of("ee", "epsilon", "dead")}});
+    log.append(control::LogItem::Members{
+        control::MemberEvent::died,
+        {FakeOverlay::member_of(MemberId(0xdd), "delta", control::MemberStatus::dead),
+         FakeOverlay::member_of(MemberId(0xee), "epsilon", control::MemberStatus::dead)}});
     log.append(control::LogItem::View{3, "00000000000000ff"});
     const auto events = follower.take();
     ASSERT_EQ(events.size(), 2U);

@@ -58,13 +58,13 @@ public:
     control::OverlayAdmin& admin() override { return *this; }
     control::OverlayView view() const override { return overlay("a"); }
     std::vector<control::MemberView> members() const override {
-        return {member_of("00000000000000cc", "gamma", "dead"),
-                member_of("00000000000000bb", "beta", "alive"),
-                near(member_of("00000000000000aa", "alpha", "alive"))};
+        return {member_of(MemberId(0xcc), "gamma", control::MemberStatus::dead),
+                member_of(MemberId(0xbb), "beta", control::MemberStatus::alive),
+                near(member_of(MemberId(0xaa), "alpha", control::MemberStatus::alive))};
     }
     Outcome<control::MemberView> member(const std::string& member) const override {
         asked_.emplace_back(AskedMember{member});
-        return member_of("00000000000000bb", "beta", "alive");
+        return member_of(MemberId(0xbb), "beta", control::MemberStatus::alive);
     }
     void publish(control::Publish wanted, control::Reply<control::PublishReceipt> reply) override {
         asked_.emplace_back(std::move(wanted));
@@ -76,7 +76,7 @@ public:
 
     Outcome<control::RecordView> record(const std::string&) const override {
         control::RecordView record;
-        record.member = "00000000000000aa";
+        record.member = MemberId(0xaa);
         record.version = 7;
         record.items = {{"color", record_value, 7}};
         return record;
@@ -92,7 +92,7 @@ public:
     void round_trip(const std::string& from, const std::string& to,
                     control::Reply<control::RoundTripView> reply) override {
         asked_.emplace_back(AskedRoundTrip{from, to});
-        control::RoundTripView view{"00000000000000bb", "00000000000000aa", "beta", "alpha"};
+        control::RoundTripView view{MemberId(0xbb), MemberId(0xaa), "beta", "alpha"};
         view.estimated_us = 1200;
         view.error_percent = 25;
         view.measured_us = 1100;
@@ -104,9 +104,10 @@ public:
                       control::Reply<control::ReachabilityView> reply) override {
         asked_.emplace_back(AskedReachability{age_max});
         control::ReachabilityView view;
-        view.members.push_back({"00000000000000aa", "alpha", "alive", true, ".<", {{}, 1200}});
-        view.members.push_back({"00000000000000bb", "beta", "suspect"});
-        view.troubles.push_back({"one_way", "00000000000000aa", "alpha", "00000000000000bb", "beta",
+        view.members.push_back(
+            {MemberId(0xaa), "alpha", control::MemberStatus::alive, true, ".<", {{}, 1200}});
+        view.members.push_back({MemberId(0xbb), "beta", control::MemberStatus::suspect});
+        view.troubles.push_back({"one_way", MemberId(0xaa), "alpha", MemberId(0xbb), "beta",
                                  "nothing gets from alpha to beta"});
         reply(view);
     }
@@ -144,10 +145,10 @@ public:
     Outcome<control::StateEntryView> state(const std::string&, const std::string&) override {
         control::StateEntryView entry;
         entry.key = "color";
-        entry.type = "value";
-        entry.version = "018bcfe568000001";
+        entry.type = control::StateType::value;
+        entry.version = Stamp(0x018bcfe568000001);
         entry.value = "red";
-        entry.writer = "00000000000000aa";
+        entry.writer = MemberId(0xaa);
         return entry;
     }
     void list_state(const control::ListState&, control::Reply<control::StatePage> reply) override {
@@ -157,10 +158,7 @@ public:
         return state("", "");
     }
     void load_state(control::LoadState, control::Reply<void> reply) override { reply({}); }
-    Outcome<void> erase_state(const std::string&,
-                              const std::optional<control::StateVersion>&) override {
-        return {};
-    }
+    Outcome<void> erase_state(const std::string&, std::optional<Stamp>) override { return {}; }
     Outcome<control::StateEntryView> count_state(const std::string&, std::int64_t) override {
         return state("", "");
     }
@@ -178,9 +176,14 @@ public:
         view.held = {2, 1};
         view.is_driving = true;
         view.overruled = {7};
-        view.members.push_back(
-            {"00000000000000bb", "beta", "alive", 1200, "behind", {1, 2}, std::uint8_t{1}});
-        view.members.push_back({"00000000000000cc", "", "unknown", 0, "silent", {}, {}});
+        view.members.push_back({MemberId(0xbb),
+                                "beta",
+                                control::MemberStatus::alive,
+                                1200,
+                                "behind",
+                                {1, 2},
+                                std::uint8_t{1}});
+        view.members.push_back({MemberId(0xcc), "", std::nullopt, 0, "silent", {}, {}});
         return view;
     }
     Outcome<control::Decided<control::KeysView>> rotate_keys(
@@ -209,16 +212,16 @@ public:
         view.health_interval_ms = 10'000;
         view.settings = {{"retention_age", "", "10m"}};
         control::RolloutView::Member beta;
-        beta.id = "00000000000000bb";
+        beta.id = MemberId(0xbb);
         beta.name = "beta";
-        beta.status = "alive";
+        beta.status = control::MemberStatus::alive;
         beta.is_canary = true;
         beta.health = "well";
         beta.reason = "none";
         beta.running = 3;
         beta.intervals = 1;
         control::RolloutView::Member gamma = beta;
-        gamma.id = "00000000000000cc";
+        gamma.id = MemberId(0xcc);
         gamma.name = "gamma";
         gamma.is_canary = false;
         gamma.health = "silent";
@@ -259,16 +262,17 @@ public:
 
     std::string record_value = "blue";
 
-    static control::MemberView member_of(std::string id, std::string name, std::string status) {
+    static control::MemberView member_of(MemberId id, std::string name,
+                                         control::MemberStatus status) {
         control::MemberView view;
-        view.id = std::move(id);
+        view.id = id;
         view.name = std::move(name);
-        view.status = std::move(status);
+        view.status = status;
         view.incarnation = 4;
-        view.addresses = {"10.0.0.1:9471"};
+        view.addresses = {Endpoint::v4(10, 0, 0, 1, 9471)};
         view.labels = {{"rack", "r1"}};
         view.status_age_ms = 1200;
-        view.path = "both";
+        view.path = control::MemberPath::both;
         return view;
     }
     /// The only one of which a round trip is known.
@@ -280,7 +284,7 @@ public:
     static control::OverlayView overlay(std::string name) {
         control::OverlayView view;
         view.name = std::move(name);
-        view.id = "00000000000000aa";
+        view.id = MemberId(0xaa);
         view.member_name = "alpha";
         view.bind = "127.0.0.1:9471";
         view.advertise = {"127.0.0.1:9471"};

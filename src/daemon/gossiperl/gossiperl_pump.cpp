@@ -25,40 +25,40 @@ using std::chrono::duration_cast;
 constexpr Duration kRejoinInterval = std::chrono::seconds(30);
 
 /// Members of the old protocol have names only; the same name has the same id on every host.
-std::string id_of(std::string_view name) {
-    return fmt::format("{:016x}", fnv1a(as_bytes(name)));
+MemberId id_of(std::string_view name) {
+    return MemberId(fnv1a(as_bytes(name)));
 }
 
 /// In the words of native overlays, so that one set of tools shows both.
-std::string_view status_of(client::Reachability reachability) {
+control::MemberStatus status_of(client::Reachability reachability) {
     switch (reachability) {
         case client::Reachability::reachable:
-            return "alive";
+            return control::MemberStatus::alive;
         case client::Reachability::quarantine:
-            return "suspect";
+            return control::MemberStatus::suspect;
         case client::Reachability::unreachable:
-            return "dead";
+            return control::MemberStatus::dead;
     }
-    return "unknown";
+    std::unreachable();
 }
 
 /// `drop` is always followed by `out`, and both are one departure to a native subscriber.
-std::string_view kind_of(client::MemberEvent event) {
+control::MemberEvent kind_of(client::MemberEvent event) {
     switch (event) {
         case client::MemberEvent::in:
-            return "joined";
+            return control::MemberEvent::joined;
         case client::MemberEvent::quarantine:
-            return "suspected";
+            return control::MemberEvent::suspected;
         case client::MemberEvent::unreachable:
-            return "died";
+            return control::MemberEvent::died;
         case client::MemberEvent::rejoin:
-            return "returned";
+            return control::MemberEvent::returned;
         case client::MemberEvent::drop:
-            return "forgotten";
+            return control::MemberEvent::forgotten;
         case client::MemberEvent::out:
-            return "left";
+            return control::MemberEvent::left;
     }
-    return "unknown";
+    std::unreachable();
 }
 
 /// What an application may send: the protocol's own types are for daemons and clients alone.
@@ -202,7 +202,7 @@ Outcome<control::PublishReceipt> GossiperlPump::publish_now(control::Publish wan
     overlay_->publish(loop_.now(), runtime::wall_now(), std::move(wanted.topic),
                       std::move(wanted.payload));
     drain();
-    return control::PublishReceipt{id_of(*settings_.member_name), 0, passed_};
+    return control::PublishReceipt{control::id_text(id_of(*settings_.member_name)), 0, passed_};
 }
 
 Outcome<void> GossiperlPump::send_digest(control::gossiperl::Digest digest) {
@@ -274,15 +274,17 @@ void GossiperlPump::note(const Node::MemberChanged& changed) {
     control::MemberView view;
     view.id = id_of(changed.name);
     view.name = changed.name;
+    view.status = control::MemberStatus::left;  // Unless it is still listed.
     if (const auto known = member(changed.name)) view = *known;
-    news_.push_back({0, runtime::wall_now(),
-                     control::LogItem::Member{std::string(kind_of(changed.event)), view}});
+    news_.push_back(
+        {0, runtime::wall_now(), control::LogItem::Member{kind_of(changed.event), view}});
 }
 
 void GossiperlPump::note(const Node::MessageSeen& seen) {
     const auto& message = std::get<wire::gossiperl::Application>(seen.letter.message);
     control::LogItem::Event event;
-    event.publisher = id_of(seen.from.empty() ? *settings_.member_name : seen.from);
+    event.publisher =
+        control::id_text(id_of(seen.from.empty() ? *settings_.member_name : seen.from));
     // The old protocol numbers nothing: this is the order in which messages passed here.
     event.sequence = ++passed_;
     event.published_at = runtime::wall_now();
@@ -306,7 +308,7 @@ std::vector<control::MemberView> GossiperlPump::members() const {
         view.id = id_of(info.name);
         view.name = info.name;
         view.status = status_of(info.reachability);
-        view.addresses = {to_string(info.address)};
+        view.addresses = {info.address};
         view.labels = {{"kind", info.is_local ? "client" : "daemon"}};
         view.status_age_ms =
             duration_cast<std::chrono::milliseconds>(now - info.last_heard).count();
@@ -318,7 +320,7 @@ std::vector<control::MemberView> GossiperlPump::members() const {
 
 Outcome<control::MemberView> GossiperlPump::member(const std::string& member) const {
     for (control::MemberView& view : members()) {
-        if (view.name == member || view.id == member) return std::move(view);
+        if (view.name == member || control::id_text(view.id) == member) return std::move(view);
     }
     return refuse(Refusal::Code::not_found,
                   fmt::format("no member has the name or id '{}'", printable(member)),
@@ -363,9 +365,9 @@ control::OverlayView GossiperlPump::view() const {
     view.seeds = settings_.racks.at(settings_.rack_name);
     view.cipher = "aes-256-cbc";
     for (const control::MemberView& member : members()) {
-        if (member.status == "alive") ++view.members_alive;
-        if (member.status == "suspect") ++view.members_suspect;
-        if (member.status == "dead") ++view.members_dead;
+        if (member.status == control::MemberStatus::alive) ++view.members_alive;
+        if (member.status == control::MemberStatus::suspect) ++view.members_suspect;
+        if (member.status == control::MemberStatus::dead) ++view.members_dead;
     }
     view.counters = counters_of(*overlay_);
     return view;

@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <set>
-#include <string>
 #include <variant>
 
 #include "control/log.hpp"
@@ -31,7 +30,7 @@ public:
 private:
     void note(const control::MemberView& member) {
         if (member.is_self) return;
-        if (member.status == "alive" || member.status == "suspect") {
+        if (is_present(member.status)) {
             others_.insert(member.id);
         } else {
             others_.erase(member.id);
@@ -39,7 +38,7 @@ private:
     }
 
     std::size_t expected_ = 1;
-    std::set<std::string> others_;
+    std::set<MemberId> others_;
     bool is_complete_ = false;
 };
 

@@ -308,9 +308,9 @@ void Host::invite(const std::string& name, std::vector<std::string> seeds,
             whole.seeds = overlay.view().advertise;
             std::size_t peers = 0;
             for (const control::MemberView& member : overlay.members()) {
-                if (member.is_self || member.status != "alive") continue;
+                if (member.is_self || member.status != control::MemberStatus::alive) continue;
                 if (peers++ == kInvitationPeersMax) break;
-                whole.seeds.push_back(member.addresses.front());
+                whole.seeds.push_back(to_string(member.addresses.front()));
             }
             return format_invitation(whole);
         },

@@ -108,7 +108,7 @@ TEST_F(HostTest, a_removal_during_the_start_drops_no_answer) {
 }
 
 TEST_F(HostTest, a_successor_of_the_same_name_outlives_the_farewell_of_its_predecessor) {
-    const std::string before = create("a").id;
+    const MemberId before = create("a").id;
     Begun begun;
     host_.remove_overlay("a", [&](const auto& outcome) { begun.ended = outcome; });
     host_.create_overlay(spec_of("a"), [&](const auto& view) { begun.made = view; });

@@ -288,7 +288,7 @@ void OverlayLauncher::take_news(const std::string& name) {
     host_.control.on(
         name, [](const control::Overlay& overlay) { return overlay.members(); },
         [company](const Outcome<std::vector<control::MemberView>>& members) {
-            if (members) company->note({0, {}, control::LogItem::Members{"", *members}});
+            if (members) company->note({0, {}, control::LogItem::Members{.members = *members}});
         });
 }
 

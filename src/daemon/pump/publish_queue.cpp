@@ -18,7 +18,7 @@ Refusal refusal_of(const std::optional<control::PressureView>& pressure, std::si
                 again, "", retry_seconds};
     }
     const std::string& name =
-        pressure->member_name.empty() ? pressure->member : pressure->member_name;
+        pressure->member_name.empty() ? control::id_text(pressure->member) : pressure->member_name;
     return {Refusal::Code::busy,
             fmt::format("member '{}' gets {} events a second and is {} behind; we publish {} a "
                         "second for it, and {} wait",

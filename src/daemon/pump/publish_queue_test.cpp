@@ -19,7 +19,7 @@ struct Fixture {
     std::vector<std::string> published;
     std::vector<PublishQueue::Receipt> receipts;
     std::optional<control::PressureView> pressure =
-        control::PressureView{"07", "m7", 900, 45, 1000};
+        control::PressureView{MemberId(7), "m7", 900, 45, 1000};
     int held_up = 0;
     std::optional<PublishQueue> queue;
 

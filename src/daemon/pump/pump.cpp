@@ -293,13 +293,13 @@ void Pump::perform(Instant now) {
                         parts_->snapshots.record_ages().forget(
                             changed.change.member.record->member);
                     }
-                    note(control::LogItem::Member{std::string(kind_text(changed.change.kind)),
+                    note(control::LogItem::Member{view_of(changed.change.kind),
                                                   view_of_change(changed.change)});
                 },
                 [&](overlay::Overlay::PathChanged& changed) {
                     const auto* member = overlay_->node().membership().find(changed.member);
                     if (member == nullptr) return;
-                    note(control::LogItem::Member{"path",
+                    note(control::LogItem::Member{control::MemberEvent::path,
                                                   view_of(overlay_->node(), *member, loop_.now())});
                     runtime::log::info("overlay", "'{}': the path to {} is {}",
                                        overlay_->settings().name, member->record->name,
@@ -307,7 +307,7 @@ void Pump::perform(Instant now) {
                 },
                 [&](overlay::Overlay::MembersChanged& together) {
                     control::LogItem::Members members;
-                    members.kind = kind_text(together.changes.front().kind);
+                    members.kind = view_of(together.changes.front().kind);
                     for (const protocol::MemberChange& change : together.changes) {
                         parts_->events.on_member_changed(change);
                         members.members.push_back(view_of_change(change));
@@ -320,8 +320,7 @@ void Pump::perform(Instant now) {
                 },
                 [&](overlay::Overlay::RecordChanged& changed) {
                     parts_->snapshots.record_ages().changed(now, changed.member, changed.items);
-                    control::LogItem::Record record{
-                        id_text(changed.member), {}, changed.version.value()};
+                    control::LogItem::Record record{changed.member, {}, changed.version.value()};
                     for (wire::StateItem& item : changed.items) {
                         record.changes.emplace_back(std::move(item.key),
                                                     item.is_tombstone

@@ -1,53 +1,68 @@
 #include "daemon/pump/views.hpp"
 
-#include <charconv>
 #include <fmt/core.h>
+#include <utility>
 
+#include "base/text.hpp"
 #include "overlay/admin/rollout.hpp"
 #include "overlay/admin/rotation.hpp"
 #include "overlay/admin/summaries.hpp"
 
 namespace grapevine::daemon {
 
-std::string id_text(MemberId member) {
-    return fmt::format("{:016x}", member.value());
-}
-
-std::string_view status_text(wire::Status status) {
+control::MemberStatus view_of(wire::Status status) {
     switch (status) {
         case wire::Status::alive:
-            return "alive";
+            return control::MemberStatus::alive;
         case wire::Status::suspect:
-            return "suspect";
+            return control::MemberStatus::suspect;
         case wire::Status::dead:
-            return "dead";
+            return control::MemberStatus::dead;
         case wire::Status::left:
-            return "left";
+            return control::MemberStatus::left;
     }
-    return "unknown";
+    std::unreachable();
 }
 
-std::string_view kind_text(protocol::MemberChange::Kind kind) {
+control::MemberPath view_of(protocol::Path path) {
+    switch (path) {
+        case protocol::Path::unknown:
+            return control::MemberPath::unknown;
+        case protocol::Path::both:
+            return control::MemberPath::both;
+        case protocol::Path::in_only:
+            return control::MemberPath::in_only;
+        case protocol::Path::out_only:
+            return control::MemberPath::out_only;
+        case protocol::Path::relayed:
+            return control::MemberPath::relayed;
+        case protocol::Path::none:
+            return control::MemberPath::none;
+    }
+    std::unreachable();
+}
+
+control::MemberEvent view_of(protocol::MemberChange::Kind kind) {
     using Kind = protocol::MemberChange::Kind;
     switch (kind) {
         case Kind::joined:
-            return "joined";
+            return control::MemberEvent::joined;
         case Kind::updated:
-            return "updated";
+            return control::MemberEvent::updated;
         case Kind::suspected:
-            return "suspected";
+            return control::MemberEvent::suspected;
         case Kind::cleared:
-            return "cleared";
+            return control::MemberEvent::cleared;
         case Kind::died:
-            return "died";
+            return control::MemberEvent::died;
         case Kind::left:
-            return "left";
+            return control::MemberEvent::left;
         case Kind::returned:
-            return "returned";
+            return control::MemberEvent::returned;
         case Kind::forgotten:
-            return "forgotten";
+            return control::MemberEvent::forgotten;
     }
-    return "unknown";
+    std::unreachable();
 }
 
 control::MemberView view_of(const protocol::Node& node, const protocol::Member& member,
@@ -55,17 +70,17 @@ control::MemberView view_of(const protocol::Node& node, const protocol::Member& 
     const MemberId self = node.membership().self();
     const wire::MemberRecord& record = *member.record;
     control::MemberView view;
-    view.id = id_text(record.member);
+    view.id = record.member;
     view.name = record.name;
-    view.status = status_text(member.status);
+    view.status = view_of(member.status);
     view.incarnation = member.incarnation.value();
-    for (const Endpoint& address : record.addresses) view.addresses.push_back(to_string(address));
+    view.addresses.assign(record.addresses.begin(), record.addresses.end());
     for (const wire::Label& label : record.labels) view.labels.emplace_back(label.key, label.value);
     view.status_age_ms =
         std::chrono::duration_cast<std::chrono::milliseconds>(now - member.since).count();
     view.is_self = record.member == self;
     if (view.is_self) return view;
-    view.path = to_string(node.paths().of(now, record.member).path);
+    view.path = view_of(node.paths().of(now, record.member).path);
     const auto trip = node.coordinates().between(self, record.member);
     if (const auto away = trip.measured ? trip.measured : trip.estimate) {
         view.rtt_us = std::chrono::duration_cast<std::chrono::microseconds>(*away).count();
@@ -76,11 +91,8 @@ control::MemberView view_of(const protocol::Node& node, const protocol::Member& 
 
 Outcome<MemberId> find_member(const protocol::Membership& membership, const std::string& member,
                               Prefer prefer) {
-    std::uint64_t number = 0;
-    const auto [end, failure] =
-        std::from_chars(member.data(), member.data() + member.size(), number, 16);
-    const bool is_id = member.size() == 16 && failure == std::errc() && *end == '\0';
-    if (is_id && membership.find(MemberId(number)) != nullptr) return MemberId(number);
+    const MemberId id(parse_number<std::uint64_t>(member, 16).value_or(0));
+    if (member.size() == 16 && membership.find(id) != nullptr) return id;
 
     std::vector<MemberId> preferred;
     std::vector<MemberId> others;
@@ -113,7 +125,7 @@ std::vector<MemberId> present_members(const protocol::Membership& membership) {
 
 control::RecordView view_of(MemberId member, const protocol::Record* record) {
     control::RecordView view;
-    view.member = id_text(member);
+    view.member = member;
     if (record == nullptr) return view;
     view.version = record->version.value();
     for (const auto& [key, item] : record->items) {
@@ -273,7 +285,7 @@ std::optional<control::PressureView> pressure_of(const overlay::Overlay& overlay
     if (!pressure) return std::nullopt;
     const protocol::Member* member = overlay.node().membership().find(pressure->slowest.slowest);
     return control::PressureView{
-        id_text(pressure->slowest.slowest),
+        pressure->slowest.slowest,
         member == nullptr ? "" : member->record->name,
         pressure->slowest.backlog,
         pressure->slowest.rate,
@@ -287,7 +299,7 @@ control::OverlayView view_of(const overlay::Overlay& overlay) {
     control::OverlayView view;
     view.name = settings.name;
     view.protocol = "grapevine";
-    view.id = id_text(membership.self());
+    view.id = membership.self();
     view.member_name = settings.member_name;
     view.incarnation = membership.self_record()->incarnation.value();
     for (const Endpoint& address : settings.addresses) view.advertise.push_back(to_string(address));

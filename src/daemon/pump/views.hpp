@@ -17,10 +17,11 @@
 // terms of both.
 namespace grapevine::daemon {
 
-/// 16 hexadecimal digits.
-std::string id_text(MemberId member);
-std::string_view status_text(wire::Status status);
-std::string_view kind_text(protocol::MemberChange::Kind kind);
+using control::id_text;
+
+control::MemberStatus view_of(wire::Status status);
+control::MemberPath view_of(protocol::Path path);
+control::MemberEvent view_of(protocol::MemberChange::Kind kind);
 
 /// Which member is meant if a living and a dead or left one have the same name.
 enum class Prefer : std::uint8_t { present, gone };

@@ -1,11 +1,11 @@
 #include "daemon/services/directory.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "base/endpoint.hpp"
 #include "base/overloaded.hpp"
+#include "base/text.hpp"
 #include "crypto/signed_bytes.hpp"
 #include "runtime/clock.hpp"
 
@@ -16,16 +16,12 @@ namespace {
 constexpr std::size_t kPageEntries = 32;
 
 /// The civil time in the version of an entry: the upper 48 bits of a hybrid logical clock.
-std::int64_t written_ms(const control::StateVersion& version) {
-    std::uint64_t stamp = 0;
-    std::from_chars(version.data(), version.data() + version.size(), stamp, 16);
-    return static_cast<std::int64_t>(stamp >> 16U);
+std::int64_t written_ms(Stamp version) {
+    return static_cast<std::int64_t>(version.value() >> 16U);
 }
 
 MemberId member_id(const std::string& text) {
-    std::uint64_t id = 0;
-    std::from_chars(text.data(), text.data() + text.size(), id, 16);
-    return MemberId(id);
+    return MemberId(parse_number<std::uint64_t>(text, 16).value_or(0));
 }
 
 /// "10.0.0.7" of "10.0.0.7:9471".
@@ -66,7 +62,7 @@ service::Moment ServiceDirectory::moment() const {
 // -- Reading --
 
 void ServiceDirectory::start(const control::OverlayView& overlay, std::function<void()> loaded) {
-    self_id_ = member_id(overlay.id);
+    self_id_ = overlay.id;
     catalogue_.set_self(self_id_);
     if (!overlay.advertise.empty()) own_address_ = address_of(overlay.advertise.front());
     loaded_ = std::move(loaded);
@@ -120,7 +116,8 @@ void ServiceDirectory::read_members() {
         [self = self_](const Outcome<std::vector<control::MemberView>>& members) {
             // Refused: the overlay has ended meanwhile. Its next start reads again.
             if (*self == nullptr || !members) return;
-            for (const control::MemberView& member : *members) (*self)->take(member, "joined");
+            for (const control::MemberView& member : *members)
+                (*self)->take(member, control::MemberEvent::joined);
             (*self)->drain();
         });
 }
@@ -179,11 +176,12 @@ void ServiceDirectory::take(const control::StateEntryView& entry) {
     if (name->host == self_id_ && on_own_entry_) on_own_entry_();
 }
 
-void ServiceDirectory::take(const control::MemberView& member, std::string_view kind) {
+void ServiceDirectory::take(const control::MemberView& member, control::MemberEvent kind) {
     if (member.is_self && !member.addresses.empty()) {
-        own_address_ = address_of(member.addresses.front());
+        own_address_ = ip_to_string(member.addresses.front());
     }
-    if (kind == "forgotten") return catalogue_.forget_member(moment(), member_id(member.id));
+    if (kind == control::MemberEvent::forgotten)
+        return catalogue_.forget_member(moment(), member.id);
     catalogue_.take_member(moment(), member);
 }
 

@@ -79,7 +79,7 @@ private:
     void read(std::string after);
     void read_members();
     void take(const control::StateEntryView& entry);
-    void take(const control::MemberView& member, std::string_view kind);
+    void take(const control::MemberView& member, control::MemberEvent kind);
     void drain();
     /// True if it has settled just now.
     bool settle();

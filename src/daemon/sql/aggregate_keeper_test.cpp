@@ -43,7 +43,6 @@ struct Bench {
         for (const char* const id : {"a", "b"}) {
             sql::MemberRow row;
             row.id = row.name = id;
-            row.status = "alive";
             rows.members.push_back(row);
             rows.labels.push_back({id, "dc", "fra"});
         }
@@ -92,7 +91,7 @@ struct Bench {
         for (sql::RecordRow& row : rows.records) {
             if (row.member == member && row.key == key) row.value = text;
         }
-        keeper->note({0, {}, control::LogItem::Record{member, {{key, text}}, 1}});
+        keeper->note({0, {}, control::LogItem::Record{MemberId(1), {{key, text}}, 1}});
     }
 
     runtime::Loop loop;
@@ -195,16 +194,14 @@ TEST(AggregateKeeper, counts_contributors_while_members_crash_and_return) {
     Bench bench;
     ASSERT_TRUE(bench.set(mean_of_load()));
     ASSERT_TRUE(bench.is_ready("load"));
-    const auto contributors_become = [&](const std::string& status, std::uint64_t count) {
+    const auto contributors_become = [&](control::MemberStatus status, std::uint64_t count) {
         bench.rows.members[1].status = status;
-        control::MemberView member;
-        member.id = "b";
-        bench.keeper->note({0, {}, control::LogItem::Member{"updated", member}});
+        bench.keeper->note({0, {}, control::LogItem::Member{}});
         return bench.until([&] { return bench.keeper->find("load")->contributors == count; });
     };
-    EXPECT_TRUE(contributors_become("dead", 1));
-    EXPECT_TRUE(contributors_become("alive", 2));
-    EXPECT_TRUE(contributors_become("left", 1));
+    EXPECT_TRUE(contributors_become(control::MemberStatus::dead, 1));
+    EXPECT_TRUE(contributors_become(control::MemberStatus::alive, 2));
+    EXPECT_TRUE(contributors_become(control::MemberStatus::left, 1));
 }
 
 TEST(AggregateKeeper, takes_over_what_other_members_define_change_and_remove) {

@@ -39,7 +39,7 @@ TEST_F(SqlRunnerTest, refuses_the_statement_above_the_limit_and_answers_the_othe
     EXPECT_EQ(answers[0].error().code, Refusal::Code::busy);
     until([&] { return answers.size() == kSqlQueueMax + 1; });
     EXPECT_EQ(std::ranges::count_if(answers, [](const auto& answer) { return answer.has_value(); }),
-              kSqlQueueMax);
+              std::ptrdiff_t{kSqlQueueMax});
     EXPECT_TRUE(run("select name from members"));
 }
 

@@ -71,9 +71,9 @@ std::set<std::string> listed(const World& world, HostIndex host) {
     const service::Moment now{Instant{}, 1};
     for (const MemberId id : world.membership(host).ids()) {
         control::MemberView view;
-        view.id = fmt::format("{:016x}", id.value());
+        view.id = id;
         const bool is_here = world.membership(host).find(id)->is_present();
-        view.status = is_here ? "alive" : "dead";
+        view.status = is_here ? control::MemberStatus::alive : control::MemberStatus::dead;
         catalogue.take_member(now, view);
     }
     constexpr std::size_t kAll = 1'000'000'000;

@@ -58,7 +58,7 @@ using overlay::Rollout;
 control::RolloutView::Member view_of(const Rollout::Standing& standing,
                                      const control::MemberView& known) {
     control::RolloutView::Member member;
-    member.id = id_text(standing.id);
+    member.id = standing.id;
     member.name = known.name;
     member.status = known.status;
     member.status_age_ms = known.status_age_ms;
@@ -116,8 +116,7 @@ control::KeysView AdminRequests::keys() const {
     view.is_complete = rotation.is_over() && (!rotation.plan() || rotation.ring().size() == 1);
     for (const Rotation::Standing& standing : rotation.standings(overlay_.node())) {
         control::KeysView::Member member;
-        member.id = id_text(standing.id);
-        member.status = "unknown";
+        member.id = standing.id;
         if (standing.member != nullptr) {
             const control::MemberView known =
                 view_of(overlay_.node(), *standing.member, pump_.loop.now());

@@ -17,7 +17,6 @@ sql::Snapshot snapshot_of(const std::vector<protocol::SharedRow>& rows) {
         sql::MemberRow member;
         member.id = row->name;
         member.name = row->name;
-        member.status = "alive";
         auto attributes = protocol::decode_attributes(row->attributes);
         if (attributes) {
             attributes->insert_or_assign(std::string(kMembersKey), std::to_string(row->members));

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cassert>
-#include <charconv>
 #include <fmt/core.h>
 #include <utility>
 
@@ -34,32 +33,15 @@ std::vector<std::string> take_last(std::vector<std::string>& elements, std::size
     return taken;
 }
 
-std::string version_text(Stamp version) {
-    return fmt::format("{:016x}", version.value());
-}
-
-Outcome<std::optional<Stamp>> stamp_of(const std::optional<control::StateVersion>& text) {
-    if (!text) return std::nullopt;
-    if (text->empty()) return Stamp{};
-    std::uint64_t value = 0;
-    const char* const last = text->data() + text->size();
-    const auto [end, failure] = std::from_chars(text->data(), last, value, 16);
-    if (failure == std::errc() && end == last && text->size() == 16) return Stamp(value);
-    return refuse(Refusal::Code::invalid, "that is not a valid version of a key",
-                  "give it as it was read: 16 hexadecimal digits; empty for a "
-                  "key that must not exist",
-                  "version");
-}
-
 control::StateEntryView view_of(protocol::StateEntry entry) {
     control::StateEntryView view;
     view.key = std::move(entry.key);
-    view.type = entry.kind == protocol::CellKind::value     ? "value"
-                : entry.kind == protocol::CellKind::counter ? "counter"
-                                                            : "set";
-    view.version = version_text(entry.version);
+    view.type = entry.kind == protocol::CellKind::value     ? control::StateType::value
+                : entry.kind == protocol::CellKind::counter ? control::StateType::counter
+                                                            : control::StateType::set;
+    view.version = entry.version;
     view.value = std::move(entry.value);
-    if (entry.writer != kNobody) view.writer = id_text(entry.writer);
+    view.writer = entry.writer;
     view.count = entry.count;
     view.elements = std::move(entry.elements);
     view.element_count = entry.element_count;
@@ -101,10 +83,10 @@ std::invoke_result_t<Write, Instant> MapRequests::write_state(Write write) {
 }
 
 Outcome<control::StateEntryView> MapRequests::put_state(const control::PutState& wanted) {
-    const auto expected = GV_TRY(stamp_of(wanted.expected));
     GV_TRY_VOID(write_state([&](Instant now) {
         return overlay_.node(now)->state(now)->put(overlay_.node().moment(now), wanted.key,
-                                                   wanted.value, {wanted.lifetime_ms, expected});
+                                                   wanted.value,
+                                                   {wanted.lifetime_ms, wanted.expected});
     }));
     return state(wanted.key, {});
 }
@@ -147,13 +129,11 @@ void MapRequests::load_state(control::LoadState wanted, control::Reply<void> rep
         std::move(reply));
 }
 
-Outcome<void> MapRequests::erase_state(const std::string& key,
-                                       const std::optional<control::StateVersion>& expected) {
-    const auto version = GV_TRY(stamp_of(expected));
+Outcome<void> MapRequests::erase_state(const std::string& key, std::optional<Stamp> expected) {
     const auto held =
         overlay_.node().state().find(overlay_.node().moment(pump_.loop.now()), key, 0);
     const bool is_large = held && held->element_count > kStepCells;
-    if (is_large && version.value_or(held->version) == held->version && !rest_of_change_) {
+    if (is_large && expected.value_or(held->version) == held->version && !rest_of_change_) {
         rest_of_change_ = [this, key, up_to = held->version,
                            start = std::string()](Instant now) mutable -> Outcome<Progress> {
             const auto next = GV_TRY(overlay_.node(now)->state(now)->shrink_set(
@@ -165,7 +145,7 @@ Outcome<void> MapRequests::erase_state(const std::string& key,
     }
     return write_state([&](Instant now) -> Outcome<void> {
         GV_TRY_VOID(
-            overlay_.node(now)->state(now)->erase(overlay_.node().moment(now), key, version));
+            overlay_.node(now)->state(now)->erase(overlay_.node().moment(now), key, expected));
         return {};
     });
 }

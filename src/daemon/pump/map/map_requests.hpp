@@ -28,8 +28,7 @@ public:
                     control::Reply<control::StatePage> reply) override;
     Outcome<control::StateEntryView> put_state(const control::PutState& wanted) override;
     void load_state(control::LoadState wanted, control::Reply<void> reply) override;
-    Outcome<void> erase_state(const std::string& key,
-                              const std::optional<control::StateVersion>& expected) override;
+    Outcome<void> erase_state(const std::string& key, std::optional<Stamp> expected) override;
     Outcome<control::StateEntryView> count_state(const std::string& key,
                                                  std::int64_t change) override;
     void change_state_set(control::ChangeStateSet wanted,

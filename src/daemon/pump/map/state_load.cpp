@@ -28,9 +28,9 @@ std::vector<protocol::StateEntry> StateLoad::take(Position& position) const {
         const control::StateEntryView& from = wanted_.entries[position.entry];
         protocol::StateEntry& entry = step.emplace_back();
         entry.key = from.key;
-        entry.kind = from.type == "value"     ? protocol::CellKind::value
-                     : from.type == "counter" ? protocol::CellKind::counter
-                                              : protocol::CellKind::element;
+        entry.kind = from.type == control::StateType::value     ? protocol::CellKind::value
+                     : from.type == control::StateType::counter ? protocol::CellKind::counter
+                                                                : protocol::CellKind::element;
         entry.value = from.value;
         entry.count = from.count;
         entry.expires_ms = static_cast<std::uint64_t>(from.expires_at_ms);

@@ -188,7 +188,7 @@ control::RoundTripView QueryRequests::round_trip_view(MemberId from, MemberId to
         const protocol::Member* known = node.membership().find(member);
         return known == nullptr ? std::string() : known->record->name;
     };
-    control::RoundTripView view{id_text(from), id_text(to), name_of(from), name_of(to)};
+    control::RoundTripView view{from, to, name_of(from), name_of(to)};
     const auto trip = node.coordinates().between(from, to);
     if (trip.estimate) {
         view.estimated_us = count_of<std::chrono::microseconds>(*trip.estimate);
@@ -200,7 +200,7 @@ control::RoundTripView QueryRequests::round_trip_view(MemberId from, MemberId to
             count_of<std::chrono::milliseconds>(pump_.loop.now() - trip.measured_at);
     }
     for (const MemberId member : {from, to}) {
-        if (!node.coordinates().has_place(member)) view.unknown.push_back(id_text(member));
+        if (!node.coordinates().has_place(member)) view.unknown.push_back(member);
     }
     return view;
 }

@@ -64,13 +64,13 @@ control::ReachabilityView reachability_view(const protocol::Gather::Gathered& ga
     struct Asked {
         std::string name;
         MemberId id;
-        std::string status;
+        control::MemberStatus status;
     };
     std::vector<Asked> asked;
     const auto add = [&](MemberId id) {
         const protocol::Member* known = membership.find(id);
         if (known == nullptr) return;
-        asked.push_back({known->record->name, id, std::string(status_text(known->status))});
+        asked.push_back({known->record->name, id, view_of(known->status)});
     };
     for (const auto& told : gathered.answers) add(told.member);
     for (const MemberId id : gathered.silent) add(id);
@@ -84,8 +84,8 @@ control::ReachabilityView reachability_view(const protocol::Gather::Gathered& ga
 
     std::map<MemberId, std::string> names;
     for (const Asked& row : asked) {
-        if (row.status != "dead") names[row.id] = row.name;
-        control::ReachabilityView::Member member{id_text(row.id), row.name, row.status};
+        if (row.status != control::MemberStatus::dead) names[row.id] = row.name;
+        control::ReachabilityView::Member member{row.id, row.name, row.status};
         const auto found = std::ranges::find(reports, row.id, &protocol::ReachReport::member);
         member.has_answered = found != reports.end();
         if (!member.has_answered) {
@@ -97,9 +97,9 @@ control::ReachabilityView reachability_view(const protocol::Gather::Gathered& ga
             const auto cell =
                 std::ranges::lower_bound(rows, column.id, {}, &protocol::ReachAnswer::Row::member);
             const bool is_told = cell != rows.end() && cell->member == column.id;
-            const Path path = is_told                   ? cell->path
-                              : column.status == "dead" ? Path::none
-                                                        : Path::unknown;
+            const Path path = is_told                                        ? cell->path
+                              : column.status == control::MemberStatus::dead ? Path::none
+                                                                             : Path::unknown;
             member.paths += column.id == row.id ? '.' : kMarks[static_cast<std::size_t>(path)];
             if (asked.size() > kRoundTripsMax) continue;
             member.rtt_us.emplace_back();
@@ -117,8 +117,8 @@ control::ReachabilityView reachability_view(const protocol::Gather::Gathered& ga
         if (!names.contains(trouble.from) || !names.contains(trouble.to)) continue;
         const std::string& from = names[trouble.from];
         const std::string& to = names[trouble.to];
-        view.troubles.push_back({std::string(name_of(trouble.kind)), id_text(trouble.from), from,
-                                 id_text(trouble.to), to, sentence_of(trouble.kind, from, to)});
+        view.troubles.push_back({std::string(name_of(trouble.kind)), trouble.from, from, trouble.to,
+                                 to, sentence_of(trouble.kind, from, to)});
     }
     return view;
 }

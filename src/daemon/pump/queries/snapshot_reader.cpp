@@ -21,35 +21,6 @@ std::int64_t milliseconds(Duration duration) {
     return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
 }
 
-sql::MemberRow row_of(control::MemberView view, const std::string& zone_label) {
-    sql::MemberRow row;
-    const auto zone =
-        std::ranges::find(view.labels, zone_label, &control::Labels::value_type::first);
-    if (zone != view.labels.end()) row.zone = zone->second;
-    row.id = std::move(view.id);
-    row.name = std::move(view.name);
-    row.status = std::move(view.status);
-    row.incarnation = view.incarnation;
-    if (!view.addresses.empty()) row.address = std::move(view.addresses.front());
-    row.status_age_ms = view.status_age_ms;
-    row.is_self = view.is_self;
-    row.rtt_us = view.rtt_us;
-    row.path = std::move(view.path);
-    return row;
-}
-
-void add_state_row(control::StateEntryView entry, sql::Snapshot& rows) {
-    if (entry.type == "counter") entry.value = std::to_string(entry.count);
-    if (entry.type == "set") entry.value = std::to_string(entry.element_count);
-    sql::StateRow& row = rows.state.emplace_back();
-    row.key = rows.keep(entry.key);
-    row.type = rows.keep(entry.type);
-    row.value = rows.keep(entry.value);
-    if (entry.expires_at_ms != 0) row.expires_at = entry.expires_at_ms;
-    row.stamp = rows.keep(entry.version);
-    row.writer = rows.keep(entry.writer);
-}
-
 std::deque<MemberId> ids_of(const protocol::Membership& membership) {
     std::deque<MemberId> ids;
     membership.for_each(
@@ -85,10 +56,10 @@ void SnapshotReader::list_members(control::Reply<std::vector<control::MemberView
 void SnapshotReader::add_member(MemberId member, sql::TableSet tables, sql::Snapshot& rows) const {
     const protocol::Member* const known = overlay_.node().membership().find(member);
     if (known == nullptr) return;
-    const std::string id = id_text(member);
+    const std::string id = control::id_text(member);
     if (tables.has(sql::Table::members)) {
-        rows.members.push_back(row_of(view_of(overlay_.node(), *known, pump_.loop.now()),
-                                      overlay_.settings().protocol.zone_label));
+        rows.members.push_back(sql::row_of(view_of(overlay_.node(), *known, pump_.loop.now()),
+                                           overlay_.settings().protocol.zone_label));
     }
     if (tables.has(sql::Table::labels)) {
         for (const wire::Label& label : known->record->labels)
@@ -108,16 +79,17 @@ void SnapshotReader::add_member(MemberId member, sql::TableSet tables, sql::Snap
 LongTasks::Step SnapshotReader::state_reader(const std::shared_ptr<sql::Snapshot>& rows) {
     // Growing would move all rows in one turn.
     rows->state.reserve(std::min(kSqlStateMax, 2 * overlay_.node().state().cells().count()));
-    return map_.map_reader({"", "", kSqlStateMax}, [rows, bytes = std::size_t{0}](
-                                                       control::StateEntryView entry) mutable {
-        if (rows->state.size() == kSqlStateMax || bytes >= kSqlStateBytesMax) {
-            rows->cut = fmt::format("only the first {} keys of state", rows->state.size());
-            return false;
-        }
-        bytes += entry.key.size() + entry.value.size();
-        add_state_row(std::move(entry), *rows);
-        return true;
-    });
+    return map_.map_reader(
+        {"", "", kSqlStateMax},
+        [rows, bytes = std::size_t{0}](const control::StateEntryView& entry) mutable {
+            if (rows->state.size() == kSqlStateMax || bytes >= kSqlStateBytesMax) {
+                rows->cut = fmt::format("only the first {} keys of state", rows->state.size());
+                return false;
+            }
+            bytes += entry.key.size() + entry.value.size();
+            sql::add_state_row(entry, *rows);
+            return true;
+        });
 }
 
 void SnapshotReader::add_zones(sql::Snapshot& rows) const {
