@@ -30,7 +30,7 @@ spec:
       initContainers:
         # Kubernetes creates a hostPath for root, and does not apply fsGroup to it.
         - name: own-state
-          image: localhost/grapevine:0.2.0
+          image: localhost/grapevine:0.3.0
           command: [busybox, install, -d, -m, "0700", -o, "9470", -g, "9470", /var/lib/grapevine]
           securityContext:
             runAsUser: 0
@@ -39,7 +39,7 @@ spec:
             - {name: state, mountPath: /var/lib/grapevine}
       containers:
         - name: grapevine
-          image: localhost/grapevine:0.2.0
+          image: localhost/grapevine:0.3.0
           env:
             - name: NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
