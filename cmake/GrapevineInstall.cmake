@@ -13,9 +13,10 @@ install(SCRIPT cmake/install_generated.cmake)
 
 # The program of the packages: the same objects, with the libraries linked in that differ between
 # distributions (docs/decisions/0028). They come first, so nothing needs the shared ones.
+# packaging/package.py moves its symbols to a file of their own.
 add_executable(grapevine-portable EXCLUDE_FROM_ALL src/cli/main.cpp cmake/portable_libraries.cpp)
 target_link_libraries(grapevine-portable PRIVATE
   "-Wl,--whole-archive,-l:libboost_json.a,-l:libboost_url.a,--no-whole-archive" gv_cli)
-target_link_options(grapevine-portable PRIVATE -s -static-libstdc++
-  "LINKER:--as-needed,--gc-sections,--exclude-libs,ALL,-z,relro,-z,now")
+target_link_options(grapevine-portable PRIVATE -static-libstdc++
+  "LINKER:--build-id,--as-needed,--gc-sections,--exclude-libs,ALL,-z,relro,-z,now")
 set_target_properties(grapevine-portable PROPERTIES SKIP_BUILD_RPATH ON)

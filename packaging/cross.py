@@ -38,6 +38,7 @@ def configure(architecture: str) -> None:
     link.unlink(missing_ok=True)
     link.symlink_to(os.path.relpath(root, folder))
     output_of("cmake", "-S", CHECKOUT, "-B", folder, "-G", "Ninja", "-DGRAPEVINE_TESTS=OFF",
+              "-DCMAKE_BUILD_TYPE=Release",
               "--toolchain", CHECKOUT / "cmake/cross_toolchain.cmake",
               f"-DGRAPEVINE_TRIPLET={TRIPLETS[architecture]}", f"-DCMAKE_SYSROOT={link}")
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes the Debian package and the tarball from a build folder, and prints their paths."""
+"""Makes the Debian package, the tarball and the symbols from a build folder; prints their paths."""
 
 import argparse
 import dataclasses
@@ -53,6 +53,11 @@ class Build:
     unix_seconds: int  # The date of all files, so that the same program gives the same package.
 
 
+def cached(folder: Path, variable: str) -> str:
+    """The value of a CMake variable in a build folder."""
+    return re.findall(rf"^{variable}:\w+=(.*)", (folder / "CMakeCache.txt").read_text(), re.M)[0]
+
+
 def read_build(folder: Path) -> Build:
     program = folder / "grapevine-portable"
     if not program.is_file():
@@ -64,9 +69,8 @@ def read_build(folder: Path) -> Build:
     machine = re.findall(r"Machine:.* (\S+)", elf)[0]
     if machine not in ARCHITECTURES:
         sys.exit(f"error: there is no package for {machine}: use cmake --install")
-    cache = (folder / "CMakeCache.txt").read_text()
     glibc_minor = max(map(int, re.findall(r"GLIBC_2\.(\d+)", elf)))
-    return Build(folder, re.findall(r"CMAKE_PROJECT_VERSION:STATIC=(.*)", cache)[0],
+    return Build(folder, cached(folder, "CMAKE_PROJECT_VERSION"),
                  ARCHITECTURES[machine], f"2.{glibc_minor}",
                  f"{setting('DEBFULLNAME', '%an')} <{setting('DEBEMAIL', '%ae')}>",
                  int(setting("SOURCE_DATE_EPOCH", "%ct")))
@@ -85,7 +89,8 @@ def notices() -> str:
 
 def install(build: Build, root: Path, prefix: str) -> Path:
     output_of("cmake", "--install", build.folder, "--prefix", f"/{prefix}", DESTDIR=str(root))
-    shutil.copyfile(build.folder / "grapevine-portable", root / prefix / "bin/grapevine")
+    output_of(cached(build.folder, "CMAKE_OBJCOPY"), "--strip-all",
+              build.folder / "grapevine-portable", root / prefix / "bin/grapevine")
     (root / prefix / "share/doc/grapevine/THIRD-PARTY").write_text(notices())
     return root / prefix
 
@@ -146,6 +151,16 @@ def make_tarball(build: Build, root: Path, output: Path) -> Path:
     return tarball
 
 
+def make_symbols(folder: Path, output: Path) -> Path:
+    """The names and lines that the packaged program lacks, for debuggers and profilers."""
+    build = read_build(folder)
+    symbols = output / f"grapevine-{build.version}-linux-{build.architecture}.debug"
+    output_of(cached(folder, "CMAKE_OBJCOPY"), "--only-keep-debug", "--compress-debug-sections",
+              folder / "grapevine-portable", symbols)
+    symbols.chmod(0o644)
+    return symbols
+
+
 def make(folder: Path, output: Path) -> tuple[Path, Path]:
     """Returns the package and the tarball."""
     os.umask(0o022)
@@ -158,5 +173,8 @@ def make(folder: Path, output: Path) -> tuple[Path, Path]:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("build", type=Path, help="such as build/dev")
-    print(*make(parser.parse_args().build, OUTPUT), sep="\n")
+    parser.add_argument("build", type=Path, help="such as build/release")
+    given: Path = parser.parse_args().build
+    if (given / "CMakeCache.txt").is_file() and cached(given, "CMAKE_BUILD_TYPE") != "Release":
+        sys.exit(f"error: {given} is not fully optimized: use ./dev package, or the preset release")
+    print(*make(given, OUTPUT), make_symbols(given, OUTPUT), sep="\n")

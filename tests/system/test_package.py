@@ -36,6 +36,14 @@ class Packages(unittest.TestCase):
         trace, = re.findall(r'"trace_hash": ?"\w+"', run(*words)[1])
         self.assertIn(trace, output_of(self.unpacked / "bin/grapevine", *words))
 
+    def test_the_symbols_are_beside_the_package_and_belong_to_its_program(self) -> None:
+        program = self.work / "usr/bin/grapevine"
+        symbols = package.make_symbols(Path(BINARY).parent, self.work)
+        build_id, = re.findall(r"Build ID: \w+", output_of("readelf", "--notes", program))
+        self.assertIn(build_id, output_of("readelf", "--notes", symbols))
+        self.assertRegex(output_of("nm", symbols), r"(?m) [tT] main$")
+        self.assertNotRegex(output_of("readelf", "--sections", program), r"\.symtab|\.debug_")
+
     def test_the_oldest_c_library_is_the_documented_one(self) -> None:
         symbols = output_of("objdump", "-T", self.unpacked / "bin/grapevine")
         minor = max(map(int, re.findall(r"GLIBC_2\.(\d+)", symbols)))
