@@ -3,8 +3,8 @@
 
 usage: tools/check_layers.py [ROOT]     (ROOT: the folder that holds src/; default: this project)
 
-Prints one line per finding, `file:line: what, and what would be right`. Exit code 0: no error
-(there may be warnings); 1: errors; 2: no sources found. The tables below are the law; a new arrow
+Prints one line per finding, `file:line: what, and what would be right`. Exit code 0: no error;
+1: errors; 2: no sources found. The tables below are the law; a new arrow
 is a decision with a reason, written beside it here.
 """
 
@@ -88,7 +88,7 @@ EXCEPTIONS = {
     ("base/endpoint.cpp", "arpa/inet.h"): "inet_pton and inet_ntop are functions of text",
 }
 
-FILE_LINES_MAX = 500
+FOLDER_FILES_MAX = 50
 LINE_COLUMNS_MAX = 100
 SOURCE_SUFFIXES = {".cpp", ".hpp", ".h", ".py", ".sh", ".cmake"}
 # Homes and work folders of somebody's machine, but for the user called user of examples. The
@@ -104,13 +104,9 @@ ORDER_FREE = re.compile(r"//.*\border-free: \S")
 class Findings:
     def __init__(self):
         self.errors = []
-        self.warnings = []
 
     def error(self, path, line, text):
         self.errors.append(f"{path}:{line}: {text}")
-
-    def warning(self, path, line, text):
-        self.warnings.append(f"{path}:{line}: warning: {text}")
 
 
 def blank_comments_and_texts(source):
@@ -235,9 +231,6 @@ def check_code(path, relative, code, findings):
 
 def check_form(path, source, findings):
     lines = source.split("\n")
-    if len(lines) - 1 > FILE_LINES_MAX:
-        findings.warning(path, len(lines) - 1, f"{len(lines) - 1} lines, more than "
-                         f"{FILE_LINES_MAX}: is there a seam?")
     for number, line in enumerate(lines, 1):
         if len(line) > LINE_COLUMNS_MAX:
             findings.error(path, number, f"{len(line)} columns, more than {LINE_COLUMNS_MAX}")
@@ -251,6 +244,14 @@ def check_test_namespace(path, relative, code, findings):
     if relative.name.endswith("_test.cpp") and f"::{relative.stem} {{" not in code:
         findings.error(path, 1, "a test needs a namespace of its own: namespace grapevine::"
                        f"{relative.parts[0]}::{relative.stem}")
+
+
+def check_folder_sizes(root: pathlib.Path, findings: Findings) -> None:
+    for folder in sorted(path for path in (root / "src").rglob("*") if path.is_dir()):
+        count = sum(path.is_file() for path in folder.iterdir())
+        if count > FOLDER_FILES_MAX:
+            findings.error(folder.relative_to(root), 1, f"{count} files, more than "
+                           f"{FOLDER_FILES_MAX}: move one subject to a folder of its own")
 
 
 def source_files(root):
@@ -286,6 +287,7 @@ def check_tree(root):
         check_code(path, relative, code, findings)
         if relative.parts[0] not in IMPURE:
             check_iteration(path, source, code, header_code, findings)
+    check_folder_sizes(root, findings)
     return findings, count
 
 
@@ -298,10 +300,9 @@ def main(arguments):
     if count == 0:
         print(f"check_layers: no sources below {root}", file=sys.stderr)
         return 2
-    for line in findings.warnings + findings.errors:
+    for line in findings.errors:
         print(line)
-    print(f"check_layers: {count} files, {len(findings.errors)} errors, "
-          f"{len(findings.warnings)} warnings")
+    print(f"check_layers: {count} files, {len(findings.errors)} errors")
     return 1 if findings.errors else 0
 
 
