@@ -14,6 +14,24 @@ BINARY = os.environ.get("GRAPEVINE_BINARY", "build/dev/grapevine")
 
 OK, FAILED, USAGE, UNREACHABLE, NOT_FOUND, TIMED_OUT = range(6)
 
+# Seconds to wait for something that must happen. Only a failing test waits this long.
+PATIENCE = 60
+
+
+def tolerating(pause):
+    """Flags of a member that gossips fast, but suspects others only after this much silence.
+
+    The profile `fast` alone declares a member dead after 150 ms, and a busy machine stops a
+    process for longer than that.
+    """
+    return ("--profile", "fast", "--detector", "phi", "--phi-pause", pause)
+
+
+# For tests in which no member dies.
+NO_DEATHS = tolerating("1h")
+# For tests that wait for a real death, and that a false one would fail.
+SLOW_DEATHS = tolerating("3s")
+
 
 def environment(**more):
     """Ours without anything that would configure grapevine, and a home that is not the user's."""
@@ -42,7 +60,7 @@ def run(*arguments, stdin="", timeout=60, prefix=(), **more):
     return done.returncode, done.stdout, done.stderr
 
 
-def until(condition, patience=30):
+def until(condition, patience=PATIENCE):
     """Waits for what must become true; returns what it was, true or not."""
     end = time.monotonic() + patience
     while True:
@@ -83,7 +101,7 @@ class Daemon:
             preexec_fn=end_with_parent)
         log.close()
 
-    def start(self, patience=20):
+    def start(self, patience=PATIENCE):
         self.launch()
         until = time.monotonic() + patience
         while time.monotonic() < until:
@@ -109,7 +127,7 @@ class Daemon:
         return run(*arguments, "--url", self.url, "--token-file", self.state / "token",
                    prefix=self.prefix, **more)
 
-    def stop(self, number=signal.SIGTERM, patience=20):
+    def stop(self, number=signal.SIGTERM, patience=PATIENCE):
         if self.process is None or self.process.poll() is not None:
             return self.process.returncode if self.process else None
         self.process.send_signal(number)

@@ -20,9 +20,11 @@ import threading
 import time
 import traceback
 
-from daemons import BINARY, Daemon
+from daemons import BINARY, PATIENCE, Daemon
 
 SOAK = os.environ.get("GRAPEVINE_SOAK") == "1"
+# Whether times are judged. Set it only on a machine that does nothing else.
+TIMED = os.environ.get("GRAPEVINE_TIMED") == "1"
 SEED = int(os.environ.get("GRAPEVINE_SEED", random.SystemRandom().randrange(1 << 31)))
 KEY = "1:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
 OTHER_KEY = "1:AQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRobHB0eHyA"
@@ -101,7 +103,7 @@ class Agent(Daemon):
         self.overlay = overlay
         self.tls = None
 
-    def start(self, patience=20):
+    def start(self, patience=PATIENCE):
         if not pathlib.Path(BINARY).is_file():
             sys.exit(f"no program {BINARY}: build it, or name it in GRAPEVINE_BINARY")
         return super().start(patience)
@@ -114,14 +116,14 @@ class Agent(Daemon):
     def pid(self):
         return self.process.pid
 
-    def connect(self, timeout=10):
+    def connect(self, timeout=PATIENCE):
         host, _, port = self.run_file["http"].rpartition(":")
         host = host.strip("[]")
         if self.tls:
             return http.client.HTTPSConnection(host, int(port), timeout=timeout, context=self.tls)
         return http.client.HTTPConnection(host, int(port), timeout=timeout)
 
-    def ask(self, method, path, body=None, token=None, headers=None, timeout=10):
+    def ask(self, method, path, body=None, token=None, headers=None, timeout=PATIENCE):
         headers = {"Authorization": f"Bearer {token or self.token}", **(headers or {})}
         if isinstance(body, (dict, list)):
             body = json.dumps(body)
@@ -194,7 +196,7 @@ class Follower(threading.Thread):
     def __init__(self, agent, query="", overlay=None, cursor=None):
         super().__init__(daemon=True)
         self.items, self.cursor, self.failure = [], cursor, None
-        self._connection = agent.connect(timeout=30)
+        self._connection = agent.connect(timeout=PATIENCE)
         headers = {"Authorization": f"Bearer {agent.token}", "Accept": "text/event-stream"}
         if cursor:
             headers["Last-Event-ID"] = cursor
@@ -226,7 +228,7 @@ class Follower(threading.Thread):
     def close(self):
         with contextlib.suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
-        self.join(5)
+        self.join(PATIENCE)
         self._connection.close()
 
 
@@ -282,7 +284,7 @@ class UdpTap(threading.Thread):
 
     def __exit__(self, *_):
         self._is_over = True
-        self.join(5)
+        self.join(PATIENCE)
         for tap in self.sockets.values():
             tap.close()
 
@@ -352,7 +354,7 @@ def cluster(count, *more, key=KEY, profile="fast"):
     return result
 
 
-def all_see(daemons, seconds=20):
+def all_see(daemons, seconds=PATIENCE):
     names = list(daemons)
     wait_until(lambda: all(d.sees(*names) for d in daemons.values()), seconds,
                f"all of {names} see each other")

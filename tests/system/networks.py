@@ -11,7 +11,7 @@ import subprocess
 import time
 import unittest
 
-from daemons import Daemon, end_with_parent, until
+from daemons import PATIENCE, Daemon, end_with_parent, until
 from harness import KEY
 
 
@@ -22,7 +22,7 @@ class Namespace:
         self.holder = subprocess.Popen(["unshare", "--net", "sleep", "infinity"],
                                        stdin=subprocess.DEVNULL, preexec_fn=end_with_parent)
         ours = os.readlink("/proc/self/ns/net")
-        until = time.monotonic() + 5
+        until = time.monotonic() + PATIENCE
         while self.link() in (ours, None):
             if self.holder.poll() is not None or time.monotonic() > until:
                 raise RuntimeError("unshare made no network namespace")
