@@ -2,12 +2,27 @@
 
 import contextlib
 import pathlib
+import shutil
 import sqlite3
+import tempfile
 
 
 def change(database: pathlib.Path, script: str) -> None:
     with contextlib.closing(sqlite3.connect(database)) as connection:
         connection.executescript(script)
+
+
+def stored_values(folder: pathlib.Path, key: str) -> list[bytes]:
+    """Reads a copy of the database of a running daemon. Empty if the copy met a write."""
+    with tempfile.TemporaryDirectory(prefix="gv-system-") as copy:
+        for name in ("state.db", "state.db-wal"):
+            shutil.copy(folder / name, copy)
+        with contextlib.closing(sqlite3.connect(f"{copy}/state.db")) as connection:
+            try:
+                rows = connection.execute("SELECT value FROM entries WHERE key = ?", [key])
+                return [value for value, in rows]
+            except sqlite3.DatabaseError:
+                return []
 
 
 def to_first_layout(database: pathlib.Path) -> None:

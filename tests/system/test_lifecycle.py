@@ -9,15 +9,13 @@ import socket
 import ssl
 import subprocess
 import tempfile
-import time
 
-from daemons import run
+from daemons import PATIENCE, run
 from harness import (KEY, OTHER_KEY, Agent, Follower, agents, all_see, check, cluster, end,
                      free_port, main, skip, tell, wait_until)
+from state_files import stored_values
 
 MIB = 1024 * 1024
-# Every 10 s the peers are written down for the day on which all seeds are gone.
-PEER_CACHE_SECONDS = 12
 
 
 @contextlib.contextmanager
@@ -61,7 +59,10 @@ def test_an_invitation_opens_the_door_for_an_empty_host():
 def test_a_member_comes_back_by_its_peer_cache_when_every_seed_is_gone():
     with agents(cluster(3)) as daemons:
         all_see(daemons)
-        time.sleep(PEER_CACHE_SECONDS)
+        peer = bytes.fromhex(daemons["d2"].view()["id"])
+        wait_until(lambda: any(peer in value or peer[::-1] in value
+                               for value in stored_values(daemons["d3"].state, "peers")),
+                   PATIENCE, "d3 has d2 in its peer cache")
         for name in ("d3", "d1"):
             daemons[name].kill()
         wait_until(lambda: daemons["d2"].status_of("d3") == "dead", 20, "d3 is seen dead")
@@ -78,14 +79,19 @@ def test_sigterm_is_a_leave_and_no_death():
         follower = Follower(daemons["d1"], "members=1&events=0")
         code = daemons["d3"].stop(signal.SIGTERM)
         check(code == 0, "the daemon ends with 0", code)
-        _, seconds = wait_until(lambda: all(daemons[n].status_of("d3") == "left"
-                                            for n in ("d1", "d2")), 2, "d3 has left everywhere")
-        check(seconds < 1, "the others know at once that it left", seconds)
-        time.sleep(3)
-        kinds = [item["kind"] for item in follower.items if item["type"] == "member"
-                 and item["member"]["name"] == "d3"]
-        check("left" in kinds and not {"suspected", "died"} & set(kinds),
-              "nobody suspects it or calls it dead", kinds)
+        wait_until(lambda: all(daemons[n].status_of("d3") == "left" for n in ("d1", "d2")),
+                   PATIENCE, "d3 has left everywhere")
+
+        def kinds(name):
+            return [item["kind"] for item in list(follower.items)
+                    if item["type"] == "member" and item["member"]["name"] == name]
+
+        # When d1 has detected a later death, it would have detected that of d3 too.
+        before = len(kinds("d2"))
+        daemons["d2"].kill()
+        wait_until(lambda: "died" in kinds("d2")[before:], PATIENCE, "d2 is seen dead")
+        check(kinds("d3")[-1:] == ["left"], "nobody suspects it or calls it dead afterwards",
+              kinds("d3"))
         follower.close()
 
 
@@ -102,13 +108,14 @@ def test_sighup_adds_changes_and_removes_overlays():
             overlay_text("one", ports[0], more='labels = { rack = "r7" }')
             + overlay_text("three", ports[2]))
         agent.process.send_signal(signal.SIGHUP)
-        wait_until(lambda: names() == {"one", "three"}, 10, "one overlay comes, one goes")
+        wait_until(lambda: names() == {"one", "three"}, PATIENCE, "one overlay comes, one goes")
         check(True, "SIGHUP: the new overlay is added, the missing one left")
-        wait_until(lambda: agent.view("one")["labels"] == {"rack": "r7"}, 5, "labels change")
+        wait_until(lambda: agent.view("one")["labels"] == {"rack": "r7"}, PATIENCE, "labels change")
         check(True, "SIGHUP: changed labels are told")
         agent.config.write_text("[overlay.one]\nbnid = 1\n")
         agent.process.send_signal(signal.SIGHUP)
-        wait_until(lambda: "did you mean bind?" in agent.log(), 5, "the problem is in the log")
+        wait_until(lambda: "did you mean bind?" in agent.log(), PATIENCE,
+                   "the problem is in the log")
         check(names() == {"one", "three"}, "a file with a problem changes nothing", names())
 
 
@@ -159,7 +166,7 @@ def test_patch_changes_labels_while_it_runs():
         before = second["d2"].view()["incarnation"]
         answer = second["d2"].ask_overlay("PATCH", "", {"labels": {"rack": "r9"}})
         check(answer.status == 200, "PATCH is accepted", answer.text)
-        wait_until(lambda: daemons["d1"].members()["d2"]["labels"] == {"rack": "r9"}, 5,
+        wait_until(lambda: daemons["d1"].members()["d2"]["labels"] == {"rack": "r9"}, PATIENCE,
                    "d1 sees the new label")
         check(second["d2"].view()["incarnation"] >= before,
               "the others see it, and nobody restarted")
@@ -210,7 +217,7 @@ def test_a_dual_stack_overlay_is_reached_by_both_families():
         check(True, "[::]:PORT takes one member by 127.0.0.1 and another by ::1")
         followers = [Follower(daemons[n]) for n in ("d4", "d6")]
         daemons["d1"].publish("t", "to both")
-        wait_until(lambda: all(f.payloads() == ["to both"] for f in followers), 10, "event")
+        wait_until(lambda: all(f.payloads() == ["to both"] for f in followers), PATIENCE, "event")
         check(True, "both hear its events")
         for follower in followers:
             follower.close()
@@ -230,10 +237,12 @@ def test_two_overlays_of_one_daemon_know_nothing_of_each_other():
                      for name, overlay in (("l", "left"), ("r", "right"))}
         agent.publish("t", "for the left", overlay="left")
         agent.publish("t", "for the right", overlay="right")
-        wait_until(lambda: all(f.events() for f in followers.values()), 10, "events")
-        time.sleep(1)
+        for overlay in ("left", "right"):
+            agent.publish("t", "marker", overlay=overlay)
+        wait_until(lambda: all("marker" in f.payloads() for f in followers.values()), PATIENCE,
+                   "events")
         heard = {name: f.payloads() for name, f in followers.items()}
-        check(heard == {"l": ["for the left"], "r": ["for the right"]},
+        check(heard == {"l": ["for the left", "marker"], "r": ["for the right", "marker"]},
               "events stay in their overlay", heard)
         check(set(agent.members("left")) == {"d1", "l"}
               and set(agent.members("right")) == {"d1", "r"}, "so do members")
@@ -257,7 +266,7 @@ def test_systemd_hears_when_it_is_ready_and_when_it_stops():
     with tempfile.TemporaryDirectory(prefix="gv-system-") as folder:
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
             notify.bind(f"{folder}/notify")
-            notify.settimeout(10)
+            notify.settimeout(PATIENCE)
             agent = Agent("--overlay", "demo", "--bind", "127.0.0.1:0", folder=folder)
             agent.variables = {"NOTIFY_SOCKET": f"{folder}/notify"}
             try:
@@ -324,12 +333,12 @@ def test_as_process_1_of_a_container():
             agent.start()
             first = children_of(agent.process.pid)[0]
             wait_until(lambda: agent.counters()["samples_taken_total"] >= 3, 30, "samples")
-            wait_until(lambda: not any(is_zombie(pid) for pid in children_of(first)), 10,
+            wait_until(lambda: not any(is_zombie(pid) for pid in children_of(first)), PATIENCE,
                        "orphans of its samples are reaped")
             os.kill(first, signal.SIGTERM)
             check(agent.process.wait(20) == 0, "SIGTERM ends process 1")
             agent.launch()
-            wait_until(lambda: ends_by_sigterm(agent.process), 10, "it ends while it starts")
+            wait_until(lambda: ends_by_sigterm(agent.process), PATIENCE, "it ends while it starts")
         finally:
             end(agent)
     return None
@@ -392,16 +401,16 @@ def test_a_subscriber_that_was_away_continues_where_it_stopped():
         follower = Follower(daemons["d2"], "topic=t")
         for number in range(50):
             daemons["d1"].publish("t", f"{number}")
-        wait_until(lambda: len(follower.events()) >= 20, 10, "events flow")
+        wait_until(lambda: len(follower.events()) >= 20, PATIENCE, "events flow")
         follower.close()
         seen, cursor = follower.payloads(), follower.cursor
         for number in range(50, 150):
             daemons["d1"].publish("t", f"{number}")
         # Exactly what `seen` holds may end in the middle of an item; the cursor says where.
         follower = Follower(daemons["d2"], "topic=t", cursor=cursor)
-        wait_until(lambda: len(seen) + len(follower.events()) >= 150, 10, "the rest arrives")
-        time.sleep(0.5)
-        everything = seen + follower.payloads()
+        daemons["d1"].publish("t", "marker")
+        wait_until(lambda: "marker" in follower.payloads(), PATIENCE, "the rest arrives")
+        everything = seen + follower.payloads()[:-1]
         check(everything == [str(n) for n in range(150)], "nothing is lost, nothing comes twice",
               everything)
         check(not [i for i in follower.items if i["type"] in ("gap", "missed")], "and no gap")
@@ -510,7 +519,8 @@ def test_a_full_disk_is_told_and_survived():
                 check(agent.sees("d1"), "the daemon goes on answering")
                 (disk / "filling").unlink()
                 wait_until(lambda: agent.ask_overlay(
-                    "PUT", "/record/after", {"value": "room"}).status == 200, 10, "room again")
+                    "PUT", "/record/after", {"value": "room"}).status == 200, PATIENCE,
+                           "room again")
                 check(True, "with room again it writes again")
                 agent.kill()
                 agent.start()

@@ -5,15 +5,18 @@ import signal
 import subprocess
 import unittest
 
-from daemons import BINARY, NOT_FOUND, TIMED_OUT, Daemon, environment, until
+from daemons import BINARY, NO_DEATHS, NOT_FOUND, TIMED_OUT, Daemon, environment, until
 
 
-class Overlay(unittest.TestCase):
+class Pair(unittest.TestCase):
+    detection = NO_DEATHS
+
     def setUp(self):
         self.alpha = self.start("--name", "alpha", "--overlay", "demo", "--bind", "127.0.0.1:0",
-                                "--profile", "fast", "--label", "rack=r1")
+                                *self.detection, "--label", "rack=r1")
         token = self.ok(self.alpha.run("invite")).strip()
-        self.beta = self.start("--name", "beta", "--join", token, "--bind", "127.0.0.1:0")
+        self.beta = self.start("--name", "beta", "--join", token, "--bind", "127.0.0.1:0",
+                               *self.detection)
         self.assertTrue(until(lambda: self.statuses(self.alpha) == {"alpha": "alive",
                                                                     "beta": "alive"}))
         self.assertTrue(until(lambda: self.statuses(self.beta) == {"alpha": "alive",
@@ -44,6 +47,8 @@ class Overlay(unittest.TestCase):
         self.addCleanup(process.kill)
         return process
 
+
+class Overlay(Pair):
     def test_events_go_both_ways_in_order(self):
         subscriber = self.subscribe(self.beta, "--count", "20", "work.*")
         for number in range(10):
@@ -89,20 +94,6 @@ class Overlay(unittest.TestCase):
         self.ok(self.alpha.run("forget", "beta"))
         self.assertEqual(self.statuses(self.alpha), {"alpha": "alive"})
 
-    def test_one_who_is_killed_is_dead_and_comes_back_as_itself(self):
-        def self_of(daemon):
-            members = json.loads(self.ok(daemon.run("members", "--json")))["members"]
-            return next(m for m in members if m["is_self"])
-
-        before = self_of(self.beta)
-        self.beta.stop(signal.SIGKILL)
-        self.assertTrue(until(lambda: self.statuses(self.alpha)["beta"] == "dead"))
-        self.beta.start()
-        self.assertTrue(until(lambda: self.statuses(self.alpha)["beta"] == "alive"))
-        after = self_of(self.beta)
-        self.assertEqual(before["id"], after["id"])
-        self.assertLess(before["incarnation"], after["incarnation"])
-
     def test_a_watch_tells_of_changes(self):
         watch = subprocess.Popen(
             [BINARY, "members", "--watch", "--json", "--url", self.alpha.url, "--token-file",
@@ -124,6 +115,24 @@ class Overlay(unittest.TestCase):
         self.assertEqual(names, ["demo", "second"])
         self.ok(self.alpha.run("overlay", "remove", "second"))
         self.assertEqual(self.alpha.run("overlay", "show", "second")[0], NOT_FOUND)
+
+
+class Crash(Pair):
+    detection = ("--profile", "fast")
+
+    def test_one_who_is_killed_is_dead_and_comes_back_as_itself(self):
+        def self_of(daemon):
+            members = json.loads(self.ok(daemon.run("members", "--json")))["members"]
+            return next(m for m in members if m["is_self"])
+
+        before = self_of(self.beta)
+        self.beta.stop(signal.SIGKILL)
+        self.assertTrue(until(lambda: self.statuses(self.alpha)["beta"] == "dead"))
+        self.beta.start()
+        self.assertTrue(until(lambda: self.statuses(self.alpha)["beta"] == "alive"))
+        after = self_of(self.beta)
+        self.assertEqual(before["id"], after["id"])
+        self.assertLess(before["incarnation"], after["incarnation"])
 
 
 if __name__ == "__main__":

@@ -7,12 +7,14 @@ receiver, to the other members, and from addresses that nobody knows.
 
 import time
 
+from daemons import PATIENCE, SLOW_DEATHS
 from harness import KEY, SOAK, Stranger, UdpTap, Follower, agents, all_see, check, main, tell
 from harness import wait_until
 
 PAUSE_SECONDS = 60 if SOAK else 5
 NAMES = ["d1", "d2", "d3"]
 STRANGERS = 8
+EVENTS = 91
 
 
 def record_of(daemon, member):
@@ -48,6 +50,28 @@ def live(daemons):
         20, "records have arrived everywhere")
 
 
+def agreed_state(daemons):
+    """Waits until all daemons have the same members and records."""
+    def look():
+        state = state_of(daemons)
+        return all(members == state["d1"] for members in state.values()) and state
+
+    return wait_until(look, PATIENCE, "all have the same members and records")[0]
+
+
+def delivered(follower):
+    return [item for item in list(follower.items) if item.get("topic") != "marker"]
+
+
+def catch_up(daemons, followers):
+    """A follower that has the markers of all has what its daemon received before them."""
+    markers = {f"{name} {time.monotonic_ns()}": daemon for name, daemon in daemons.items()}
+    for marker, daemon in markers.items():
+        daemon.publish("marker", marker)
+    wait_until(lambda: all(set(markers) <= set(f.payloads()) and len(delivered(f)) >= EVENTS
+                           for f in followers.values()), PATIENCE, "all events arrive everywhere")
+
+
 def replay(captured, pick_targets, send):
     """Paced, so that no receive buffer overflows: a lost datagram would prove nothing."""
     count = 0
@@ -62,7 +86,7 @@ def replay(captured, pick_targets, send):
 
 def test_replayed_datagrams_change_nothing():
     with UdpTap(NAMES) as tap:
-        flags = {name: ["--overlay", "demo", "--key", KEY, "--profile", "fast",
+        flags = {name: ["--overlay", "demo", "--key", KEY, *SLOW_DEATHS,
                         *tap.flags(name, [n for n in NAMES if n != name])] for name in NAMES}
         with agents(flags) as daemons:
             followers = {n: Follower(d, "from=oldest") for n, d in daemons.items()}
@@ -75,14 +99,14 @@ def test_replayed_datagrams_change_nothing():
             followers["d3"] = Follower(daemons["d3"], "from=oldest")
             tap.copies = 2
             live(daemons)
-            time.sleep(2)
+            catch_up(daemons, followers)
+            wait_until(lambda: len(tap.captured) > 300, PATIENCE, "a run is captured")
             tap.copies = 1
             for name, follower in followers.items():
-                ids = [event["id"] for event in follower.events()]
-                check(len(ids) == len(set(ids)) == 91,
+                ids = [item.get("id") for item in delivered(follower)]
+                check(len(ids) == len(set(ids)) == EVENTS,
                       f"while every datagram comes twice, {name} gets each event once", len(ids))
             captured = list(tap.captured)
-            check(len(captured) > 300, "a run is captured", len(captured))
             tell(f"{len(captured)} datagrams, {sum(len(c[2]) for c in captured)} bytes")
             strangers = [Stranger() for _ in range(STRANGERS)]
             try:
@@ -107,17 +131,16 @@ def replay_in_all_ways(tap, daemons, followers, captured, strangers):
     def others(_, target):
         return [address for name, address in tap.bound.items() if name != target]
 
-    before = state_of(daemons)
-    delivered = {name: len(f.items) for name, f in followers.items()}
+    before = agreed_state(daemons)
     drops = sum(d.counters()["dropped_replayed_total"] for d in daemons.values())
 
     def unchanged(claim):
-        time.sleep(1)
+        catch_up(daemons, followers)
         after = state_of(daemons)
         check(after == before, f"{claim}: members, incarnations, records are unchanged",
               before, "became", after)
-        now = {name: len(f.items) for name, f in followers.items()}
-        check(now == delivered, f"{claim}: nothing is delivered again", delivered, now)
+        now = {name: len(delivered(f)) for name, f in followers.items()}
+        check(set(now.values()) == {EVENTS}, f"{claim}: nothing is delivered again", now)
         for stranger in strangers:
             stranger.drain()
             check_quietly(stranger, claim)
@@ -144,12 +167,11 @@ def replay_in_all_ways(tap, daemons, followers, captured, strangers):
 
     for way, status in (("stop", "left"), ("kill", "dead")):
         before = restart(daemons, followers, way, status)
-        delivered = {name: len(f.items) for name, f in followers.items()}
         replay(captured, same, as_sender)
         replay(captured, others, as_stranger)
         unchanged(f"after a restart of a receiver ({way})")
     daemons["d1"].publish("afterwards", "still here")
-    wait_until(lambda: all("still here" in f.payloads() for f in followers.values()), 10,
+    wait_until(lambda: all("still here" in f.payloads() for f in followers.values()), PATIENCE,
                "an event published after all this arrives everywhere")
     check(True, "the overlay works as before")
 
@@ -161,11 +183,9 @@ def restart(daemons, followers, way, status):
     wait_until(lambda: daemons["d1"].status_of("d2") == status, 20, f"d2 is seen {status}")
     daemons["d2"].start()
     all_see(daemons)
-    time.sleep(1)
-    before = state_of(daemons)
     followers["d2"] = Follower(daemons["d2"], "from=oldest")
-    time.sleep(1)
-    return before
+    catch_up(daemons, followers)
+    return agreed_state(daemons)
 
 
 def check_quietly(stranger, claim):

@@ -8,10 +8,11 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import unittest
 import urllib.request
 
-from daemons import BINARY, TIMED_OUT, Daemon, end_with_parent, environment, until
+from daemons import BINARY, SLOW_DEATHS, TIMED_OUT, Daemon, end_with_parent, environment, until
 
 # An application that never ends by itself.
 SLEEPER = [sys.executable, "-c", "import signal; signal.pause()"]
@@ -28,10 +29,12 @@ class Application(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Services(unittest.TestCase):
+class Hosts(unittest.TestCase):
+    detection = SLOW_DEATHS
+
     def setUp(self):
         self.one = self.start("--name", "one", "--overlay", "demo", "--bind", "127.0.0.1:0",
-                              "--profile", "fast")
+                              *self.detection)
         self.token = self.ok(self.one.run("invite")).strip()
         self.two = self.join("two")
         self.three = self.join("three")
@@ -43,7 +46,7 @@ class Services(unittest.TestCase):
 
     def join(self, name):
         return self.start("--name", name, "--join", self.token, "--bind", "127.0.0.1:0",
-                          "--profile", "fast")
+                          *self.detection)
 
     def ok(self, result):
         code, out, err = result
@@ -58,12 +61,12 @@ class Services(unittest.TestCase):
         answer = json.loads(self.ok(daemon.run("service", "show", name, "--json")))
         return {instance["id"]: instance["reason"] for instance in answer["missing"]}
 
-    def everywhere(self, name, wanted, patience=15):
+    def everywhere(self, name, wanted):
         """All daemons list exactly these."""
         for daemon in (self.one, self.two, self.three):
             if daemon.process.poll() is not None:
                 continue
-            self.assertTrue(until(lambda: self.available(daemon, name) == wanted, patience),
+            self.assertTrue(until(lambda: self.available(daemon, name) == wanted),
                             f"{self.available(daemon, name)} instead of {wanted}")
 
     def serve(self, status=200):
@@ -83,6 +86,8 @@ class Services(unittest.TestCase):
         self.addCleanup(process.kill)
         return process
 
+
+class Services(Hosts):
     def test_a_program_that_ends_while_its_daemon_is_down_is_known_to_have_ended(self):
         program = self.run_service(self.two, "web")
         self.everywhere("web", ["two/web"])
@@ -110,7 +115,7 @@ class Services(unittest.TestCase):
         server = self.serve()
         port = server.server_address[1]
         self.ok(self.two.run("service", "register", "web", "--port", port, "--http", "/health",
-                             "--tag", "blue", "--interval", "200ms", "--check-timeout", "200ms"))
+                             "--tag", "blue", "--interval", "200ms", "--check-timeout", "30s"))
         self.everywhere("web", ["two/web"])
         server.status = 500
         self.everywhere("web", [])
@@ -118,8 +123,8 @@ class Services(unittest.TestCase):
         code, out, _ = self.two.run("service", "check", "web")
         self.assertEqual(code, 1)
         self.assertIn("HTTP 500", out)
-        results = self.ok(self.one.run("service", "results", "web", "--host", "two"))
-        self.assertIn("HTTP 500", results)
+        self.assertTrue(until(
+            lambda: "HTTP 500" in self.one.run("service", "results", "web", "--host", "two")[1]))
         server.status = 200
         self.everywhere("web", ["two/web"])
         self.ok(self.two.run("service", "deregister", "web"))
@@ -221,7 +226,7 @@ class Services(unittest.TestCase):
         self.addCleanup(self.two.process.send_signal, signal.SIGCONT)
         for daemon in (self.one, self.three):
             self.assertTrue(until(lambda: not self.available(daemon, "db")))
-        self.assertEqual(self.missing(self.one, "db"), {"db": "its host is dead"})
+        self.assertTrue(until(lambda: self.missing(self.one, "db") == {"db": "its host is dead"}))
 
     def test_whoever_waits_is_answered(self):
         code, _, err = self.one.run("service", "wait", "late", "--for", "100ms")
@@ -263,6 +268,19 @@ class Services(unittest.TestCase):
         self.assertEqual(target["targets"], ["127.0.0.1:80"])
         self.assertEqual(target["labels"]["__meta_grapevine_metadata_path"], "/api")
         self.assertNotIn("services/", self.ok(self.one.run("state", "list")))
+
+
+class Crash(Hosts):
+    # Only this detector distinguishes the end of a daemon from that of its host.
+    detection = ("--profile", "fast")
+
+    def test_the_services_of_a_crashed_daemon_stay_for_five_seconds(self):
+        self.ok(self.two.run("service", "register", "db", "--port", "5432"))
+        self.everywhere("db", ["two/db"])
+        killed = time.monotonic()
+        self.two.stop(signal.SIGKILL)
+        self.everywhere("db", [])
+        self.assertGreater(time.monotonic() - killed, 4.5)
 
 
 if __name__ == "__main__":

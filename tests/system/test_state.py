@@ -6,16 +6,16 @@ import signal
 import subprocess
 import unittest
 
-from daemons import BINARY, Daemon, environment, until
+from daemons import BINARY, NO_DEATHS, Daemon, environment, until
 
 
 class SharedMap(unittest.TestCase):
     def setUp(self):
         self.one = self.start("--name", "one", "--overlay", "demo", "--bind", "127.0.0.1:0",
-                              "--profile", "fast")
+                              *NO_DEATHS)
         self.token = self.ok(self.one.run("invite")).strip()
         self.two = self.start("--name", "two", "--join", self.token, "--bind", "127.0.0.1:0",
-                              "--profile", "fast")
+                              *NO_DEATHS)
         self.assertTrue(until(lambda: len(self.members(self.one)) == 2))
 
     def start(self, *arguments):
@@ -54,7 +54,7 @@ class SharedMap(unittest.TestCase):
         self.assertTrue(until(lambda: self.entry(self.one, "color") is None))
 
     def test_a_version_guards_against_lost_updates(self):
-        self.ok(self.one.run("state", "put", "lock", "me", "--new", "--ttl", "2s"))
+        self.ok(self.one.run("state", "put", "lock", "me", "--new", "--ttl", "1h"))
         code, _, err = self.one.run("state", "put", "lock", "you", "--new")
         self.assertNotEqual(code, 0)
         self.assertIn("exists already", err)
@@ -62,9 +62,12 @@ class SharedMap(unittest.TestCase):
         self.ok(self.one.run("state", "put", "lock", "me again", "--version", version))
         code, _, err = self.one.run("state", "put", "lock", "late", "--version", version)
         self.assertIn("another version", err)
-        self.ok(self.one.run("state", "put", "lease", "x", "--ttl", "1s"))
+
+    def test_a_key_expires_on_other_members(self):
+        self.ok(self.one.run("state", "put", "lease", "x", "--ttl", "1h"))
         self.assertTrue(until(lambda: self.entry(self.two, "lease")))
-        self.assertTrue(until(lambda: self.entry(self.two, "lease") is None, 5))
+        self.ok(self.one.run("state", "put", "lease", "x", "--ttl", "1s"))
+        self.assertTrue(until(lambda: self.entry(self.two, "lease") is None))
 
     def test_what_is_acknowledged_survives_kill_9(self):
         for number in range(20):
@@ -83,9 +86,9 @@ class SharedMap(unittest.TestCase):
         self.assertEqual(code, 0, err)
         self.assertIn("5000 values written", err)
         three = self.start("--name", "three", "--join", self.token, "--bind", "127.0.0.1:0",
-                           "--profile", "fast")
+                           *NO_DEATHS)
         self.assertTrue(until(lambda: len(self.entries(three, "bulk/")) == 5000))
-        self.assertIn("took a full copy", three.log())
+        self.assertTrue(until(lambda: "took a full copy" in three.log()), three.log())
         dumped = self.ok(three.run("state", "dump", "bulk/"))
         self.assertEqual(len(dumped.splitlines()), 5000)
 
@@ -97,7 +100,7 @@ class SharedMap(unittest.TestCase):
         self.addCleanup(watcher.wait)
         self.addCleanup(watcher.kill)
         # Nobody says when the watcher is ready, so it is written again until something comes.
-        for number in range(100):
+        for number in range(300):
             self.ok(self.one.run("state", "put", "app/a", str(number)))
             if select.select([watcher.stdout], [], [], 0.2)[0]:
                 break

@@ -1,28 +1,19 @@
 """Events for subscribers only, with real daemons: who reads gets them, and nobody else."""
 
+import itertools
 import json
+import select
 import subprocess
-import time
 import unittest
 
-from daemons import BINARY, Daemon, environment
-
-
-def until(condition, patience=30):
-    """Waits for what must become true; returns what it was, true or not."""
-    end = time.monotonic() + patience
-    while True:
-        result = condition()
-        if result or time.monotonic() > end:
-            return result
-        time.sleep(0.05)
+from daemons import BINARY, NO_DEATHS, Daemon, environment, until
 
 
 class Subscribers(unittest.TestCase):
     def setUp(self):
         """The publisher, two that will read, and one that will not."""
         self.publisher = self.start("--name", "publisher", "--overlay", "demo", "--bind",
-                                    "127.0.0.1:0", "--profile", "fast", "--subscriber-topic",
+                                    "127.0.0.1:0", *NO_DEATHS, "--subscriber-topic",
                                     "metrics.>")
         token = self.ok(self.publisher.run("invite")).strip()
         self.readers = [self.join(f"reader{n}", token) for n in (1, 2)]
@@ -37,7 +28,7 @@ class Subscribers(unittest.TestCase):
 
     def join(self, name, token):
         return self.start("--name", name, "--join", token, "--bind", "127.0.0.1:0",
-                          "--profile", "fast")
+                          *NO_DEATHS)
 
     def ok(self, result):
         code, out, err = result
@@ -66,12 +57,17 @@ class Subscribers(unittest.TestCase):
                 return False
         return True
 
+    def probe_reaches(self, readers):
+        """A newcomer to a channel may miss older events, but none after the first that it gets."""
+        self.ok(self.publisher.run("publish", "metrics.cpu.probe", "probe"))
+        return all(select.select([reader.stdout], [], [], 0.1)[0] for reader in readers)
+
     def test_only_daemons_with_a_reader_get_marked_events(self):
-        readers = [self.subscribe(daemon, "--count", "20", "metrics.cpu.*")
+        readers = [self.subscribe(daemon, "--give-up", "120", "metrics.cpu.*")
                    for daemon in self.readers]
         self.assertTrue(until(lambda: self.interest_known(("reader1", "reader2"))))
         self.assertEqual(self.overlay(self.publisher)["subscriber_topics"], ["metrics.>"])
-        time.sleep(3)  # Until the newcomers to the channel have caught up.
+        self.assertTrue(until(lambda: self.probe_reaches(readers)))
         before = self.overlay(self.other)["counters"]["events_delivered_total"]
         for number in range(20):
             out = self.ok(self.publisher.run("publish", "metrics.cpu.a", str(number), "--json"))
@@ -79,9 +75,9 @@ class Subscribers(unittest.TestCase):
             self.assertGreater(receipt["channel"], 0)
             self.assertTrue(receipt["id"].endswith(f"-{receipt['channel']}"))
         for reader in readers:
-            events = [json.loads(line) for line in reader.stdout]
-            self.assertEqual(reader.wait(20), 0)
-            self.assertEqual([event["payload"] for event in events],
+            payloads = (json.loads(line).get("payload") for line in reader.stdout)
+            after_probes = itertools.dropwhile(lambda payload: payload == "probe", payloads)
+            self.assertEqual(list(itertools.islice(after_probes, 20)),
                              [str(number) for number in range(20)])
         # The other daemon gets what is for all, and nothing of what is not.
         self.ok(self.publisher.run("publish", "news", "for all"))

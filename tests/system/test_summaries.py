@@ -5,7 +5,7 @@ import pathlib
 import tempfile
 import unittest
 
-from daemons import FAILED, Daemon, run, until
+from daemons import FAILED, SLOW_DEATHS, Daemon, run, until
 
 REGIONS = {"a": "eu", "b": "eu", "c": "us", "d": "us", "e": "us"}
 LOAD = "select sum(record_number('load')) as load from members"
@@ -26,7 +26,7 @@ class Summaries(unittest.TestCase):
         key = self.ok(run("keys", "generate")).strip()
         for name, region in REGIONS.items():
             daemon = Daemon("--name", name, "--overlay", "demo", "--bind", "127.0.0.1:0", "--key",
-                            key, "--profile", "fast", "--operator", public, "--label",
+                            key, *SLOW_DEATHS, "--operator", public, "--label",
                             f"region={region}", "--summary-path", "region", "--summary-interval",
                             "200ms", *seed)
             self.addCleanup(daemon.__exit__)
@@ -63,8 +63,8 @@ class Summaries(unittest.TestCase):
         # An aggregate over zones follows them.
         self.ok(self.all["a"].run("aggregate", "set", "regions", "--sql",
                                   "select sum(members) n from zones where level = 1"))
-        self.assertTrue(until(lambda: json.loads(self.ok(self.all["e"].run(
-            "aggregate", "get", "regions", "--json")))["rows"] == [[5]]))
+        self.assertTrue(until(lambda: json.loads(self.all["e"].run(
+            "aggregate", "get", "regions", "--json")[1] or "{}").get("rows") == [[5]]))
         # A value changes, and one of the hosts dies.
         self.ok(self.all["a"].run("summary", "set", "load", "7"))
         self.expect(TOP, [["eu", 2, 8.5], ["us", 3, 10.5]])
