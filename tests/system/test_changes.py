@@ -15,6 +15,7 @@ import signal
 import threading
 import time
 
+from daemons import PATIENCE
 from harness import KEY, SEED, SOAK, Failed, agents, check, free_port, main, tell, wait_until
 
 SECONDS = int(os.environ.get("GRAPEVINE_SOAK_SECONDS", "3600")) if SOAK else 12
@@ -122,7 +123,16 @@ def test_random_changes_end_no_daemon():
             client.start()
         end = time.monotonic() + SECONDS
         reloads = restarts = 0
-        while time.monotonic() < end and not any(client.failure for client in clients):
+
+        def is_over():
+            if any(client.failure for client in clients) or time.monotonic() > end + PATIENCE:
+                return True
+            # A slow machine continues until overlays were created and removed.
+            return time.monotonic() > end and all(
+                any(client.answers[answer] for client in clients)
+                for answer in ("POST 201", "DELETE 204"))
+
+        while not is_over():
             time.sleep(dice.random() * 0.4)
             if dice.random() < 0.1:
                 restart(agent, dice)

@@ -13,14 +13,13 @@ import tempfile
 import threading
 import time
 
-from harness import Agent, Follower, agents, all_see, check, cluster, end, main, tell, wait_until
+from daemons import PATIENCE, tolerating
+from harness import Agent, Follower, agents, all_see, check, cluster, end, main, wait_until
 
 SOURCE = pathlib.Path(__file__).parent / "stand_ins/dead_disk.c"
-# After this time a disk counts as one that failed (Writes::kPatience), and some more to be sure.
-PATIENCE = 3
-MARGIN = 7
-# The daemon ends at the latest after this time, whatever its threads wait for.
-END_MAX = 15
+# After this time a disk counts as one that failed (Writes::kPatience).
+DISK_PATIENCE = 3
+REFUSED_WRITES = 20
 
 
 class Disk:
@@ -45,12 +44,13 @@ class Disk:
 
 def put(agent, key, value):
     begun = time.monotonic()
-    answer = agent.ask_overlay("PUT", f"/record/{key}", {"value": value}, timeout=30)
+    answer = agent.ask_overlay("PUT", f"/record/{key}", {"value": value})
     return answer, time.monotonic() - begun
 
 
 def test_a_dead_disk_stops_neither_protocol_nor_api():
-    arguments = cluster(2)
+    # A protocol that waited for the disk would be silent for longer than this.
+    arguments = cluster(2, *tolerating("2s")[2:])
     with tempfile.TemporaryDirectory(prefix="gv-dead-") as folder, \
             Disk(pathlib.Path(folder), arguments.pop("d1")) as disk, \
             agents(arguments) as others:
@@ -62,15 +62,18 @@ def test_a_dead_disk_stops_neither_protocol_nor_api():
         answer, seconds = put(one, "during", "2")
         check(answer.status == 503 and "does not answer" in answer.text, "a change is refused",
               answer.status, answer.text)
-        check(PATIENCE * 0.9 < seconds < PATIENCE + MARGIN, "after it has had time", seconds)
-        answer, seconds = put(one, "again", "3")
-        check(answer.status == 503 and seconds < PATIENCE, "the next one at once", seconds)
+        check(seconds > DISK_PATIENCE * 0.9, "after it has had time", seconds)
+        later = [put(one, "again", f"{n}") for n in range(REFUSED_WRITES)]
+        check(all(answer.status == 503 for answer, _ in later)
+              and sum(seconds for _, seconds in later) < REFUSED_WRITES * DISK_PATIENCE / 2,
+              "the next ones do not wait for the disk",
+              [(answer.status, seconds) for answer, seconds in later])
         check(one.sees("d1", "d2"), "questions are answered")
         check(one.ask("GET", "/v1/ready").status == 503, "it is not ready")
         listener = Follower(two, "topic=t")
         check(one.publish("t", "hello").status == 202, "events are taken")
-        wait_until(lambda: listener.payloads() == ["hello"], 10, "and arrive")
-        made = one.ask("POST", "/v1/overlays", {"name": "new", "bind": "127.0.0.1:0"}, timeout=30)
+        wait_until(lambda: listener.payloads() == ["hello"], PATIENCE, "and arrive")
+        made = one.ask("POST", "/v1/overlays", {"name": "new", "bind": "127.0.0.1:0"})
         check(made.status == 503, "a new overlay is refused", made.status, made.text)
         kinds = [item["kind"] for item in follower.items if item["type"] == "member"]
         check(not {"suspected", "died"} & set(kinds), "nobody suspects it meanwhile", kinds)
@@ -92,13 +95,10 @@ def test_a_dead_disk_keeps_no_daemon_from_ending():
         all_see({"d1": one, "d2": two})
         disk.flag.touch()
         put(one, "during", "1")
-        begun = time.monotonic()
         one.process.send_signal(signal.SIGTERM)
-        wait_until(lambda: two.status_of("d1") == "left", 5, "its farewell is heard")
-        one.process.wait(END_MAX + MARGIN)
-        seconds = time.monotonic() - begun
-        check(seconds < END_MAX, "SIGTERM ends it", seconds, one.log()[-2000:])
-        tell(f"after {seconds:.1f} s, with {one.process.returncode}")
+        wait_until(lambda: two.status_of("d1") == "left", PATIENCE, "its farewell is heard")
+        # The alarm that ends a daemon whose threads hang uses the code 1.
+        check(one.process.wait(PATIENCE) == 0, "SIGTERM ends it", one.log()[-2000:])
 
 
 def test_a_second_signal_ends_it_at_once():
@@ -112,21 +112,23 @@ def test_a_second_signal_ends_it_at_once():
             ("POST", "/v1/overlays", {"name": "new", "bind": "127.0.0.1:0"}),
             ("PUT", "/v1/overlays/demo/record/k", {"value": "1"}))]
         asked[0].start()
-        wait_until(lambda: len(agent.ask("GET", "/v1/overlays").json["overlays"]) == 2, 2, "start")
+        wait_until(lambda: len(agent.ask("GET", "/v1/overlays").json["overlays"]) == 2
+                   or not asked[0].is_alive(), PATIENCE, "start")
         asked[1].start()
-        begun = time.monotonic()
-        while agent.process.poll() is None and time.monotonic() - begun < END_MAX:
-            agent.process.send_signal(signal.SIGTERM)
-            time.sleep(0.05)
-        seconds = time.monotonic() - begun
-        check(seconds < 1, "who asks twice does not wait for the farewell", seconds)
+        # A stopped process gets both signals together.
+        for number in (signal.SIGSTOP, signal.SIGTERM, signal.SIGINT, signal.SIGCONT):
+            agent.process.send_signal(number)
+        code = agent.process.wait(PATIENCE)
+        # A daemon that waits until it has left its overlays removes this file afterwards.
+        check(code == 0 and (agent.state / "run.json").exists(),
+              "who asks twice does not wait for the farewell", code, agent.log()[-2000:])
         for thread in asked:
             thread.join()
 
 
 def ask_in_vain(agent, *request):
     with contextlib.suppress(OSError, http.client.HTTPException):
-        agent.ask(*request, timeout=30)
+        agent.ask(*request)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,8 @@ import random
 import threading
 import time
 
-from harness import KEY, SEED, SOAK, Failed, agents, check, free_port, main, tell
+from daemons import PATIENCE
+from harness import KEY, SEED, SOAK, Failed, agents, check, free_port, main, tell, wait_until
 
 ROUNDS = 200 if SOAK else 50
 KEYS = 40
@@ -26,7 +27,7 @@ class Writer(threading.Thread):
         self.failure = None
 
     def ask(self, method, path, body=None):
-        answer = self.agent.ask(method, path, body, token=self.token, timeout=5)
+        answer = self.agent.ask(method, path, body, token=self.token)
         if answer.status >= 300:
             raise Failed(f"{method} {path}: {answer.status} {answer.text}")
 
@@ -131,10 +132,15 @@ def test_nothing_acknowledged_is_lost():
                        SharedMap(agent, random.Random(dice.random()), entries)]
             for writer in writers:
                 writer.start()
+            if number % 5 == 0:
+                # On a slow machine the random time alone would leave too little to lose.
+                wait_until(lambda: all(writer.count > least or not writer.is_alive()
+                                       for writer, least in zip(writers, (5, 1, 5))),
+                           PATIENCE, "writes are acknowledged")
             time.sleep(dice.uniform(0, 0.25))
             agent.kill()
             for writer in writers:
-                writer.join(10)
+                writer.join(PATIENCE)
                 if writer.failure:
                     raise writer.failure
             agent.start()

@@ -16,6 +16,7 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from daemons import PATIENCE
 from harness import SOAK, Agent, Failed, check, end, main, wait_until
 from state_files import to_first_layout
 
@@ -152,7 +153,8 @@ def test_while_an_old_folder_is_converted() -> None:
         to_first_layout(agent.state / "state.db")
         before = {"state.db": (agent.state / "state.db").read_bytes()}
         (agent.folder / "journal").unlink()
-        check("was converted" in agent.start().log(), "the folder is converted", agent.log())
+        agent.start()
+        wait_until(lambda: "was converted" in agent.log(), PATIENCE, "the folder is converted")
         check_cuts(before, journal_of(agent), {0: held})
 
 

@@ -10,7 +10,7 @@ import threading
 import unittest
 import urllib.request
 
-from daemons import Daemon, end_with_parent, until
+from daemons import PATIENCE, Daemon, end_with_parent, until
 
 GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/guide/services.md"
 
@@ -50,7 +50,7 @@ class Prometheus(unittest.TestCase):
     def ask(self, path):
         try:
             url = f"http://{self.address}/api/v1/{path}"
-            with urllib.request.urlopen(url, timeout=5) as answer:
+            with urllib.request.urlopen(url, timeout=PATIENCE) as answer:
                 return json.load(answer)["data"]
         except OSError:
             return None

@@ -17,7 +17,7 @@ import subprocess
 import tempfile
 import time
 
-from daemons import BINARY, environment, run
+from daemons import BINARY, PATIENCE, environment, run
 from harness import Agent, agents, check, end, main, skip, tell, wait_until
 
 WAITING = 5000
@@ -132,7 +132,7 @@ def test_a_second_address_is_served():
         d1 = daemons["d1"]
         others = d1.run_file["http_others"]
         check(len(others) == 1 and others[0].startswith("127.0.0.2:"), "run.json names it", others)
-        connection = http.client.HTTPConnection(others[0], timeout=10)
+        connection = http.client.HTTPConnection(others[0], timeout=PATIENCE)
         connection.request("GET", "/metrics", headers={"Host": "gossip.test"})
         check(connection.getresponse().status == 200, "it answers under a name of the list")
         connection.close()
@@ -185,12 +185,12 @@ def test_thousands_wait_and_health_checks_are_answered():
         code = ask(d1.run_file["socket"], "GET", "/v1/health")
         check(code == "200", "over the socket too", code)
         streams.pop().close()
-        wait_until(lambda: d1.publish("all", "news").status == 202, 10, "there is room again")
+        wait_until(lambda: d1.publish("all", "news").status == 202, PATIENCE, "there is room again")
         waiting = {stream.fileno(): stream for stream in streams}
         poll = select.poll()
         for descriptor in waiting:
             poll.register(descriptor, select.POLLIN)
-        while waiting and time.monotonic() - begun < 20:
+        while waiting and time.monotonic() - begun < PATIENCE:
             for descriptor, _ in poll.poll(1000):
                 if b"news" in waiting[descriptor].recv(65536):
                     poll.unregister(descriptor)
