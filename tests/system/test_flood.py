@@ -7,7 +7,8 @@ thread can, against one of three daemons; then a burst of 50,000. Nobody gets mo
 import random
 import time
 
-from harness import (KEY, OTHER_KEY, SEED, SOAK, Failed, Follower, Stranger, UdpTap, agents,
+from daemons import PATIENCE
+from harness import (KEY, OTHER_KEY, SEED, SOAK, TIMED, Failed, Follower, Stranger, UdpTap, agents,
                      all_see, check, cluster, main, tell, wait_until)
 
 FLOOD_SECONDS = 60 if SOAK else 15
@@ -28,7 +29,7 @@ def traffic(key):
             all_see(daemons)
             for number in range(20):
                 daemons["d1"].publish("t", f"{number}")
-            time.sleep(1)
+            wait_until(lambda: len(tap.captured) > 100, PATIENCE, "traffic is captured")
         return [datagram for _, _, datagram in tap.captured]
 
 
@@ -73,6 +74,10 @@ class Flood:
             for stranger in self.strangers:
                 stranger.drain()
 
+    def run_until(self, condition, what):
+        """Returns how long it took."""
+        return wait_until(lambda: self.run(0.05) or condition(), PATIENCE, what)[1]
+
     def burst(self, count):
         for _ in range(count):
             self.one()
@@ -93,7 +98,6 @@ class Flood:
 
 def test_flood():
     ours, foreign = traffic(KEY), traffic(OTHER_KEY)
-    check(len(ours) > 50 and len(foreign) > 50, "traffic to distort is there")
     with agents(cluster(3)) as daemons:
         all_see(daemons)
         victim = daemons["d1"]
@@ -101,32 +105,34 @@ def test_flood():
         followers = {name: Follower(daemons[name]) for name in ("d1", "d2")}
         try:
             victim.metrics()
-            time.sleep(1)
             before, memory = victim.metrics(), victim.resident_bytes()
             flood.run(FLOOD_SECONDS / 3)
             for number in range(10):
                 check_published(daemons["d2"], f"flooded {number}")
                 flood.run(FLOOD_SECONDS / 30)
             wait_until(lambda: all(f.payloads() == [f"flooded {n}" for n in range(10)]
-                                   for f in followers.values()), 10, "events during the flood")
+                                   for f in followers.values()), PATIENCE,
+                       "events during the flood")
             check(True, "events published during the flood arrive everywhere, once and in order")
-            check(victim.sees("d1", "d2", "d3") and daemons["d2"].sees("d1", "d2", "d3"),
-                  "nobody is declared dead for the flood")
+
+            def all_are_alive():
+                return all(daemons[name].sees(*daemons) for name in followers)
+
+            if TIMED:
+                check(all_are_alive(), "nobody is declared dead for the flood")
+            flood.run_until(all_are_alive, "all are alive during the flood")
 
             daemons["d3"].kill()
-            killed, seen = time.monotonic(), {}
-            while len(seen) < 2 and time.monotonic() < killed + 2 * DETECTION_SECONDS_MAX:
-                flood.run(0.05)
-                for name in ("d1", "d2"):
-                    if name not in seen and daemons[name].status_of("d3") == "dead":
-                        seen[name] = time.monotonic() - killed
-            tell(f"seen dead after {seen} s")
-            check(len(seen) == 2 and max(seen.values()) <= DETECTION_SECONDS_MAX,
-                  f"a member killed in the flood is seen dead within {DETECTION_SECONDS_MAX} s",
-                  seen)
+            seconds = flood.run_until(
+                lambda: all(daemons[name].status_of("d3") == "dead" for name in followers),
+                "d3 is seen dead")
+            check(not TIMED or seconds <= DETECTION_SECONDS_MAX,
+                  f"a member killed in the flood is seen dead, after {seconds:.1f} s")
 
             flood.burst(BURST)
-            time.sleep(2)
+            # The victim reads this event after all of the burst.
+            check_published(daemons["d2"], "marker")
+            wait_until(lambda: "marker" in followers["d1"].payloads(), PATIENCE, "the marker")
             after, grown = victim.metrics(), victim.resident_bytes() - memory
             risen = {name: int(after[name] - before[name]) for name in sorted(after)
                      if "dropped" in name and after[name] > before[name]}

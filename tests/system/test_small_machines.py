@@ -5,6 +5,7 @@ import unittest
 from pathlib import Path
 
 from daemons import Daemon, end_with_parent, until
+from harness import TIMED
 from networks import Namespace, NetworkTest
 from pages import CHECKOUT
 
@@ -84,7 +85,9 @@ class SmallMachines(NetworkTest):
                  "Accept: application/json",
                  "http://localhost/v1/overlays/lan/events?from=oldest&members=1&events=0"])
             self.assertIn(b'"joined"', changes)
-            self.assertNotIn(b'"died"', changes)
+            if TIMED:  # The radio leaves only 200 ms of the pause that the profile tolerates.
+                self.assertNotIn(b'"died"', changes)
+        self.all_see(*boards)
 
 
 if __name__ == "__main__":
