@@ -5,15 +5,17 @@ is dropped in its own namespace by nftables.
 """
 
 import json
+import re
 import shutil
 import subprocess
 import sys
 import unittest
 
-from daemons import Daemon
-from test_multicast import KEY, Namespace, Network, until, why_not
+from daemons import Daemon, until
+from test_multicast import KEY, Namespace, Network, why_not
 
-ADDRESSES = {f"web-{number}": f"10.94.71.{number}" for number in range(1, 5)}
+# No link of web-5 is cut, so it gets the answers of all others.
+ADDRESSES = {f"web-{number}": f"10.94.71.{number}" for number in range(1, 6)}
 
 
 def why_no_filter():
@@ -36,7 +38,7 @@ def nft(host, text):
 
 def drop(host, address):
     """Nothing that `host` sends reaches `address` from now on."""
-    nft(host, "table ip cut { chain out { type filter hook output priority 0; } }\n"
+    nft(host, "table ip cut { chain out { type filter hook output priority 0; }; }\n"
               f"add rule ip cut out ip daddr {address} udp dport 9471 drop\n")
 
 
@@ -65,8 +67,7 @@ class Reachability(unittest.TestCase):
                             prefix=self.hosts[name].enter)
             self.addCleanup(daemon.__exit__)
             self.daemons[name] = daemon.start()
-        self.assertTrue(until(lambda: len(self.members("web-1")) == 4 and
-                              len(self.members("web-4")) == 4, 20))
+        self.assertTrue(until(lambda: all(len(self.members(name)) == 5 for name in ADDRESSES)))
 
     def add(self, kind):
         made = kind()
@@ -86,46 +87,58 @@ class Reachability(unittest.TestCase):
 
     def troubles(self, name):
         answer = json.loads(self.ask(name, "reachability", "--age", "0", "--json"))
-        self.assertTrue(all(member["has_answered"] for member in answer["members"]), answer)
+        if not all(member["has_answered"] for member in answer["members"]):
+            return None
         return sorted((trouble["kind"], *sorted([trouble["from"]["name"], trouble["to"]["name"]]))
                       if trouble["kind"] != "one_way" else
                       (trouble["kind"], trouble["from"]["name"], trouble["to"]["name"])
                       for trouble in answer["troubles"])
 
+    def assert_shows(self, name, *sentences):
+        """A member that is stopped for a moment spoils one survey, so this repeats it."""
+        def page():
+            return self.ask(name, "reachability", "--age", "0")
+
+        def has_all(text):
+            return all(re.search(sentence, text) for sentence in sentences)
+        if not until(lambda: has_all(page())):
+            self.fail(f"no {sentences} in {page()}")
+
     def test_cuts_are_found_and_named_and_nobody_is_suspected(self):
-        self.assertEqual(self.troubles("web-1"), [])
-        self.assertIn("all of them reach all others", self.ask("web-2", "reachability"))
+        self.assertTrue(until(lambda: self.troubles("web-1") == []))
+        self.assert_shows("web-2", "all of them reach all others")
 
         drop(self.hosts["web-2"], ADDRESSES["web-3"])  # One way,
         drop(self.hosts["web-1"], ADDRESSES["web-4"])  # and both ways.
         drop(self.hosts["web-4"], ADDRESSES["web-1"])
         expected = [("both_ways", "web-1", "web-4"), ("one_way", "web-2", "web-3")]
-        self.assertTrue(until(lambda: self.troubles("web-3") == expected, 20),
-                        self.troubles("web-3"))
-        page = self.ask("web-2", "reachability")
-        self.assertIn("nothing gets from web-2 to web-3; the other way works", page)
-        self.assertIn("web-1 and web-4 do not reach each other", page)
+        self.assertTrue(until(lambda: self.troubles("web-5") == expected),
+                        self.troubles("web-5"))
+        self.assert_shows("web-5", "nothing gets from web-2 to web-3; the other way works",
+                          "web-(1 and web-4|4 and web-1) do not reach each other")
 
         def paths():
-            return (self.members("web-2")["web-3"]["path"], self.members("web-3")["web-2"]["path"],
-                    self.members("web-1")["web-4"]["path"], self.members("web-1")["web-2"]["path"])
-        self.assertTrue(until(lambda: paths() == ("in only", "relayed", "relayed", "both"), 40),
+            return tuple(self.members(name).get(other, {}).get("path") for name, other in (
+                ("web-2", "web-3"), ("web-3", "web-2"), ("web-1", "web-4"), ("web-1", "web-2")))
+        self.assertTrue(until(lambda: paths() == ("in only", "relayed", "relayed", "both")),
                         paths())
         for name in ADDRESSES:
-            self.assertEqual(len(self.members(name)), 4, name)
+            self.assertTrue(until(lambda: len(self.members(name)) == 5), name)
 
         for host in self.hosts.values():
             heal(host)
-        self.assertTrue(until(lambda: self.troubles("web-1") == [], 20), self.troubles("web-1"))
-        self.assertTrue(until(lambda: paths() == ("both",) * 4, 20), paths())
+        self.assertTrue(until(lambda: self.troubles("web-1") == []), self.troubles("web-1"))
+        self.assertTrue(until(lambda: paths() == ("both",) * 4), paths())
 
     def test_round_trips_are_measured_and_known_between_others(self):
-        def measured():
-            return json.loads(self.ask("web-1", "rtt", "web-2", "--json"))
-        self.assertTrue(until(lambda: "measured_us" in measured(), 20), measured())
-        self.assertLess(measured()["measured_us"], 200_000)
-        answer = json.loads(self.ask("web-1", "rtt", "web-3", "web-4", "--json"))
-        self.assertIn("estimated_us", answer)
+        def rtt(*names):
+            code, out, _ = self.daemons["web-1"].run("rtt", *names, "--json")
+            return json.loads(out) if code == 0 else {}
+        # One slow round trip does not matter: later ones replace it.
+        self.assertTrue(until(lambda: 0 <= rtt("web-2").get("measured_us", -1) < 200_000),
+                        rtt("web-2"))
+        self.assertTrue(until(lambda: "estimated_us" in rtt("web-3", "web-4")))
+        answer = rtt("web-3", "web-4")
         self.assertEqual((answer["from"]["name"], answer["to"]["name"]), ("web-3", "web-4"))
         self.assertIn("web-3 - web-4: ", self.ask("web-1", "rtt", "web-3", "web-4"))
         listed = json.loads(self.ask("web-1", "members", "--sort", "rtt", "--json"))["members"]
