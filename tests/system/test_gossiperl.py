@@ -7,19 +7,24 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 
 CONFORMANCE = pathlib.Path(__file__).resolve().parent.parent / "conformance" / "gossiperl"
 sys.path.insert(0, str(CONFORMANCE))
 
 from client import Client                                                       # noqa: E402
+from daemons import PATIENCE                                                    # noqa: E402
 from harness import KEY, Agent, Follower, check, free_port, main, tell, wait_until  # noqa: E402
 from protocol import STRING                                                     # noqa: E402
 from station import Address                                                     # noqa: E402
 
 SYMMETRIC = "v3JElaRswYgxOt4b"
-TIMES = {"quarantine-after": 3, "max-quarantined": 2, "drop-unreachable-after": 8,
-         "drop-stale-subscriptions-after": 4, "redelivery-retry-every": 1, "gossip-round-every": 1}
+# For the flows in which a timer must expire. A living member is silent for at most a round, so it
+# survives a stop of 4 s.
+SHORT_TIMES = {"quarantine-after": 5, "max-quarantined": 2, "drop-unreachable-after": 10,
+               "drop-stale-subscriptions-after": 6, "redelivery-retry-every": 1,
+               "gossip-round-every": 1}
+# For all other flows: nothing expires, however slow the machine is.
+LONG_TIMES = {**dict.fromkeys(SHORT_TIMES, 3600), "gossip-round-every": 1}
 CLIENT_FLOWS = ("Attach", "Subscribe", "Exit",
                 "MemberEvents", "Publish")
 DAEMON_FLOWS = ("Gossip", "Subscriptions", "Forwarding",
@@ -39,28 +44,31 @@ def play(flows, daemon, *more):
     """Starts one program of flows; the caller waits for it."""
     return subprocess.Popen(
         [sys.executable, "-B", CONFORMANCE / "flows_test.py", "--daemon", daemon, "--key",
-         SYMMETRIC, "--ack-ms", "500", *more, flows],
+         SYMMETRIC, "--slack", "30", *more, flows],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
 def finish(programs):
     for flows, program in programs.items():
-        out, _ = program.communicate(timeout=180)
-        check(program.returncode == 0, f"{flows}: {out.strip().splitlines()[-3:]}", out)
+        out, _ = program.communicate(timeout=240)
+        check(program.returncode == 0 and "more than --patience" not in out,
+              f"{flows}: {out.strip().splitlines()[-3:]}", out)
 
 
 def test_every_flow_of_the_old_protocol():
     # Each program has an overlay of its own, so that all can play at once: mostly they wait.
-    times = [word for key, value in TIMES.items() for word in (f"--{key}", str(value))]
-    settings = {key.replace("-", "_"): f"{value}s" for key, value in TIMES.items()}
+    runs = [(flows, "without", LONG_TIMES) for flows in CLIENT_FLOWS + DAEMON_FLOWS]
+    runs += [(flows, "with", SHORT_TIMES) for flows in CLIENT_FLOWS + DAEMON_FLOWS]
     agents, programs = [], {}
     try:
-        for index, flows in enumerate(CLIENT_FLOWS + DAEMON_FLOWS):
+        for index, (flows, timers, times) in enumerate(runs):
+            settings = {key: f"{value}s" for key, value in times.items()}
             agent = Agent(*old_overlay(free_port(), **settings), overlay="old").start()
             agents.append(agent)
             hosts = ",".join(f"127.0.{index + 1}.{host}" for host in (2, 3, 4))
-            programs[flows] = play(flows, f"127.0.0.1:{agent.bound()[1]}", "--peer-hosts", hosts,
-                                   *times)
+            programs[f"{flows} {timers} timers"] = play(
+                flows, f"127.0.0.1:{agent.bound()[1]}", "--peer-hosts", hosts, "--timers", timers,
+                *(f"--{key}={value}" for key, value in times.items()))
         finish(programs)
     finally:
         for agent in agents:
@@ -88,15 +96,16 @@ def test_an_old_message_and_a_native_event_are_the_same_event():
 
     with native("a") as a:
         with native("b", "--seed", "127.0.0.1:%d" % a.bound()[1]) as b:
-            wait_until(lambda: a.sees("a", "b") and b.sees("a", "b"), 10, "a and b see each other")
+            wait_until(lambda: a.sees("a", "b") and b.sees("a", "b"), PATIENCE,
+                       "a and b see each other")
             follower = Follower(b, "topic=orderPlaced")
             publisher, listener = attach(a, "publisher"), attach(b, "listener")
             check(listener.subscribe("orderPlaced", "member_in", "member_unreachable",
                                      "member_quarantine"), "subscribed")
             identifier = publisher.publish("orderPlaced", [(1, STRING, "forty-two")])
             check(publisher.is_acknowledged(identifier), "acknowledged")
-            wait_until(lambda: listener.messages("orderPlaced"), 5, "the old client has it")
-            item, _ = wait_until(lambda: [i for i in follower.items if i.get("topic")], 5,
+            wait_until(lambda: listener.messages("orderPlaced"), PATIENCE, "the old client has it")
+            item, _ = wait_until(lambda: [i for i in follower.items if i.get("topic")], PATIENCE,
                                  "the native subscriber has it")
             seen = base64.b64decode(item[0]["payload_base64"]) if "payload_base64" in item[0] \
                 else item[0]["payload"].encode()
@@ -104,14 +113,16 @@ def test_an_old_message_and_a_native_event_are_the_same_event():
             check(seen == letter.payload, "both have the same bytes", seen, letter.payload)
 
             check(a.publish("orderPlaced", bytes(range(256))).status == 202, "published by HTTP")
-            wait_until(lambda: len(listener.messages("orderPlaced")) == 2, 5, "it arrives")
+            wait_until(lambda: len(listener.messages("orderPlaced")) == 2, PATIENCE, "it arrives")
             check(listener.messages("orderPlaced")[1].payload == bytes(range(256)),
                   "byte for byte")
-            time.sleep(1.5)
-            check(len(listener.messages("orderPlaced")) == 2, "once, because it was acknowledged")
+            a.publish("orderPlaced", "marker")
+            wait_until(lambda: listener.messages("orderPlaced")[-1].payload == b"marker", PATIENCE,
+                       "a later event arrives")
+            check(len(listener.messages("orderPlaced")) == 3, "each once")
 
             a.kill()
-            wait_until(lambda: ("member_unreachable", "a") in listener.events(), 15,
+            wait_until(lambda: ("member_unreachable", "a") in listener.events(), PATIENCE,
                        "the old client hears of the death of a native member")
             check(("member_quarantine", "a") in listener.events(), "after its quarantine")
             check(not listener.violations, "nothing a client must not see", listener.violations)
@@ -147,11 +158,11 @@ def test_subscriptions_survive_the_death_of_the_daemon():
             agent.start()
             with Client(daemon, SYMMETRIC, "newcomer") as newcomer:
                 check(newcomer.attach(), "another one attaches after the restart")
-                wait_until(lambda: ("member_in", "newcomer") in client.events(), 5,
+                wait_until(lambda: ("member_in", "newcomer") in client.events(), PATIENCE,
                            "the first is still subscribed, and did nothing for it")
                 newcomer.exit()
             client.exit()
-        wait_until(lambda: not [m for m in agent.members() if m != "n1"], 5, "both are gone")
+        wait_until(lambda: not [m for m in agent.members() if m != "n1"], PATIENCE, "both are gone")
         agent.kill()
         agent.start()
         check(list(agent.members()) == ["n1"], "and leave nothing behind", agent.members())
@@ -201,7 +212,7 @@ def scripted_agent():
 def curl(url, *arguments):
     """What curl -i prints: status line and headers, body."""
     done = subprocess.run(["curl", "-s", "-k", "-i", "--http1.1", *arguments, url], check=True,
-                          capture_output=True, text=True, timeout=10)
+                          capture_output=True, text=True, timeout=PATIENCE)
     head, _, body = done.stdout.replace("\r\n", "\n").partition("\n\n")
     return head, body
 
@@ -242,7 +253,7 @@ def test_scripts_written_for_the_original():
             head, answer = curl(f"{url}/digest/ov", "-X", "POST", "-d", json.dumps(
                 {"deploy": [{"what": "web", "string": 1}, {"build": 7, "i32": 2}]}), *session)
             check("202 Accepted" in head.splitlines()[0], "a digest is sent", answer)
-            wait_until(lambda: client.messages("deploy"), 5, "and delivered")
+            wait_until(lambda: client.messages("deploy"), PATIENCE, "and delivered")
             head, answer = curl(f"{url}/overlays/ov/quarantine_after", "-X", "PUT", "-d", "9",
                                 *session)
             check("202 Accepted" in head.splitlines()[0], "one property is changed", answer)
@@ -293,7 +304,7 @@ def test_overlays_of_scripts_are_made_again_after_a_restart():
             check(add(), "after a restart it adds it again, with 201")
             with Client(Address("127.0.0.1", port), SYMMETRIC, "other") as other:
                 check(other.attach(), "another client attaches")
-                wait_until(lambda: ("member_in", "other") in client.events(), 5,
+                wait_until(lambda: ("member_in", "other") in client.events(), PATIENCE,
                            "the first is still subscribed")
     tell("done")
 

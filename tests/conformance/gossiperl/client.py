@@ -21,6 +21,8 @@ from protocol import CLIENT_DATAGRAM_BYTES_MAX, STRING, make
 from station import Address, Station, address
 
 DAEMONS_ONLY = ("digest", "digestSubscriptions", "digestError")
+# How long a client waits for an answer that must come.
+ANSWER_SECONDS = 30
 
 
 def local_address(daemon):
@@ -45,6 +47,7 @@ class Client(Station):
         self._digests = {}            # id -> when it was sent
         self._asked = {}              # id of a subscribe or unsubscribe -> event types
         self._published = set()
+        self._created = time.time()
 
     # -- What it says --
 
@@ -60,7 +63,7 @@ class Client(Station):
             "secret": self.secret}), self.daemon)
         return identifier
 
-    def attach(self, seconds=3):
+    def attach(self, seconds=ANSWER_SECONDS):
         """True when the daemon has answered."""
         identifier = self.digest()
         return self.wait(lambda: self.count("digestAck", reply_id=identifier), seconds) > 0
@@ -78,13 +81,13 @@ class Client(Station):
                               "event_types": event_types, "secret": self.secret}), self.daemon)
         return identifier
 
-    def subscribe(self, *event_types, seconds=2):
+    def subscribe(self, *event_types, seconds=ANSWER_SECONDS):
         """True when the daemon has acknowledged exactly these."""
         identifier = self._ask("digestSubscribe", event_types)
         return self.wait(lambda: self.count("digestSubscribeAck", reply_id=identifier,
                                             event_types=list(event_types)), seconds) > 0
 
-    def unsubscribe(self, *event_types, seconds=2):
+    def unsubscribe(self, *event_types, seconds=ANSWER_SECONDS):
         identifier = self._ask("digestUnsubscribe", event_types)
         return self.wait(lambda: self.count("digestUnsubscribeAck", reply_id=identifier,
                                             event_types=list(event_types)), seconds) > 0
@@ -100,7 +103,7 @@ class Client(Station):
             self._published.add(letter.id)
         self.send(letter, self.daemon)
 
-    def is_acknowledged(self, identifier, seconds=2):
+    def is_acknowledged(self, identifier, seconds=ANSWER_SECONDS):
         return self.wait(lambda: self.count("digestForwardedAck", reply_id=identifier), seconds) > 0
 
     def acknowledge(self, identifier):
@@ -146,7 +149,9 @@ class Client(Station):
         if letter.type in DAEMONS_ONLY:
             self._blame(f"a {letter.type} is not for clients")
         heartbeat = letter.fields.get("heartbeat")
-        if heartbeat is not None and abs(int(heard.at) - heartbeat) > 1:
+        # A datagram can wait for any time, but it is not older than its cause.
+        caused = self._digests.get(letter.fields.get("reply_id"), self._created)
+        if heartbeat is not None and not int(caused) - 1 <= heartbeat <= int(heard.at) + 1:
             self._blame(f"{letter.type} says {heartbeat}, and it is {heard.at:.1f}")
         self._check_reply(heard, letter)
 

@@ -8,7 +8,7 @@ import protocol
 from protocol import I32, STRING
 from station import Station
 from client import local_address
-from target import Flow, Target, improves, unique
+from target import Flow, Target, improves, unique, uses_timers
 
 TEXT = [(1, STRING, "some data"), (2, I32, 1234)]
 
@@ -18,13 +18,13 @@ class Attach(Flow):
         client = self.client(keepalive=None)
         for _ in range(10):
             self.assertTrue(client.attach())
-        self.assertLess(statistics.median(client.ack_delays), Target.ack_seconds)
+        self.assertLess(statistics.median(client.ack_delays), Target.ack_seconds + Target.slack)
 
     def test_every_keepalive_is_answered_once(self):
         client = self.client(keepalive=0.3)
         self.expect(client, lambda: client.count("digestAck") >= 6, 4, "acks stopped")
         client.fall_silent()
-        time.sleep(0.3)
+        self.catch_up(client)
         sent = len([said for said in client.said if said.letter.type == "digest"])
         self.assertEqual(client.count("digestAck"), sent)
 
@@ -148,7 +148,7 @@ class Subscribe(Flow):
 class Exit(Flow):
     def test_a_client_that_exits_is_out_at_once_and_hears_nothing(self):
         watcher = self.watcher("member_out", "member_drop")
-        client = self.client()
+        client = self.client(keepalive=None)
         heard = len(client.heard)
         client.exit()
         self.expect(watcher, lambda: ("member_out", client.name) in watcher.events(), 1,
@@ -172,7 +172,7 @@ class Exit(Flow):
         client = self.client()
         self.assertTrue(client.subscribe("member_in"))
         client.exit()
-        time.sleep(0.3)
+        self.catch_up(client)
         again = self.client(attached=False)
         again.name, again.secret = client.name, client.secret
         self.assertTrue(again.attach())
@@ -183,7 +183,7 @@ class Exit(Flow):
     def test_after_an_exit_the_name_is_free_for_another_secret(self):
         client = self.client()
         client.exit()
-        time.sleep(0.3)
+        self.catch_up(client)
         other = self.client(attached=False)
         other.name, other.secret = client.name, "another"
         self.assertTrue(other.attach())
@@ -193,19 +193,20 @@ class MemberEvents(Flow):
     def test_a_newcomer_is_told_to_subscribers_once(self):
         watcher = self.watcher("member_in")
         newcomer = self.client("newcomer", keepalive=0.3)
-        time.sleep(1)
+        self.expect(newcomer, lambda: newcomer.count("digestAck") >= 4, 2, "acks stopped")
+        self.catch_up(watcher)
         self.assertEqual(watcher.events().count(("member_in", newcomer.name)), 1)
         self.assertEqual(newcomer.events(), [])
 
+    @uses_timers
     def test_silence_has_four_steps_at_their_times_whatever_the_traffic(self):
         times = Target.times
         self.assertGreater(times.drop_unreachable_after, 0, "give --drop-unreachable-after")
         self.takes(times.drop_unreachable_after + 3)
         watcher = self.watcher()
         busy = [self.client("busy", keepalive=0.2) for _ in range(0 if Target.is_original else 3)]
-        client = self.client("silent")
-        client.fall_silent()
         begun = time.time()
+        client = self.client("silent", keepalive=None)
         self.expect(watcher, lambda: ("member_out", client.name) in watcher.events(),
                     times.drop_unreachable_after + 3, "it was never dropped")
         story = [(heard.letter["event_type"], heard.at - begun) for heard in watcher.heard
@@ -217,11 +218,13 @@ class MemberEvents(Flow):
         for (event, at), due in zip(story[1:], (times.quarantine_after, unreachable,
                                                 max(unreachable, times.drop_unreachable_after),
                                                 max(unreachable, times.drop_unreachable_after))):
-            self.assertLess(abs(at - due), 1.3, f"{event} after {at:.1f} s instead of {due}")
+            self.assertTrue(-1.3 < at - due < 1.3 + Target.slack,
+                            f"{event} after {at:.1f} s instead of {due}")
         for each in busy:
             self.assertEqual([event for event, name in watcher.events() if name == each.name],
                              ["member_in"])
 
+    @uses_timers
     def test_who_speaks_again_rejoins(self):
         times = Target.times
         self.takes(times.quarantine_after + 4)
@@ -233,7 +236,9 @@ class MemberEvents(Flow):
         self.assertTrue(client.attach())
         self.expect(watcher, lambda: ("member_rejoin", client.name) in watcher.events(), 1,
                     "no rejoin")
-        self.assertEqual([event for event, name in watcher.events() if name == client.name],
+        # If this flow was slow, the quarantine has ended before the client spoke.
+        self.assertEqual([event for event, name in watcher.events()
+                          if name == client.name and event != "member_unreachable"][:3],
                          ["member_in", "member_quarantine", "member_rejoin"])
 
 

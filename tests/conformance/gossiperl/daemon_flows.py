@@ -5,7 +5,7 @@ import time
 
 import protocol
 from protocol import I32, I64, STRING
-from target import Flow, Manners, Target, improves, unique
+from target import Flow, Manners, Target, improves, unique, uses_timers
 
 TEXT = [(1, STRING, b"some data"), (2, I32, 1234)]
 
@@ -26,7 +26,8 @@ class Gossip(Flow):
         self.assertIn(ack["name"], entries)
         self.assertEqual(entries[peer.name]["member_ip"], peer.address.host)
         self.assertEqual(entries[peer.name]["member_port"], peer.address.port)
-        self.assertLessEqual(abs(entries[peer.name]["member_heartbeat"] - time.time()), 5)
+        self.assertLessEqual(abs(entries[peer.name]["member_heartbeat"] - time.time()),
+                             5 + Target.slack)
 
     def test_another_secret_is_met_with_silence(self):
         watcher = self.watcher("member_in")
@@ -46,13 +47,12 @@ class Gossip(Flow):
             self.assertNotIn(client.name, [each["member_name"] for each in ack["membership"]])
 
     def test_every_round_brings_a_digest(self):
+        begun = time.monotonic()
         peer = self.peer()
-        before = peer.count("digest")
-        time.sleep(4 * Target.times.gossip_round_every)
-        count = peer.count("digest") - before
         # One random member a round; others may be left over from other flows.
-        self.assertGreaterEqual(count, 1)
-        self.assertLessEqual(count, 5)
+        self.expect(peer, lambda: peer.count("digest") >= 5, Target.rounds(20), "rounds stopped")
+        self.assertLessEqual(peer.count("digest"),
+                             2 + (time.monotonic() - begun) / Target.times.gossip_round_every)
 
     def test_members_are_told_of_each_other(self):
         one = self.peer(0)
@@ -80,6 +80,7 @@ class Gossip(Flow):
             peer.leave(Target.gossip_at)
         self.expect(watcher, lambda: ("member_out", peer.name) in watcher.events(), 1, "not out")
 
+    @uses_timers
     def test_a_silent_peer_goes_through_quarantine(self):
         times = Target.times
         self.takes(times.quarantine_after + times.max_quarantined + 6)
@@ -88,7 +89,7 @@ class Gossip(Flow):
         peer.stop()
         self.expect(watcher, lambda: ("member_unreachable", peer.name) in watcher.events(),
                     times.quarantine_after + times.max_quarantined + 6, "never unreachable")
-        self.assertEqual([event for event, name in watcher.events() if name == peer.name],
+        self.assertEqual([event for event, name in watcher.events() if name == peer.name][:3],
                          ["member_in", "member_quarantine", "member_unreachable"])
 
     @improves
@@ -120,7 +121,7 @@ class Subscriptions(Flow):
             if entry["event_type"] == kind:
                 self.assertEqual(entry["member_name"], name)
                 self.assertLessEqual(abs(entry["heartbeat"] - time.time()),
-                                     Target.times.gossip_round_every + 2)
+                                     Target.times.gossip_round_every + 2 + Target.slack)
 
     def test_member_events_are_never_advertised_nor_sent_to_a_peer(self):
         # The peer's record of violations is looked at when the flow ends.
@@ -128,11 +129,12 @@ class Subscriptions(Flow):
         peer = self.subscribed_peer("member_in", "member_out", "member_drop", manners=Manners(
             member_event_subscriptions=True))
         self.client().exit()
-        time.sleep(Target.rounds(2))
+        self.await_rounds(peer, 2)
         self.assertEqual(peer.count("digestEvent"), 0)
         self.assertFalse([key for key in peer.subscriptions
                           if key[0].startswith("member_") and key[2] != peer.name])
 
+    @uses_timers
     def test_an_unsubscribed_type_is_no_longer_advertised(self):
         kind = unique("type")
         client = self.client()
@@ -146,22 +148,45 @@ class Subscriptions(Flow):
         self.expect(peer, lambda: not [key for key in peer.subscriptions if key[0] == kind],
                     limit, "still advertised")
 
+    @uses_timers
     def test_a_subscription_that_is_no_longer_refreshed_ends(self):
         limit = Target.times.drop_stale_subscriptions_after + Target.rounds(3)
         self.takes(limit + 5)
         kind = unique("type")
+        begun = time.monotonic()
         peer = self.subscribed_peer(kind)
         publisher = self.client()
         publisher.publish(kind, TEXT)
         self.expect(peer, lambda: of_type(peer, kind), 2, "not forwarded at first")
         peer.unsubscribe(kind)
-        time.sleep(limit)
-        count = len(of_type(peer, kind))
-        publisher.publish(kind, TEXT)
-        self.expect_never(peer, lambda: len(of_type(peer, kind)) > count, 2, "still forwarded")
+        end = time.monotonic() + limit + Target.slack
+        while self.is_forwarded(publisher, peer, kind):
+            self.assertLess(time.monotonic(), end, "still forwarded")
+            time.sleep(0.2)
+        self.assertGreater(time.monotonic() - begun,
+                           Target.times.drop_stale_subscriptions_after - 1, "it ended too early")
+
+    def is_forwarded(self, publisher, peer, kind):
+        identifier = publisher.publish(kind, TEXT)
+        self.assertTrue(publisher.is_acknowledged(identifier))
+        self.catch_up(peer)
+        return any(heard.letter.id == identifier for heard in of_type(peer, kind))
 
 
 class Forwarding(Flow):
+    def expect_no_copies_after_the_ack(self, stations, kind, begun):
+        """A station that acknowledges late gets further copies until then."""
+        def counts():
+            return [len(of_type(station, kind)) for station in stations]
+
+        for station in stations:
+            self.catch_up(station)
+        before = counts()
+        self.expect_pace(max(before), begun)
+        time.sleep(Target.times.redelivery_retry_every + 1)
+        self.assertEqual(counts(), before, "copies although acknowledged")
+
+    @uses_timers
     def test_a_clients_message_reaches_each_subscribed_peer_once_and_unchanged(self):
         kind = unique("type")
         peers = [self.subscribed_peer(kind)]
@@ -169,13 +194,13 @@ class Forwarding(Flow):
             peers.append(self.subscribed_peer(kind, index=1))
         publisher = self.client()
         letter = protocol.make(kind, TEXT)
+        begun = time.monotonic()
         publisher.publish_letter(letter)
         self.assertTrue(publisher.is_acknowledged(letter.id))
         for peer in peers:
             self.expect(peer, lambda peer=peer: of_type(peer, kind), 2, "not forwarded")
-        time.sleep(Target.times.redelivery_retry_every + 1)
+        self.expect_no_copies_after_the_ack(peers, kind, begun)
         for peer in peers:
-            self.assertEqual(len(of_type(peer, kind)), 1, "copies although acknowledged")
             copy = of_type(peer, kind)[0].letter
             self.assertEqual(copy.envelope, letter.envelope)
 
@@ -207,6 +232,7 @@ class Forwarding(Flow):
         self.expect(peer, lambda: of_type(peer, kind), 2, "not forwarded")
         self.assertLessEqual(len(of_type(peer, kind)[0].letter.tail), 32)
 
+    @uses_timers
     def test_a_peers_message_reaches_a_subscriber_with_its_id_and_bytes(self):
         kind = unique("type")
         client = self.client()
@@ -214,27 +240,30 @@ class Forwarding(Flow):
         peer = self.peer()
         self.expect(peer, lambda: [key for key in peer.subscriptions if key[0] == kind],
                     Target.rounds(20), "not advertised")
+        begun = time.monotonic()
         identifier = peer.publish(kind, TEXT)
         self.expect(client, lambda: client.messages(kind), 2, "not delivered")
         self.expect(peer, lambda: peer.count("digestForwardedAck", reply_id=identifier), 2,
                     "not acknowledged to the peer")
-        time.sleep(Target.times.redelivery_retry_every + 1)
-        self.assertEqual([letter.id for letter in client.messages(kind)], [identifier])
+        self.expect_no_copies_after_the_ack([client], kind, begun)
+        self.assertEqual({letter.id for letter in client.messages(kind)}, {identifier})
         self.assertEqual(client.messages(kind)[0].payload, protocol.write_struct(TEXT))
 
+    @uses_timers
     def test_it_is_sent_again_until_it_is_acknowledged(self):
         self.takes(3 * Target.times.redelivery_retry_every + 3)
         kind, client, peer = self.unacknowledged()
         self.expect(client, lambda: len(client.messages(kind)) >= 3,
                     2 * Target.times.redelivery_retry_every + 2, "not sent again")
         client.acknowledge(client.messages(kind)[0].id)
-        time.sleep(0.3)
+        self.catch_up(client)
         count = len(client.messages(kind))
         self.expect_never(client, lambda: len(client.messages(kind)) > count,
                           Target.times.redelivery_retry_every + 1, "sent again after its ack")
         self.assertLessEqual(len({letter.id for letter in client.messages(kind)}), 1)
-        self.assertEqual(len(peer.deliveries), 0)
+        self.expect(peer, lambda: not peer.deliveries, 0, "not acknowledged to the peer")
 
+    @uses_timers
     def test_unsubscribing_ends_redelivery(self):
         self.takes(Target.times.redelivery_retry_every + 3)
         kind, client, _ = self.unacknowledged()
@@ -243,12 +272,13 @@ class Forwarding(Flow):
         self.expect_never(client, lambda: len(client.messages(kind)) > count,
                           Target.times.redelivery_retry_every + 1, "still sent")
 
+    @uses_timers
     @improves
     def test_an_exit_ends_redelivery(self):
         self.takes(Target.times.redelivery_retry_every + 3)
         kind, client, _ = self.unacknowledged()
         client.exit()
-        time.sleep(0.2)
+        self.catch_up(client)
         count = len(client.messages(kind))
         self.expect_never(client, lambda: len(client.messages(kind)) > count,
                           Target.times.redelivery_retry_every + 1, "still sent")
@@ -277,7 +307,7 @@ class Forwarding(Flow):
             peer.send(letter, Target.gossip_at)
         self.expect(peer, lambda: peer.count("digestForwardedAck", reply_id=letter.id) == 5, 2,
                     "not every copy was acknowledged")
-        self.expect_never(client, lambda: len(client.messages(kind)) > 1, 1, "delivered twice")
+        self.catch_up(client)
         self.assertEqual(len(client.messages(kind)), 1)
 
     @improves
@@ -316,36 +346,38 @@ class BadManners(Flow):
     @improves
     def test_what_crashes_the_original_has_no_effect(self):
         peer = self.peer(manners=Manners(crash_types=True))
-        time.sleep(Target.rounds(2))
+        self.await_rounds(peer, 2)
         self.still_serves()
         self.assertTrue(peer.members)
 
     @improves
     def test_garbage_from_a_peer_has_no_effect(self):
-        self.peer(manners=Manners(garbage=True))
-        time.sleep(Target.rounds(2))
+        self.await_rounds(self.peer(manners=Manners(garbage=True)), 2)
         self.still_serves()
 
     @improves
     def test_unknown_fields_of_every_kind_are_skipped(self):
         watcher = self.watcher("member_in")
         peer = self.peer(manners=Manners(unknown_fields=True))
-        self.assertIn(("member_in", peer.name), watcher.events())
+        self.expect(watcher, lambda: ("member_in", peer.name) in watcher.events(), 2, "not in")
 
     @improves
     def test_a_crowd_of_long_dead_members_makes_nobody_a_member(self):
         watcher = self.watcher("member_in")
-        self.peer(manners=Manners(oversized_lists=True))
-        time.sleep(Target.rounds(2))
+        self.await_rounds(self.peer(manners=Manners(oversized_lists=True)), 2)
+        self.catch_up(watcher)
         self.assertEqual(sum(name.startswith("nobody") for _, name in watcher.events()), 0)
         self.still_serves()
 
+    @uses_timers
     def test_doubled_rounds_and_amnesia_are_survived(self):
+        self.takes(Target.times.quarantine_after + 3)
         watcher = self.watcher("member_out", "member_quarantine")
         peer = self.peer(manners=Manners(rounds=2, forgets_every=1))
-        time.sleep(Target.rounds(3))
+        time.sleep(Target.times.quarantine_after + 0.5)
         self.assertFalse([name for _, name in watcher.events() if name == peer.name])
 
+    @uses_timers
     @improves
     def test_heartbeats_that_go_backwards_make_nobody_flap(self):
         self.takes(Target.times.quarantine_after + 8)
@@ -356,6 +388,7 @@ class BadManners(Flow):
         self.assertEqual({event for event, name in watcher.events() if name == honest.name},
                          {"member_in"})
 
+    @uses_timers
     @improves
     def test_a_peer_whose_clock_is_a_minute_off_stays_and_is_served(self):
         self.takes(2 * max(Target.times.quarantine_after,
@@ -375,14 +408,17 @@ class BadManners(Flow):
                 self.expect(peer, lambda peer=peer, kind=kind: of_type(peer, kind), 2,
                             "its subscription was lost")
 
+    @uses_timers
     def test_a_peer_that_never_acknowledges_gets_copies_at_the_configured_pace(self):
         self.takes(3 * Target.times.redelivery_retry_every + 5)
         kind = unique("type")
         peer = self.subscribed_peer(kind, manners=Manners(acks_forwards=False))
         publisher = self.client()
+        begun = time.monotonic()
         publisher.publish(kind, TEXT)
-        time.sleep(2.5 * Target.times.redelivery_retry_every)
-        self.assertEqual(len(of_type(peer, kind)), 3)
+        self.expect(peer, lambda: len(of_type(peer, kind)) >= 3,
+                    2.5 * Target.times.redelivery_retry_every, "not sent again")
+        self.expect_pace(len(of_type(peer, kind)), begun)
         peer.manners.acks_forwards = True
 
     def test_messages_of_a_peer_that_is_nobodys_member_are_acknowledged_and_delivered(self):

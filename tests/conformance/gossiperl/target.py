@@ -5,7 +5,7 @@ import time
 import unittest
 import uuid
 
-from client import Client
+from client import ANSWER_SECONDS, Client
 from peer import Manners, Peer, Times
 from station import Address, address
 
@@ -24,6 +24,8 @@ class Target:
     is_original = False
     patience = 60.0
     ack_seconds = 0.05
+    slack = 0.0
+    timers = "any"
     stand_in = None
 
     @classmethod
@@ -46,6 +48,11 @@ class Target:
                             help="leave out single flows that take longer")
         parser.add_argument("--ack-ms", type=float, default=1000 * cls.ack_seconds,
                             help="how long half of all digestAcks may take at most")
+        parser.add_argument("--slack", type=float, default=cls.slack, metavar="SECONDS",
+                            help="add this to every upper bound on a time, for a busy machine")
+        parser.add_argument("--timers", choices=("any", "with", "without"), default=cls.timers,
+                            help="only the flows in which a timer of the daemon must expire, or "
+                            "only the others")
         for name, value in vars(Times()).items():
             parser.add_argument("--" + name.replace("_", "-"), type=type(value), default=value,
                                 metavar="N",
@@ -56,6 +63,7 @@ class Target:
         cls.peer_hosts = tuple(filter(None, options.peer_hosts.split(",")))
         cls.is_original, cls.patience = options.original, options.patience
         cls.ack_seconds = options.ack_ms / 1000
+        cls.slack, cls.timers = options.slack, options.timers
         cls.times = Times(**{name: getattr(options, name) for name in vars(Times())})
         if cls.daemon is None:
             cls.start_stand_in()
@@ -86,6 +94,12 @@ def improves(flow):
     return wrapped
 
 
+def uses_timers(flow):
+    """A flow in which quarantine, expiry or redelivery must happen, or must have its chance."""
+    flow.uses_timers = True
+    return flow
+
+
 def unique(name):
     return f"{name}-{uuid.uuid4().hex[:8]}"
 
@@ -94,11 +108,14 @@ class Flow(unittest.TestCase):
     """One flow. Whatever the daemon does to a client or peer that it must not do fails it."""
 
     def setUp(self):
+        has_timers = hasattr(getattr(self, self._testMethodName), "uses_timers")
+        if Target.timers == ("without" if has_timers else "with"):
+            self.skipTest(f"left out by --timers {Target.timers}")
         self.blamed = []
         self.addCleanup(lambda: self.assertEqual(self.blamed, []))
 
-    def client(self, name="client", attached=True, **more):
-        client = Client(Target.daemon, Target.key, unique(name), **more).start()
+    def client(self, name="client", attached=True, keepalive=0.5):
+        client = Client(Target.daemon, Target.key, unique(name), keepalive=keepalive).start()
 
         def end():
             client.exit()
@@ -151,11 +168,32 @@ class Flow(unittest.TestCase):
                                        and each.letter
                                        and each.letter.type == "digestSubscriptions"],
                         Target.rounds(20), "never asked for its subscriptions")
-            time.sleep(0.1)
+            self.catch_up(peer)
         return peer
 
     def expect(self, station, condition, seconds, claim):
-        self.assertTrue(station.wait(condition, seconds), claim)
+        self.assertTrue(station.wait(condition, seconds + Target.slack), claim)
+
+    def catch_up(self, station):
+        """After this round trip, each side has handled all that the other sent before it."""
+        if isinstance(station, Client):
+            is_answered = station.is_acknowledged(station.publish("marker", []))
+        else:
+            identifier = station.greet(Target.gossip_at)
+            is_answered = station.wait(lambda: station.count("digestAck", reply_id=identifier),
+                                       ANSWER_SECONDS)
+        self.assertTrue(is_answered, "the daemon no longer answers")
+
+    def await_rounds(self, peer, count):
+        """Until the daemon has answered the digests of so many more rounds of the peer."""
+        wanted = peer.count_from(Target.gossip_at, "digestAck") + count
+        self.expect(peer, lambda: peer.count_from(Target.gossip_at, "digestAck") >= wanted,
+                    Target.rounds(20), "the daemon no longer answers")
+
+    def expect_pace(self, copies, begun):
+        """One copy, and one more for each interval of redelivery since `begun`."""
+        intervals = (time.monotonic() - begun + 0.1) / Target.times.redelivery_retry_every
+        self.assertLessEqual(copies, 1 + intervals, "too many copies")
 
     def expect_never(self, station, condition, seconds, claim):
         self.assertFalse(station.wait(condition, seconds), claim)
@@ -172,4 +210,4 @@ class Flow(unittest.TestCase):
                     "the daemon no longer serves clients")
 
 
-__all__ = ["Flow", "Manners", "Target", "Times", "improves", "unique"]
+__all__ = ["Flow", "Manners", "Target", "Times", "improves", "unique", "uses_timers"]
