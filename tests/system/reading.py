@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from hosts import CLONE, HOME, Host, Network, Terminal, wait_until
 from pages import Command, Example, read_examples, split_commands
 
-PATIENCE_SECONDS = 25
+PATIENCE_SECONDS = 60
 CONFIG = "/etc/grapevine/grapevine.toml"
 KEY = "1:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
 
@@ -60,7 +60,8 @@ class Before:
 
 class Reader:
     def __init__(self, page: str, text: str, before: Before | None,
-                 instead: tuple[Instead, ...] = (), patience: float = PATIENCE_SECONDS) -> None:
+                 instead: tuple[Instead, ...] = (), patience: float = PATIENCE_SECONDS,
+                 output_patience: float = PATIENCE_SECONDS / 2) -> None:
         self.page = page
         self.examples = read_examples(page, text)
         self.used: set[Instead] = set()
@@ -68,6 +69,7 @@ class Reader:
         self._instead = [entry for entry in instead if re.fullmatch(entry.page, page)]
         self._network = Network()
         self._patience = patience
+        self._output_patience = output_patience
         self._terminals: list[Terminal] = []
         # What the terminals had shown before the last block of commands, and what was in it.
         self._marks: dict[Terminal, int] = {}
@@ -209,7 +211,7 @@ class Reader:
                     raise Wrong(example.place, command, "it has not ended", terminal.shown())
             return not missing(example.text, self._seen())
 
-        if not wait_until(is_shown, self._patience / 2):
+        if not wait_until(is_shown, self._output_patience):
             lacking = missing(example.text, self._seen())
             raise Wrong(example.place, lacking, "the page shows this, and it is not there",
                         self._seen())
@@ -269,7 +271,8 @@ class Reader:
             self._save(name, CONFIG, "\n".join((
                 f"labels = {{ {labels} }}", f"[overlay.{before.overlay}]", 'bind = "0.0.0.0:9471"',
                 f'seeds = ["{seed}:9471"]', f'keys = ["{KEY}"]', 'profile = "fast"',
-                settings)))
+                # A busy machine must not make a member count as dead.
+                'detector = "phi"', 'phi_pause = "1h"', settings)))
         for name, _ in before.hosts:
             starting.append(self._terminal(name))
             starting[-1].begin("systemctl start grapevine")

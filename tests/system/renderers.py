@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-from daemons import BINARY, end_with_parent, environment, until
+from daemons import BINARY, NO_DEATHS, end_with_parent, environment, until
 from harness import KEY, Agent, all_see
 
 PATIENCE = 60
@@ -80,6 +80,8 @@ class Renderer:
 class RenderTest(unittest.TestCase):
     """Its tests share two daemons, because a renderer waits for one that has just started."""
 
+    detection = NO_DEATHS
+
     @classmethod
     def setUpClass(cls):
         cls.one = cls.enterClassContext(cls.agent("one", "--label", "role=db"))
@@ -87,10 +89,10 @@ class RenderTest(unittest.TestCase):
         cls.two = cls.enterClassContext(cls.agent("two", *cls.seed))
         all_see({"one": cls.one, "two": cls.two}, PATIENCE)
 
-    @staticmethod
-    def agent(name, *more):
+    @classmethod
+    def agent(cls, name, *more):
         return Agent("--name", name, "--overlay", "demo", "--key", KEY, "--bind", "127.0.0.1:0",
-                     *more)
+                     *cls.detection, *more)
 
     def renderer(self, config, daemon=None):
         return Renderer(self, daemon or self.one, config)

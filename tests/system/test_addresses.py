@@ -125,9 +125,12 @@ class Addresses(NetworkTest):
         self.all_see(*daemons)
         self.lan.ip("link", "set", "port3", "nomaster")
         self.becomes(lambda: self.members(daemons[0])["d3"]["status"], "dead")
-        page = daemons[0].run("reachability")[1]
-        self.assertIn("cut off from the others: d3", page)
-        self.assertNotIn("reach all", page)
+
+        def names_d3():
+            page = daemons[0].run("reachability", "--age", "0")[1]
+            self.assertNotIn("reach all", page)
+            return "cut off from the others: d3" in page
+        self.becomes(names_d3, True)
 
     def test_datagrams_wait_for_a_slow_interface(self):
         slow = self.host("10.77.0.1/24")

@@ -147,11 +147,13 @@ def wrong_examples_are_reported(commands: Commands) -> list[str]:
         "has no --wacth": "Try `grapevine members --wacth`.\n",
         "is no setting": "Set `profiel = \"fast\"`.\n",
     }
+    # Only a wait that must fail is short.
+    limits = {"has not ended": {"patience": 0.5}, "not there": {"output_patience": 0.25}}
     silent = []
     for expected, text in invented.items():
         said = commands.wrong_spans("invented.md", text)
         try:
-            Reader("invented.md", text, None, patience=0.5).read()
+            Reader("invented.md", text, None, **limits.get(expected, {})).read()
         except Wrong as failure:
             said.append(str(failure))
         if len(said) != 1 or expected not in said[0] or not said[0].startswith("invented.md:"):

@@ -63,7 +63,7 @@ class Joining(NetworkTest):
         for sentence, daemon in daemons.items():
             with self.subTest(sentence):
                 self.logs(daemon, sentence)
-                self.assertIn(sentence, self.conditions(daemon)["alone"])
+                self.becomes(lambda: sentence in self.conditions(daemon).get("alone", ""), True)
         self.assertNotIn("alone", self.conditions(self.seed))
 
     def test_both_sides_know_of_a_wrong_key_until_it_is_right(self):
@@ -72,18 +72,21 @@ class Joining(NetworkTest):
                               "--seed", SEED).start()
             self.becomes(lambda: f"10.77.0.2:9471 tries to join with {reason}"
                          in self.conditions(self.seed).get("join_refused", ""), True)
-            self.assertIn("has another key", new.run("members")[2])
+            self.becomes(lambda: "has another key" in new.run("members")[2], True)
             new.stop()
         self.member(self.other_host, "new", "--seed", SEED)
         self.becomes(lambda: self.conditions(self.seed), {})
 
     def test_a_join_without_an_answer_fails_and_is_continued(self):
-        code, _, err = self.seed.run("join", "10.77.0.2:9471", "--wait", "1")
+        for seconds in (1, 4, 16):  # The refusal must arrive before the wait ends.
+            code, _, err = self.seed.run("join", "10.77.0.2:9471", "--wait", seconds)
+            if "nothing listens" in err:
+                break
         self.assertEqual(code, FAILED)
         self.assertIn("nothing listens", err)
         self.all_see(self.seed, self.member(self.other_host, "new"))
         self.assertEqual(self.seed.run("join", "10.77.0.2:9", "--wait", "0.2")[0], FAILED)
-        self.assertEqual(self.seed.run("join", " 10.77.0.2:9471\r")[0], OK)
+        self.assertEqual(self.seed.run("join", " 10.77.0.2:9471\r", "--wait", "30")[0], OK)
 
     def test_an_invitation_works_however_it_was_pasted(self):
         new = self.daemon(self.other_host, "new").start()

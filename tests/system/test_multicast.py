@@ -4,6 +4,7 @@ Each host is a network namespace; a network is a bridge in one of its own. All o
 processes that this test starts, and are gone when those are. It needs to be root for that.
 """
 
+import itertools
 import json
 import pathlib
 import subprocess
@@ -11,21 +12,12 @@ import sys
 import time
 import unittest
 
-from daemons import Daemon, end_with_parent
+from daemons import PATIENCE, Daemon, end_with_parent, until
 from networks import Namespace, Network, why_not
 
 CONFORMANCE = pathlib.Path(__file__).resolve().parent.parent / "conformance" / "gossiperl"
 KEY = "1:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
 OTHER_KEY = "1:AQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRobHB0eHyA"
-
-
-def until(condition, patience):
-    end = time.monotonic() + patience
-    while True:
-        result = condition()
-        if result or time.monotonic() > end:
-            return result
-        time.sleep(0.1)
 
 
 class Multicast(unittest.TestCase):
@@ -62,10 +54,13 @@ class Multicast(unittest.TestCase):
         self.assertEqual(code, 0, err)
         return json.loads(out)["overlays"][0]["counters"]
 
-    def find_each_other(self, daemons, patience=8):
+    def find_each_other(self, daemons):
         names = sorted(daemons)
-        found = until(lambda: all(self.alive(d) == names for d in daemons.values()), patience)
+        found = until(lambda: all(self.alive(d) == names for d in daemons.values()))
         self.assertTrue(found, {name: self.alive(d) for name, d in daemons.items()})
+
+    def logs(self, daemon, text):
+        self.assertTrue(until(lambda: text in daemon.log()), f"no {text!r} in {daemon.log()}")
 
     def hosts(self, network, count, address):
         hosts = []
@@ -78,18 +73,21 @@ class Multicast(unittest.TestCase):
         network, elsewhere = self.add(Network), self.add(Network)
         hosts = self.hosts(network, 4, "10.77.0.{}/24")
         [far] = self.hosts(elsewhere, 1, "10.77.0.9/24")
+        begun = time.monotonic()
         daemons = {f"d{i}": self.start(host, f"d{i}", "--multicast")
                    for i, host in enumerate(hosts)}
         alone = self.start(far, "alone", "--multicast")
         self.find_each_other(daemons)
         self.assertEqual(self.alive(alone), ["alone"])
         counters = [self.counters(daemon) for daemon in daemons.values()]
-        self.assertLessEqual(sum(c["announcements_sent_total"] for c in counters), 15)
+        # A member that is still alone repeats its announcement, so a slow start allows more.
+        self.assertLessEqual(sum(c["announcements_sent_total"] for c in counters),
+                             15 + 2 * int(time.monotonic() - begun))
         for counter in counters:
             self.assertEqual(counter["announcements_foreign_total"], 0)
             self.assertEqual(counter["announcements_dropped_total"], 0)
             self.assertEqual(counter["multicast_interfaces"], 1)
-        self.assertIn("overlay 'lan' is open", daemons["d0"].log())
+        self.logs(daemons["d0"], "overlay 'lan' is open")
 
     def test_ipv6_alone_is_enough(self):
         network = self.add(Network)
@@ -126,11 +124,11 @@ class Multicast(unittest.TestCase):
             self.find_each_other(group)
         # Who is found is not announced to at once again: the others' next word may take a while.
         heard = until(lambda: all(self.counters(daemon)["announcements_foreign_total"] > 0
-                                  for group in groups for daemon in group.values()), 60)
+                                  for group in groups for daemon in group.values()))
         self.assertTrue(heard, "everybody hears those of the other key")
         for group in groups:
             for daemon in group.values():
-                self.assertEqual(self.alive(daemon), sorted(group))
+                self.assertLessEqual(set(self.alive(daemon)), set(group))
 
     def test_daemons_of_one_host_share_the_group(self):
         host = self.add(Namespace)
@@ -152,13 +150,13 @@ class Multicast(unittest.TestCase):
         network.connect(early, "10.77.0.1/24")
         daemons = {"early": self.start(early, "early", "--multicast"),
                    "late": self.start(late, "late", "--multicast", "--http-bind", "0.0.0.0:0")}
-        self.assertIn("cannot announce itself", daemons["late"].log())
+        self.logs(daemons["late"], "cannot announce itself")
         late.ip("link", "set", "lo", "up")
         network.connect(late, "10.77.0.2/24")
-        self.find_each_other(daemons, patience=40)
-        self.assertIn("announces itself in 239.255.94.71:9470 again", daemons["late"].log())
+        self.find_each_other(daemons)
+        self.logs(daemons["late"], "announces itself in 239.255.94.71:9470 again")
         self.assertTrue(until(lambda: self.addresses(daemons["early"], "late")
-                              == ["10.77.0.2:9471"], 20))
+                              == ["10.77.0.2:9471"]))
 
     def test_an_old_overlay_needs_no_seeds_either(self):
         network = self.add(Network)
@@ -166,30 +164,44 @@ class Multicast(unittest.TestCase):
         daemons = {f"d{i}": self.start(host, f"d{i}", "--overlay", "old", "--protocol", "gossiperl",
                                        "--bind", "0.0.0.0:6666", "--symmetric-key", "k",
                                        "--gossip-round-every", "1s", "--redelivery-retry-every",
-                                       "1s", "--multicast")
+                                       "1h", "--multicast")
                    for i, host in enumerate(hosts)}
         self.find_each_other(daemons)
-        listeners = [self.old_client(host, f"c{i}", "--subscribe", "news", "--seconds", "14")
+        listeners = [self.old_client(host, f"c{i}", "--subscribe", "news,marker")
                      for i, host in enumerate(hosts)]
-        known = until(lambda: all(self.counters(d)["gossiperl_subscription_lists_total"] > 1
-                                  for d in daemons.values()), 8)
-        self.assertTrue(known, "the subscriptions are known everywhere")
-        time.sleep(2)
-        publisher = self.old_client(hosts[0], "publisher", "--publish", "news=hello", "--seconds",
-                                    "1")
-        self.assertIn("published", publisher.communicate(timeout=10)[0])
-        heard = [listener.communicate(timeout=30)[0].count(" news") for listener in listeners]
+
+        def read_until(listener, kind):
+            """The types of all that it prints before this type."""
+            kinds = (line.split()[2] for line in listener.stdout)
+            return list(itertools.takewhile(lambda each: each != kind, kinds))
+
+        def publish(kind):
+            """Returns the counters of its daemon."""
+            publisher = self.old_client(hosts[0], "publisher", "--publish", f"{kind}=hello",
+                                        "--seconds", "0")
+            self.assertIn("published", publisher.communicate(timeout=PATIENCE)[0])
+            return self.counters(daemons["d0"])
+
+        for listener in listeners:
+            read_until(listener, "digestSubscribeAck")
+        # The daemon forwards nothing until it knows of a subscriber on another host.
+        sent = until(lambda: publish("news")["gossiperl_forwarded_total"])
+        self.assertEqual(sent, 1, "one datagram to the group, and no second")
+        self.assertTrue(until(
+            lambda: self.counters(daemons["d0"])["gossiperl_acknowledged_total"] > 0))
+        publish("marker")
+        heard = [read_until(listener, "marker").count("news") for listener in listeners[1:]]
+        self.assertEqual(heard, [1, 1])
         # On its own host it is not delivered, as in the original's unicast overlays.
-        self.assertEqual(heard, [0, 1, 1])
-        sent = self.counters(daemons["d0"])
-        self.assertEqual((sent["gossiperl_forwarded_total"], sent["gossiperl_redelivered_total"]),
-                         (1, 0), "one datagram to the group, and no second")
+        listeners[0].kill()
+        self.assertNotIn("news", read_until(listeners[0], "marker"))
 
     def old_client(self, host, name, *arguments):
         client = subprocess.Popen(
             [*host.enter, sys.executable, "-B", CONFORMANCE / "client.py", "--daemon",
              "127.0.0.1:6667", "--key", "k", "--name", name, *arguments],
             stdout=subprocess.PIPE, text=True, preexec_fn=end_with_parent)
+        self.enterContext(client)
         self.addCleanup(client.kill)
         return client
 

@@ -33,6 +33,7 @@ class Templates(RenderTest):
         self.ask("PUT", "/services/web", {"port": 1, "tags": ["a"]})
         self.ask("PUT", "/services/other", {"name": "web", "port": 2}, self.two)
         self.ask("PUT", "/services/web", {"port": 3, "tags": ["a"]}, self.two)
+        render.wait(lambda: self.one.run("record", "get", "r", "-m", "two")[1] == "x\n")
         render.start().expect("seen", "127.0.0.1:3 x\n")
         self.assertIn("another process uses", render.run("--once", code=FAILED))
         render.stop()

@@ -5,7 +5,7 @@ import json
 import threading
 import unittest
 
-from daemons import BINARY
+from daemons import BINARY, SLOW_DEATHS
 from renderers import QUICK, RenderTest
 
 HANDLER = '[handler.h]\ncommand = ["sh", "-c", "env > env; cat >> inputs"]\n'
@@ -31,6 +31,8 @@ class Hook(http.server.BaseHTTPRequestHandler):
 
 
 class Handlers(RenderTest):
+    detection = SLOW_DEATHS
+
     def started(self, config, daemon=None):
         render = self.renderer(config, daemon).start()
         render.wait(lambda: render.read("state/handler.h.json"))
