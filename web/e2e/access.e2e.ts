@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import type { Page } from "playwright-core";
+import type { Page, Request } from "playwright-core";
 import { expect, test } from "vitest";
 import { Bed } from "./support/bed.ts";
 import { closeClean, openPage, picture } from "./support/browser.ts";
@@ -31,24 +31,34 @@ const bed = new Bed((daemons) => daemons.group(["alpha", "beta"]), async () => {
 
 const open = (options = {}) => openPage(bed.browser, bed.server.url, bed.daemon.token, "#/o/demo", options);
 
-/** Opens a page of the overlay in the same document. */
+/** Opens a page of the overlay in the same document, and waits for its first requests. */
 async function goTo(page: Page, part: string): Promise<void> {
+  const requests: Request[] = [];
+  const note = (request: Request) => requests.push(request);
+  page.on("request", note);
   await page.evaluate((hash) => {
     location.hash = hash;
   }, `#/o/demo${part}`);
   await page.locator("main h1").waitFor();
-  await page.waitForTimeout(250); // For the first requests of the page.
+  await expect.poll(async () => {
+    // Effects start their requests after a frame, and answers are drawn in the next one.
+    await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+    const started = requests.splice(0);
+    await Promise.all(started.map((request) => request.response()));
+    return started.length + await page.getByText(/^(Loading|Asking all members) …$/).count();
+  }).toBe(0);
+  page.off("request", note);
 }
 
 test("every control is reached by Tab and has a name", async () => {
   const seen = await open();
   for (const part of [...kPages, "/events?follow=" + followed]) {
     await goTo(seen.page, part);
-    expect(await unreached(seen.page), `of demo${part}`).toEqual([]);
-    expect(await nameless(seen.page), `of demo${part}`).toEqual([]);
+    await expect.poll(() => unreached(seen.page), { message: `of demo${part}` }).toEqual([]);
+    await expect.poll(() => nameless(seen.page), { message: `of demo${part}` }).toEqual([]);
   }
   await closeClean(seen);
-}, 60_000);
+});
 
 test("the graph is walked through and opened with keys", async () => {
   const seen = await open();
@@ -81,7 +91,7 @@ test("a dialog keeps the focus, and gives it back when it is closed", async () =
   }
   await page.keyboard.press("Escape");
   await page.getByRole("dialog").waitFor({ state: "detached" });
-  expect(await button.evaluate((element) => element === document.activeElement)).toBe(true);
+  await expect.poll(() => button.evaluate((element) => element === document.activeElement)).toBe(true);
   await closeClean(seen);
 });
 
@@ -99,7 +109,7 @@ test("every page fits a screen of 360 pixels", async () => {
   });
   for (const part of [...kPages, "/events?follow=" + followed]) {
     await goTo(seen.page, part);
-    expect(await sticksOut(seen.page, 360), `of demo${part}`).toEqual([]);
+    await expect.poll(() => sticksOut(seen.page, 360), { message: `of demo${part}` }).toEqual([]);
     if (part === "" || part === "/events") await picture(seen.page, `small${part.replace("/", "-")}`);
   }
   await closeClean(seen);
@@ -110,12 +120,11 @@ test("dark colours follow the system, and the reader can choose others", async (
   const background = () => seen.page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor);
   await seen.page.getByText("2 alive").waitFor();
   const dark = await background();
-  await seen.page.waitForTimeout(2_500);
-  await picture(seen.page, "overview-dark");
+  await picture(seen.page, "overview-dark", 2_500);
   await seen.page.getByLabel("Colours").selectOption("light");
-  expect(await background()).not.toBe(dark);
+  await expect.poll(background).not.toBe(dark);
   await seen.page.reload();
-  expect(await background()).not.toBe(dark);
+  await expect.poll(background).not.toBe(dark);
   await closeClean(seen);
 });
 

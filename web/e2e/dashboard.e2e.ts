@@ -3,7 +3,7 @@ import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { Bed } from "./support/bed.ts";
 import { closeClean, isTimed, openPage, picture, type Seen } from "./support/browser.ts";
-import type { Daemon } from "./support/daemons.ts";
+import { kPatienceMs, type Daemon } from "./support/daemons.ts";
 
 /** The documented limit: from the daemon to the screen. */
 const kSeenWithinMs = 200;
@@ -41,9 +41,9 @@ async function noteItems(page: Page): Promise<void> {
 
 /** Milliseconds from an item with `words` in the daemon to the frame with `shown` in `selector`. */
 function delayOf(page: Page, selector: string, shown: string, words: string[]): Promise<number> {
-  return page.evaluate(([wanted, part, texts]) => new Promise<number>((resolve, reject) => {
+  return page.evaluate(([wanted, part, texts, limitMs]) => new Promise<number>((resolve, reject) => {
     const { noted } = window as unknown as { noted: { text: string; seen_at_ms: number }[] };
-    const end = Date.now() + 12_000;
+    const end = Date.now() + limitMs;
     const look = () => {
       if (![...document.querySelectorAll(wanted)].some((each) => each.textContent.includes(part))) {
         if (Date.now() > end) reject(new Error(`${part} never came`));
@@ -58,7 +58,7 @@ function delayOf(page: Page, selector: string, shown: string, words: string[]): 
       }));
     };
     look();
-  }), [selector, shown, words] as const);
+  }), [selector, shown, words, kPatienceMs] as const);
 }
 
 test("without a token nothing is shown but a form", async () => {
@@ -114,15 +114,19 @@ test("an event published on the page comes back, and can be followed", async () 
   await page.getByLabel("Payload").first().fill("hello to all");
   await page.getByRole("button", { name: "Publish", exact: true }).click();
   await page.getByRole("gridcell", { name: "hello to all" }).waitFor();
+  for (const daemon of bed.daemons.all) {
+    await expect.poll(async () => JSON.stringify(await daemon.ask("GET", "/v1/overlays/demo/events?from=oldest")))
+      .toContain("hello to all");
+  }
   await page.getByRole("link", { name: "Follow it" }).click();
   await page.getByText("Reached").waitFor();
   expect(await page.textContent(".trace")).toMatch(/5 members within/);
-  await page.getByRole("button", { name: "Pause" }).first().waitFor();
+  await page.locator(".player").getByRole("button", { name: /Pause|Replay/ }).waitFor();
   await page.getByLabel("Time").focus();
   await page.keyboard.press("Home");
-  expect(await page.textContent(".player output")).toMatch(/by 1 of 5 members/);
+  await expect.poll(() => page.textContent(".player output")).toMatch(/by 1 of 5 members/);
   await page.keyboard.press("End");
-  expect(await page.textContent(".player output")).toMatch(/by 5 of 5 members/);
+  await expect.poll(() => page.textContent(".player output")).toMatch(/by 5 of 5 members/);
   await picture(page, "event-followed");
   await page.getByRole("button", { name: "Close", exact: true }).first().click();
   await page.getByLabel("Rows of Events").focus();
@@ -248,7 +252,7 @@ test("a killed member is soon shown as dead, and can be forgotten", async () => 
   console.log(`from a death in the daemon to its frame: ${delay} ms`);
   if (isTimed) expect(delay).toBeLessThan(kDeathSeenWithinMs);
   await page.getByText("1 dead").waitFor();
-  await page.getByText("no view differed").waitFor({ timeout: 15_000 });
+  await page.getByText("no view differed").waitFor();
   await picture(page, "overview");
   await page.locator(".charts").scrollIntoViewIfNeeded();
   await picture(page, "overview-charts");

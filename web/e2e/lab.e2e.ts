@@ -6,7 +6,7 @@ import type { Download, Page } from "playwright-core";
 import { afterEach, describe, expect, test } from "vitest";
 import { kTableOne } from "../src/lab/theory.ts";
 import { Bed } from "./support/bed.ts";
-import { closeClean, openPage, picture, type Seen } from "./support/browser.ts";
+import { closeClean, isTimed, openPage, picture, type Seen } from "./support/browser.ts";
 import { unreached } from "./support/keyboard.ts";
 
 const kRumor = "experiment=rumor&members=300&seed=7&k=2&algorithm=push";
@@ -30,7 +30,7 @@ async function setSpeed(page: Page, power: number): Promise<void> {
 async function playToEnd(page: Page): Promise<string> {
   await setSpeed(page, 3);
   await page.locator(".lab-play").click();
-  await page.locator(".lab-hash").first().waitFor({ timeout: 20_000 });
+  await page.locator(".lab-hash").first().waitFor();
   await page.waitForFunction(() =>
     [...document.querySelectorAll<HTMLElement>(".lab-canvas")].every((each) => each.dataset["packets"] === "0"));
   return (await page.locator(".lab-hash").first().textContent()) ?? "";
@@ -84,7 +84,7 @@ describe("replay", () => {
     // The first page still has a member selected; without that the pixels are the same as well.
     const fresh = await lab(link);
     await playToEnd(fresh);
-    expect(await pixels(fresh)).toBe(await pixels(again));
+    await expect.poll(async () => await pixels(fresh) === await pixels(again)).toBe(true);
   });
 });
 
@@ -119,14 +119,14 @@ describe("the course of a run", () => {
     await page.getByText("ended, an earlier moment is shown").waitFor();
     await page.waitForFunction(() =>
       document.querySelector<HTMLElement>(".lab-canvas")?.dataset["packets"] === "0");
-    expect(await frame(page)).toBeLessThan(last);
-    expect(await pixels(page)).not.toBe(end);
+    await expect.poll(() => frame(page)).toBeLessThan(last);
+    await expect.poll(() => pixels(page)).not.toBe(end);
     await timeline.fill((await timeline.getAttribute("max")) ?? "0");
     await page.waitForFunction((number) =>
       Number(document.querySelector<HTMLElement>(".lab-canvas")?.dataset["frame"]) === number, last);
     await page.waitForFunction(() =>
       document.querySelector<HTMLElement>(".lab-canvas")?.dataset["packets"] === "0");
-    expect(await pixels(page)).toBe(end);
+    await expect.poll(() => pixels(page)).toBe(end);
   });
 });
 
@@ -177,9 +177,9 @@ describe("acting on members", () => {
 describe("two runs beside each other", () => {
   test("they have the same seed and differ in one setting", async () => {
     const page = await lab(`${kRumor}&compare=k:4`);
-    expect(await page.locator(".lab-canvas").count()).toBe(2);
+    await expect.poll(() => page.locator(".lab-canvas").count()).toBe(2);
     await playToEnd(page);
-    await page.locator(".lab-hash").nth(1).waitFor({ timeout: 20_000 });
+    await page.locator(".lab-hash").nth(1).waitFor();
     const hashes = await page.locator(".lab-hash").allTextContents();
     expect(hashes[0]).not.toBe(hashes[1]);
     await picture(page, "lab-compare");
@@ -188,7 +188,7 @@ describe("two runs beside each other", () => {
   test("two runs without a difference are the same run", async () => {
     const page = await lab(`${kRumor}&compare=`);
     await playToEnd(page);
-    await page.locator(".lab-hash").nth(1).waitFor({ timeout: 20_000 });
+    await page.locator(".lab-hash").nth(1).waitFor();
     const hashes = await page.locator(".lab-hash").allTextContents();
     expect(hashes[0]).toBe(hashes[1]);
   });
@@ -197,7 +197,7 @@ describe("two runs beside each other", () => {
 test("the measured residue of the chart is that of table 1 for k = 1 to 5", async () => {
   const page = await lab("experiment=rumor&members=1000&seed=100&algorithm=push&k=2&latency_ms=4");
   await page.getByRole("button", { name: "Measure k = 1 to 5" }).click();
-  await page.locator('.lab-sweep[data-complete="yes"]').waitFor({ timeout: 25_000 });
+  await page.locator('.lab-sweep[data-complete="yes"]').waitFor();
   const rows = await page.locator(".lab-sweep tbody tr").allTextContents();
   const cells = await page.locator(".lab-sweep tbody td").allTextContents();
   expect(rows.length).toBe(5);
@@ -238,13 +238,19 @@ test("ten thousand members are shown as bars", async () => {
   expect(await page.locator(".lab-canvas").count()).toBe(0);
   await setSpeed(page, 3);
   await page.locator(".lab-play").click();
-  await page.locator(".lab-hash").waitFor({ timeout: 25_000 });
+  await page.locator(".lab-hash").waitFor();
   await picture(page, "lab-ten-thousand");
 });
 
 test("a thousand members are drawn while they play", async () => {
   const page = await lab("experiment=rumor&members=1000&seed=3&k=5");
   await page.locator(".lab-play").click();
+  if (isTimed) await expectFrameRate(page);
+  await expect.poll(() => frame(page)).toBeGreaterThan(3);
+  await picture(page, "lab-thousand");
+});
+
+async function expectFrameRate(page: Page): Promise<void> {
   const rate = await page.evaluate(() => new Promise<number>((done) => {
     let count = 0;
     const start = performance.now();
@@ -256,15 +262,14 @@ test("a thousand members are drawn while they play", async () => {
     requestAnimationFrame(next);
   }));
   console.log(`1,000 members while playing: ${rate.toFixed(1)} frames per second`);
-  await picture(page, "lab-thousand");
   // Software rendering on a shared machine; the figure itself is printed.
   expect(rate).toBeGreaterThan(15);
-});
+}
 
 test("every control is reached by the Tab key", async () => {
   const page = await lab(`${kRumor}&compare=k:4`);
   await playToEnd(page);
-  expect(await unreached(page)).toEqual([]);
+  await expect.poll(() => unreached(page)).toEqual([]);
 });
 
 test("the other experiments run, each with its picture", async () => {
@@ -274,8 +279,7 @@ test("the other experiments run, each with its picture", async () => {
     await page.locator(".lab-play").click();
     await page.waitForFunction(() =>
       Number(document.querySelector<HTMLElement>(".lab-canvas")?.dataset["frame"]) > 5);
-    await page.waitForTimeout(500);
-    await picture(page, `lab-${experiment}`);
+    await picture(page, `lab-${experiment}`, 500);
     await page.close(); // It would go on drawing.
   }
 });

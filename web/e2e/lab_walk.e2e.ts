@@ -35,7 +35,7 @@ for (const { chapter, right } of kAnswers) {
     if (await typed.count() > 0) await typed.fill(right);
     else await page.getByLabel(right, { exact: true }).check();
     await page.getByRole("button", { name: "Run it and check my answer" }).click();
-    await page.locator(".walk-verdict p").first().waitFor({ timeout: 25_000 });
+    await page.locator(".walk-verdict p").first().waitFor();
     console.log(`chapter ${chapter}: ${await page.locator(".walk-verdict p").first().textContent()}`);
     expect(await page.locator(".walk-verdict").getAttribute("data-right")).toBe("true");
     await closeClean(seen);

@@ -6,7 +6,7 @@ import { closeClean, isTimed, openPage, picture, startBrowser } from "./support/
 import { FakeDaemon, madeUpId } from "./support/fake_daemon.ts";
 import { pause } from "./support/daemons.ts";
 
-const kFloodReadMs = 40_000;
+const kFloodItems = 12_000;
 /** Frames are counted for this time. */
 const kMeasuredMs = 1_500;
 /** Share of the frames of an idle page on this machine. */
@@ -117,13 +117,12 @@ test("1,000 members are drawn while the picture moves", async () => {
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
   await seen.page.getByText(/9\d\d alive/).waitFor();
   const started = Date.now();
-  await pause(2_000); // The layout needs 160 steps of some milliseconds.
+  if (isTimed) await pause(2_000); // The layout needs 160 steps of some milliseconds.
   await picture(seen.page, "overview-1000");
   await expectFullRate(seen.page, "move the graph");
   console.log(`measured ${Date.now() - started} ms after the members were there`);
   await seen.page.getByLabel("Grouped by").selectOption("distance");
-  await pause(300);
-  await picture(seen.page, "overview-distance");
+  await picture(seen.page, "overview-distance", 300);
   await closeClean(seen);
 });
 
@@ -143,8 +142,7 @@ test("10,000 rows scroll, and few of them are elements", async () => {
   await seen.page.getByLabel("Rows of Members").focus();
   await seen.page.keyboard.press("End");
   await seen.page.keyboard.press("Enter");
-  await seen.page.getByRole("heading", { level: 1 }).waitFor();
-  expect(seen.page.url()).toMatch(/members\/[0-9a-f]{16}$/);
+  await expect.poll(() => seen.page.url()).toMatch(/members\/[0-9a-f]{16}$/);
   await closeClean(seen);
 });
 
@@ -164,23 +162,30 @@ test("a page that cannot keep up drops items and reports it", async () => {
   const fake = await fakeOf(20);
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big/events");
   await seen.page.getByText("No events yet").waitFor();
-  // The page is busy while 12,000 items arrive.
-  const held = seen.page.evaluate(() => {
-    const end = performance.now() + 1_500;
-    while (performance.now() < end);
-  });
-  for (let sequence = 1; sequence <= 12_000; sequence += 1) {
+  await fake.subscribed("events");
+  // The page draws no frame until it has parsed the last item.
+  await seen.page.evaluate((last) => {
+    const [parse, request] = [JSON.parse, window.requestAnimationFrame.bind(window)];
+    const held: FrameRequestCallback[] = [];
+    window.requestAnimationFrame = (callback) => -held.push(callback);
+    JSON.parse = (text: string): unknown => {
+      if (text.includes(last)) {
+        window.requestAnimationFrame = request;
+        held.splice(0).forEach((callback) => request(callback));
+      }
+      return parse(text);
+    };
+  }, `"e${kFloodItems}"`);
+  for (let sequence = 1; sequence <= kFloodItems; sequence += 1) {
     fake.send({ type: "event", id: `e${sequence}`, publisher: madeUpId(1), epoch: 1, sequence,
       published_at_ms: Date.now(), topic: "flood", payload: "x" });
   }
-  await held;
-  // This test measures no times, because the machine can be busy. A full queue drops a tenth, so
-  // the number depends on the last frame.
-  await seen.page.getByText(/(4,[5-9]\d\d|5,000) events/).waitFor({ timeout: kFloodReadMs });
+  // A full queue drops a tenth.
+  await seen.page.getByText(/(4,[5-9]\d\d|5,000) events/).waitFor();
   await seen.page.locator(".tail").getByText(/dropped|could not/).or(seen.page.getByText(/could not keep up/)).first().waitFor();
   await seen.close();
   expect(seen.errors).toEqual([]);
-}, 2 * kFloodReadMs);
+});
 
 test("a one-time link logs in once, and leaves the address at once", async () => {
   const fake = await fakeOf(3);
@@ -203,6 +208,7 @@ test("a death and a return are listed", async () => {
   const fake = await fakeOf(20);
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
   await seen.page.getByText(/\d+ alive/).first().waitFor();
+  await fake.subscribed("members");
   const changes = seen.page.getByRole("list", { name: "Newest changes" });
   const member = fake.members[5];
   fake.send({ type: "members", kind: "died", members: [{ ...member, status: "dead" }] });
@@ -216,6 +222,7 @@ test("a missed item is reported, and the members are loaded again", async () => 
   const fake = await fakeOf(20);
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
   await seen.page.getByText(/\d+ alive/).first().waitFor();
+  await fake.subscribed("members");
   const first = fake.members[3];
   if (first !== undefined) first.status = "dead";
   fake.send({ type: "missed", reason: "overrun", missed: 42 });

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { afterAll, expect, test } from "vitest";
 import { Bed } from "./support/bed.ts";
 import { closeClean, openPage, picture, type Seen } from "./support/browser.ts";
-import { programPath, until, type Daemon } from "./support/daemons.ts";
+import { programPath, type Daemon } from "./support/daemons.ts";
 
 const kOddText = `"><img src=x onerror=alert(1)>`;
 
@@ -139,7 +139,7 @@ test("the death of a host is the end of its services", async () => {
   beta.kill();
   await seen.page.getByText("1 of 2").waitFor();
   await seen.page.getByText("Not available: its host is dead.").waitFor();
-  expect(await until("the status", 1_000, () => seen.page.getByText("unavailable").count())).toBe(1);
+  await expect.poll(() => seen.page.getByText("unavailable").count()).toBe(1);
   await closeClean(seen);
 });
 

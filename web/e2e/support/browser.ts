@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { chromium, type Browser, type BrowserContextOptions, type Page } from "playwright-core";
 import { expect } from "vitest";
+import { kPatienceMs } from "./daemons.ts";
 
 export const kScreenshots = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "build", "screenshots");
 
@@ -35,7 +36,7 @@ export async function openPage(browser: Browser, url: string, token: string, has
                                options: BrowserContextOptions = {}, refusals = kRefusals): Promise<Seen> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 860 }, ...options });
   const page = await context.newPage();
-  page.setDefaultTimeout(10_000);
+  page.setDefaultTimeout(kPatienceMs);
   const errors: string[] = [];
   page.on("console", (message) => {
     if (message.type() !== "error" && message.type() !== "warning") return;
@@ -60,9 +61,10 @@ export async function closeClean(seen: Seen): Promise<void> {
   expect(seen.errors, "errors on the console of the page").toEqual([]);
 }
 
-/** Saves a screenshot in build/screenshots, in `npm run bench` only. */
-export async function picture(page: Page, name: string): Promise<void> {
+/** Saves a screenshot in build/screenshots, in `npm run bench` only, after animations had `afterMs`. */
+export async function picture(page: Page, name: string, afterMs = 0): Promise<void> {
   if (!isTimed) return;
+  await page.waitForTimeout(afterMs);
   mkdirSync(kScreenshots, { recursive: true });
   await page.screenshot({ path: join(kScreenshots, `${name}.png`) });
 }

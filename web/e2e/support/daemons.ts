@@ -4,8 +4,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-const kStartMs = 15_000;
+/** The wait for something that must happen. Only a failing test waits this long. */
+export const kPatienceMs = 60_000;
 const kStepMs = 50;
+const kSlowDeaths = ["--profile", "fast", "--detector", "phi", "--phi-pause", "3s"];
 
 export function programPath(): string {
   const path = process.env["GRAPEVINE"] ?? "";
@@ -44,20 +46,20 @@ export class Daemon {
 
   async ready(): Promise<void> {
     const file = join(this.folder, "run.json");
-    const run = await until(`${this.name} to start; it said: ${this.log}`, kStartMs, () => {
+    const run = await until(`${this.name} to start; it said: ${this.log}`, kPatienceMs, () => {
       if (this.process.exitCode !== null) throw new Error(`${this.name} ended: ${this.log}`);
       return existsSync(file) && (JSON.parse(readFileSync(file, "utf8")) as { http: string });
     });
     this.url = `http://${run.http}`;
     this.token = readFileSync(join(this.folder, "token"), "utf8").trim();
-    await until(`${this.name} to be ready`, kStartMs, async () =>
+    await until(`${this.name} to be ready`, kPatienceMs, async () =>
       (await fetch(`${this.url}/v1/ready`).catch(() => null))?.ok ?? false);
   }
 
   async ask<T>(method: string, path: string, body?: unknown): Promise<T> {
     const response = await fetch(this.url + path, {
       method,
-      headers: { Authorization: `Bearer ${this.token}`, "Content-Type": "application/json" },
+      headers: { Authorization: `Bearer ${this.token}`, "Content-Type": "application/json", Accept: "application/json" },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
     const text = await response.text();
@@ -88,19 +90,19 @@ export class Daemons {
   }
 
   /**
-   * One overlay named demo with these members in two racks; all know each other. The profile `lan`
-   * tolerates a busy machine.
+   * One overlay named demo with these members in two racks; all know each other. With this
+   * detector, a member that a busy machine stops for a moment stays alive.
    */
   async group(names: string[]): Promise<Daemon[]> {
     const [first = "alpha", ...others] = names;
-    const founder = await this.start(first, ["--overlay", "demo", "--label", "rack=r1"]);
+    const founder = await this.start(first, ["--overlay", "demo", "--label", "rack=r1", ...kSlowDeaths]);
     const { token } = await founder.ask<{ token: string }>("POST", "/v1/overlays/demo/invite", {});
     await Promise.all(others.map((name, index) =>
-      this.start(name, ["--join", token, "--label", `rack=r${(index % 2) + 1}`])));
-    await until("all members to be alive", 10_000, async () => {
-      const overlay = await founder.ask<{ members_alive: number }>("GET", "/v1/overlays/demo");
-      return overlay.members_alive === names.length;
-    });
+      this.start(name, ["--join", token, "--label", `rack=r${(index % 2) + 1}`, ...kSlowDeaths])));
+    for (const daemon of this.all) {
+      await until("all members to be alive", kPatienceMs, async () =>
+        (await daemon.ask<{ members_alive: number }>("GET", "/v1/overlays/demo")).members_alive === names.length);
+    }
     return this.all;
   }
 

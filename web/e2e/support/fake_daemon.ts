@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import type { Member, Overlay, Topology, Trace } from "../../src/daemon/types.ts";
+import { kPatienceMs, until } from "./daemons.ts";
 import { listen, serveDist, type PageServer } from "./page_server.ts";
 
 const kZones = ["ams", "cph", "dub", "fra", "lhr", "mad", "nyc", "sfo"];
@@ -122,6 +123,11 @@ export class FakeDaemon {
   stop(): void {
     this.sockets.forEach((socket) => socket.destroy());
     this.server.stop();
+  }
+
+  /** Waits for a subscription of this kind, because earlier items are not sent again. */
+  async subscribed(kind: "events" | "members"): Promise<void> {
+    await until(`a subscription to ${kind}`, kPatienceMs, () => this.subscriptions.some((each) => each[kind]));
   }
 
   /** Sends an item to all subscriptions of its kind. */
