@@ -50,7 +50,7 @@ def put(agent, key, value):
 
 def test_a_dead_disk_stops_neither_protocol_nor_api():
     # A protocol that waited for the disk would be silent for longer than this.
-    arguments = cluster(2, *tolerating("2s")[2:])
+    arguments = cluster(2, *tolerating("2s"))
     with tempfile.TemporaryDirectory(prefix="gv-dead-") as folder, \
             Disk(pathlib.Path(folder), arguments.pop("d1")) as disk, \
             agents(arguments) as others:

@@ -10,7 +10,7 @@ import ssl
 import subprocess
 import tempfile
 
-from daemons import PATIENCE, run
+from daemons import PATIENCE, SLOW_DEATHS, run
 from harness import (KEY, OTHER_KEY, Agent, Follower, agents, all_see, check, cluster, end,
                      free_port, main, skip, tell, wait_until)
 from state_files import stored_values
@@ -57,7 +57,7 @@ def test_an_invitation_opens_the_door_for_an_empty_host():
 
 
 def test_a_member_comes_back_by_its_peer_cache_when_every_seed_is_gone():
-    with agents(cluster(3)) as daemons:
+    with agents(cluster(3, *SLOW_DEATHS)) as daemons:
         all_see(daemons)
         peer = bytes.fromhex(daemons["d2"].view()["id"])
         wait_until(lambda: any(peer in value or peer[::-1] in value
@@ -65,7 +65,7 @@ def test_a_member_comes_back_by_its_peer_cache_when_every_seed_is_gone():
                    PATIENCE, "d3 has d2 in its peer cache")
         for name in ("d3", "d1"):
             daemons[name].kill()
-        wait_until(lambda: daemons["d2"].status_of("d3") == "dead", 20, "d3 is seen dead")
+        wait_until(lambda: daemons["d2"].status_of("d3") == "dead", PATIENCE, "d3 is seen dead")
         daemons["d3"].start()
         _, seconds = wait_until(lambda: daemons["d3"].sees("d2", "d3")
                                 and daemons["d2"].sees("d2", "d3"), 30, "d3 is back")
