@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include "runtime/testing.hpp"
 #include "runtime/turn_meter.hpp"
 
 namespace grapevine::runtime::loop_test {
@@ -90,7 +91,7 @@ TEST(Timer, it_fires_once_and_not_before_its_instant) {
     const Instant at = loop.now() + 20ms;
     timer.arm(at);
     EXPECT_TRUE(timer.is_armed());
-    loop.run_for(60ms);
+    run_past(loop, 60ms);
     ASSERT_EQ(fired.size(), 1U);
     EXPECT_GE(fired[0], at);
     EXPECT_FALSE(timer.is_armed());
@@ -116,7 +117,7 @@ TEST(Timer, arming_again_replaces_the_earlier_instant) {
     const Instant later = loop.now() + 30ms;
     timer.arm(loop.now() + 5ms);
     timer.arm(later);
-    loop.run_for(60ms);
+    run_past(loop, 60ms);
     ASSERT_EQ(fired.size(), 1U);
     EXPECT_GE(fired[0], later);
 }
@@ -129,7 +130,7 @@ TEST(Timer, a_cancelled_timer_stays_silent_even_when_already_due) {
     Timer canceller(loop, [&] { timer.cancel(); });
     canceller.arm(Instant(1ns));
     timer.arm(Instant(2ns));
-    loop.run_for(10ms);
+    run_past(loop, 10ms);
     EXPECT_FALSE(canceller.is_armed());
     EXPECT_FALSE(fired);
 }
@@ -141,7 +142,7 @@ TEST(Timer, never_disarms) {
     timer.arm(loop.now());
     timer.arm(kNever);
     EXPECT_FALSE(timer.is_armed());
-    loop.run_for(5ms);
+    run_past(loop, 5ms);
     EXPECT_FALSE(fired);
 }
 

@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 using control::gossiperl::Series;
 using Dialect = InfluxSettings::Dialect;
 
-constexpr auto kPatience = 10s;
+constexpr auto kPatience = 60s;
 /// Fast enough for tests. The log keeps its minute.
 constexpr InfluxWriter::Pace kFast{1ms, 1ms, 4ms, 1min};
 

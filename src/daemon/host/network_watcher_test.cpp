@@ -1,11 +1,11 @@
 #include "daemon/host/network_watcher.hpp"
 
-#include <chrono>
 #include <gtest/gtest.h>
 #include <memory>
 #include <string>
 
 #include "daemon/host/definitions.hpp"
+#include "runtime/testing.hpp"
 
 namespace grapevine::daemon::network_watcher_test {
 namespace {
@@ -33,8 +33,7 @@ TEST_F(NetworkWatcherTest, finds_the_address_of_an_interface_at_once) {
 
 TEST_F(NetworkWatcherTest, replies_when_a_name_has_been_looked_up) {
     locate("localhost:9471");
-    const Instant give_up = loop_.now() + std::chrono::seconds(60);
-    while (bind_.port == 0 && loop_.now() < give_up) loop_.run_for(std::chrono::milliseconds(1));
+    ASSERT_TRUE(runtime::run_until(loop_, [&] { return bind_.port != 0; }));
     EXPECT_TRUE(bind_.is_loopback());
 }
 

@@ -1,11 +1,11 @@
 #pragma once
 
-#include <chrono>
 #include <gtest/gtest.h>
 #include <optional>
 
 #include "daemon/host/host.hpp"
 #include "runtime/files/files.hpp"
+#include "runtime/testing.hpp"
 
 // For the tests of a host and of its parts.
 namespace grapevine::daemon {
@@ -30,9 +30,7 @@ protected:
     }
 
     void until(const std::function<bool()>& condition) {
-        const Instant give_up = loop_.now() + std::chrono::seconds(60);
-        while (!condition() && loop_.now() < give_up) loop_.run_for(std::chrono::milliseconds(1));
-        ASSERT_TRUE(condition());
+        ASSERT_TRUE(runtime::run_until(loop_, condition));
     }
     /// Waits for the reply that `begin` is given.
     template <typename T>

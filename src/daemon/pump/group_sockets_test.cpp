@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <gtest/gtest.h>
 
+#include "runtime/testing.hpp"
+
 namespace grapevine::daemon::group_sockets_test {
 namespace {
 
@@ -61,7 +63,7 @@ TEST(GroupSockets, two_on_one_host_hear_each_other_and_themselves) {
     GroupSockets bob(loop, "b", bind, group, listen("bob "));
     EXPECT_EQ(alice.interface_count(), 1U);
     alice.send({'x'});
-    for (int turn = 0; turn < 100 && heard.size() < 2; ++turn) loop.run_for(10ms);
+    runtime::run_until(loop, [&] { return heard.size() >= 2; });
     std::ranges::sort(heard);
     EXPECT_EQ(heard, (std::vector<std::string>{"alice x", "bob x"}));
 }

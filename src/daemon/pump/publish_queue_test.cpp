@@ -7,6 +7,7 @@
 
 #include "base/limits.hpp"
 #include "daemon/limits.hpp"
+#include "runtime/testing.hpp"
 
 namespace grapevine::daemon::publish_queue_test {
 namespace {
@@ -20,17 +21,19 @@ struct Fixture {
     std::vector<PublishQueue::Receipt> receipts;
     std::optional<control::PressureView> pressure =
         control::PressureView{MemberId(7), "m7", 900, 45, 1000};
+    bool is_held = false;
     int held_up = 0;
     std::optional<PublishQueue> queue;
 
     Fixture() {
-        queue.emplace(
-            loop, PublishQueue::Hooks{[this](Instant) { return ready_at; }, [this] { ++held_up; },
-                                      [this](control::Publish wanted) {
-                                          published.push_back(std::move(wanted.topic));
-                                          return control::PublishReceipt{"01", 1, published.size()};
-                                      },
-                                      [this](Instant) { return pressure; }});
+        queue.emplace(loop, PublishQueue::Hooks{
+                                [this](Instant now) { return is_held ? now + 1ms : ready_at; },
+                                [this] { ++held_up; },
+                                [this](control::Publish wanted) {
+                                    published.push_back(std::move(wanted.topic));
+                                    return control::PublishReceipt{"01", 1, published.size()};
+                                },
+                                [this](Instant) { return pressure; }});
     }
     void publish(std::string topic, std::size_t bytes = 1) {
         queue->publish({std::move(topic), Bytes(bytes)}, [this](PublishQueue::Receipt receipt) {
@@ -50,13 +53,14 @@ TEST(PublishQueue, nobody_waits_while_everybody_keeps_up) {
 
 TEST(PublishQueue, who_waits_is_served_in_order_when_it_is_time) {
     Fixture f;
-    f.ready_at = f.loop.now() + 20ms;
+    f.is_held = true;
     f.publish("a");
     f.publish("b");
     EXPECT_TRUE(f.published.empty());
     EXPECT_EQ(f.queue->size(), 2U);
     EXPECT_EQ(f.held_up, 2);
-    f.loop.run_for(200ms);
+    f.is_held = false;
+    runtime::run_until(f.loop, [&] { return f.receipts.size() == 2; });
     EXPECT_EQ(f.published, (std::vector<std::string>{"a", "b"}));
     EXPECT_EQ(f.receipts.size(), 2U);
     EXPECT_EQ(f.queue->counters().delayed, 2U);

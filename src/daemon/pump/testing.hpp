@@ -1,6 +1,5 @@
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <gtest/gtest.h>
 #include <memory>
@@ -10,6 +9,7 @@
 
 #include "daemon/host/definitions.hpp"
 #include "daemon/pump/pump.hpp"
+#include "runtime/testing.hpp"
 
 // For the tests of the parts of a pump.
 namespace grapevine::daemon {
@@ -31,9 +31,7 @@ protected:
     }
 
     void until(const std::function<bool()>& condition) {
-        const Instant give_up = loop_.now() + std::chrono::seconds(60);
-        while (!condition() && loop_.now() < give_up) loop_.run_for(std::chrono::milliseconds(1));
-        ASSERT_TRUE(condition());
+        ASSERT_TRUE(runtime::run_until(loop_, condition));
     }
     /// Waits for the reply that `begin` is given.
     template <typename T>

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "runtime/log.hpp"
+#include "runtime/testing.hpp"
 #include "runtime/threads.hpp"
 
 namespace grapevine::daemon::sampler_test {
@@ -16,6 +17,7 @@ struct Bench {
         sampler = std::make_unique<Sampler>(
             loop, [this](const std::string& overlay, const std::string& key,
                          const std::string& value, const Sampler::Done& done) {
+                if (overlay == "b") return done({});
                 EXPECT_EQ(overlay, "a");
                 ++writes;
                 if (is_refusing) {
@@ -33,12 +35,7 @@ struct Bench {
         sampler->set("a", parse_samples(samples).value(), rules);
     }
     bool until(const std::function<bool()>& condition) {
-        const Instant give_up = loop.now() + seconds(20);
-        while (!condition()) {
-            if (loop.now() > give_up) return false;
-            loop.run_for(milliseconds(1));
-        }
-        return true;
+        return runtime::run_until(loop, condition);
     }
 
     runtime::Loop loop;
@@ -108,21 +105,26 @@ TEST(Sampler, stops_and_takes_other_samples_when_told) {
     bench.set({"m=exec:/bin/echo 43"});
     ASSERT_TRUE(bench.until([&] { return bench.record.contains("m"); }));
     bench.sampler->set("a", {}, {});
-    bench.loop.run_for(milliseconds(50));
+    // The samples of another overlay show that the thread has taken the change, and that it runs.
+    SampleRules rules;
+    rules.interval = milliseconds(10);
+    bench.sampler->set("b", parse_samples({"load=load"}).value(), rules);
+    ASSERT_TRUE(bench.until([&] { return bench.sampler->counters("b").taken > 0; }));
     const std::uint64_t taken = bench.sampler->counters("a").taken;
-    bench.loop.run_for(milliseconds(50));
+    const std::uint64_t others = bench.sampler->counters("b").taken;
+    ASSERT_TRUE(bench.until([&] { return bench.sampler->counters("b").taken > others + 3; }));
     EXPECT_EQ(bench.sampler->counters("a").taken, taken);
 }
 
 TEST(Sampler, does_not_wait_at_its_end_for_a_program_that_runs) {
     Bench bench;
     SampleRules rules;
-    rules.timeout = seconds(60);
-    bench.sampler->set("a", parse_samples({"n=exec:sleep 60"}).value(), rules);
+    rules.timeout = seconds(600);
+    bench.sampler->set("a", parse_samples({"n=exec:sleep 600"}).value(), rules);
     bench.loop.run_for(milliseconds(50));
     const Instant start = bench.loop.now();
     bench.sampler.reset();
-    EXPECT_LT(bench.loop.now() - start, seconds(10));
+    EXPECT_LT(bench.loop.now() - start, runtime::kTestPatience);
 }
 
 }  // namespace

@@ -96,14 +96,13 @@ TEST(HttpStream, a_silent_stream_is_not_timed_out) {
     options.idle_timeout = 30ms;
     options.header_timeout = 30ms;
     TestServer server(std::move(options));
-    RawClient client(server.bound());
-    client.send("GET /stream HTTP/1.1\r\nHost: x\r\n\r\n");
-    client.read_until("data: first\n\n\r\n");
+    const auto client = connect_and_send(server, "GET /stream HTTP/1.1\r\nHost: x\r\n\r\n");
+    client->read_until("data: first\n\n\r\n");
     const SteadyClock clock;
     while (clock.now() < Instant(150ms)) std::this_thread::yield();
     const auto stream = server.last_stream();
     EXPECT_TRUE(server.on_loop<bool>([&] { return stream->write("still here"); }));
-    EXPECT_TRUE(contains(client.read_until("still here"), "still here"));
+    EXPECT_TRUE(contains(client->read_until("still here"), "still here"));
 }
 
 TEST(HttpStream, http_1_0_gets_it_without_chunks) {

@@ -18,12 +18,13 @@
 #include "runtime/files/file_descriptor.hpp"
 #include "runtime/http/http_server.hpp"
 #include "runtime/net/socket_address.hpp"
+#include "runtime/testing.hpp"
 
 // What the tests of the HTTP server share: a server with one route per behaviour, and a client that
 // sends exactly the bytes that it is given.
 namespace grapevine::runtime {
 
-inline constexpr Duration kPatience = std::chrono::seconds(5);
+inline constexpr Duration kPatience = kTestPatience;
 
 inline HttpServerOptions on_loopback() {
     HttpServerOptions options;
@@ -258,6 +259,16 @@ private:
     std::string heard_;
     bool is_over_ = false;
 };
+
+/// Connects and sends while the server's loop is held, so that no timeout can come between the two.
+inline std::unique_ptr<RawClient> connect_and_send(TestServer& server, std::string_view bytes) {
+    const Endpoint address = server.bound();
+    return server.on_loop<std::unique_ptr<RawClient>>([&] {
+        auto client = std::make_unique<RawClient>(address);
+        client->send(bytes);
+        return client;
+    });
+}
 
 inline bool contains(std::string_view text, std::string_view part) {
     return text.find(part) != std::string_view::npos;

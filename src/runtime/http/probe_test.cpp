@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "runtime/net/tcp.hpp"
+#include "runtime/testing.hpp"
 
 namespace grapevine::runtime::probe_test {
 namespace {
@@ -39,7 +40,7 @@ Outcome<HttpResponse> ask(Loop& loop, const Endpoint& to, Duration timeout = 5s)
         answer = std::move(outcome);
         loop.stop();
     });
-    loop.run_for(10s);
+    loop.run_for(kTestPatience);
     return answer.value();
 }
 
@@ -82,11 +83,11 @@ TEST(Probe, a_port_without_a_listener_refuses) {
     ASSERT_FALSE(answer);
     EXPECT_EQ(answer.error().message, "nothing listens on " + to_string(gone));
     std::optional<bool> is_open;
-    probe_tcp(loop, gone, 1s, [&](const Outcome<void>& outcome) {
+    probe_tcp(loop, gone, kTestPatience, [&](const Outcome<void>& outcome) {
         is_open = outcome.has_value();
         loop.stop();
     });
-    loop.run_for(10s);
+    loop.run_for(kTestPatience);
     EXPECT_EQ(is_open, false);
 }
 
@@ -94,11 +95,11 @@ TEST(Probe, a_listener_accepts) {
     Loop loop;
     Server server(loop, "");
     std::optional<bool> is_open;
-    probe_tcp(loop, server.listener->bound(), 1s, [&](const Outcome<void>& outcome) {
+    probe_tcp(loop, server.listener->bound(), kTestPatience, [&](const Outcome<void>& outcome) {
         is_open = outcome.has_value();
         loop.stop();
     });
-    loop.run_for(10s);
+    loop.run_for(kTestPatience);
     EXPECT_EQ(is_open, true);
 }
 

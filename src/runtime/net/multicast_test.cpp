@@ -8,6 +8,7 @@
 #include "base/limits.hpp"
 #include "runtime/limits.hpp"
 #include "runtime/net/udp_socket.hpp"
+#include "runtime/testing.hpp"
 
 // On loopback, which carries multicast when it is named. IPv6 and several interfaces are in
 // tests/system/test_multicast.py.
@@ -76,7 +77,7 @@ TEST(Multicast, everybody_on_a_shared_port_hears_the_group_the_speaker_too) {
     const std::uint16_t port = alice.socket->bound().port;
     Listener bob(loop, announcing(kGroup, port));
     alice.send(with_port(at(kGroup), port), "hello");
-    loop.run_for(50ms);
+    ASSERT_TRUE(run_until(loop, [&] { return !alice.texts.empty() && !bob.texts.empty(); }));
     EXPECT_EQ(alice.texts, Texts{"hello"});
     EXPECT_EQ(bob.texts, Texts{"hello"});
     EXPECT_EQ(bob.senders.front(), with_port(at("127.0.0.1:0"), port));
@@ -89,9 +90,9 @@ TEST(Multicast, a_socket_on_an_ordinary_address_hears_that_and_the_group) {
     const std::uint16_t port = alice.socket->bound().port;
     Listener bob(loop, {.bind = at("127.0.0.1:0"), .group = on_loopback("239.255.71.2:0")});
     bob.send(with_port(at("127.0.0.1:0"), port), "to you");
-    loop.run_for(50ms);
+    ASSERT_TRUE(run_until(loop, [&] { return alice.texts.size() == 1; }));
     alice.send(with_port(at(kGroup), port), "to all");
-    loop.run_for(50ms);
+    ASSERT_TRUE(run_until(loop, [&] { return alice.texts.size() == 2; }));
     EXPECT_EQ(alice.texts, (Texts{"to you", "to all"}));
     EXPECT_EQ(alice.senders.back(), with_port(at("127.0.0.1:0"), port));
 }
@@ -102,7 +103,8 @@ TEST(Multicast, groups_that_others_have_joined_are_not_heard) {
     const std::uint16_t port = other.socket->bound().port;
     Listener wide(loop, {.bind = with_port(at("127.0.0.1:0"), port), .group = on_loopback(kGroup)});
     other.send(with_port(at("239.255.71.3:0"), port), "not for you");
-    loop.run_for(50ms);
+    ASSERT_TRUE(run_until(loop, [&] { return !other.texts.empty(); }));
+    run_past(loop, 50ms);
     EXPECT_EQ(other.texts, Texts{"not for you"});
     EXPECT_EQ(wide.texts, Texts{});
 }
@@ -123,7 +125,8 @@ TEST(Multicast, joining_again_changes_nothing) {
     EXPECT_TRUE(alice.socket->rejoin());
     EXPECT_EQ(alice.socket->interface_count(), 1U);
     alice.send(group, "once");
-    loop.run_for(50ms);
+    ASSERT_TRUE(run_until(loop, [&] { return !alice.texts.empty(); }));
+    run_past(loop, 50ms);
     EXPECT_EQ(alice.texts, Texts{"once"});
 }
 
@@ -170,7 +173,7 @@ TEST(UdpSocket, the_largest_datagram_of_all_passes) {
     for (int round = 0; round < 6; ++round) {
         alice.send(bob.socket->bound(), std::string(kOldDatagramBytesMax, 'x'));
     }
-    loop.run_for(200ms);
+    run_until(loop, [&] { return bob.texts.size() == 6; });
     ASSERT_EQ(bob.texts.size(), 6U);
     EXPECT_EQ(bob.texts.back(), std::string(kOldDatagramBytesMax, 'x'));
     EXPECT_EQ(bob.socket->counters().received_oversize, 0U);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <optional>
 
+#include "runtime/testing.hpp"
 #include "runtime/threads.hpp"
 
 namespace grapevine::runtime::resolver_test {
@@ -59,7 +60,7 @@ TEST(Resolver, answers_arrive_on_the_loop) {
             if (answers.size() == 3) loop.stop();
         });
     }
-    loop.run_for(10s);
+    loop.run_for(kTestPatience);
     std::ranges::sort(answers);
     EXPECT_EQ(answers, (std::vector<std::string>{"1", "2", "3"}));
 }
@@ -73,7 +74,7 @@ TEST(Resolver, refuses_if_the_host_has_no_room_for_its_thread) {
             answers.push_back(answer.has_value());
             loop.stop();
         });
-        loop.run_for(10s);
+        loop.run_for(kTestPatience);
     };
     {
         const ThreadShortage shortage;
@@ -94,9 +95,9 @@ TEST(Resolver, nobody_is_called_after_its_end) {
         }
     }
     // What was answered before the end may still come; nothing new is posted.
-    loop.run_for(20ms);
+    run_past(loop, 20ms);
     called = false;
-    loop.run_for(20ms);
+    run_past(loop, 20ms);
     EXPECT_FALSE(called);
     EXPECT_LE(witness.use_count(), long{kResolverThreadsMax} + 1) << "only threads still hold one";
 }

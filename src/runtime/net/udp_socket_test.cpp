@@ -7,6 +7,7 @@
 
 #include "base/limits.hpp"
 #include "runtime/limits.hpp"
+#include "runtime/testing.hpp"
 
 namespace grapevine::runtime::udp_socket_test {
 namespace {
@@ -74,11 +75,11 @@ TEST_P(UdpFamilies, a_datagram_arrives_with_its_sender_and_can_be_answered) {
     Listener bob(loop, GetParam());
     EXPECT_NE(alice.socket->bound().port, 0);
     alice.send(bob.socket->bound(), "hello");
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     ASSERT_EQ(bob.texts, std::vector<std::string>{"hello"});
     EXPECT_EQ(bob.senders[0], alice.socket->bound());
     bob.send(bob.senders[0], "hello yourself");
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     EXPECT_EQ(alice.texts, std::vector<std::string>{"hello yourself"});
     EXPECT_EQ(alice.socket->counters().sent, 1U);
     EXPECT_EQ(alice.socket->counters().sent_bytes, 5U);
@@ -90,7 +91,7 @@ TEST_P(UdpFamilies, a_closed_port_is_reported_with_the_address_that_we_had_sent_
     const Endpoint nobody = closed_port(loop, GetParam());
     Listener alice(loop, GetParam());
     alice.send(nobody, "anybody there?");
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     EXPECT_EQ(alice.unreachable, std::vector<Endpoint>{nobody});
     EXPECT_EQ(alice.socket->counters().unreachable, 1U);
     EXPECT_EQ(alice.socket->counters().receive_failed, 0U);
@@ -106,14 +107,14 @@ TEST(UdpSocket, dual_stack_hears_both_families_and_answers_both) {
     const std::uint16_t port = dual.socket->bound().port;
     four.send(with_port(at("127.0.0.1:0"), port), "four");
     six.send(with_port(at("[::1]:0"), port), "six");
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     ASSERT_EQ(dual.texts.size(), 2U);
     for (std::size_t index = 0; index < 2; ++index) {
         EXPECT_EQ(dual.senders[index],
                   dual.texts[index] == "four" ? four.socket->bound() : six.socket->bound());
         dual.send(dual.senders[index], "re: " + dual.texts[index]);
     }
-    while (four.texts.empty() || six.texts.empty()) loop.run_for(2s);
+    while (four.texts.empty() || six.texts.empty()) loop.run_for(kTestPatience);
     EXPECT_EQ(four.texts[0], "re: four");
     EXPECT_EQ(six.texts[0], "re: six");
 }
@@ -124,10 +125,10 @@ TEST(UdpSocket, dual_stack_hears_of_closed_ports_of_both_families) {
     const Endpoint four = closed_port(loop, "127.0.0.1:0");
     const Endpoint six = closed_port(loop, "[::1]:0");
     dual.send(four, "x");
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     EXPECT_EQ(dual.unreachable, std::vector<Endpoint>{four});
     dual.send(six, "x");
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     EXPECT_EQ(dual.unreachable, (std::vector<Endpoint>{four, six}));
 }
 
@@ -155,7 +156,7 @@ TEST(UdpSocket, many_datagrams_arrive_in_order_and_in_batches) {
         alice.socket->queue({bob.socket->bound(), bytes_of(std::to_string(index))});
     }
     alice.socket->flush();
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     ASSERT_EQ(bob.texts.size(), kCount);
     for (std::size_t index = 0; index < kCount; ++index) {
         EXPECT_EQ(bob.texts[index], std::to_string(index));
@@ -169,7 +170,7 @@ TEST(UdpSocket, a_datagram_at_the_limit_passes_and_one_byte_more_is_dropped_and_
     Listener bob(loop, "127.0.0.1:0");
     alice.send(bob.socket->bound(), std::string(kDatagramBytesMax + 1, 'x'));
     alice.send(bob.socket->bound(), std::string(kDatagramBytesMax, 'y'));
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     EXPECT_EQ(bob.texts, std::vector<std::string>{std::string(kDatagramBytesMax, 'y')});
     EXPECT_EQ(bob.socket->counters().received_oversize, 1U);
     EXPECT_EQ(bob.socket->counters().received, 1U);
@@ -183,7 +184,7 @@ TEST(UdpSocket, what_the_kernel_refuses_is_counted_and_the_rest_still_leaves) {
     alice.socket->queue({at("[::1]:9"), bytes_of("an IPv4 socket cannot")});
     alice.socket->queue({bob.socket->bound(), bytes_of("still here")});
     alice.socket->flush();
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     EXPECT_EQ(bob.texts, std::vector<std::string>{"still here"});
     EXPECT_EQ(alice.socket->counters().send_failed, 2U);
 }
@@ -218,7 +219,7 @@ TEST(UdpSocket, it_may_be_destroyed_by_its_own_callback) {
     bob = UdpSocket::open(loop, UdpOptions{.bind = at("127.0.0.1:0")}, std::move(handlers)).value();
     Listener alice(loop, "127.0.0.1:0");
     for (int round = 0; round < 100; ++round) alice.send(bob->bound(), "x");
-    loop.run_for(2s);
+    loop.run_for(kTestPatience);
     EXPECT_FALSE(bob.has_value());
 }
 

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "runtime/process/process_watch.hpp"
+#include "runtime/testing.hpp"
 
 namespace grapevine::runtime::program_run_test {
 namespace {
@@ -20,7 +21,7 @@ Outcome<ProgramResult> run(const std::string& script, Duration time_max = 10s,
                                         result = std::move(outcome);
                                         loop.stop();
                                     });
-    loop.run_for(20s);
+    loop.run_for(kTestPatience);
     return result.value();
 }
 
@@ -76,7 +77,7 @@ TEST(ProgramRun, refuses_a_program_that_does_not_exist) {
             loop.stop();
         });
     EXPECT_FALSE(result) << "never from within the call";
-    loop.run_for(10s);
+    loop.run_for(kTestPatience);
     EXPECT_FALSE(result.value());
 }
 
@@ -93,7 +94,7 @@ TEST(ProcessWatch, reports_the_end_of_a_process) {
     });
     ASSERT_TRUE(watch) << describe(watch.error());
     loop.post([&] { child->signal(SIGKILL); });
-    loop.run_for(10s);
+    loop.run_for(kTestPatience);
     EXPECT_TRUE(has_ended);
     child->wait();
     EXPECT_FALSE(ProcessWatch::open(loop, identity, [] {}));

@@ -11,11 +11,10 @@
 #include "runtime/files/file_descriptor.hpp"
 #include "runtime/net/socket_address.hpp"
 #include "runtime/psk/psk_stream.hpp"
+#include "runtime/testing.hpp"
 
 // What the tests of byte streams share: a listener on loopback, and streams to it.
 namespace grapevine::runtime {
-
-inline constexpr Duration kPskPatience = std::chrono::seconds(5);
 
 inline PskKeys keys_of(std::vector<std::uint8_t> ids, std::string overlay = "blue") {
     PskKeys keys{std::move(overlay), {}};
@@ -86,7 +85,7 @@ struct PskStreams : ::testing::Test {
 
     /// Until `wanted` holds or the time is up.
     template <typename Wanted>
-    bool wait_for(Wanted wanted, Duration patience = kPskPatience) {
+    bool wait_for(Wanted wanted, Duration patience = kTestPatience) {
         const Instant until = loop.now() + patience;
         while (!wanted() && loop.now() < until) loop.run_for(std::chrono::milliseconds(1));
         return wanted();
