@@ -47,7 +47,7 @@ TEST(ConsulFilter, refuses_what_it_does_not_understand) {
 std::string pattern_of(std::size_t steps) {
     std::size_t letters = steps - (Pattern::parse("a").value().size() - 1);
     std::string text;
-    for (char letter = 'a'; letters > 0; ++letter) {
+    for (char letter = 'a'; letters > 0; letter = letter == 'a' ? 'b' : 'a') {
         const std::size_t count = std::min<std::size_t>(letters, 1000);  // Go's largest count.
         text += letter + ("{" + std::to_string(count) + "}");
         letters -= count;
@@ -94,7 +94,8 @@ TEST(ConsulPattern, matches_one_text_and_not_the_other) {
         EXPECT_FALSE(Pattern::parse(text).value().matches(no)) << text;
     }
     EXPECT_TRUE(Pattern::parse("^.{0,500}$"));
-    EXPECT_TRUE(Pattern::parse("\\S{1000}"));
+    EXPECT_TRUE(Pattern::parse("(?i)\\W{1000}"));
+    EXPECT_TRUE(Pattern::parse("(?i)[^k]{1000}"));
     EXPECT_FALSE(Pattern::parse("(a+)+b").value().matches(std::string(512, 'a'))) << "and it ends";
     for (const char* text : {"a)", "[a", "*a", "a**", "a{3,2}", "\\1", "a\\", "(?=a)", "[z-a]",
                              "(a{99}){99}", "\\pL{1000}"}) {

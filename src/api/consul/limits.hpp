@@ -15,10 +15,10 @@ inline constexpr std::size_t kConsulFilterBytesMax = 2048;
 /// Nesting of brackets and `not` in such a filter.
 /// At the limit: 400.
 inline constexpr std::size_t kConsulFilterDepthMax = 16;
-/// Steps of all regular expressions of such a filter: about one for each letter and ten for each
-/// `.`, with counted repetitions written out.
+/// Steps of all regular expressions of such a filter: about one for each letter, ten for `.` and
+/// 1,200 for a Unicode class such as `\pL`, with counted repetitions written out.
 /// At the limit: 400.
-inline constexpr std::size_t kConsulPatternStepsMax = 16'384;
+inline constexpr std::size_t kConsulPatternStepsMax = 32'768;
 /// Keys below the prefix of one key-value request of Consul's API, which has no pages.
 /// At the limit: 413, and nothing is deleted.
 inline constexpr std::size_t kConsulKeysMax = 10'000;

@@ -28,11 +28,11 @@ Outcome<Pattern> Pattern::parse(std::string_view text) {
         return refuse(
             Refusal::Code::over_limit,
             fmt::format("the regular expression has more than {} steps", kConsulPatternStepsMax),
-            "write a shorter one", "filter");
+            "write a shorter one, or + instead of a count behind a class such as \\pL", "filter");
     }
     return refuse(Refusal::Code::invalid,
                   fmt::format("the regular expression is invalid: {}", program.error()),
-                  "use Go's syntax, and write \\ before a sign that stands for itself", "filter");
+                  "use the syntax of RE2, and write \\ before a sign that stands for itself", "filter");
 }
 
 bool Pattern::matches(std::string_view text) const {
