@@ -236,6 +236,16 @@ TEST(Tokens, that_were_copied_out_of_the_state_folder_are_sent_where_the_user_sa
     EXPECT_EQ(daemon.asked().back().authorization, "Bearer gv_copy");
 }
 
+TEST(Tokens, are_read_from_a_file_as_windows_saves_it) {
+    FakeDaemon daemon;
+    const auto folder = runtime::TemporaryDirectory::make("grapevine-tokens").value();
+    const auto file = folder.path() / "token";
+    ASSERT_TRUE(runtime::write_file_atomic(file, as_bytes("\xEF\xBB\xBFgv_copy\r\n")));
+    ask_with_file(daemon, file);
+    ASSERT_EQ(daemon.asked().size(), 1U);
+    EXPECT_EQ(daemon.asked().back().authorization, "Bearer gv_copy");
+}
+
 TEST(Operators, sign_here_and_send_their_secret_to_nobody) {
     FakeDaemon daemon;
     daemon.on("GET /v1/overlays", 200, std::string(kOneOverlay));

@@ -1,7 +1,6 @@
 #include "cli/remote.hpp"
 
 #include <algorithm>
-#include <boost/algorithm/string/trim.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/url/encode.hpp>
@@ -13,7 +12,9 @@
 #include <thread>
 #include <unistd.h>
 
+#include "base/text.hpp"
 #include "cli/json.hpp"
+#include "daemon/token_store.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/files/files.hpp"
 #include "runtime/net/server_owner.hpp"
@@ -38,7 +39,7 @@ std::string first_set(const std::string& flag, const std::string& variable,
 }
 
 std::string without_padding(const std::string& pasted) {
-    return boost::trim_copy_if(pasted, boost::is_any_of(" \t\r\n\"'"));
+    return std::string(trim(pasted, " \t\r\n\"'"));
 }
 
 ExitCode code_of(unsigned status) {
@@ -176,7 +177,7 @@ Attempt<void> Remote::find_token(const std::string& named) {
     }
     const auto content = runtime::read_file(file, kTokenFileBytesMax);
     if (content) {
-        token_ = boost::trim_copy(std::string(as_text(*content)));
+        token_ = trim(as_text(*content), daemon::kTokenFilePadding);
         guard_token_of(file);
         return {};
     }

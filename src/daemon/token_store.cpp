@@ -88,8 +88,7 @@ Outcome<std::string> read_token_file(const std::string& file) {
     if (std::error_code failure; std::filesystem::file_size(file, failure) > kTextMax)
         return foreign;
     const Bytes content = GV_TRY(runtime::read_file(file, kTextMax));
-    constexpr std::string_view kBlanksAndByteOrderMark = " \t\r\n\xEF\xBB\xBF";
-    std::string text(trim(as_text(content), kBlanksAndByteOrderMark));
+    std::string text(trim(as_text(content), kTokenFilePadding));
     if (text.empty()) return text;
     if (!text.starts_with("gv_")) return foreign;
     const auto secret = from_base64url(text.substr(3));

@@ -2,12 +2,16 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "api/auth/token_book.hpp"
 #include "base/error.hpp"
 #include "daemon/store_gate.hpp"
 
 namespace grapevine::daemon {
+
+/// What editors put around the token in its file: blanks, line ends and the byte order mark.
+inline constexpr std::string_view kTokenFilePadding = " \t\r\n\xEF\xBB\xBF";
 
 /// The tokens of the API; the store contains their hashes. The first start creates the
 /// administrator's token and writes it to `token_file`, which only its owner can read. If that file

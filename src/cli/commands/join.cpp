@@ -1,8 +1,8 @@
 #include <algorithm>
-#include <boost/algorithm/string/trim.hpp>
 #include <fmt/format.h>
 #include <thread>
 
+#include "base/text.hpp"
 #include "cli/daemon_command.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -16,7 +16,7 @@ namespace {
 Attempt<json::array> checked_seeds(const Texts& seeds) {
     json::array checked;
     for (const std::string& pasted : seeds) {
-        const std::string seed = boost::trim_copy_if(pasted, boost::is_any_of(" \t\r\n\"',"));
+        const std::string seed(trim(pasted, " \t\r\n\"',"));
         GV_TRY_VOID(attempt(daemon::check_seed(seed), ExitCode::usage));
         checked.emplace_back(seed);
     }

@@ -1,7 +1,6 @@
 #include "daemon/settings/config.hpp"
 
 #include <algorithm>
-#include <boost/algorithm/string/case_conv.hpp>
 #include <cassert>
 #include <filesystem>
 #include <fmt/core.h>
@@ -226,7 +225,7 @@ private:
         const bool is_socket_named = places_.contains("http.socket");
         if (!is_socket_named) http.socket = default_socket(sources, config_.state_folder);
         http.is_socket_required = is_socket_named || !http.socket_group.empty();
-        for (std::string& name : http.host_names) boost::algorithm::to_lower(name);
+        for (std::string& name : http.host_names) name = to_lower(name);
         for (control::OverlaySpec& spec : config_.overlays) {
             // Flags beside --join define the overlay of the invitation, which supplies the other
             // settings.

@@ -1,10 +1,10 @@
 #include "daemon/settings/config_listeners.hpp"
 
-#include <boost/algorithm/string/case_conv.hpp>
 #include <fmt/core.h>
 
 #include "base/error.hpp"
 #include "base/subnet.hpp"
+#include "base/text.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "dns/limits.hpp"
@@ -64,7 +64,7 @@ Outcome<void> check_network(const std::string& network) {
 
 /// Brings it into the form in which browsers send it (RFC 6454, section 6.2).
 Outcome<void> normalize_origin(std::string& origin) {
-    std::string text = boost::algorithm::to_lower_copy(origin);
+    std::string text = to_lower(origin);
     if (text.ends_with('/')) text.pop_back();
     const bool is_secure = text.starts_with("https://");
     if (text.ends_with(is_secure ? ":443" : ":80")) text.resize(text.rfind(':'));
