@@ -4,9 +4,11 @@
 usage: tools/lint_cpp.py BUILD [JOBS]     (BUILD: a configured folder of clang, such as build/asan)
 
 The files of a module are checked as one unit, because most of the time goes into the headers that
-they share. The checks are in .clang-tidy. Exit code 0: no finding; 1: findings; 2: wrong use.
+they share. A unit that has passed is checked again when its text or the rules have changed. The
+checks are in .clang-tidy. Exit code 0: no finding; 1: findings; 2: wrong use.
 """
 
+import hashlib
 import json
 import re
 import shlex
@@ -17,6 +19,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 EXEMPT = "tools/lint_exempt.txt"
+RULES = ROOT / ".clang-tidy"
 FOLDERS = ("src", "tests", "bench", "examples", "cmake")
 
 
@@ -50,15 +53,27 @@ def compiler_flags(build: Path) -> list[str]:
     return list(flags)
 
 
+def fingerprint(unit: Path, flags: list[str]) -> str:
+    """Of all that decides the findings. Comments count, because NOLINT is one."""
+    text = subprocess.run(["clang++-19", "-E", "-C", *flags, unit], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, check=False).stdout
+    return hashlib.sha256(text + RULES.read_bytes() + Path(__file__).read_bytes()).hexdigest()
+
+
 def lint_unit(root: Path, unit: Path, files: list[Path], flags: list[str]) -> str:
     """Returns the findings; empty if there are none."""
     unit.write_text("".join(f'#include "{root / path}"  // NOLINT\n' for path in files))
+    flags = [*flags, f"-I{root / 'bench'}", "-w"]
+    passed, present = unit.with_suffix(".passed"), fingerprint(unit, flags)
+    if passed.is_file() and passed.read_text() == present:
+        return ""
     names = "|".join(re.escape(str(path)) for path in files)
     done = subprocess.run(
-        ["clang-tidy-19", "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
-         f"--header-filter=/({names})$", unit, "--", f"-I{root / 'bench'}", "-w", *flags],
+        ["clang-tidy-19", "--quiet", f"--config-file={RULES}", f"--header-filter=/({names})$",
+         unit, "--", *flags],
         text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     if done.returncode == 0:
+        passed.write_text(present)
         return ""
     return done.stdout or f"error: clang-tidy ended with {done.returncode} on {unit}\n"
 

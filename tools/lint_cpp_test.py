@@ -12,8 +12,11 @@ FAULT = "inline double NAME(int a) { return 1.0 * (a / 2); }\n"
 
 
 class Lint(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
     def findings(self, files, exempt):
-        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        root = self.root
         commands = json.dumps([{"command": f"c++ -std=c++23 -I{root}/src -c a.cpp"}])
         for name, text in {**files, lint_cpp.EXEMPT: "\n".join(exempt),
                            "build/compile_commands.json": commands}.items():
@@ -31,6 +34,14 @@ class Lint(unittest.TestCase):
     def test_an_old_header_is_exempt_also_where_a_new_file_includes_it(self):
         files = {"src/a/old.hpp": FAULT, "src/a/new.cpp": '#include "a/old.hpp"\n'}
         self.assertEqual(self.findings(files, ["src/a/old.hpp"]), "")
+
+    def test_a_unit_that_has_passed_is_checked_again_after_a_change_of_a_header(self):
+        files = {"src/a/new.cpp": '#include "b/old.hpp"\ndouble f(N a) { return 1.0 * (a / 2); }\n',
+                 "src/b/old.hpp": "using N = double;\n"}
+        self.assertEqual(self.findings(files, ["src/b/old.hpp"]), "")
+        files["src/b/old.hpp"] = "using N = int;\n"
+        for _ in range(2):
+            self.assertIn("bugprone-integer-division", self.findings(files, ["src/b/old.hpp"]))
 
     def test_a_file_that_does_not_compile_is_a_finding(self):
         self.assertIn("new.cpp:1:", self.findings({"src/a/new.cpp": "nonsense\n"}, []))
