@@ -32,7 +32,8 @@ Outcome<Pattern> Pattern::parse(std::string_view text) {
     }
     return refuse(Refusal::Code::invalid,
                   fmt::format("the regular expression is invalid: {}", program.error()),
-                  "use the syntax of RE2, and write \\ before a sign that stands for itself", "filter");
+                  "use the syntax of RE2, and write \\ before a sign that stands for itself",
+                  "filter");
 }
 
 bool Pattern::matches(std::string_view text) const {
