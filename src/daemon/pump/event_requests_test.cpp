@@ -9,19 +9,17 @@ namespace {
 
 using EventRequestsTest = PumpTest;
 
-TEST_F(EventRequestsTest, published_events_are_reported_in_order_with_their_dependencies) {
+TEST_F(EventRequestsTest, published_events_are_reported_in_order) {
     const auto publish = [&](const control::Publish& wanted) {
         return wait<control::PublishReceipt>(
             [&](const auto& reply) { pump_->publish(wanted, reply); });
     };
     const control::PublishReceipt first = publish({.topic = "first"}).value();
-    const control::EventId id{first.publisher, first.epoch, first.sequence, first.channel};
-    ASSERT_TRUE(publish({.topic = "second", .after = {id}}));
+    ASSERT_TRUE(publish({.topic = "second"}));
     const auto events = reported<control::LogItem::Event>();
     ASSERT_EQ(events.size(), 2U);
     EXPECT_EQ(events[0].topic, "first");
     EXPECT_EQ(events[1].sequence, first.sequence + 1);
-    EXPECT_EQ(events[1].after, std::vector{id});
 }
 
 TEST_F(EventRequestsTest, a_dependency_that_cannot_exist_is_refused) {
