@@ -233,7 +233,7 @@ test("an overlay is created and left, after a question", async () => {
   expect((await alpha.ask<{ state: string }>("GET", "/v1/overlays/second")).state).toBe("running");
   await page.getByRole("button", { name: "Leave …" }).click();
   await page.getByRole("button", { name: "Leave", exact: true }).click();
-  await page.getByText("This daemon has left second.").waitFor();
+  await page.getByText("This daemon has left second. It joins again").waitFor();
   await page.getByRole("link", { name: "Overlays" }).click();
   await page.getByRole("heading", { name: "second" }).waitFor();
   await picture(page, "overlays");
