@@ -292,7 +292,7 @@ def keep_state(source: pathlib.Path, target: pathlib.Path) -> None:
     if (source / "state.db-wal").exists():
         shutil.copyfile(source / "state.db-wal", target / "state.db-wal")
     with sqlite3.connect(target / "state.db", isolation_level=None) as store:
-        # Addresses of other members: whoever has these ports when a test opens the folder must
+        # Addresses of other members: a program on these ports when a test opens the folder must
         # not hear from it.
         store.execute("delete from entries where key = 'peers'")
         store.execute("pragma wal_checkpoint(truncate)")
