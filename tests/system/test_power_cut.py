@@ -30,6 +30,8 @@ CHANGES: list[tuple[str, str, Any]] = [
     ("PUT", "/state/hosts", {"elements_add": ["a", "b"]}),
     ("POST", "/state", {"values": {"small": "s", "wide": "w" * 9000}}),
     ("DELETE", "/state/color", None),
+    ("PUT", "/services/web", {"port": 80}),
+    ("PUT", "/services/web/maintenance", {"reason": "repairs"}),
 ]
 
 
@@ -104,7 +106,10 @@ def recorded() -> Iterator[Agent]:
 def contents(agent: Agent) -> Any:
     record = {item["key"]: item["value"]
               for item in agent.ask_overlay("GET", "/record").json["items"]}
-    return agent.view()["id"], record.get("role"), agent.ask_overlay("GET", "/state").json
+    services = [(own["service"]["id"], own.get("maintenance"))
+                for own in agent.ask_overlay("GET", "/local-services").json["services"]]
+    return (agent.view()["id"], record.get("role"), agent.ask_overlay("GET", "/state").json,
+            services)
 
 
 def change_all(agent: Agent) -> dict[int, Any]:

@@ -410,6 +410,23 @@ struct Store::State {
         return run("COMMIT");
     }
 
+    /// Pages that this connection has written to the log.
+    int pages_written() {
+        int count = 0;
+        int highest = 0;
+        sqlite3_db_status(database.get(), SQLITE_DBSTATUS_CACHE_WRITE, &count, &highest, 0);
+        return count;
+    }
+
+    Outcome<void> sync_log() {
+        sqlite3_file* log = nullptr;
+        sqlite3_file_control(database.get(), "main", SQLITE_FCNTL_JOURNAL_POINTER, &log);
+        if (log == nullptr || log->pMethods == nullptr) return {};
+        if (log->pMethods->xSync(log, SQLITE_SYNC_NORMAL) == SQLITE_OK) return {};
+        return std::unexpected(
+            system_refusal(fmt::format("cannot write {}", file.string()), errno));
+    }
+
     // Some errors have already rolled back.
     void roll_back() {
         if (sqlite3_get_autocommit(database.get()) == 0) static_cast<void>(run("ROLLBACK"));
@@ -426,6 +443,8 @@ struct Store::State {
     Statement erase;
     Statement clear;
     Durability current = Durability::flush;
+    /// The log may have lazy writes, also of an earlier process, that are not on the disk.
+    bool has_unsynced = true;
 };
 
 Outcome<Store> Store::open(const fs::path& folder) {
@@ -481,12 +500,24 @@ Outcome<std::vector<StoreEntry>> Store::list(std::string_view bucket, std::strin
 }
 
 Outcome<void> Store::apply(std::span<const StoreWrite> writes, Durability durability) {
-    if (writes.empty()) return {};
     GV_TRY_VOID(state_->choose(durability));
-    auto written = state_->write_all(writes);
-    if (!written) state_->roll_back();
-    assert(sqlite3_get_autocommit(state_->database.get()) != 0);
-    return written;
+    const int pages_before = state_->pages_written();
+    if (!writes.empty()) {
+        const auto written = state_->write_all(writes);
+        if (!written) state_->roll_back();
+        assert(sqlite3_get_autocommit(state_->database.get()) != 0);
+        GV_TRY_VOID(written);
+    }
+    const bool has_changed = state_->pages_written() != pages_before;
+    if (durability == Durability::lazy) {
+        state_->has_unsynced |= has_changed;
+        return {};
+    }
+    // SQLite does not sync a commit that changes nothing, and a lazy write may have made this very
+    // change before.
+    if (!has_changed && state_->has_unsynced) GV_TRY_VOID(state_->sync_log());
+    state_->has_unsynced = false;
+    return {};
 }
 
 }  // namespace grapevine::runtime

@@ -64,7 +64,7 @@ public:
         std::size_t count_max = std::numeric_limits<std::ptrdiff_t>::max()) const;
 
     /// If it refuses (disk full, input or output error), nothing of it has happened, and a later
-    /// call may succeed. Without writes it does nothing.
+    /// call may succeed. A flush also covers all earlier writes, even if it changes nothing.
     Outcome<void> apply(std::span<const StoreWrite> writes, Durability durability);
 
 private:
