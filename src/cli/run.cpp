@@ -141,6 +141,8 @@ public:
         root_.set_help_flag("-h,--help", "Show this help.");
         root_.set_version_flag("--version", "grapevine " GRAPEVINE_VERSION, "Show the version.");
         root_.footer("`grapevine COMMAND --help` shows more, with examples.");
+        // Otherwise an argument that is also the name of a command would begin that command.
+        root_.require_subcommand(0, 1);
         Commands commands({root_, console}, all_);
         add_all(commands);
         commands.add_word("help", "Show help for a command, or: exit-codes, environment, manual.",
