@@ -76,13 +76,13 @@ grapevine_module(runtime UNOPTIMIZED LABELS threads LINKS gv_base Boost::headers
 grapevine_module(api FUZZED UNOPTIMIZED LINKS gv_control gv_client Boost::json Boost::url
                  PkgConfig::RE2)
 grapevine_module(overlay FUZZED LABELS simulated LINKS gv_protocol gv_gossiperl gv_crypto
-                 gv_discovery gv_storage gv_control)
+                 gv_discovery gv_storage gv_control gv_service)
 grapevine_module(gossiperl FUZZED LABELS simulated LINKS gv_wire gv_client)
 grapevine_module(client FUZZED LINKS gv_control gv_wire gv_crypto)
 grapevine_module(storage FUZZED LINKS gv_wire)
 grapevine_module(sql FUZZED LINKS gv_control PkgConfig::SQLITE)
 grapevine_module(dns FUZZED DECODER LINKS gv_control)
-grapevine_module(service FUZZED DECODER LINKS gv_control)
+grapevine_module(service FUZZED DECODER LINKS gv_control gv_crypto gv_storage)
 grapevine_module(control LINKS gv_base)
 grapevine_module(discovery LINKS gv_base)
 grapevine_module(protocol LABELS simulated LINKS gv_wire)

@@ -29,9 +29,11 @@ LAYERS = {
     "sql": {"base", "control"},
     "storage": {"base", "wire"},
     # client: an overlay of either protocol serves applications that attach over loopback.
-    "overlay": CORE | {"client"},
+    # service: it writes, signs and reads the entries of services, for both drivers alike.
+    "overlay": CORE | {"client", "service"},
     "client": {"base", "control", "wire", "crypto"},
-    "service": {"base", "control"},
+    # crypto: the signatures of entries. storage: what it stores, as batches of writes.
+    "service": {"base", "control", "crypto", "storage"},
     # control: filters on members, and the conditions that it reports. A client of the HTTP API.
     "render": {"base", "control"},
     "dns": {"base", "control"},

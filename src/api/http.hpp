@@ -48,6 +48,8 @@ struct Response {
     /// Names in lower case. The server adds content-length, connection and transfer-encoding.
     Headers headers;
     std::string body;
+    /// In the place of `body`, for an answer that many requests get. It is not copied.
+    std::shared_ptr<const std::string> shared_body{};
 };
 
 /// Status codes for closing a WebSocket: RFC 6455, section 7.4.1.

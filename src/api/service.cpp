@@ -70,6 +70,14 @@ void Call::reply(std::string json, Headers headers) const {
     exchange->reply(std::move(response));
 }
 
+void Call::reply_shared(std::shared_ptr<const std::string> json) const {
+    exchange->reply(
+        {.status = route->status,
+         .headers = {{"cache-control", "no-store"}, {"content-type", "application/json"}},
+         .body = {},
+         .shared_body = std::move(json)});
+}
+
 void Call::refuse(const Problem& problem) const {
     exchange->reply(to_response(problem));
 }
@@ -157,6 +165,7 @@ std::string Service::add_session(Instant now, const std::shared_ptr<Session>& se
     // Random, so that no id of before a restart names the session of another application.
     std::string id = to_hex(tokens_.environment().random(16));
     sessions_[id] = session;
+    session->number = ++last_session_;
     add_stream(now, session);
     return id;
 }

@@ -44,6 +44,8 @@ struct Call {
 
     /// Answers with the status of the route; `json` empty means no content.
     void reply(std::string json, Headers headers = {}) const;
+    /// The same with JSON that other requests get too. It ends with a newline.
+    void reply_shared(std::shared_ptr<const std::string> json) const;
     /// Answers with a stream of server-sent events.
     [[nodiscard]] std::shared_ptr<StreamSink> start_events() const;
     void refuse(const Problem& problem) const;
@@ -96,6 +98,7 @@ private:
     Logins logins_;
     std::vector<std::shared_ptr<Stream>> streams_;
     std::map<std::string, std::weak_ptr<Session>> sessions_;
+    control::ServiceOwner last_session_ = control::kUnknownOwner;
     Instant now_{};
     bool is_closing_ = false;
 };

@@ -39,6 +39,17 @@ enum class Mutant : std::uint8_t {
     try_as_no_canary,          ///< Roll-outs: all members apply the canaries' settings.
     trust_the_setting,         ///< Roll-outs: a canary does not check its health.
     prove_at_once,             ///< Roll-outs: go on before the canaries had their time.
+    trust_own_clock,           ///< Clocks: never ask other members for the time.
+    keep_dates_ahead,          ///< Shared state: cells that are dated ahead keep their date.
+    no_outside_vote,           ///< Zones: do not probe the suspects of other zones.
+    never_republish,           ///< Services: write only what has changed on this host.
+    keep_old_members,          ///< Services: keep the members of before a restart of the overlay.
+    drop_early_statuses,       ///< Services: drop statuses that arrive before their instances.
+    store_keeps_replaced,      ///< Services: a file does not replace the stored registration.
+    answer_after_leave,        ///< Services: keep answering after the overlay has ended.
+    forget_hosts,              ///< Services: store nothing about other hosts.
+    grace_for_witnesses,       ///< Services: a restart counts only where its farewell was seen.
+    restart_ttl,               ///< Services: a time-to-live starts again with the daemon.
     old_reforward,             ///< Old protocol: pass messages of one daemon on to the others.
     old_ask_for_events,        ///< Old protocol: subscribe to member events at other daemons.
     old_forget_ids,            ///< Old protocol: every copy of a message is a new message.

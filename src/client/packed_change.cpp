@@ -18,8 +18,13 @@ void instance_fields(auto& coder, Of<control::ServiceInstance> auto& instance) {
            reason, is_unwatched, host_id, host, host_status, labels, is_own, rtt_us,
            has_own_address] = instance;
     const auto text = [&](auto& value) { coder.sized(kField, value, kNoCountMax); };
-    for (auto* each : {&name, &id, &address, &status, &reason, &host_id, &host, &host_status})
-        text(*each);
+    for (auto* each : {&name, &id, &address, &reason, &host_id, &host}) text(*each);
+    coder.fixed(kField, status);
+    bool is_known = host_status.has_value();
+    auto known_status = host_status.value_or(control::MemberStatus::alive);
+    coder.flag(kField, is_known);
+    coder.fixed(kField, known_status);
+    if (is_known) coder.store(host_status, known_status);
     coder.long_list(kField, tags, kNoCountMax, text);
     for (auto* each : {&metadata, &labels}) {
         coder.long_list(kField, *each, kNoCountMax, [&](auto& entry) {

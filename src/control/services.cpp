@@ -187,6 +187,20 @@ std::string dns_label(std::string_view text) {
     return label;
 }
 
+std::optional<ServiceStatus> parse_service_status(std::string_view text) {
+    const auto* const found = std::ranges::find(kServiceStatuses, text);
+    if (found == std::ranges::end(kServiceStatuses)) return std::nullopt;
+    return static_cast<ServiceStatus>(found - std::ranges::begin(kServiceStatuses));
+}
+
+Outcome<ServiceStatus> check_result_of(std::string_view text) {
+    const auto status = parse_service_status(text);
+    if (status && *status <= ServiceStatus::critical) return *status;
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("\"{}\" is not a valid result of a check", text),
+                  "report passing, warning or critical", "status");
+}
+
 std::string address_of(const ServiceInstance& instance) {
     if (instance.port == 0) return instance.address;
     const bool is_v6 = instance.address.find(':') != std::string::npos;

@@ -12,6 +12,7 @@
 
 #include "base/error.hpp"
 #include "control/limits.hpp"
+#include "control/members.hpp"
 #include "control/overlay_spec.hpp"
 
 // The services of an overlay: what runs where, and whether it works.
@@ -61,9 +62,34 @@ struct ServiceSpec {
 
 /// passing, warning and critical: what the checks say. starting: they have no result yet. flapping:
 /// it changed too often and must work for a while before it is listed again. maintenance: taken out
-/// by an operator.
+/// by an operator. The numbers are published and stored.
+enum class ServiceStatus : std::uint8_t {
+    passing,
+    warning,
+    critical,
+    starting,
+    flapping,
+    maintenance
+};
 inline constexpr std::string_view kServiceStatuses[] = {"passing",  "warning",  "critical",
                                                         "starting", "flapping", "maintenance"};
+
+[[nodiscard]] constexpr std::string_view to_string(ServiceStatus status) {
+    return kServiceStatuses[static_cast<std::size_t>(status)];
+}
+[[nodiscard]] std::optional<ServiceStatus> parse_service_status(std::string_view text);
+/// Refuses all but passing, warning and critical.
+[[nodiscard]] Outcome<ServiceStatus> check_result_of(std::string_view text);
+/// Requests may go there.
+[[nodiscard]] constexpr bool is_available(ServiceStatus status) {
+    return status == ServiceStatus::passing || status == ServiceStatus::warning;
+}
+
+/// Of the member; nothing if this daemon does not know it.
+using HostStatus = std::optional<MemberStatus>;
+[[nodiscard]] inline std::string_view host_status_text(HostStatus status) {
+    return status ? to_string(*status) : "unknown";
+}
 
 /// One instance, as this daemon knows it.
 struct ServiceInstance {
@@ -74,7 +100,8 @@ struct ServiceInstance {
     std::vector<std::string> tags{};
     Labels metadata{};
     std::uint64_t weight = 1;
-    std::string status;  ///< One of kServiceStatuses: the last that its host reported.
+    /// The last that its host reported. Critical if the host is gone, unless it is taken out.
+    ServiceStatus status = ServiceStatus::starting;
     std::int64_t status_age_ms = 0;
     /// Requests may go there: it passes (perhaps with a warning), and its host is here, or was here
     /// a moment ago.
@@ -84,18 +111,12 @@ struct ServiceInstance {
     bool is_unwatched = false;
     std::string host_id;  ///< Member id.
     std::string host;     ///< Name of the member.
-    std::string host_status;
+    HostStatus host_status{};
     Labels labels{};  ///< Of the host.
     bool is_own = false;
     std::optional<std::int64_t> rtt_us{};  ///< To the host; only where `near` is asked for.
     bool has_own_address = false;
-};
-
-/// All instances of one name.
-struct ServiceView {
-    std::string name;
-    std::uint64_t index = 0;                 ///< Rises with each change of this name. Never 0.
-    std::vector<ServiceInstance> instances;  ///< By host name, host id and id.
+    friend bool operator==(const ServiceInstance&, const ServiceInstance&) = default;
 };
 
 struct ServiceSummary {
@@ -108,14 +129,14 @@ struct ServiceSummary {
 
 /// The last results of a check: those that changed its status.
 struct CheckChange {
-    std::string status;
+    ServiceStatus status = ServiceStatus::starting;
     std::string output;
     std::int64_t age_ms = 0;
 };
 
 struct CheckView {
     ServiceCheck check;
-    std::string status;                    ///< passing, warning, critical, starting
+    ServiceStatus status = ServiceStatus::starting;  ///< Never flapping or maintenance.
     std::string output;                    ///< Of the last run, at most kCheckOutputBytesMax.
     std::optional<std::int64_t> age_ms{};  ///< Of the last result.
     std::vector<CheckChange> history;      ///< Newest first.
@@ -124,16 +145,28 @@ struct CheckView {
 /// An instance of this host, with what only this host knows.
 struct OwnService {
     ServiceSpec spec;
-    std::string status;
+    ServiceStatus status = ServiceStatus::starting;
     std::string reason{};
     std::string origin;                        ///< api, file
     std::optional<std::string> maintenance{};  ///< Why, if an operator took it out.
     std::vector<CheckView> checks;
+    std::int64_t maintenance_at_ms = 0;  ///< When an operator took it out, since 1970; 0: unknown.
 };
 
-/// The origin of a registration, which decides what it may ask for.
+/// An application that holds an instance or reports about it. Later ones have higher numbers.
+using ServiceOwner = std::uint64_t;
+inline constexpr ServiceOwner kUnknownOwner = 0;
+
+/// What an application says about its own health.
+struct HealthReport {
+    std::string check;  ///< The name of a check of type ttl; empty: the first.
+    ServiceStatus status = ServiceStatus::passing;  ///< passing, warning or critical
+    std::string output{};
+    ServiceOwner owner = kUnknownOwner;
+};
+
+/// The caller of an API who registers, which decides what it may ask for.
 struct Registrar {
-    bool is_file = false;   ///< Of the machine's owner: may name scripts.
     bool is_admin = false;  ///< May have other addresses checked than those of this host.
     std::optional<std::int64_t> process{};  ///< The caller's, if it is known for sure.
 };
@@ -150,7 +183,12 @@ struct Maintenance {
     std::uint64_t drain_ms = 0;
 };
 
+/// With this reason, `service run` of every release takes out its own program before it stops it.
+/// That is no decision of an operator: it is not stored, and ends with the program.
+inline constexpr std::string_view kStoppingReason = "it is being stopped";
+
 class ServiceLookup;
+struct ServiceView;
 
 /// The services of one overlay, and those of this host in it. Lives on the thread of the API.
 class Services {
@@ -171,6 +209,10 @@ public:
     /// Lives as long as this object.
     [[nodiscard]] virtual const ServiceLookup& lookup() const = 0;
 
+    /// Forgets a host that is gone and that only the lists of services remember, by its name or id.
+    /// False if there is none.
+    virtual bool forget_host(const std::string& host) = 0;
+
     // -- What this host has --
     [[nodiscard]] virtual std::vector<OwnService> list_own() const = 0;
     [[nodiscard]] virtual Outcome<OwnService> find_own(const std::string& id) const = 0;
@@ -178,17 +220,16 @@ public:
     /// published.
     virtual void put(ServiceSpec spec, const Registrar& by, Reply<OwnService> reply) = 0;
     virtual void erase(const std::string& id, Reply<void> reply) = 0;
-    /// An application reports its health. `check`: the name of a check of type ttl; empty: the only
-    /// one.
-    virtual Outcome<OwnService> report(const std::string& id, const std::string& check,
-                                       const std::string& status, const std::string& output) = 0;
+    virtual Outcome<OwnService> report(const std::string& id, const HealthReport& report) = 0;
     /// An application holds a connection until the handle is destroyed. `tell` may destroy it.
     using TellHolder = std::function<void(HoldNews)>;
     [[nodiscard]] virtual Outcome<std::shared_ptr<void>> hold(const std::string& id,
+                                                              ServiceOwner owner,
                                                               TellHolder tell) = 0;
     /// Runs the checks now, and replies with their results.
     virtual void check_now(const std::string& id, Reply<OwnService> reply) = 0;
-    /// Takes an instance out of all lists, or back. Empty `id`: all of this host.
+    /// Takes an instance out of all lists, or back. Empty `id`: all of this host. The decision
+    /// belongs to the id: it outlives the registration, and ends only when it is taken back.
     virtual void maintain(const std::string& id, std::optional<Maintenance> wanted,
                           Reply<void> reply) = 0;
 };

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/endpoint.hpp"
+#include "control/service_list.hpp"
 #include "control/services.hpp"
 
 // What DNS and Consul's API need to know of services and their hosts.
@@ -20,19 +20,6 @@ inline constexpr std::size_t kDnsLabelBytes = 63;
 /// for every byte that is no letter or digit.
 [[nodiscard]] std::string dns_label(std::string_view text);
 
-/// A member, as the host of services.
-struct ServiceHost {
-    std::string id;
-    std::string name;                   ///< No other member has it: see service::HostNames.
-    std::string status;                 ///< alive, suspect, dead, left
-    bool is_up = false;                 ///< Alive or suspect, or its daemon restarts.
-    std::vector<Endpoint> addresses{};  ///< Best first.
-    Labels labels{};
-
-    /// A dead host is listed as failing. One that has left is not listed.
-    [[nodiscard]] bool is_listed() const { return is_up || status == "dead"; }
-};
-
 /// Each is never 0 and rises with the changes that it names, also over a restart of the daemon.
 struct ServiceIndexes {
     std::uint64_t hosts = 0;
@@ -41,13 +28,17 @@ struct ServiceIndexes {
 };
 
 /// Answers from memory, on the thread of the API. `Services::on_change` without a name reports
-/// every change of an answer, and the end of the overlay.
+/// every change of an answer. With or without one, it reports changes of `is_settled` and
+/// `obstacle`.
 class ServiceLookup {
 public:
     virtual ~ServiceLookup() = default;
 
-    /// False in the first moments after the start, in which lists are too short: service::Settling.
+    /// Whether the lists may be shown. They are too short in the first moments after the start
+    /// (service::Settling), and are not kept up to date while the overlay does not run.
     [[nodiscard]] virtual bool is_settled() const = 0;
+    /// Why the lists will not settle: the overlay was left, or could not be started.
+    [[nodiscard]] virtual std::optional<Refusal> obstacle() const = 0;
     [[nodiscard]] virtual ServiceIndexes indexes() const = 0;
     /// The index of `Services::find`, without the cost of the instances.
     [[nodiscard]] virtual std::uint64_t index_of(const std::string& name) const = 0;
@@ -56,7 +47,6 @@ public:
 
     /// By id.
     [[nodiscard]] virtual std::vector<ServiceHost> hosts() const = 0;
-    [[nodiscard]] virtual std::optional<ServiceHost> host(const std::string& id) const = 0;
     /// Names are compared by their `dns_label`.
     [[nodiscard]] virtual std::optional<ServiceHost> host_named(std::string_view name) const = 0;
     [[nodiscard]] virtual std::optional<ServiceHost> own_host() const = 0;

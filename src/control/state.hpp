@@ -36,6 +36,7 @@ struct StateEntryView {
     std::vector<std::string> elements;  ///< Sorted; the first kStateElementsMax.
     std::uint64_t element_count = 0;    ///< All of them.
     std::int64_t expires_at_ms = 0;     ///< Since 1970; 0: never.
+    std::int64_t age_ms = 0;  ///< Of `version`, by the time of the overlay. Only for services.
 };
 
 struct StatePage {

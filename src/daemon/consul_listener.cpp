@@ -9,8 +9,8 @@
 
 namespace grapevine::daemon {
 
-ConsulListener::ConsulListener(runtime::Loop& loop, Host& host, const std::string& overlay)
-    : loop_(loop), overlay_(host, "consul", overlay), timer_(loop, [this] {
+ConsulListener::ConsulListener(runtime::Loop& loop)
+    : loop_(loop), timer_(loop, [this] {
           api_->advance(loop_.now());
           timer_.arm(api_->deadline());
       }) {}
@@ -19,11 +19,13 @@ Outcome<std::unique_ptr<ConsulListener>> ConsulListener::open(runtime::Loop& loo
                                                               const api::TokenBook& tokens,
                                                               const Config& config,
                                                               std::size_t connections_max) {
-    std::unique_ptr<ConsulListener> listener(new ConsulListener(loop, host, config.consul.overlay));
+    std::unique_ptr<ConsulListener> listener(new ConsulListener(loop));
     ConsulListener* const self = listener.get();
 
     api::consul::Options options;
-    options.overlay = [self] { return self->overlay_.name(); };
+    options.overlay = [&host, configured = config.consul.overlay] {
+        return host.served_overlay("consul", configured);
+    };
     options.on_due = [self] { self->timer_.arm(self->loop_.now()); };
     if (config.consul.anonymous != "refused") options.anonymous.push_back(api::Scope::read);
     if (config.consul.anonymous == "publish") options.anonymous.push_back(api::Scope::publish);

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "api/consul/api.hpp"
-#include "daemon/served_overlay.hpp"
+#include "daemon/host/host.hpp"
 #include "runtime/http/http_server.hpp"
 
 namespace grapevine::daemon {
@@ -27,11 +27,10 @@ public:
     void stop();
 
 private:
-    ConsulListener(runtime::Loop& loop, Host& host, const std::string& overlay);
+    explicit ConsulListener(runtime::Loop& loop);
     void handle(runtime::HttpRequest request, const std::shared_ptr<runtime::Responder>& responder);
 
     runtime::Loop& loop_;
-    ServedOverlay overlay_;
     runtime::Timer timer_;
     std::shared_ptr<api::consul::Api> api_;
     std::optional<runtime::HttpServer> server_;

@@ -7,12 +7,12 @@ namespace grapevine::daemon {
 
 DnsListener::DnsListener(Host& host, const std::string& overlay,
                          const dns::Responder::Options& options)
-    : overlay_(host, "dns", overlay),
-      responder_(
+    : responder_(
           options,
-          [this, &host](const std::string& named) -> Outcome<std::shared_ptr<control::Services>> {
+          [&host,
+           overlay](const std::string& named) -> Outcome<std::shared_ptr<control::Services>> {
               if (!named.empty()) return host.services(named);
-              return host.services(GV_TRY(overlay_.name()));
+              return host.services(GV_TRY(host.served_overlay("dns", overlay)));
           },
           runtime::os_random_seed()) {
     for (const dns::Name& domain : options.domains) domains_.push_back(dns::to_text(domain));

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/served_overlay.hpp"
+#include "daemon/host/host.hpp"
 #include "dns/responder.hpp"
 #include "runtime/net/dns_server.hpp"
 
@@ -27,7 +27,6 @@ private:
     DnsListener(Host& host, const std::string& overlay, const dns::Responder::Options& options);
     Outcome<void> listen(runtime::Loop& loop, const Endpoint& address);
 
-    ServedOverlay overlay_;
     dns::Responder responder_;
     std::vector<std::string> domains_;
     std::vector<runtime::DnsServer> servers_;

@@ -17,6 +17,7 @@ runtime::HttpResponse to_runtime(api::Response response) {
         out.headers.push_back({std::move(name), std::move(value)});
     }
     out.body = std::move(response.body);
+    out.shared_body = std::move(response.shared_body);
     return out;
 }
 

@@ -101,7 +101,7 @@ TEST_F(Dns, what_exists_without_such_records_is_empty_and_no_error) {
 TEST_F(Dns, what_does_not_exist_may_be_remembered_for_a_second) {
     services->add("web", 1);
     services->add_host(2).is_up = false;
-    services->add_host(2).status = "left";
+    services->add_host(2).status = control::MemberStatus::left;
     for (const std::string name :
          {"db.service", "web.service.test", "host-2.node", "0a.addr", "web"}) {
         const Answer answer = ask(name + ".gv.internal");

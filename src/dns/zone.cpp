@@ -85,23 +85,26 @@ struct Location {
     std::vector<std::string> addresses;
 };
 
-/// Nothing if its address cannot stand in an answer. Other members choose that text.
-std::optional<Location> locate(const control::ServiceLookup& lookup,
-                               const control::ServiceInstance& instance, NameView suffix) {
+/// Nothing if its address cannot stand in an answer. Other members choose that text. The name is
+/// left out unless it is needed: to make it takes most of the time.
+std::optional<Location> locate(const control::ServiceRow& row, NameView suffix, bool needs_name) {
+    const control::ServiceInstance& instance = row.instance;
     Location location;
     if (!instance.has_own_address) {
-        const auto host = lookup.host(instance.host_id);
-        if (!host) return std::nullopt;
-        location = {{control::dns_label(host->name), "node"}, addresses_of(*host)};
+        if (!row.host) return std::nullopt;
+        location.addresses = addresses_of(*row.host);
+        if (needs_name || location.addresses.empty())
+            location.name = {control::dns_label(row.host->name), "node"};
     } else if (const auto address = parse_address(instance.address)) {
-        const std::string bytes = bytes_of(*address);
-        location = {{to_hex(as_bytes(bytes)), "addr"}, {bytes}};
+        location.addresses = {bytes_of(*address)};
+        if (needs_name) location.name = {to_hex(as_bytes(location.addresses.front())), "addr"};
     } else {
         auto name = parse_name(instance.address);
         if (!name) return std::nullopt;
         return Location{*std::move(name), {}};
     }
-    location.name.insert(location.name.end(), suffix.begin(), suffix.end());
+    if (!location.name.empty())
+        location.name.insert(location.name.end(), suffix.begin(), suffix.end());
     return location;
 }
 
@@ -118,13 +121,16 @@ std::optional<std::vector<Record>> service_records(const control::Services& serv
     Collector aliases(Type::cname);
     bool has_addresses = false;
     for (const std::string& name : names) {
-        for (const control::ServiceInstance& instance : services.find(name).instances) {
+        const control::ServiceView view = services.find(name);
+        for (const auto& row : view.list->rows()) {
+            const control::ServiceInstance& instance = row->instance;
             if (!is_chosen(instance, subject.tag)) continue;
-            auto location = locate(services.lookup(), instance, subject.suffix);
+            auto location = locate(*row, subject.suffix, type == Type::srv);
             if (!location) continue;
             has_addresses |= !location->addresses.empty();
             if (!has_addresses) aliases.add({Type::cname, to_wire(location->name)});
             records.add(location->addresses, instance.metadata);
+            if (type != Type::srv) continue;
             Record record =
                 service_record(static_cast<std::uint16_t>(instance.weight),
                                static_cast<std::uint16_t>(instance.port), location->name);

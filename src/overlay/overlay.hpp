@@ -320,6 +320,7 @@ private:
     Speaker speaker_of(Instant now, ByteView datagram, const native::DatagramHeader& header,
                        const Session* session);
     bool begins_life(const native::DatagramHeader& header, ByteView sections);
+    void look_for_own_record(Instant now, const Endpoint& from, MemberId sender, ByteView sections);
     void tell_record(Instant now, const Endpoint& to, const native::DatagramHeader& header);
 
     // routes.cpp

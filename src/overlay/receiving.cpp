@@ -158,7 +158,7 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
     if (speaker == Speaker::another && !(is_proven && begins_life(header, body->sections))) {
         ++counters_.dropped_unpaired;
         if (is_proven) tell_record(now, from, header);
-        return;
+        return look_for_own_record(now, from, header.sender, body->sections);
     }
     const bool is_new = session == nullptr && is_proven;
     if (session == nullptr) {

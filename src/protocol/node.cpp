@@ -117,6 +117,7 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
       state_events_(self.member, epoch, for_state_stream(config), zones_.event_peers(),
                     mix64(~seed + 2), Events::Replay::none, wire::kStateChannel),
       gather_(self.member, random_.next()),
+      clocks_(self.member, clock_members(mix64(seed + 2))),
       notices_(std::move(judge)),
       aggregates_(
           self.member, membership_, config.rumor_interval,
@@ -161,6 +162,13 @@ void Node::introduce(Instant now, MemberId peer) {
     finish(now);
 }
 
+void Node::hear_own_record(Instant now, const wire::SharedRecord& record) {
+    assert(record->member == membership_.self());
+    membership_.handle_record(now, kNobody, record);
+    follow_own_record(*record);
+    finish(now);
+}
+
 void Node::advance(Instant now) {
     note_lateness(now);
     const auto advance = [&](auto& machine, auto time) {
@@ -175,6 +183,8 @@ void Node::advance(Instant now) {
     advance(rumors_, now);
     advance(events_, now);
     advance(channels_, now);
+    advance(clocks_, now);
+    use_clocks(now);
     advance(state_, moment(now));
     if (is_state_told()) advance(state_events_, now);
     advance(gather_, now);
@@ -193,6 +203,9 @@ void Node::advance(Instant now) {
 
 Outcome<EventSequence> Node::publish(Instant now, WallTime wall, std::string topic, Bytes payload,
                                      PublishOptions options) {
+    // Members drop events that are dated before a wipe, even if the clock of that wipe was ahead.
+    wall = std::max(WallTime{wall.unix_ms + clocks_.correction_ms()},
+                    wall_of(notices_.wiped_before(kEventsPart)));
     const std::uint32_t channel = channels_.channel_of(topic);
     auto sequence = channel == 0 ? events_.publish(now, wall, std::move(topic), std::move(payload),
                                                    std::move(options))
@@ -247,7 +260,8 @@ Instant Node::deadline() const {
                      paths_.deadline(), zones_.deadline(), records_.deadline(), rumors_.deadline(),
                      events_.deadline(), channels_.deadline(), state_.deadline(),
                      is_state_told() ? state_events_.deadline() : kNever, gather_.deadline(),
-                     aggregates_.deadline(), reach_deadline(), catch_up_, next_reconnect_});
+                     clocks_.deadline(), aggregates_.deadline(), reach_deadline(), catch_up_,
+                     next_reconnect_});
 }
 
 void Node::check_invariants() const {

@@ -24,6 +24,7 @@
 #include "protocol/events/publish_options.hpp"
 #include "protocol/input.hpp"
 #include "protocol/machine.hpp"
+#include "protocol/map/clocks.hpp"
 #include "protocol/map/map.hpp"
 #include "protocol/membership/config.hpp"
 #include "protocol/membership/membership.hpp"
@@ -123,6 +124,8 @@ public:
     void receive(Instant now, MemberId from, const wire::Packet& packet);
     /// The first contact with a peer since one of us started: compares the views at once.
     void introduce(Instant now, MemberId peer);
+    /// A signed record of ourselves from a sender that is not authenticated.
+    void hear_own_record(Instant now, const wire::SharedRecord& record);
     void unreachable(Instant now, MemberId member);
     void advance(Instant now);
 
@@ -144,9 +147,10 @@ public:
     Outcome<void> forget(Instant now, MemberId member);
     void leave(Instant now);
     /// The civil time at `now`, in microseconds since 1970. Needed before any use of the shared
-    /// map. For traces, others estimate our clock without it. Not an input: it causes no action.
+    /// map. For traces, others estimate our clock without it. It causes no action, but a
+    /// step of the clock moves the deadline.
     void set_wall(Instant now, std::int64_t unix_us);
-    /// The civil time at `now`, for the shared map.
+    /// The civil time at `now`, corrected by the clocks of other members: for the shared map.
     [[nodiscard]] Moment moment(Instant now) const;
     /// Asks `targets`, which may include ourselves. Within `patience`, a `Gathered` with the
     /// returned number contains the answers. Members that are not alive are reported as silent at
@@ -195,6 +199,7 @@ public:
     [[nodiscard]] const Rumors& rumors() const { return rumors_; }
     /// Civil time of instant zero; 0 if the driver has not set it.
     [[nodiscard]] std::int64_t wall_zero_us() const { return wall_zero_us_; }
+    [[nodiscard]] const Clocks& clocks() const { return clocks_; }
     [[nodiscard]] const Gather& gather() const { return gather_; }
     [[nodiscard]] const Notices& notices() const { return notices_; }
     /// The fingerprint of members, their records of keys, and notices.
@@ -254,6 +259,9 @@ private:
     bool settle_zones(Instant now);
     /// Reports the zone and the status of a member to `zones_`.
     void seat(Instant now, const Member& member, MemberChange::Kind kind);
+    void vote_outside(Instant now, MemberId member);
+    /// The votes against a suspect that come from its own zone.
+    [[nodiscard]] std::vector<wire::Vote> votes_of_its_zone(MemberId member) const;
     bool confirm_outside(Instant now, MemberId member);
     [[nodiscard]] bool may_tell(MemberId to) const;
     void ask_for_own(MemberId from);
@@ -277,6 +285,15 @@ private:
     [[nodiscard]] bool is_state_told() const { return state_events_.stream_count() > 0; }
     void fetch_state(Instant now, const SharedMap::Fetch& fetch);
     bool take_fetched(Instant now, const Gather::Gathered& gathered);
+    /// The civil time of the host, uncorrected.
+    [[nodiscard]] std::int64_t host_clock_ms(Instant now) const;
+    [[nodiscard]] Clocks::Members clock_members(std::uint64_t seed);
+    bool settle_clocks(Instant now);
+    void hear_clock(Instant now, const Gather::Asked& asked);
+    /// Whether this was our question for clocks.
+    bool take_clocks(Instant now, const Gather::Gathered& gathered);
+    /// Passes what is known of the clocks to the shared map.
+    void use_clocks(Instant now);
     void link(Instant now, MemberId member);
     void unlink(Instant now, MemberId member);
     bool settle_notices(Instant now);
@@ -334,6 +351,9 @@ private:
     Events state_events_;              ///< Writes to the shared map, one stream per member.
     std::set<std::uint64_t> fetches_;  ///< Our questions for cells.
     Gather gather_;
+    Clocks clocks_;
+    std::optional<std::uint64_t> clock_question_;
+    bool has_doubted_dates_ = false;  ///< The map was found to be ahead of an unconfirmed clock.
     Notices notices_;
     Aggregates aggregates_;
     /// Questions about our reachability that wait for the end of examinations.

@@ -22,6 +22,7 @@ void Node::settle(Instant now) {
         is_busy |= settle_spread();
         is_busy |= settle_channels(now);
         is_busy |= settle_state(now);
+        is_busy |= settle_clocks(now);
         is_busy |= settle_questions(now);
         is_busy |= settle_notices(now);
         is_busy |= settle_aggregates();
@@ -63,6 +64,8 @@ void Node::apply_change(Instant now, const MemberChange& change) {
         switch (change.kind) {
             case MemberChange::Kind::joined:
             case MemberChange::Kind::returned:
+                clocks_.members_changed(now, kNobody);
+                if (wall_zero_us_ != 0) clocks_.met(now);
                 if (!zones_.is_on()) {
                     detector_->add(id);
                     link(now, id);
@@ -76,6 +79,7 @@ void Node::apply_change(Instant now, const MemberChange& change) {
                     detector_->remove(id);
                     unlink(now, id);
                 }
+                clocks_.members_changed(now, id);
                 gather_.peer_left(now, id);
                 aggregates_.peer_left(id);
                 break;

@@ -45,8 +45,8 @@ void Node::obey_wipe(Instant now, const WipeOrder& order) {
         // Without civil time we do not know which keys are newer than the wipe, so none is kept.
         Instant since = kNever;
         if (wall_zero_us_ != 0) {
-            since = Instant{} +
-                    std::chrono::microseconds(wall_of(order.before).unix_ms * 1000 - wall_zero_us_);
+            const std::int64_t own_ms = wall_of(order.before).unix_ms - clocks_.correction_ms();
+            since = Instant{} + std::chrono::microseconds(own_ms * 1000 - wall_zero_us_);
         }
         records_.wipe(order.epoch, since);
     }

@@ -30,7 +30,7 @@ bool Node::settle_questions(Instant now) {
                      [&](Gather::Asked& asked) { answer(now, asked); },
                      [&](Gather::Answered& answered) { outbox_.push(std::move(answered)); },
                      [&](Gather::Gathered& gathered) {
-                         if (take_fetched(now, gathered)) return;
+                         if (take_fetched(now, gathered) || take_clocks(now, gathered)) return;
                          learn_from(now, gathered);
                          outbox_.push(std::move(gathered));
                      },
@@ -44,12 +44,6 @@ bool Node::is_peer(MemberId id) const {
     return member != nullptr && id != membership_.self() && member->is_present();
 }
 
-void Node::set_wall(Instant now, std::int64_t unix_us) {
-    wall_zero_us_ =
-        unix_us -
-        std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
-}
-
 /// Does not answer unknown kinds of questions, or questions that cannot be decoded.
 void Node::answer(Instant now, Gather::Asked& asked) {
     switch (static_cast<QuestionKind>(asked.kind)) {
@@ -60,6 +54,7 @@ void Node::answer(Instant now, Gather::Asked& asked) {
             gather_.answer(now, asked.from, asked.number, state_.answer_fetch(asked.body));
             break;
         case QuestionKind::trace:
+            hear_clock(now, asked);
             if (auto body = answer_trace(now, asked.body)) {
                 gather_.answer(now, asked.from, asked.number, std::move(*body));
             }

@@ -21,13 +21,6 @@ constexpr Duration kFetchPatience = std::chrono::seconds(3);
 
 }  // namespace
 
-Moment Node::moment(Instant now) const {
-    const std::int64_t us =
-        wall_zero_us_ +
-        std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
-    return {now, static_cast<std::uint64_t>(std::max<std::int64_t>(us, 0)) / 1000};
-}
-
 void Node::restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells) {
     state_.restore(meta);
     for (const Bytes& cell : cells) state_.restore(cell);
@@ -57,6 +50,9 @@ bool Node::settle_state(Instant now) {
                         assert(told);
                     },
                     [&](SharedMap::Fetch& fetch) { fetch_state(now, fetch); },
+                    [&](SharedMap::DatedAhead& ahead) {
+                        if (wall_zero_us_ != 0) clocks_.doubt(now, ahead.from);
+                    },
                     [&](auto& other) { outbox_.push(std::move(other)); },
                 });
     is_busy |= drain(state_events_,

@@ -47,6 +47,11 @@ bool Node::settle_zones(Instant now) {
                                  paths_.answered(now, sample.member);
                                  measured(now, sample.member, sample.round_trip);
                              },
+                             [&](const Zones::AskForVote& ask) { tell(ask.to, ask.member); },
+                             [&](const Zones::Unanswered& unanswered) {
+                                 vote_outside(now, unanswered.member);
+                                 settle_membership(now);
+                             },
                              [&](const Zones::Silent& silent) {
                                  for (const MemberId member : silent.members) {
                                      membership_.missed(now, member);
@@ -56,12 +61,37 @@ bool Node::settle_zones(Instant now) {
                          });
 }
 
+std::vector<wire::Vote> Node::votes_of_its_zone(MemberId member) const {
+    std::vector<wire::Vote> votes = membership_.votes_against(member);
+    std::erase_if(votes,
+                  [&](const wire::Vote& vote) { return !zones_.is_same_zone(vote.voter, member); });
+    return votes;
+}
+
+/// Adds our vote to that of the suspect's own zone. Without one from there, our link may be all
+/// that is broken.
+void Node::vote_outside(Instant now, MemberId member) {
+    const std::vector<wire::Vote> votes = votes_of_its_zone(member);
+    if (votes.empty()) return;
+    // Only the rings let observers decide at once. With others, the suspect has its whole time.
+    if (config_.detector == DetectorKind::rings) {
+        membership_.declared(now, member, incarnation_of(member), votes);
+    } else {
+        membership_.missed(now, member);
+    }
+    for (const wire::Vote& vote : votes) tell(vote.voter, member);
+}
+
 /// The detector watches our zone. For a member of another zone, a representative knows whether
-/// that zone is silent. Other members let the suspicion continue until a representative has
-/// decided.
+/// that zone is silent, or asks the member. Other members let the suspicion continue until a
+/// representative has decided.
 bool Node::confirm_outside(Instant now, MemberId member) {
     if (!zones_.is_on() || zones_.is_inside(member)) return false;
-    membership_.confirmed(now, member, !zones_.is_silent(now, member));
+    const bool has_own_vote = !votes_of_its_zone(member).empty();
+    if (has_own_vote) zones_.inquire(now, member);
+    const bool is_silent =
+        zones_.is_silent(now, member) || (has_own_vote && zones_.is_unanswered(member));
+    membership_.confirmed(now, member, !is_silent);
     return true;
 }
 

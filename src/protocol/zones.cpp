@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/checksum.hpp"
+#include "base/mutant.hpp"
 #include "protocol/membership/pick_members.hpp"
 #include "protocol/neighbours.hpp"
 #include "protocol/random_times.hpp"
@@ -82,6 +83,7 @@ void Zones::refresh(Instant now) {
         next_round_ = kNever;
     }
     refresh_links();
+    refresh_inquiries(now);
 }
 
 void Zones::refresh_inside(Instant) {
@@ -213,6 +215,8 @@ void Zones::heard(Instant now, MemberId member) {
     if (!is_on_) return;
     const Seat* seat = seat_of(member);
     if (seat != nullptr) zones_.at(seat->zone).heard = now;
+    if (const auto inquiry = inquiries_.find(member); inquiry != inquiries_.end())
+        inquiry->second = 0;
 }
 
 void Zones::handle(Instant now, MemberId from, const ProbeMessage& message) {
@@ -236,6 +240,7 @@ ProbeSequence Zones::next_sequence() {
 }
 
 void Zones::advance(Instant now) {
+    if (now >= next_inquiry_) advance_inquiries(now);
     if (now < next_round_) return;
     const bool is_late = now - next_round_ > lateness_max_;
     const double stretch = 0.9 + random_.unit() / 5;
@@ -257,6 +262,9 @@ void Zones::ping(Instant now, Zone& zone) {
     zone.ping = next_sequence();
     zone.pinged_at = now;
     outbox_.push(SendProbe{zone.pinged, wire::Ping{zone.ping, {}}});
+    // The rumor of a suspicion may have gone only to the dead of our zone.
+    for (const MemberId member : suspects_without_quorum(zones_.at(own_zone_)))
+        outbox_.push(AskForVote{zone.pinged, member});
 }
 
 void Zones::ask(Zone& zone, const std::string& name) {
@@ -288,6 +296,56 @@ void Zones::judge(Instant now, Zone& zone, const std::string&) {
     Silent silent;
     for (const Rank& rank : zone.members) silent.members.push_back(std::get<MemberId>(rank));
     outbox_.push(std::move(silent));
+}
+
+// -- Inquiries -----------------------------------------------------------------------------------
+
+void Zones::inquire(Instant now, MemberId member) {
+    const Seat* seat = seat_of(member);
+    const bool is_wanted = seat != nullptr && seat->standing == Standing::suspect &&
+                           seat->zone != own_zone_ && is_speaking();
+    if (!is_wanted || inquiries_.size() == kInquiriesMax || GV_MUTANT(no_outside_vote)) return;
+    inquiries_.try_emplace(member, 0);
+    if (next_inquiry_ == kNever) next_inquiry_ = now;
+}
+
+std::vector<MemberId> Zones::suspects_without_quorum(const Zone& zone) {
+    constexpr std::size_t kAliveMax = 2;
+    std::size_t alive = 0;
+    std::vector<MemberId> suspects;
+    for (const auto& [is_suspect, hash, member] : zone.members) {
+        // If all are suspect, the zone is silent as a whole, and has no vote of its own.
+        if (is_suspect ? alive == 0 || suspects.size() == kInquiriesMax : ++alive > kAliveMax)
+            break;
+        if (is_suspect) suspects.push_back(member);
+    }
+    return suspects;
+}
+
+void Zones::refresh_inquiries(Instant now) {
+    std::erase_if(inquiries_, [&](const auto& inquiry) {
+        const Seat* seat = seat_of(inquiry.first);
+        return !is_speaking() || seat == nullptr || seat->standing != Standing::suspect;
+    });
+    if (inquiries_.empty()) next_inquiry_ = kNever;
+    if (!is_speaking()) return;
+    for (const auto& [name, zone] : zones_) {
+        for (const MemberId member : suspects_without_quorum(zone)) inquire(now, member);
+    }
+}
+
+void Zones::advance_inquiries(Instant now) {
+    next_inquiry_ = now + interval_ / 4;
+    for (auto& [member, pings] : inquiries_) {
+        if (pings > 0 && pings % kInquiryPings == 0) outbox_.push(Unanswered{member});
+        ++pings;
+        outbox_.push(SendProbe{member, wire::Ping{next_sequence(), {}}});
+    }
+}
+
+bool Zones::is_unanswered(MemberId member) const {
+    const auto inquiry = inquiries_.find(member);
+    return inquiry != inquiries_.end() && inquiry->second > kInquiryPings;
 }
 
 void Zones::check_invariants() const {

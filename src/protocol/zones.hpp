@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -53,6 +54,10 @@ namespace grapevine::protocol {
 /// describes the rest: how a node treats accusations from other zones, and how a partition
 /// heals.
 ///
+/// *Small zones.* A death needs two votes, and a zone with one survivor has one. So representatives
+/// ping the suspects of other zones that have at most two living members (an *inquiry*), and vote
+/// if they get no answer (`Unanswered`).
+///
 /// Without `zone_label` it has one zone and keeps no data.
 ///
 /// A machine (protocol/machine.hpp), and the `Peers` for gossip: our own zone. Those for events
@@ -91,7 +96,22 @@ public:
     struct Silent {
         std::vector<MemberId> members;
     };
-    using Action = std::variant<Inside, Linked, SendProbe, Measured, Silent>;
+    /// A suspect of another zone has not answered kInquiryPings pings in a row.
+    struct Unanswered {
+        MemberId member;
+    };
+    /// Send the suspicion of `member` to `to`, which can add the vote that our zone lacks.
+    struct AskForVote {
+        MemberId to;
+        MemberId member;
+    };
+    using Action =
+        std::variant<Inside, Linked, SendProbe, Measured, Silent, Unanswered, AskForVote>;
+
+    /// Four in an interval. With 30% of datagrams lost, all eight fail in one of 200 cases.
+    static constexpr std::uint32_t kInquiryPings = 8;
+    /// Suspects of other zones that are pinged at the same time. Further ones wait.
+    static constexpr std::size_t kInquiriesMax = 16;
 
     struct Counters {
         std::uint64_t rounds = 0;    ///< Rounds in which we pinged other zones.
@@ -109,6 +129,8 @@ public:
     void place(Instant now, MemberId member, std::string_view zone, Standing standing);
     /// Call it for any authenticated packet from `member`.
     void heard(Instant now, MemberId member);
+    /// Begins an inquiry about a suspect of another zone of any size, if we are a representative.
+    void inquire(Instant now, MemberId member);
     /// Acks with a sequence of ours; others are ignored.
     void handle(Instant now, MemberId from, const ProbeMessage& message);
 
@@ -116,7 +138,7 @@ public:
     void configure(const ProtocolConfig& config) { lateness_max_ = config.lateness_max; }
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
-    [[nodiscard]] Instant deadline() const { return next_round_; }
+    [[nodiscard]] Instant deadline() const { return std::min(next_round_, next_inquiry_); }
 
     /// Whether it is in our zone. Without zones all members are; otherwise unknown ones are not.
     [[nodiscard]] bool is_inside(MemberId member) const;
@@ -125,6 +147,8 @@ public:
     /// Whether no message arrives from the zone of `member`, as far as we know. Only a
     /// representative can know it.
     [[nodiscard]] bool is_silent(Instant now, MemberId member) const;
+    /// Whether an inquiry has got no answer from `member` for kInquiryPings pings.
+    [[nodiscard]] bool is_unanswered(MemberId member) const;
     [[nodiscard]] Duration patience() const;
     [[nodiscard]] std::size_t zone_count() const { return zones_.size(); }
     [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -175,6 +199,10 @@ private:
     void refresh(Instant now);
     void refresh_inside(Instant now);
     void refresh_links();
+    /// Those of a zone with one or two living members, at most kInquiriesMax; else none.
+    [[nodiscard]] static std::vector<MemberId> suspects_without_quorum(const Zone& zone);
+    void refresh_inquiries(Instant now);
+    void advance_inquiries(Instant now);
     void ping(Instant now, Zone& zone);
     void ask(Zone& zone, const std::string& name);
     void judge(Instant now, Zone& zone, const std::string& name);
@@ -196,6 +224,8 @@ private:
     std::set<MemberId> links_;      ///< Of other zones.
     std::size_t own_place_ = SIZE_MAX;
     Instant next_round_ = kNever;
+    std::map<MemberId, std::uint32_t> inquiries_;  ///< Pings since the suspect was last heard.
+    Instant next_inquiry_ = kNever;
     std::uint32_t last_sequence_ = 0;
     Outbox<Action> outbox_;
     Counters counters_;

@@ -300,5 +300,27 @@ TEST_F(SpeakerBench, an_ack_measures_the_round_trip_and_a_stranger_none) {
     EXPECT_EQ(measured[0].round_trip, 80ms);
 }
 
+TEST_F(SpeakerBench, a_suspect_of_a_small_zone_is_unanswered_after_eight_pings) {
+    const auto unanswered_within = [&](Duration time) {
+        std::vector<MemberId> members;
+        for (const Instant end = now + time; zones->deadline() <= end;) {
+            now = std::max(now, zones->deadline());
+            zones->advance(now);
+            for (const auto& found : only<Zones::Unanswered>(drain(*zones)))
+                members.push_back(found.member);
+        }
+        return members;
+    };
+    zones->place(now, MemberId(204), "b", Standing::suspect);
+    zones->place(now, MemberId(301), "c", Standing::suspect);
+    EXPECT_TRUE(unanswered_within(1900ms).empty());
+    zones->heard(now, MemberId(301));
+    EXPECT_TRUE(unanswered_within(2s).empty()) << "it has answered once";
+    EXPECT_EQ(unanswered_within(500ms), std::vector{MemberId(301)}) << "zone b has voters enough";
+    EXPECT_TRUE(zones->is_unanswered(MemberId(301)));
+    zones->place(now, MemberId(301), "c", Standing::alive);
+    EXPECT_FALSE(zones->is_unanswered(MemberId(301)));
+}
+
 }  // namespace
 }  // namespace grapevine::protocol::zones_test

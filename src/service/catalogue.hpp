@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,14 +21,9 @@
 #include "control/views.hpp"
 #include "service/host_names.hpp"
 #include "service/publication.hpp"
+#include "service/stored.hpp"
 
 namespace grapevine::service {
-
-/// The time of an input: of the daemon, and civil time in milliseconds since 1970.
-struct Moment {
-    Instant now{};
-    std::int64_t unix_ms = 0;
-};
 
 /// All services of an overlay: what their hosts publish, joined with the membership status of these
 /// hosts.
@@ -38,20 +34,33 @@ struct Moment {
 /// daemon is gone and the services probably are not:
 ///
 /// - Its host refuses datagrams, so the machine lives: kRefusedGrace.
-/// - It announced that it restarts: kRestartGrace.
+/// - It announced that it restarts: kRestartGrace. A member that did not see it go counts that time
+///   from the date of the announcement.
 ///
 /// In that time its instances stay, and are marked: nobody watches them.
+///
+/// Inputs only set facts about one host. All that readers see of that host is then derived from its
+/// facts again, so the order of inputs does not matter. The simulator compares the result with a
+/// slow twin that has no indexes (sim/testing/service_twin.hpp).
 ///
 /// Each name has an index that rises with each change of its instances. It begins with civil time
 /// in microseconds, which pass faster than changes arrive, so that it also rises over a restart of
 /// this daemon. That is below 2^53, as JavaScript needs it.
 ///
-/// Memory: about 300 bytes an instance, plus its own description. A machine (protocol/machine.hpp),
-/// but without randomness.
+/// Memory: about 300 bytes an instance, plus its own description, and a row while its list is read.
+/// A machine (protocol/machine.hpp), but without randomness.
 class Catalogue {
 public:
     static constexpr Duration kRefusedGrace = std::chrono::seconds(5);
     static constexpr Duration kRestartGrace = std::chrono::seconds(30);
+    /// An announcement counts as new up to this age, because the clocks of hosts may differ by
+    /// that.
+    static constexpr Duration kClockTolerance = std::chrono::seconds(10);
+    /// How long a dead host is remembered that is no member here: as long as members keep their
+    /// dead.
+    static constexpr Duration kRememberedMax = std::chrono::hours(24);
+    static constexpr Duration kAbandonedAge = std::chrono::hours(1);
+    static constexpr std::size_t kAbandonedMax = 100;
 
     /// An instance has appeared, or changed in a way that readers see.
     struct Changed {
@@ -66,46 +75,66 @@ public:
     };
     using Action = std::variant<Changed, Removed, Woken>;
 
-    explicit Catalogue(WallTime started);
+    /// An entry of the shared map. One that is malformed counts as absent.
+    struct Entry {
+        EntryName name;
+        std::optional<ByteView> content{};  ///< Without its signature. Nothing: it is absent.
+        Stamp version{};
+        Duration age{};
+        std::uint64_t digest = 0;  ///< Of its value with the signature, for `confirm`.
+    };
 
-    /// Which host is ours, for `is_own`.
+    /// `remembered`: what `take_unsaved` gave before the daemon started.
+    explicit Catalogue(WallTime started, const std::map<MemberId, StoredHost>& remembered = {});
+
+    /// Which host is ours. Before any other input.
     void set_self(MemberId self) { self_ = self; }
-
-    /// An entry below kPrefix, or its end. `written_ms`: civil time of its last change. Entries
-    /// that are malformed count as absent.
-    void take_entry(Moment moment, const EntryName& name, std::optional<ByteView> value,
-                    std::int64_t written_ms);
+    void take_entry(Instant now, const Entry& entry);
+    /// True if it holds this signed entry already, which then counts as taken.
+    bool confirm(const EntryName& name, std::uint64_t digest);
     /// The present state of a member.
-    void take_member(Moment moment, const control::MemberView& member);
-    void forget_member(Moment moment, MemberId member);
+    void take_member(Instant now, const control::MemberView& member);
+    /// Also forgets how a host went that is only remembered.
+    void forget_member(Instant now, MemberId member);
+    /// Other hosts than these are no members. Those that had gone stay so.
+    void keep_members(Instant now, const std::set<MemberId>& members);
 
-    /// The entries that follow are all that there are. Ends with `end_load`. In between, new
-    /// instances are reported by name only: a copy of the map can bring ten thousand.
+    /// The entries that are taken until `end_load` are all that there are.
     void begin_load();
-    void end_load(Moment moment);
-    /// Whether a load has ended.
-    [[nodiscard]] bool is_loaded() const { return is_loaded_; }
+    void end_load(Instant now);
+    /// The start is over. Until then, hosts are unknown for a moment, so changes are neither
+    /// reported by instance nor do they count for ages. Reports all instances.
+    void settle(Instant now);
 
-    void advance(Moment moment);
-    [[nodiscard]] Instant deadline() const;
+    void advance(Instant now);
+    [[nodiscard]] Instant deadline() const {
+        return timers_.empty() ? kNever : timers_.begin()->first;
+    }
     [[nodiscard]] std::optional<Action> poll();
+    /// What must be stored of the hosts that have changed since the last call; nothing: remove it.
+    [[nodiscard]] std::map<MemberId, std::optional<StoredHost>> take_unsaved();
+    [[nodiscard]] bool has_unsaved() const { return is_settled_ && !unsaved_.empty(); }
+    /// Frees the lists that nobody has read since the last call.
+    void drop_unread_lists();
 
     [[nodiscard]] std::vector<control::ServiceSummary> list() const;
-    [[nodiscard]] control::ServiceView find(const std::string& name, std::int64_t now_ms) const;
+    [[nodiscard]] std::shared_ptr<const control::ServiceList> find(const std::string& name) const;
     /// Of this name; of a name without instances the highest that it can have had.
     [[nodiscard]] std::uint64_t index_of(const std::string& name) const;
     /// Calls `visit` with every instance.
-    void visit(std::int64_t now_ms,
+    void visit(Instant now,
                const std::function<void(const control::ServiceInstance&)>& visit) const;
     [[nodiscard]] std::size_t size() const { return size_; }
     /// Entries whose hosts have been unknown for kAbandonedAge, at most kAbandonedMax. Only one
     /// host gets them, the living one with the lowest id: it removes them for all.
     [[nodiscard]] std::vector<EntryName> abandoned(Instant now) const;
-    static constexpr Duration kAbandonedAge = std::chrono::hours(1);
-    static constexpr std::size_t kAbandonedMax = 100;
-    /// What one host publishes: its instances by id, encoded, and their statuses.
-    [[nodiscard]] std::map<std::string, Bytes> instances_of(MemberId host) const;
-    [[nodiscard]] PublishedStatuses statuses_of(MemberId host) const;
+    /// What the map has of our own host, and how it is described as a member.
+    [[nodiscard]] Entries own_entries() const;
+    [[nodiscard]] const HostDescription* own_description() const;
+    /// Rises whenever one of these two may have changed.
+    [[nodiscard]] std::uint64_t own_version() const { return own_version_; }
+    /// The hosts with this name or id that have gone and are no members.
+    [[nodiscard]] std::vector<MemberId> remembered_as(std::string_view name) const;
 
     // -- See control::ServiceLookup --
     [[nodiscard]] control::ServiceIndexes indexes() const {
@@ -115,62 +144,84 @@ public:
     [[nodiscard]] std::vector<control::ServiceHost> hosts() const;
     [[nodiscard]] std::optional<control::ServiceHost> host(MemberId id) const;
     [[nodiscard]] std::optional<control::ServiceHost> host_named(std::string_view name) const;
-    [[nodiscard]] std::vector<control::ServiceInstance> find_on(MemberId id,
-                                                                std::int64_t now_ms) const;
-    /// Some instances belong to hosts that are no known members.
+    [[nodiscard]] std::vector<control::ServiceInstance> find_on(MemberId id, Instant now) const;
+    /// Some instances belong to hosts of which we do not know whether they are there.
     [[nodiscard]] bool has_unknown_hosts() const;
 
 private:
-    struct Instance {
-        Bytes content;  ///< As published: decoded when somebody reads it.
-        std::uint32_t number = 0;
-        Status status = Status::starting;
-        bool is_available = false;
-        bool is_unwatched = false;
+    /// An entry as it was published.
+    struct Held {
+        Bytes content;  ///< Decoded when somebody reads it.
+        std::uint64_t digest = 0;
+        Instant written{};
         bool is_loaded = true;  ///< Was in the load that runs.
-        std::int64_t since_ms = 0;
+    };
+    struct Instance {
+        Held held;
+        std::uint32_t number = 0;
         const std::string* name = nullptr;  ///< A key of `names_`.
+        Standing standing;
+        std::uint64_t index = 0;  ///< 0 until it is first derived.
+        mutable std::shared_ptr<const control::ServiceRow> row;
+    };
+    /// What readers see of a host, apart from a suspicion.
+    struct Face {
+        HostDescription description;
+        control::HostStatus status{};
+        bool is_up = false;
+        friend bool operator==(const Face&, const Face&) = default;
+
+        [[nodiscard]] bool is_known() const { return status || is_up; }
     };
     struct Host {
-        std::string name;
-        std::string address;
-        std::vector<Endpoint> addresses;
-        std::string status;  ///< Of the member; empty: not known here.
-        control::Labels labels;
-        PublishedStatuses published;
-        std::int64_t published_ms = 0;
-        bool is_loaded = true;
-        std::optional<Instant> gone_at;  ///< When it died or left, until it returns.
-        Instant grace_until{};           ///< Its services stay until then.
-        std::optional<Instant> unknown_since;
+        // Facts.
+        bool is_member = false;
+        control::HostStatus status{};  ///< Of the member; without one, how it went.
+        Instant since{};               ///< When it came, went, or became unknown.
+        bool is_seen_going = false;
+        bool is_refused = false;
+        std::optional<Held> described;
+        std::optional<Held> reported;
+        Stamp reported_version{};
+        PublishedStatuses statuses;  ///< The content of `reported`.
         std::map<std::string, Instance, std::less<>> instances;
+        // Derived, but the description stays when the member and its entry are gone.
+        Face face;
+        Instant due = kNever;
+        mutable std::shared_ptr<const control::ServiceHost> shown;
     };
     struct Name {
         std::uint64_t index = 0;
         bool is_woken = false;  ///< A `Woken` waits to be polled.
-        /// Host and id; the text belongs to `Host::instances`.
-        std::set<std::pair<MemberId, std::string_view>> instances;
+        /// By host and id; the text and the instance belong to `Host::instances`.
+        std::map<std::pair<MemberId, std::string_view>, const Instance*> instances;
+        mutable std::shared_ptr<const control::ServiceList> list;
+        mutable bool is_read = false;
     };
     using Hosts = std::map<MemberId, Host>;
 
-    void take_instance(Moment moment, MemberId host, const std::string& id,
-                       std::optional<ByteView> value, std::int64_t written_ms);
-    void take_statuses(Moment moment, MemberId host, std::optional<ByteView> value,
-                       std::int64_t written_ms);
-    void remove(MemberId id, Host& host, std::map<std::string, Instance>::iterator found);
-    /// Takes over the status that the host publishes, and whether the instance is available.
-    void judge(Moment moment, MemberId host_id, const Host& host, const std::string& id,
-               Instance& instance);
-    void judge_all(Moment moment, MemberId id, Host& host);
-    void drop_if_empty(Hosts::iterator found);
-    Name& wake(const std::string& name);
-    [[nodiscard]] bool is_up(MemberId id, const Host& host) const;
-    /// After a change of what `host()` answers, except between alive and suspect.
-    void host_changed(MemberId id, const Host& host, std::string_view old_name);
+    // catalogue.cpp: facts
+    Hosts::iterator host_at(Instant now, MemberId id);
+    void take_instance(Instant now, Hosts::iterator host, const Entry& entry);
+    void remove(Instant now, Hosts::iterator host, const std::string& id);
+
+    // catalogue_hosts.cpp: what follows from them
+    [[nodiscard]] static Instant grace_until(const Host& host);
+    /// `description`: of the member, if that is news. The host is dropped if nothing is left of it.
+    void derive(Instant now, Hosts::iterator found, const HostDescription* description = nullptr);
+    void derive(Instant now, Hosts::iterator host, const std::string& id, Instance& instance,
+                bool is_changed);
+    void show(MemberId id, Host& host, Face face);
     void wake_namesakes(std::string_view name);
+    Name& wake(const std::string& name);
+    void drop_rows(const Host& host);
+    [[nodiscard]] std::shared_ptr<const control::ServiceHost> shown(MemberId id,
+                                                                    const Host& host) const;
+
+    // catalogue_lists.cpp: reading
     [[nodiscard]] control::ServiceInstance view_of(MemberId host_id, const Host& host,
-                                                   const std::string& id, const Instance& instance,
-                                                   std::int64_t now_ms) const;
+                                                   std::string_view id, const Instance& instance,
+                                                   Instant now) const;
 
     MemberId self_ = kNobody;
     std::uint64_t index_;
@@ -178,14 +229,18 @@ private:
     std::uint64_t dropped_index_;
     std::uint64_t hosts_index_ = index_;
     std::uint64_t registrations_index_ = index_;
+    std::uint64_t own_version_ = 0;
     Hosts hosts_;
     HostNames host_names_;
     std::map<std::string, Name, std::less<>> names_;
     std::set<std::pair<std::string, std::string>> labels_;  ///< DNS label and key of `names_`.
     std::size_t size_ = 0;
-    std::set<MemberId> in_grace_;
-    bool is_loading_ = false;
-    bool is_loaded_ = false;
+    std::set<std::pair<Instant, MemberId>> timers_;  ///< `Host::due`, unless that is never.
+    bool is_settled_ = false;
+    /// Until then: how instances stood before the daemon started, by host and number.
+    std::map<std::pair<MemberId, std::uint32_t>, Standing> remembered_;
+    std::set<MemberId> saved_;
+    std::set<MemberId> unsaved_;
     Outbox<Action> outbox_;
 };
 

@@ -1,40 +1,135 @@
-// The hosts of the catalogue, as clients of DNS and of Consul's API see them. See catalogue.hpp.
+// What follows from the facts about one host. See catalogue.hpp.
 
 #include <algorithm>
-#include <fmt/core.h>
+#include <utility>
 
+#include "base/mutant.hpp"
 #include "service/catalogue.hpp"
 
 namespace grapevine::service {
 
-bool Catalogue::is_up(MemberId id, const Host& host) const {
-    return host.status == "alive" || host.status == "suspect" || in_grace_.contains(id);
+Instant Catalogue::grace_until(const Host& host) {
+    if (host.is_seen_going) {
+        if (host.statuses.is_restarting) return host.since + kRestartGrace;
+        return host.is_refused ? host.since + kRefusedGrace : Instant::min();
+    }
+    const bool is_announced = host.statuses.is_restarting && !GV_MUTANT(grace_for_witnesses);
+    return is_announced && host.reported ? host.reported->written + kRestartGrace : Instant::min();
+}
+
+void Catalogue::derive(Instant now, Hosts::iterator found, const HostDescription* description) {
+    const MemberId id = found->first;
+    Host& host = found->second;
+    if (!host.is_member && host.status && now >= host.since + kRememberedMax) {
+        host.status.reset();
+        host.since = now;
+    }
+    Face face{.description = description != nullptr ? *description : host.face.description,
+              .status = host.status};
+    if (!host.is_member && host.described)
+        face.description = decode_host(host.described->content).value();
+    const bool is_present = host.status && control::is_present(*host.status);
+    if (is_present) face.status = control::MemberStatus::alive;
+    // Without a description there is no address to send requests to.
+    const bool is_in_grace =
+        !is_present && now < grace_until(host) && !face.description.addresses.empty();
+    face.is_up = is_present || is_in_grace;
+    const bool is_changed = face != host.face;
+    if (is_changed) show(id, host, std::move(face));
+    for (auto& [instance_id, instance] : host.instances)
+        derive(now, found, instance_id, instance, is_changed);
+
+    timers_.erase({host.due, id});
+    host.due = is_in_grace                      ? grace_until(host)
+               : host.status && !host.is_member ? host.since + kRememberedMax
+                                                : kNever;
+    if (host.due != kNever) timers_.emplace(host.due, id);
+    // Until the start is over, the entries of a remembered host may not have been read.
+    const bool has_entries = !host.instances.empty() || host.reported || host.described;
+    if (host.status || has_entries || !is_settled_) return;
+    unsaved_.insert(id);
+    hosts_.erase(found);
+}
+
+void Catalogue::derive(Instant now, Hosts::iterator host, const std::string& id, Instance& instance,
+                       bool is_changed) {
+    const Host& facts = host->second;
+    Standing standing{.status = facts.statuses.status_of(instance.number), .since = now};
+    if (!facts.face.is_up && standing.status != Status::maintenance)
+        standing.status = Status::critical;
+    const auto is_like = [&](const Standing& other) { return other.status == standing.status; };
+    if (instance.index != 0 && is_like(instance.standing)) {
+        if (!is_changed) return;
+        standing.since = instance.standing.since;
+    } else if (!is_settled_) {
+        const auto before = remembered_.find({host->first, instance.number});
+        const Instant reported = facts.reported ? facts.reported->written : instance.held.written;
+        standing.since = before != remembered_.end() && is_like(before->second)
+                             ? before->second.since
+                         : facts.face.is_up ? std::max(instance.held.written, reported)
+                                            : facts.since;
+    }
+    instance.standing = standing;
+    instance.row.reset();
+    instance.index = wake(*instance.name).index;
+    unsaved_.insert(host->first);
+    if (is_settled_) outbox_.push(Changed{view_of(host->first, facts, id, instance, now)});
+}
+
+void Catalogue::show(MemberId id, Host& host, Face face) {
+    wake_namesakes(host.face.description.name);
+    host_names_.remove(id, host.face.description.name);
+    host.face = std::move(face);
+    host.shown.reset();
+    if (host.face.is_known()) host_names_.add(id, host.face.description.name, host.face.is_up);
+    wake_namesakes(host.face.description.name);
+    hosts_index_ = registrations_index_ = ++index_;
+    unsaved_.insert(id);
 }
 
 void Catalogue::wake_namesakes(std::string_view name) {
     for (const MemberId id : host_names_.namesakes(name)) {
-        for (const auto& [unused, instance] : hosts_.at(id).instances) wake(*instance.name);
+        Host& host = hosts_.at(id);
+        drop_rows(host);
+        for (auto& [unused, instance] : host.instances) instance.index = wake(*instance.name).index;
     }
 }
 
-void Catalogue::host_changed(MemberId id, const Host& host, std::string_view old_name) {
-    wake_namesakes(old_name);
-    host_names_.remove(id, old_name);
-    if (!host.status.empty()) host_names_.add(id, host.name, is_up(id, host));
-    wake_namesakes(host.name);
-    hosts_index_ = registrations_index_ = ++index_;
+Catalogue::Name& Catalogue::wake(const std::string& name) {
+    Name& entry = names_[name];
+    if (entry.index == 0) labels_.emplace(control::dns_label(name), name);
+    entry.index = ++index_;
+    entry.list.reset();
+    if (!std::exchange(entry.is_woken, true)) outbox_.push(Woken{name});
+    return entry;
+}
+
+// Without a new index. A suspicion shows in the next answer, but is not worth waking readers.
+void Catalogue::drop_rows(const Host& host) {
+    host.shown.reset();
+    for (const auto& [id, instance] : host.instances) {
+        instance.row.reset();
+        names_.at(*instance.name).list.reset();
+    }
 }
 
 std::optional<control::ServiceHost> Catalogue::host(MemberId id) const {
     const auto found = hosts_.find(id);
-    if (found == hosts_.end() || found->second.status.empty()) return std::nullopt;
-    const Host& known = found->second;
-    return control::ServiceHost{.id = fmt::format("{:016x}", id.value()),
-                                .name = host_names_.unique_name(id, known.name),
-                                .status = known.status,
-                                .is_up = is_up(id, known),
-                                .addresses = known.addresses,
-                                .labels = known.labels};
+    if (found == hosts_.end() || !found->second.face.is_known()) return std::nullopt;
+    const Face& face = found->second.face;
+    return control::ServiceHost{.id = control::id_text(id),
+                                .name = host_names_.unique_name(id, face.description.name),
+                                .status = found->second.status,
+                                .is_up = face.is_up,
+                                .addresses = face.description.addresses,
+                                .labels = face.description.labels};
+}
+
+std::shared_ptr<const control::ServiceHost> Catalogue::shown(MemberId id, const Host& host) const {
+    if (host.shown) return host.shown;
+    if (auto known = this->host(id))
+        host.shown = std::make_shared<const control::ServiceHost>(*std::move(known));
+    return host.shown;
 }
 
 std::optional<control::ServiceHost> Catalogue::host_named(std::string_view name) const {
@@ -52,22 +147,6 @@ std::vector<control::ServiceHost> Catalogue::hosts() const {
         if (auto found = host(id)) all.push_back(*std::move(found));
     }
     return all;
-}
-
-std::vector<control::ServiceInstance> Catalogue::find_on(MemberId id, std::int64_t now_ms) const {
-    std::vector<control::ServiceInstance> all;
-    const auto found = hosts_.find(id);
-    if (found == hosts_.end()) return all;
-    for (const auto& [instance_id, instance] : found->second.instances) {
-        all.push_back(view_of(id, found->second, instance_id, instance, now_ms));
-    }
-    return all;
-}
-
-bool Catalogue::has_unknown_hosts() const {
-    return std::ranges::any_of(hosts_, [](const auto& entry) {
-        return entry.second.status.empty() && !entry.second.instances.empty();
-    });
 }
 
 }  // namespace grapevine::service

@@ -16,9 +16,22 @@ constexpr MemberId kOther{2};
 /// A catalogue and its clock.
 struct CatalogueTest : testing::Test {
     Catalogue catalogue{WallTime{1'000'000}};
-    Moment moment{Instant(1s), 1'000'000};
+    Instant now{1s};
+    Stamp version{1};
 
-    CatalogueTest() { catalogue.set_self(kSelf); }
+    CatalogueTest() {
+        catalogue.set_self(kSelf);
+        catalogue.settle(now);
+    }
+
+    void take(MemberId host, const std::string& id, std::optional<ByteView> content,
+              Duration age = {}) {
+        const EntryKind kind = id.empty() ? EntryKind::statuses : EntryKind::instance;
+        catalogue.take_entry(now, {{host, kind, id}, content, version = version.next(), age});
+    }
+    [[nodiscard]] std::vector<control::ServiceInstance> all(const std::string& name) const {
+        return control::ServiceView{catalogue.find(name), now}.instances();
+    }
 
     void member(MemberId id, control::MemberStatus status, bool is_refused = false) {
         control::MemberView view;
@@ -27,32 +40,32 @@ struct CatalogueTest : testing::Test {
         view.status = status;
         view.addresses = {Endpoint::v4(10, 0, 0, static_cast<std::uint8_t>(id.value()), 9471)};
         view.is_refused = is_refused;
-        catalogue.take_member(moment, view);
+        catalogue.take_member(now, view);
     }
     void named(MemberId id, const std::string& name, control::MemberStatus status) {
-        catalogue.take_member(moment, {id, name, status});
+        catalogue.take_member(now, {id, name, status});
     }
     void put(MemberId host, const std::string& id, const PublishedInstance& instance) {
-        catalogue.take_entry(moment, {host, id}, encode(instance), moment.unix_ms);
+        take(host, id, encode(instance));
     }
     void say(MemberId host, std::vector<std::pair<std::uint32_t, Status>> statuses,
-             bool is_restarting = false) {
+             bool is_restarting = false, Duration age = {}) {
         PublishedStatuses published;
         published.is_restarting = is_restarting;
         for (const auto& [number, status] : statuses) published.add(number, status);
-        catalogue.take_entry(moment, {host, ""}, encode(published), moment.unix_ms);
+        take(host, "", encode(published), age);
     }
     void pass(Duration duration) {
-        moment.now += duration;
-        moment.unix_ms += std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
-        if (catalogue.deadline() <= moment.now) catalogue.advance(moment);
+        now += duration;
+        if (catalogue.deadline() <= now) catalogue.advance(now);
     }
     std::vector<std::string> drain() {
         std::vector<std::string> lines;
         while (auto action = catalogue.poll()) {
             std::visit(Overloaded{
                            [&](const Catalogue::Changed& changed) {
-                               lines.push_back(changed.instance.id + " " + changed.instance.status +
+                               lines.push_back(changed.instance.id + " " +
+                                               std::string(to_string(changed.instance.status)) +
                                                (changed.instance.is_available ? " +" : " -"));
                            },
                            [&](const Catalogue::Removed& removed) {
@@ -66,7 +79,7 @@ struct CatalogueTest : testing::Test {
     }
     [[nodiscard]] std::vector<std::string> available(const std::string& name) const {
         std::vector<std::string> ids;
-        for (const auto& instance : catalogue.find(name, moment.unix_ms).instances) {
+        for (const auto& instance : all(name)) {
             if (instance.is_available) ids.push_back(instance.host + "/" + instance.id);
         }
         return ids;
@@ -85,10 +98,10 @@ TEST_F(CatalogueTest, an_instance_is_available_when_its_host_says_that_it_passes
     member(kOther, control::MemberStatus::alive);
     put(kOther, "web-1", {1, "web", "", 8080, 1, {}, {}});
     EXPECT_EQ(available("web"), Texts());
-    EXPECT_EQ(catalogue.find("web", 0).instances.front().reason, "its checks have no result yet");
+    EXPECT_EQ(all("web").front().reason, "its checks have no result yet");
     say(kOther, {{1, Status::passing}});
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
-    const auto instance = catalogue.find("web", 0).instances.front();
+    const auto instance = all("web").front();
     EXPECT_EQ(instance.address, "10.0.0.2");
     EXPECT_EQ(instance.port, 8080U);
 }
@@ -106,15 +119,15 @@ TEST_F(CatalogueTest, a_dead_host_takes_its_services_along_at_once) {
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
     member(kOther, control::MemberStatus::dead);
     EXPECT_EQ(available("web"), Texts());
-    EXPECT_EQ(catalogue.find("web", 0).instances.front().reason, "its host is dead");
-    EXPECT_EQ(drain(), Texts{"web-1 passing -"});
+    EXPECT_EQ(all("web").front().reason, "its host is dead");
+    EXPECT_EQ(drain(), Texts{"web-1 critical -"});
 }
 
 TEST_F(CatalogueTest, a_host_that_refuses_keeps_them_for_five_seconds) {
     serve(kOther);
     member(kOther, control::MemberStatus::dead, true);
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
-    EXPECT_TRUE(catalogue.find("web", 0).instances.front().is_unwatched);
+    EXPECT_TRUE(all("web").front().is_unwatched);
     pass(4999ms);
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
     pass(1ms);
@@ -132,7 +145,7 @@ TEST_F(CatalogueTest, an_announced_restart_keeps_them_for_thirty_seconds) {
     member(kOther, control::MemberStatus::alive);
     say(kOther, {{1, Status::passing}});
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
-    EXPECT_FALSE(catalogue.find("web", 0).instances.front().is_unwatched);
+    EXPECT_FALSE(all("web").front().is_unwatched);
 }
 
 TEST_F(CatalogueTest, a_restart_counts_also_if_its_announcement_arrives_after_the_farewell) {
@@ -150,15 +163,15 @@ TEST_F(CatalogueTest, a_host_that_leaves_takes_them_along) {
     serve(kOther);
     member(kOther, control::MemberStatus::left);
     EXPECT_EQ(available("web"), Texts());
-    EXPECT_EQ(catalogue.find("web", 0).instances.front().reason, "its host has left the overlay");
+    EXPECT_EQ(all("web").front().reason, "its host has left the overlay");
 }
 
 TEST_F(CatalogueTest, the_same_id_on_two_hosts_is_two_instances) {
     serve(kSelf);
     serve(kOther);
     EXPECT_EQ(available("web"), (Texts{"host-1/web-1", "host-2/web-1"}));
-    EXPECT_TRUE(catalogue.find("web", 0).instances.front().is_own);
-    catalogue.take_entry(moment, {kOther, "web-1"}, std::nullopt, 0);
+    EXPECT_TRUE(all("web").front().is_own);
+    take(kOther, "web-1", std::nullopt);
     EXPECT_EQ(available("web"), Texts{"host-1/web-1"});
     EXPECT_EQ(drain(), Texts{"web-1 removed"});
 }
@@ -175,7 +188,7 @@ TEST_F(CatalogueTest, an_index_rises_with_each_change_of_its_name_only) {
     say(kOther, {{1, Status::critical}});
     const std::uint64_t failed = catalogue.index_of("web");
     EXPECT_GT(failed, served);
-    catalogue.take_entry(moment, {kOther, "web-1"}, std::nullopt, 0);
+    take(kOther, "web-1", std::nullopt);
     drain();
     EXPECT_GT(catalogue.index_of("web"), failed);
 }
@@ -206,9 +219,9 @@ TEST_F(CatalogueTest, a_load_replaces_what_was_there) {
     catalogue.begin_load();
     put(kOther, "web-1", {1, "web", "", 8080, 1, {"blue"}, {}});
     say(kOther, {{1, Status::passing}});
-    catalogue.end_load(moment);
+    catalogue.end_load(now);
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
-    EXPECT_TRUE(catalogue.find("old", 0).instances.empty());
+    EXPECT_TRUE(all("old").empty());
     EXPECT_EQ(drain(), Texts{"old removed"});
     EXPECT_EQ(catalogue.size(), 1U);
 }
@@ -216,35 +229,35 @@ TEST_F(CatalogueTest, a_load_replaces_what_was_there) {
 TEST_F(CatalogueTest, damaged_entries_count_as_absent) {
     serve(kOther);
     const Bytes garbage{9, 9, 9};
-    catalogue.take_entry(moment, {kOther, "web-1"}, garbage, 0);
-    EXPECT_TRUE(catalogue.find("web", 0).instances.empty());
-    catalogue.take_entry(moment, {kOther, ""}, garbage, 0);
-    catalogue.take_entry(moment, {MemberId(9), "x"}, garbage, 0);
+    take(kOther, "web-1", garbage);
+    EXPECT_TRUE(all("web").empty());
+    take(kOther, "", garbage);
+    take(MemberId(9), "x", garbage);
     drain();
     EXPECT_EQ(catalogue.size(), 0U);
 }
 
 TEST_F(CatalogueTest, a_forgotten_host_leaves_a_reason) {
     serve(kOther);
-    catalogue.forget_member(moment, kOther);
+    catalogue.forget_member(now, kOther);
     EXPECT_EQ(available("web"), Texts());
-    EXPECT_EQ(catalogue.find("web", 0).instances.front().reason, "its host is not known here");
+    EXPECT_EQ(all("web").front().reason, "its host is not known here");
 }
 
 TEST_F(CatalogueTest, the_first_living_host_removes_what_unknown_ones_have_left) {
     serve(kSelf);
     serve(kOther);
     serve(MemberId(3));
-    catalogue.forget_member(moment, MemberId(3));
+    catalogue.forget_member(now, MemberId(3));
     pass(Catalogue::kAbandonedAge - 1ms);
-    EXPECT_TRUE(catalogue.abandoned(moment.now).empty());
+    EXPECT_TRUE(catalogue.abandoned(now).empty());
     pass(1ms);
-    const auto names = catalogue.abandoned(moment.now);
+    const auto names = catalogue.abandoned(now);
     ASSERT_EQ(names.size(), 2U);
     EXPECT_EQ(names.front().host, MemberId(3));
     EXPECT_EQ(names.front().id, "web-1");
     catalogue.set_self(kOther);
-    EXPECT_TRUE(catalogue.abandoned(moment.now).empty()) << "another one does it";
+    EXPECT_TRUE(catalogue.abandoned(now).empty()) << "another one does it";
 }
 
 TEST_F(CatalogueTest, the_list_counts_and_joins_tags) {
@@ -269,7 +282,7 @@ TEST_F(CatalogueTest, hosts_that_share_a_name_get_their_ids_unless_only_one_is_u
     EXPECT_FALSE(catalogue.host_named("host-2"));
     member(kOther, control::MemberStatus::dead);
     EXPECT_EQ(catalogue.host_named("host-2").value().name, "Host.2");
-    catalogue.forget_member(moment, kTwin);
+    catalogue.forget_member(now, kTwin);
     EXPECT_EQ(catalogue.host(kOther).value().name, "host-2");
 }
 
@@ -303,7 +316,7 @@ TEST_F(CatalogueTest, an_index_does_not_go_back_at_a_restart_after_a_burst) {
         say(kOther, {{1, change % 2 == 0 ? Status::critical : Status::passing}});
         drain();
     }
-    EXPECT_GT(Catalogue(WallTime{moment.unix_ms + 50}).index_of("web"), catalogue.index_of("web"));
+    EXPECT_GT(Catalogue(WallTime{1'000'050}).index_of("web"), catalogue.index_of("web"));
 }
 
 TEST_F(CatalogueTest, a_host_is_listed_during_a_restart_that_it_announced_late) {
@@ -317,6 +330,74 @@ TEST_F(CatalogueTest, a_host_is_listed_during_a_restart_that_it_announced_late) 
     pass(Catalogue::kRestartGrace);
     EXPECT_FALSE(catalogue.host(kOther).value().is_listed());
     EXPECT_GT(catalogue.indexes().hosts, restarting);
+}
+
+TEST_F(CatalogueTest, statuses_that_a_load_finds_before_their_instance_stay) {
+    catalogue.begin_load();
+    say(kOther, {{1, Status::passing}});
+    catalogue.end_load(now);
+    member(kOther, control::MemberStatus::alive);
+    put(kOther, "web-1", {1, "web", "", 8080, 1, {}, {}});
+    EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
+}
+
+TEST_F(CatalogueTest, a_member_that_never_knew_a_host_counts_its_grace_from_the_announcement) {
+    const HostDescription host{"away", {Endpoint::v4(10, 0, 0, 9, 9471)}};
+    put(kOther, "web-1", {1, "web", "", 8080, 1, {}, {}});
+    say(kOther, {{1, Status::passing}}, true, 20s);
+    EXPECT_EQ(available("web"), Texts()) << "it has no address";
+    catalogue.take_entry(now, {{kOther, EntryKind::host}, encode(host)});
+    pass(9'999ms);
+    EXPECT_EQ(available("web"), Texts{"away/web-1"});
+    pass(1ms);
+    EXPECT_EQ(available("web"), Texts());
+    EXPECT_EQ(all("web").front().address, "10.0.0.9");
+}
+
+TEST_F(CatalogueTest, a_dead_host_is_remembered_for_a_day_or_until_it_is_forgotten) {
+    serve(kOther);
+    serve(MemberId(3));
+    member(kOther, control::MemberStatus::dead);
+    member(MemberId(3), control::MemberStatus::dead);
+    std::map<MemberId, StoredHost> stored;
+    for (const auto& [id, host] : catalogue.take_unsaved()) stored[id] = host.value();
+    Catalogue next(WallTime{2'000'000}, stored);
+    next.settle(now + 1h);
+    EXPECT_EQ(next.host(kOther).value().status, control::MemberStatus::dead);
+    ASSERT_EQ(next.remembered_as("host-3"), std::vector{MemberId(3)});
+    next.forget_member(now + 1h, MemberId(3));
+    EXPECT_EQ(next.hosts().size(), 1U);
+    EXPECT_EQ(next.deadline(), now + Catalogue::kRememberedMax);
+    next.advance(next.deadline());
+    EXPECT_TRUE(next.hosts().empty());
+    EXPECT_EQ(next.take_unsaved().at(kOther), std::nullopt);
+}
+
+TEST_F(CatalogueTest, readers_share_a_list_and_the_next_list_shares_its_unchanged_rows) {
+    serve(kSelf);
+    serve(kOther);
+    const auto before = catalogue.find("web");
+    EXPECT_EQ(catalogue.find("web"), before);
+    say(kOther, {{1, Status::warning}});
+    const auto after = catalogue.find("web");
+    EXPECT_EQ(after->rows()[0], before->rows()[0]);
+    EXPECT_EQ(before->rows()[1]->instance.status, Status::passing);
+    EXPECT_EQ(after->since(before).gone, control::ServiceRows{before->rows()[1]});
+    EXPECT_EQ(after->since(before).come, control::ServiceRows{after->rows()[1]});
+    int made = 0;
+    const auto make = [&] { return std::to_string(++made); };
+    const auto answer = after->answer(now, "all", make);
+    EXPECT_EQ(after->answer(now + control::ServiceList::kAnswerLife, "all", make), answer);
+    EXPECT_EQ(*after->answer(now, "blue", make), "2");
+    EXPECT_EQ(*after->answer(now + control::ServiceList::kAnswerLife + 1ms, "all", make), "3");
+}
+
+TEST_F(CatalogueTest, a_suspicion_shows_in_the_next_answer_and_wakes_nobody) {
+    serve(kOther);
+    const std::uint64_t index = catalogue.find("web")->index();
+    member(kOther, control::MemberStatus::suspect);
+    EXPECT_EQ(all("web").front().host_status, control::MemberStatus::suspect);
+    EXPECT_EQ(catalogue.index_of("web"), index);
 }
 
 }  // namespace

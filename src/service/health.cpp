@@ -5,6 +5,8 @@
 #include <fmt/core.h>
 #include <utility>
 
+#include "base/mutant.hpp"
+
 namespace grapevine::service {
 namespace {
 
@@ -47,37 +49,60 @@ Duration Health::jittered(std::uint64_t interval_ms) {
 // -- Services --
 
 void Health::add(Instant now, const std::string& name, std::vector<control::ServiceCheck> checks,
-                 std::optional<Status> last) {
-    const auto [found, is_new] = services_.try_emplace(name);
-    Service& service = found->second;
+                 const std::vector<Memory>& memories) {
+    Service& service = services_[name];
     std::vector<Check> before = std::exchange(service.checks, {});
-    service.ended_at.reset();
+    // What a process that has ended said about itself is not true of its successor.
+    if (std::exchange(service.ended_at, std::nullopt)) {
+        std::erase_if(before, [](const Check& check) { return !is_active(check.rule); });
+    }
     for (control::ServiceCheck& rule : checks) {
         // To register again is harmless: a check that has not changed keeps what it knows.
         const auto same = std::ranges::find(before, rule, &Check::rule);
-        if (same != before.end() && !same->is_ended) {
+        if (same != before.end()) {
             service.checks.push_back(std::move(*same));
             continue;
         }
-        Check check;
-        check.rule = std::move(rule);
-        if (last && *last != Status::maintenance && *last != Status::flapping) {
-            check.status = *last;
-        }
-        if (is_active(check.rule)) {
-            check.due = last ? now + jittered(check.rule.interval_ms) / 2 : now;
-        } else if (check.rule.type == "ttl") {
-            check.due = now + std::chrono::milliseconds(check.rule.ttl_ms);
-        } else if (check.rule.type == "connection") {
-            check.due = now + (last ? kReconnectMax : kConnectMax);
-        } else {
-            check.status = Status::passing;
-        }
-        check.remove_at = removal_of(now, check.rule, check.status);
-        service.checks.push_back(std::move(check));
+        const auto memory = std::ranges::find(memories, rule.name, &Memory::name);
+        const Check& check = service.checks.emplace_back(
+            begin_check(now, std::move(rule), memory == memories.end() ? nullptr : &*memory));
+        if (check.is_ended) service.ended_at = check.result_at;
     }
-    if (is_new) service.status = last.value_or(Status::starting);
     judge(now, name, service);
+}
+
+Health::Check Health::begin_check(Instant now, control::ServiceCheck rule, const Memory* memory) {
+    Check check;
+    check.rule = std::move(rule);
+    if (is_active(check.rule)) {
+        check.due = memory != nullptr ? now + jittered(check.rule.interval_ms) / 2 : now;
+    } else if (check.rule.type == "ttl") {
+        check.due = now + std::chrono::milliseconds(check.rule.ttl_ms);
+    } else if (check.rule.type == "connection") {
+        check.due = now + (memory != nullptr ? kReconnectMax : kConnectMax);
+    } else {
+        check.status = Status::passing;
+    }
+    if (memory == nullptr) return check;
+    check.status = memory->status;
+    check.output = memory->output;
+    check.is_ended = memory->is_ended;
+    if (memory->result_at != kNever) check.result_at = memory->result_at;
+    check.remove_at = std::min(memory->remove_at, removal_of(now, check.rule, check.status));
+    if (check.is_ended && !is_active(check.rule)) check.due = kNever;
+    if (check.rule.type != "ttl" || GV_MUTANT(restart_ttl)) return check;
+    check.due = std::min(check.due, memory->expires_at);
+    if (check.due <= now) expire(check.due, check);
+    return check;
+}
+
+void Health::expire(Instant now, Check& check) {
+    check.due = kNever;
+    check.is_ended = check.rule.type == "connection";
+    set(now, check, Status::critical,
+        check.is_ended
+            ? "its application has not connected"
+            : fmt::format("its application has not reported for {} ms", check.rule.ttl_ms));
 }
 
 void Health::remove(const std::string& service) {
@@ -151,7 +176,7 @@ void Health::set(Instant now, Check& check, Status status, std::string output) {
 
 void Health::process_ended(Instant now, const std::string& service, std::string output) {
     Check* const check = find(service, "process");
-    if (check == nullptr) return;
+    if (check == nullptr || check->is_ended) return;
     check->is_ended = true;
     set(now, *check, Status::critical, std::move(output));
     judge(now, service, services_.at(service));
@@ -183,6 +208,13 @@ bool Health::reported(Instant now, const std::string& service, const std::string
     set(now, *check, result.status, std::move(result.output));
     judge(now, service, services_.at(service));
     return true;
+}
+
+void Health::withdraw(Instant now, const std::string& service, const std::string& name) {
+    Check* const check = find(service, "ttl", name);
+    if (check == nullptr) return;
+    set(now, *check, Status::starting, "the application that reported has ended");
+    judge(now, service, services_.at(service));
 }
 
 void Health::run_now(Instant now, const std::string& service) {
@@ -261,12 +293,7 @@ void Health::advance(Instant now, const std::string& name, Service& service) {
             outbox_.push(Run{name, index, check.running});
             continue;
         }
-        check.due = kNever;
-        check.is_ended = check.rule.type == "connection";
-        set(now, check, Status::critical,
-            check.is_ended
-                ? "its application has not connected"
-                : fmt::format("its application has not reported for {} ms", check.rule.ttl_ms));
+        expire(now, check);
         is_changed = true;
     }
     if (is_changed) judge(now, name, service);
@@ -295,6 +322,20 @@ std::optional<Instant> Health::ended_at(const std::string& service) const {
     return services_.at(service).ended_at;
 }
 
+std::vector<Health::Memory> Health::memories_of(const std::string& service) const {
+    std::vector<Memory> memories;
+    for (const Check& check : services_.at(service).checks) {
+        memories.push_back({.name = check.rule.name,
+                            .status = check.status,
+                            .output = check.output,
+                            .is_ended = check.is_ended,
+                            .result_at = check.result_at.value_or(kNever),
+                            .expires_at = check.rule.type == "ttl" ? check.due : kNever,
+                            .remove_at = check.remove_at});
+    }
+    return memories;
+}
+
 bool Health::has_run_since(const std::string& service, Instant since) const {
     const auto found = services_.find(service);
     if (found == services_.end()) return true;
@@ -306,12 +347,10 @@ bool Health::has_run_since(const std::string& service, Instant since) const {
 std::vector<control::CheckView> Health::checks_of(Instant now, const std::string& name) const {
     std::vector<control::CheckView> views;
     for (const Check& check : services_.at(name).checks) {
-        control::CheckView view{
-            check.rule, std::string(to_string(check.status)), check.output, {}, {}};
+        control::CheckView view{check.rule, check.status, check.output, {}, {}};
         if (check.result_at) view.age_ms = age_ms(now, *check.result_at);
         for (const Change& change : check.history) {
-            view.history.push_back(
-                {std::string(to_string(change.status)), change.output, age_ms(now, change.at)});
+            view.history.push_back({change.status, change.output, age_ms(now, change.at)});
         }
         views.push_back(std::move(view));
     }

@@ -67,12 +67,24 @@ public:
         std::string output;
     };
 
+    /// What a check knows, as far as it outlives a restart of the daemon.
+    struct Memory {
+        std::string name;  ///< Of the check.
+        Status status = Status::starting;
+        std::string output{};
+        bool is_ended = false;
+        Instant result_at = kNever;  ///< kNever: there is no result. So for the next two.
+        Instant expires_at = kNever;
+        Instant remove_at = kNever;
+        friend bool operator==(const Memory&, const Memory&) = default;
+    };
+
     explicit Health(std::uint64_t seed) : random_(seed) {}
 
-    /// Adds a service, or replaces its checks. `last`: its status before this daemon started, if it
-    /// is recent; else it starts without one.
+    /// Adds a service, or replaces its checks. `memories`: of before this daemon started. Checks
+    /// without one start without a status.
     void add(Instant now, const std::string& service, std::vector<control::ServiceCheck> checks,
-             std::optional<Status> last);
+             const std::vector<Memory>& memories = {});
     void remove(const std::string& service);
 
     // -- Evidence. What is not known any more, or has ended, is ignored. --
@@ -86,6 +98,8 @@ public:
     void disconnected(Instant now, const std::string& service);
     /// An application's own report. False if there is no such check of type ttl.
     bool reported(Instant now, const std::string& service, const std::string& check, Result result);
+    /// The application that made the last report of this check has ended.
+    void withdraw(Instant now, const std::string& service, const std::string& check);
     /// Runs all checks of a service at the next `advance`.
     void run_now(Instant now, const std::string& service);
 
@@ -97,6 +111,7 @@ public:
     [[nodiscard]] Status status_of(const std::string& service) const;
     [[nodiscard]] std::vector<control::CheckView> checks_of(Instant now,
                                                             const std::string& service) const;
+    [[nodiscard]] std::vector<Memory> memories_of(const std::string& service) const;
     /// All checks have a result that is not older than `since`.
     [[nodiscard]] bool has_run_since(const std::string& service, Instant since) const;
     /// Since when it cannot work again by itself; nothing: it can.
@@ -133,6 +148,9 @@ private:
     };
 
     Check* find(const std::string& service, std::string_view type, const std::string& name = {});
+    [[nodiscard]] Check begin_check(Instant now, control::ServiceCheck rule, const Memory* memory);
+    /// A check of type ttl or connection has waited in vain.
+    void expire(Instant now, Check& check);
     Check* end_run(const Run& run);
     [[nodiscard]] Duration jittered(std::uint64_t interval_ms);
     /// Takes a result into the status of the check.

@@ -53,7 +53,11 @@ struct HealthTest : testing::Test {
     }
     void add(const std::string& name, std::vector<control::ServiceCheck> checks,
              std::optional<Status> last = std::nullopt) {
-        health.add(now, name, std::move(checks), last);
+        std::vector<Health::Memory> memories;
+        for (const control::ServiceCheck& check : checks) {
+            if (last) memories.push_back({.name = check.name, .status = *last});
+        }
+        health.add(now, name, std::move(checks), memories);
         drain();
     }
     /// Lets everything happen that happens until then.

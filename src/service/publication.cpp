@@ -12,22 +12,14 @@ namespace {
 constexpr std::uint8_t kFormat = 1;
 constexpr std::uint8_t kRestartingFlag = 1;
 constexpr std::size_t kMemberLetters = 11;  ///< 8 bytes in base64url.
+/// 0.2.0 ignores keys of this form.
+constexpr std::string_view kHostMark = ".";
 
 bool is_status(std::uint8_t number) {
     return number < std::size(control::kServiceStatuses);
 }
 
 }  // namespace
-
-std::string_view to_string(Status status) {
-    return control::kServiceStatuses[static_cast<std::size_t>(status)];
-}
-
-std::optional<Status> parse_status(std::string_view text) {
-    const auto* const found = std::ranges::find(control::kServiceStatuses, text);
-    if (found == std::ranges::end(control::kServiceStatuses)) return std::nullopt;
-    return static_cast<Status>(found - std::ranges::begin(control::kServiceStatuses));
-}
 
 void fields(auto& coder, Of<PublishedInstance> auto& instance) {
     constexpr std::size_t kTextMax = kServiceTextBytesMax;
@@ -57,6 +49,19 @@ void fields(auto& coder, Of<PublishedStatuses> auto& published) {
         coder.fixed("services.status", status);
         coder.store(entry.second,
                     is_status(status) ? static_cast<Status>(status) : Status::critical);
+    });
+}
+
+void fields(auto& coder, Of<HostDescription> auto& host) {
+    coder.constant("host.format", kFormat);
+    coder.sized("host.name", host.name, kMemberNameBytesMax);
+    coder.long_list("host.addresses", host.addresses, kMemberAddressesMax, [&](auto& address) {
+        coder.fixed("host.address", address.ip);
+        coder.fixed("host.port", address.port);
+    });
+    coder.long_list("host.labels", host.labels, kLabelsMax, [&](auto& label) {
+        coder.sized("host.key", label.first, kServiceValueBytesMax);
+        coder.sized("host.value", label.second, kServiceValueBytesMax);
     });
 }
 
@@ -93,6 +98,10 @@ Bytes encode(const PublishedStatuses& statuses) {
     return encode_fields(statuses);
 }
 
+Bytes encode(const HostDescription& host) {
+    return encode_fields(host);
+}
+
 namespace {
 
 template <typename Published>
@@ -113,10 +122,17 @@ Result<PublishedStatuses> decode_statuses(ByteView bytes) {
     return decode<PublishedStatuses>(bytes);
 }
 
-std::string key_of(MemberId host, std::string_view id) {
+Result<HostDescription> decode_host(ByteView bytes) {
+    return decode<HostDescription>(bytes);
+}
+
+std::string key_of(const EntryName& name) {
     Bytes member;
-    Writer(member).integer(host.value());
-    return fmt::format("{}{}{}{}", kPrefix, to_base64url(member), id.empty() ? "" : "/", id);
+    Writer(member).integer(name.host.value());
+    const std::string_view mark = name.kind == EntryKind::instance ? "/"
+                                  : name.kind == EntryKind::host   ? kHostMark
+                                                                   : "";
+    return fmt::format("{}{}{}{}", kPrefix, to_base64url(member), mark, name.id);
 }
 
 std::string signed_place(std::string_view overlay, std::string_view key) {
@@ -130,9 +146,10 @@ std::optional<EntryName> parse_key(std::string_view key) {
     if (!member || member->size() != sizeof(std::uint64_t)) return std::nullopt;
     const MemberId host(Reader(*member).integer<std::uint64_t>("key").value());
     key.remove_prefix(kMemberLetters);
-    const bool is_right = key.empty() || (key.size() > 1 && key.front() == '/');
-    if (!is_right) return std::nullopt;
-    return EntryName{host, std::string(key.empty() ? key : key.substr(1))};
+    if (key.empty()) return EntryName{host, EntryKind::statuses};
+    if (key == kHostMark) return EntryName{host, EntryKind::host};
+    if (key.size() == 1 || key.front() != '/') return std::nullopt;
+    return EntryName{host, EntryKind::instance, std::string(key.substr(1))};
 }
 
 }  // namespace grapevine::service

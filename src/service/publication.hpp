@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -8,32 +9,29 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "base/endpoint.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
+#include "base/service_keys.hpp"
 #include "control/services.hpp"
+#include "control/state.hpp"
 
 // What a host publishes of its services, as entries of the shared map that only the daemons write:
 //
 //     .grapevine/s/MEMBER/ID     an instance: written when it is registered or changed, and signed
 //                                by the host (crypto/signed_bytes.hpp)
 //     .grapevine/s/MEMBER        the statuses of all its instances: one small entry
+//     .grapevine/s/MEMBER.       its name, addresses and labels, signed: for members that do not
+//                                know it, because it went before they started
 //
 // So a change of a status costs some hundred bytes, however large the description of an instance
 // is. The results and outputs of checks stay on their host.
 namespace grapevine::service {
 
-/// Short, because it travels with each change.
-inline constexpr std::string_view kPrefix = ".grapevine/s/";
+inline constexpr std::string_view kPrefix = kServiceKeyPrefix;
 
-/// In the order of control::kServiceStatuses. The numbers are published.
-enum class Status : std::uint8_t { passing, warning, critical, starting, flapping, maintenance };
-
-[[nodiscard]] std::string_view to_string(Status status);
-[[nodiscard]] std::optional<Status> parse_status(std::string_view text);
-/// Requests may go there.
-[[nodiscard]] constexpr bool is_available(Status status) {
-    return status == Status::passing || status == Status::warning;
-}
+using Status = control::ServiceStatus;
+using control::is_available;
 
 struct PublishedInstance {
     /// Names it in the statuses of its host. Not used again while the host has state.
@@ -60,21 +58,54 @@ struct PublishedStatuses {
     [[nodiscard]] Status status_of(std::uint32_t number) const;
 };
 
+/// What readers see of the host of an instance.
+struct HostDescription {
+    std::string name;
+    std::vector<Endpoint> addresses{};  ///< Best first.
+    control::Labels labels{};
+    friend bool operator==(const HostDescription&, const HostDescription&) = default;
+};
+
 [[nodiscard]] PublishedInstance publication_of(const control::ServiceSpec& spec,
                                                std::uint32_t number);
 
 [[nodiscard]] Bytes encode(const PublishedInstance& instance);
 [[nodiscard]] Bytes encode(const PublishedStatuses& statuses);
+[[nodiscard]] Bytes encode(const HostDescription& host);
 /// Fields that later releases add at the end are ignored.
 Result<PublishedInstance> decode_instance(ByteView bytes);
 Result<PublishedStatuses> decode_statuses(ByteView bytes);
+Result<HostDescription> decode_host(ByteView bytes);
 
-/// The entry of an instance, or with an empty `id` that of the statuses.
-[[nodiscard]] std::string key_of(MemberId host, std::string_view id);
+/// In the order in which a host writes them.
+enum class EntryKind : std::uint8_t { host, instance, statuses };
 struct EntryName {
     MemberId host;
-    std::string id;  ///< Empty: the statuses of the host.
+    EntryKind kind = EntryKind::instance;
+    std::string id{};  ///< Of an instance.
+    friend auto operator<=>(const EntryName&, const EntryName&) = default;
+
+    [[nodiscard]] bool is_signed() const { return kind != EntryKind::statuses; }
 };
+/// The contents of entries, without their signatures.
+using Entries = std::map<EntryName, Bytes>;
+/// Changes of entries. Nothing: it is removed.
+using EntryWrites = std::vector<std::pair<EntryName, std::optional<Bytes>>>;
+
+/// A part of all entries of services, by key.
+struct EntryPage {
+    /// Some milliseconds of signatures.
+    static constexpr std::size_t kEntriesMax = 32;
+
+    std::vector<control::StateEntryView> entries;
+    std::string next;  ///< Ask for what is after this key; empty: that was all.
+    /// The map changes in ways that are not reported by key: a copy or a wipe is under way.
+    bool is_reloading = false;
+    /// The map was found equal to that of another member since the overlay started.
+    bool is_synced = false;
+};
+
+[[nodiscard]] std::string key_of(const EntryName& name);
 /// Nothing for a key of another form.
 [[nodiscard]] std::optional<EntryName> parse_key(std::string_view key);
 /// The place for which the entry with this key is signed.

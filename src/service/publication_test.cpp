@@ -58,13 +58,14 @@ TEST(Publication, truncated_entries_are_refused) {
 }
 
 TEST(Publication, keys_name_host_and_instance) {
-    const std::string key = key_of(kHost, "web/1");
+    const std::string key = key_of({kHost, EntryKind::instance, "web/1"});
     EXPECT_EQ(key, ".grapevine/s/ASNFZ4mrze8/web/1");
     const auto name = parse_key(key);
     ASSERT_TRUE(name);
     EXPECT_EQ(name->host, kHost);
     EXPECT_EQ(name->id, "web/1");
-    EXPECT_EQ(parse_key(key_of(kHost, ""))->id, "");
+    for (const EntryKind kind : {EntryKind::statuses, EntryKind::host})
+        EXPECT_EQ(parse_key(key_of({kHost, kind})), (EntryName{kHost, kind}));
 }
 
 TEST(Publication, other_keys_are_none) {

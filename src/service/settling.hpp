@@ -21,12 +21,14 @@ struct Settling {
     bool had_instances = false;      ///< In the stored entries.
     bool has_unknown_hosts = false;  ///< Of instances.
     bool has_steady_view = false;    ///< With other members, of which none came or went lately.
+    bool is_synced = false;          ///< Our map was found equal to that of another member.
+    bool has_old_members = false;    ///< Of before a restart of the overlay, which may be gone.
 
     [[nodiscard]] Instant deadline() const { return is_read ? started_at + kWaitMax : kNever; }
     [[nodiscard]] bool is_over(Instant now) const {
         if (!is_read) return false;
-        if (has_steady_view || now >= deadline()) return true;
-        return !has_unknown_hosts && (had_instances || !has_seeds);
+        if ((has_steady_view && is_synced) || now >= deadline()) return true;
+        return !has_old_members && !has_unknown_hosts && (had_instances || !has_seeds);
     }
 };
 

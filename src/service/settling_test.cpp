@@ -27,6 +27,8 @@ TEST(Settling, a_new_member_waits_for_a_steady_view) {
     Settling joining{.started_at = kStart, .has_seeds = true, .is_read = true};
     EXPECT_FALSE(joining.is_over(kStart));
     joining.has_steady_view = true;
+    EXPECT_FALSE(joining.is_over(kStart)) << "it may lack entries";
+    joining.is_synced = true;
     EXPECT_TRUE(joining.is_over(kStart));
 }
 

@@ -66,6 +66,15 @@ WallTime World::wall() const {
     return WallTime{kEpochMs + now_.time_since_epoch() / 1ms};
 }
 
+void World::set_wall_error(HostIndex index, Duration error) {
+    trace_.happened(now_, index, "clock");
+    Host& host = hosts_[index];
+    host.wall_error = error;
+    if (!host.overlay) return;
+    host.overlay->node(clock(index))->set_wall(clock(index), wall(index).unix_ms * 1000);
+    drain(index);
+}
+
 void World::run_until(Moment end) {
     for (;;) {
         const Moment next =
@@ -145,7 +154,7 @@ void World::start(HostIndex index) {
     const auto boot_key = random_bytes<32>(births_);
     if (!config_.has_boot_key || config_.has_boot_key(index)) start.boot_key = boot_key;
     start.seed = births_.next();
-    start.started = wall();
+    start.started = wall(index);
 
     host.clock = HostClock(now_, host.drift_ppm);
     host.started = now_;
@@ -236,7 +245,7 @@ bool World::restore(HostIndex index) {
 Outcome<EventSequence> World::publish(HostIndex index, std::string topic, Bytes payload) {
     return command(index, "publish", [&](overlay::Overlay& overlay, Instant now) {
         auto sequence =
-            overlay.node(now)->publish(now, wall(), std::move(topic), std::move(payload));
+            overlay.node(now)->publish(now, wall(index), std::move(topic), std::move(payload));
         if (sequence) statistics_.published(index, *sequence);
         return sequence;
     });

@@ -77,8 +77,14 @@ public:
 
     // -- Time --
     [[nodiscard]] Moment now() const { return now_; }
-    /// The civil time, the same for all hosts.
+    /// The true civil time.
     [[nodiscard]] WallTime wall() const;
+    /// What the clock of this host shows.
+    [[nodiscard]] WallTime wall(HostIndex host) const {
+        return {wall().unix_ms + hosts_[host].wall_error / std::chrono::milliseconds(1)};
+    }
+    /// From now on the civil clock of the host is this much ahead, also after a restart.
+    void set_wall_error(HostIndex host, Duration error);
 
     // The shared map (world_state.cpp). Writes must be legal; a host that is down writes nothing.
     void put_state(HostIndex host, std::string_view key, std::string_view value);
@@ -115,6 +121,17 @@ public:
     void snapshot(HostIndex host);
     /// Restores the copy on a host that is down. False if there is none.
     bool restore(HostIndex host);
+    /// For what a daemon stores beside its overlay.
+    [[nodiscard]] Disk& disk(HostIndex host) { return hosts_[host].disk; }
+    /// Executes a command of a user: `call` gets the overlay and the time on its clock.
+    template <typename Call>
+    auto command(HostIndex host, std::string_view name, Call call) {
+        assert(is_up(host));
+        trace_.happened(now_, host, name);
+        auto result = call(*hosts_[host].overlay, clock(host));
+        drain(host);
+        return result;
+    }
 
     /// Called with each announcement that a host sends.
     void on_announce(std::function<void(const Bytes&)> listener) {
@@ -245,6 +262,7 @@ private:
         std::deque<Datagram> socket;  ///< Filled while stalled.
         std::size_t socket_bytes = 0;
         std::int32_t drift_ppm = 0;
+        Duration wall_error{};
         bool is_leaving = false;
         bool is_machine_up =
             true;  ///< If only the process is down, its port answers "unreachable".
@@ -258,15 +276,6 @@ private:
         Crash arranged_crash = Crash::process;
     };
 
-    /// Executes a command of a user: `call` gets the overlay and the time on its clock.
-    template <typename Call>
-    auto command(HostIndex host, std::string_view name, Call call) {
-        assert(is_up(host));
-        trace_.happened(now_, host, name);
-        auto result = call(*hosts_[host].overlay, clock(host));
-        drain(host);
-        return result;
-    }
     [[nodiscard]] overlay::Settings settings_for(HostIndex host) const;
     void step();
     void deliver(HostIndex host, Datagram datagram);

@@ -20,7 +20,7 @@ Outcome<void> World::rotate_keys(HostIndex index, overlay::Overlay::RotationOrde
 Outcome<protocol::WipeOrder> World::wipe(HostIndex index, const std::string& part,
                                          const crypto::Identity& signer) {
     return command(index, "wipe", [&](overlay::Overlay& overlay, Instant now) {
-        return overlay.wipe(now, wall(), part, signer);
+        return overlay.wipe(now, wall(index), part, signer);
     });
 }
 

@@ -28,10 +28,10 @@ void check(service::Catalogue& catalogue) {
     }
     std::size_t count = 0;
     for (const control::ServiceSummary& summary : catalogue.list()) {
-        const auto view = catalogue.find(summary.name, 1);
-        expect(view.index == summary.index && view.index > 0);
-        expect(view.instances.size() == summary.instances);
-        count += view.instances.size();
+        const auto list = catalogue.find(summary.name);
+        expect(list->index() == summary.index && list->index() > 0);
+        expect(list->rows().size() == summary.instances);
+        count += list->rows().size();
     }
     expect(count == catalogue.size());
 }
@@ -41,26 +41,31 @@ void check(service::Catalogue& catalogue) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     Reader reader(ByteView(data, size));
     service::Catalogue catalogue(WallTime{1000});
-    service::Moment moment{Instant(std::chrono::seconds(1)), 1000};
+    Instant moment{std::chrono::seconds(1)};
     while (const auto step = reader.integer<std::uint8_t>("step")) {
         const auto host = static_cast<std::uint8_t>(1 + (*step >> 3) % 4);
         const auto what = reader.integer<std::uint8_t>("what").value_or(0);
         const std::string id =
-            *step % 8 == 0 ? "" : std::string(1, static_cast<char>('a' + what % 3));
+            *step % 8 < 2 ? "" : std::string(1, static_cast<char>('a' + what % 3));
+        const auto kind = *step % 8 == 0   ? service::EntryKind::statuses
+                          : *step % 8 == 1 ? service::EntryKind::host
+                                           : service::EntryKind::instance;
+        const service::EntryName name{MemberId(host), kind, id};
         switch (*step % 8) {
             case 0:
             case 1:
             case 2: {
                 const auto bytes = reader.sized_bytes(512, "entry");
                 const auto value = bytes ? std::optional(*bytes) : std::nullopt;
-                catalogue.take_entry(moment, {MemberId(host), id}, value, what);
+                catalogue.take_entry(moment,
+                                     {name, value, Stamp(what), std::chrono::seconds(what)});
                 break;
             }
             case 3: {
                 // Valid ones too, which random bytes rarely are.
                 const service::PublishedInstance instance{
                     what, "s" + std::to_string(what % 4), "", 80, 1, {}, {}};
-                catalogue.take_entry(moment, {MemberId(host), id}, encode(instance), what);
+                catalogue.take_entry(moment, {name, encode(instance)});
                 break;
             }
             case 4:
@@ -70,10 +75,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                 catalogue.forget_member(moment, MemberId(host));
                 break;
             case 6:
-                moment.now += std::chrono::milliseconds(what * 200);
+                moment += std::chrono::milliseconds(what * 200);
                 catalogue.advance(moment);
                 break;
             default:
+                if (what % 3 == 0) catalogue.settle(moment);
+                if (what % 5 == 0) catalogue.keep_members(moment, {MemberId(host)});
                 catalogue.begin_load();
                 if (what % 2 == 0) catalogue.end_load(moment);
         }

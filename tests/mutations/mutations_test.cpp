@@ -18,6 +18,7 @@
 #include "overlay/admin/rotation.hpp"
 #include "sim/chaos.hpp"
 #include "sim/testing.hpp"
+#include "sim/testing/service_scenarios.hpp"
 #include "sim/world.hpp"
 #include "support/seeds.hpp"
 
@@ -338,9 +339,20 @@ Finding any_finding(std::uint64_t seed) {
     return {};
 }
 
+/// The scenario of services that names the mutant.
+Finding services(std::uint64_t seed) {
+    for (const ServiceScenario& scenario : service_scenarios()) {
+        if (scenario.shows == active_mutant) return scenario.run(seed);
+    }
+    return {};
+}
+
 /// The scenario that is known to show a mutant; all of them for the others.
 auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
     using enum Mutant;
+    if (mutant != none &&
+        std::ranges::count(service_scenarios(), mutant, &ServiceScenario::shows) > 0)
+        return services;
     switch (mutant) {
         case skip_reset_rule:
         case skip_scuttlebutt_item:

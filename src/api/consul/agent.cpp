@@ -224,8 +224,9 @@ Outcome<void> report_first(control::Services& services, const OwnService& own,
                            const control::Labels& statuses) {
     for (const control::CheckView& view : own.checks) {
         for (const auto& [name, status] : statuses) {
-            if (name == view.check.name && view.status == "starting")
-                GV_TRY_VOID(services.report(own.spec.id, name, status, ""));
+            if (name == view.check.name && view.status == control::ServiceStatus::starting)
+                GV_TRY_VOID(
+                    services.report(own.spec.id, {name, GV_TRY(control::check_result_of(status))}));
         }
     }
     return {};
@@ -257,7 +258,17 @@ Attempt<void> register_service(const Call& call) {
 }
 
 Attempt<void> deregister_service(const Call& call) {
-    call.services->erase(call.query.argument, call.reply);
+    // In Consul, maintenance ends with the registration. Only `services` calls the function.
+    call.services->erase(
+        call.query.argument, [reply = call.reply, &services = *call.services,
+                              id = call.query.argument](const Outcome<void>& erased) {
+            if (!erased) return reply(erased);
+            services.maintain(id, std::nullopt, [reply](const Outcome<void>& restored) {
+                const bool had_none =
+                    !restored && restored.error().code == Refusal::Code::not_found;
+                reply(had_none ? Outcome<void>() : restored);
+            });
+        });
     return {};
 }
 
@@ -315,7 +326,8 @@ Attempt<void> deregister_check(const Call& call) {
 
 Attempt<void> report(const Call& call, const CheckUpdate& update) {
     const FoundCheck found = GV_TRY(find_check(call));
-    GV_TRY_VOID(call.services->report(found.spec.id, found.name, update.status, update.output));
+    const control::ServiceStatus status = GV_TRY(control::check_result_of(update.status));
+    GV_TRY_VOID(call.services->report(found.spec.id, {found.name, status, update.output}));
     call.reply({});
     return {};
 }

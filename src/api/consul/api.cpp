@@ -118,6 +118,7 @@ struct Api::State {
         follow_services(found.services);
         if (query.route->follows == Follows::keys) follow_keys(control.log(found.overlay));
         const control::ServiceLookup& lookup = found.services->lookup();
+        if (const auto obstacle = lookup.obstacle()) return fail(503, describe(*obstacle));
         found.index = index_of(query, lookup);
         const bool is_known =
             query.route->follows != Follows::nothing && query.index == found.index;
@@ -194,6 +195,10 @@ struct Api::State {
                 response.headers.emplace_back("x-consul-knownleader", "true");
                 response.headers.emplace_back("x-consul-lastcontact", "0");
             }
+            if (exchanges.size() > 1 && !response.shared_body) {
+                response.shared_body =
+                    std::make_shared<const std::string>(std::exchange(response.body, {}));
+            }
             for (const auto& exchange : exchanges) exchange->reply(response);
         };
         return reply;
@@ -248,7 +253,7 @@ struct Api::State {
             "", [this, was_settled = services->lookup().is_settled()]() mutable {
                 const auto present = followed_services.lock();
                 const bool is_settled = present && present->lookup().is_settled();
-                if (std::exchange(was_settled, is_settled) != is_settled) wake_all();
+                if (!std::exchange(was_settled, is_settled) || !is_settled) wake_all();
             });
     }
 
@@ -297,22 +302,13 @@ struct Api::State {
                 refuse(pending.exchange, found.error());
                 continue;
             }
-            Group& group = groups[subject_of(pending.query)];
+            Group& group = groups[pending.query.subject()];
             group.query = std::move(pending.query);
             group.found = *std::move(found);
             group.exchanges.push_back(std::move(pending.exchange));
         }
         for (const auto& [subject, group] : groups)
             answer(group.query, {}, group.found, group.exchanges);
-    }
-
-    /// Equal for reads with equal answers. No part of a target can have a line feed.
-    static std::string subject_of(const Query& query) {
-        std::string subject = fmt::format("{}\n{}", query.route->path, query.argument);
-        for (const auto& [key, value] : query.parameters) {
-            if (key != "index" && key != "wait") subject += fmt::format("\n{}\n{}", key, value);
-        }
-        return subject;
     }
 
     control::Control& control;

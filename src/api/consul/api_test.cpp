@@ -48,12 +48,13 @@ TEST_F(Consul, an_unknown_service_is_an_empty_list_with_an_index) {
 
 TEST_F(Consul, a_dead_host_fails_and_one_that_left_is_not_listed) {
     for (const auto& [number, status] :
-         {std::pair<std::uint8_t, const char*>(2, "dead"), {3, "left"}}) {
+         {std::pair<std::uint8_t, control::MemberStatus>(2, control::MemberStatus::dead),
+          {3, control::MemberStatus::left}}) {
         services.add("web", number).is_available = false;
         services.add_host(number).status = status;
         services.add_host(number).is_up = false;
     }
-    services.add("web", 4).status = "warning";
+    services.add("web", 4).status = control::ServiceStatus::warning;
     EXPECT_EQ(column("health/service/web?passing=false", "/Checks/0/Status"),
               "passing critical passing");
     EXPECT_EQ(column("health/checks/web", "/Status"), "passing critical warning");

@@ -204,11 +204,28 @@ Attempt<control::ServiceHost> Call::own_host() const {
 
 // -- Answers --
 
+// No part of a target can have a line feed.
+std::string Query::subject() const {
+    std::string subject = fmt::format("{}\n{}", route->path, argument);
+    for (const auto& [key, value] : parameters) {
+        if (key != "index" && key != "wait" && key != "token")
+            subject += fmt::format("\n{}\n{}", key, value);
+    }
+    return subject;
+}
+
+std::string text_of(const json::value& value) {
+    std::string text = json::serialize(value);
+    if (!is_utf8(text)) text = to_utf8(text);
+    return text;
+}
+
 void Reply::document(const json::value& value, int status) const {
-    // Other members choose names and metadata, and JSON must be UTF-8.
-    std::string body = json::serialize(value);
-    if (!is_utf8(body)) body = to_utf8(body);
-    send({status, {{"content-type", "application/json"}}, std::move(body)});
+    send({status, {{"content-type", "application/json"}}, text_of(value)});
+}
+
+void Reply::shared(std::shared_ptr<const std::string> json) const {
+    send({200, {{"content-type", "application/json"}}, {}, std::move(json)});
 }
 
 void Reply::text(std::string body, int status) const {

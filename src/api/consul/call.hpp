@@ -60,6 +60,8 @@ struct Query {
     /// True for a key without a value.
     [[nodiscard]] Attempt<bool> truth(std::string_view key) const;
     [[nodiscard]] bool is_read() const { return route->method == "GET"; }
+    /// Equal for reads with equal answers.
+    [[nodiscard]] std::string subject() const;
     /// The argument is the beginning of keys.
     [[nodiscard]] bool is_prefix() const { return has("recurse") || has("keys"); }
 
@@ -71,9 +73,14 @@ struct Query {
     Filter filter;
 };
 
+/// Valid UTF-8, although other members choose names and metadata.
+[[nodiscard]] std::string text_of(const json::value& value);
+
 /// Answers one request, or several equal ones. May be kept after the handler has returned.
 struct Reply {
     void document(const json::value& value, int status = 200) const;
+    /// JSON that other requests get too.
+    void shared(std::shared_ptr<const std::string> json) const;
     void text(std::string body, int status = 200) const;
     void refuse(const Failure& failure) const;
     /// An empty answer, or the refusal.

@@ -14,16 +14,20 @@ namespace {
 
 using control::ServiceHost;
 using control::ServiceInstance;
+using control::ServiceRow;
 
-/// Nothing for a host that is not listed, or lacks a label that `node-meta=KEY:VALUE` asks for.
+/// Whether it is listed, and has the labels that `node-meta=KEY:VALUE` asks for.
+bool is_wanted(const ServiceHost& host, const std::vector<std::string>& node_meta) {
+    return host.is_listed() && std::ranges::all_of(node_meta, [&](const std::string& wanted) {
+               const std::size_t colon = wanted.find(':');
+               const std::pair label(wanted.substr(0, colon),
+                                     colon == std::string::npos ? "" : wanted.substr(colon + 1));
+               return std::ranges::count(host.labels, label) > 0;
+           });
+}
+
 std::optional<Documents> documents_of(const Call& call, std::optional<ServiceHost> host) {
-    if (!host || !host->is_listed()) return std::nullopt;
-    for (const std::string& wanted : call.query.values("node-meta")) {
-        const std::size_t colon = wanted.find(':');
-        const std::pair label(wanted.substr(0, colon),
-                              colon == std::string::npos ? "" : wanted.substr(colon + 1));
-        if (std::ranges::count(host->labels, label) == 0) return std::nullopt;
-    }
+    if (!host || !is_wanted(*host, call.query.values("node-meta"))) return std::nullopt;
     return Documents{*std::move(host), call.overlay, call.index};
 }
 
@@ -106,17 +110,53 @@ bool has_tags(const ServiceInstance& instance, const std::vector<std::string>& w
     });
 }
 
-Attempt<void> list_instances(const Call& call, Describe form) {
+/// The rows that the query asks for, apart from its filter, by the name of their host.
+Attempt<std::vector<const ServiceRow*>> wanted_rows(const Call& call, Describe form,
+                                                    const control::ServiceList& list) {
     const bool must_pass = form == &Documents::health_entry && GV_TRY(call.query.truth("passing"));
     const std::vector<std::string> tags = call.query.values("tag");
-    Entries entries(call);
-    for (const ServiceInstance& instance : call.services->find(call.query.argument).instances) {
-        const bool is_passing = instance.is_available && instance.status == "passing";
-        if ((must_pass && !is_passing) || !has_tags(instance, tags)) continue;
-        const auto documents = documents_of(call, call.lookup().host(instance.host_id));
-        if (documents) entries.add(documents->host, (*documents.*form)(instance));
+    const std::vector<std::string> node_meta = call.query.values("node-meta");
+    std::vector<const ServiceRow*> rows;
+    for (const auto& row : list.rows()) {
+        const bool is_passing =
+            row->instance.is_available && row->instance.status == control::ServiceStatus::passing;
+        if (must_pass && !is_passing) continue;
+        if (row->host && is_wanted(*row->host, node_meta) && has_tags(row->instance, tags))
+            rows.push_back(row.get());
     }
-    return entries.reply();
+    return rows;
+}
+
+Attempt<void> list_instances(const Call& call, Describe form) {
+    const control::ServiceView view = call.services->find(call.query.argument);
+    const std::vector<const ServiceRow*> rows = GV_TRY(wanted_rows(call, form, *view.list));
+    const auto entry_of = [&](const ServiceRow& row) {
+        return (Documents{*row.host, call.overlay, row.index}.*form)(row.instance);
+    };
+    if (!call.query.value("near").empty()) {
+        Entries entries(call);
+        for (const ServiceRow* row : rows) entries.add(*row->host, entry_of(*row));
+        return entries.reply();
+    }
+    const auto kept_as = form == &Documents::health_entry    ? ServiceRow::Form::consul_health
+                         : form == &Documents::service_check ? ServiceRow::Form::consul_check
+                                                             : ServiceRow::Form::consul_catalog;
+    const bool has_filter = !call.query.value("filter").empty();
+    call.reply.shared(view.list->answer(view.now, call.query.subject(), [&] {
+        std::vector<const std::string*> texts;
+        std::size_t size = 2;
+        for (const ServiceRow* row : rows) {
+            if (has_filter && !call.query.filter.keeps(entry_of(*row))) continue;
+            texts.push_back(&row->text(kept_as, [&] { return text_of(entry_of(*row)); }));
+            size += texts.back()->size() + 1;
+        }
+        std::string body;
+        body.reserve(size);
+        for (const std::string* text : texts) (body += body.empty() ? '[' : ',') += *text;
+        body += body.empty() ? "[]" : "]";
+        return body;
+    }));
+    return {};
 }
 
 template <Describe Form>

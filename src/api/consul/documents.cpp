@@ -19,7 +19,7 @@ json::object weights_of(const control::ServiceInstance& instance) {
 /// With the fields that all documents have.
 json::object indexed(std::uint64_t index) {
     json::object object(20);  // Room for the largest one.
-    // Instances have no index of their own, so these are the bounds.
+    // When it was created is not known, so this is the lower bound.
     object["CreateIndex"] = 1;
     object["ModifyIndex"] = index;
     return object;
@@ -27,8 +27,8 @@ json::object indexed(std::uint64_t index) {
 
 }  // namespace
 
-std::string_view health_of(std::string_view status) {
-    return status == "passing" ? "passing" : status == "warning" ? "warning" : "critical";
+std::string_view health_of(control::ServiceStatus status) {
+    return is_available(status) ? to_string(status) : "critical";
 }
 
 Endpoint endpoint_of(const control::ServiceHost& host) {
@@ -117,7 +117,7 @@ json::object Documents::host_check() const {
 }
 
 json::object Documents::service_check(const control::ServiceInstance& instance) const {
-    const bool is_out = instance.status == "maintenance";
+    const bool is_out = instance.status == control::ServiceStatus::maintenance;
     json::object check = host_check();
     // Clients recognise maintenance by this id.
     check["CheckID"] = (is_out ? "_service_maintenance:" : "service:") + instance.id;

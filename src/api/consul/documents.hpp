@@ -11,8 +11,8 @@
 namespace grapevine::api::consul {
 namespace json = boost::json;
 
-/// passing, warning or critical, of one of control::kServiceStatuses.
-[[nodiscard]] std::string_view health_of(std::string_view status);
+/// passing, warning or critical.
+[[nodiscard]] std::string_view health_of(control::ServiceStatus status);
 /// The best one; unspecified if it has none.
 [[nodiscard]] Endpoint endpoint_of(const control::ServiceHost& host);
 /// The member id in the form of a UUID.

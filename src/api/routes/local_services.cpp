@@ -145,6 +145,7 @@ void add_fields(AnswerFields& to, const OwnService& service) {
     to.add("status", service.status, {.one_of = control::kServiceStatuses});
     to.add("origin", service.origin, {.one_of = {"api", "file"}});
     to.add_optional("maintenance", service.maintenance, {"Why an operator has taken it out."});
+    to.add_optional("maintenance_at_ms", service.maintenance_at_ms, {"When; since 1970."});
     to.add("checks", service.checks);
 }
 
@@ -234,8 +235,10 @@ void handle_report(Service& service, const CallPointer& call) {
     if (!body) return call->refuse(body.error());
     const auto services = services_of(service, *call);
     if (!services) return;
+    const auto status = control::check_result_of(body->status);
+    if (!status) return call->refuse(status.error());
     answer(call)(
-        services->report(call->path_value("service"), body->check, body->status, body->output));
+        services->report(call->path_value("service"), {body->check, *status, body->output}));
 }
 
 void handle_hold(Service& service, const CallPointer& call) {
@@ -248,7 +251,7 @@ void handle_hold(Service& service, const CallPointer& call) {
                                                      call->caller.token_id(), call->start_events());
     service.add_stream(call->now, stream);
     stream->start([&](control::Services::TellHolder tell) {
-        return services->hold(id, std::move(tell)).value_or(nullptr);
+        return services->hold(id, control::kUnknownOwner, std::move(tell)).value_or(nullptr);
     });
 }
 
@@ -311,7 +314,8 @@ Routes local_service_routes() {
         Route("PUT /v1/overlays/{overlay}/services/{service}/maintenance", "maintainService",
               Access::publish, handle_maintain)
             .about("Take an instance of this host out of all lists",
-                   "Its checks go on. Applications that hold a connection are asked to end after "
+                   "Until it is put back, also if it is deregistered and registered again. Its "
+                   "checks go on. Applications that hold a connection are asked to end after "
                    "drain_ms.")
             .takes<MaintenanceBody>(Body::optional_json),
         Route("DELETE /v1/overlays/{overlay}/services/{service}/maintenance",

@@ -9,6 +9,7 @@
 #include "api/json/openapi.hpp"
 #include "api/routes.hpp"
 #include "api/service.hpp"
+#include "api/streams/list_read.hpp"
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
 #include "base/size.hpp"
@@ -218,9 +219,18 @@ void handle_show_member(Service& service, const CallPointer& call) {
 }
 
 void handle_forget_member(Service& service, const CallPointer& call) {
-    ask(service, call, [member = call->path_value("member")](control::NativeOverlay& overlay) {
-        return overlay.forget(member);
-    });
+    const std::string& overlay = call->path_value("overlay");
+    const std::string& member = call->path_value("member");
+    service.control().on(
+        overlay, [member](control::NativeOverlay& native) { return native.forget(member); },
+        [call, member,
+         services = service.control().services(overlay)](const Outcome<void>& forgot) {
+            // A host that died before this daemon started is no member, but is still listed.
+            const bool is_no_member = !forgot && forgot.error().code == Refusal::Code::not_found;
+            if (is_no_member && services && (*services)->forget_host(member))
+                return call->reply({});
+            answer(call)(forgot);
+        });
 }
 
 }  // namespace
@@ -235,9 +245,9 @@ void handle_owners(Service& service, const CallPointer& call) {
     const control::OwnersQuestion question{*key, to_size(count->value_or(1)),
                                            call->query_value("spread").value_or("")};
     if (const auto name = call->query_value("service")) {
-        const auto services = services_of(service, *call);
-        if (!services) return;
-        return call->reply(encode(control::owners_of(question, services->find(*name).instances)));
+        return read_lists(service, call, [call, question, name](const control::Services& services) {
+            call->reply(encode(control::owners_of(question, services.find(*name).instances())));
+        });
     }
     ask(service, call, control::kListMembers,
         [question](const Call& asked, const std::vector<control::MemberView>& members) {

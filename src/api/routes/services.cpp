@@ -1,11 +1,13 @@
 #include <algorithm>
-#include <fmt/core.h>
+#include <array>
+#include <fmt/format.h>
 #include <map>
 #include <ranges>
 
 #include "api/asking.hpp"
 #include "api/json/encode.hpp"
 #include "api/routes.hpp"
+#include "api/streams/list_read.hpp"
 #include "api/text.hpp"
 #include "base/nearest.hpp"
 #include "base/size.hpp"
@@ -14,6 +16,7 @@
 namespace grapevine::api {
 
 using control::ServiceInstance;
+using control::ServiceRow;
 
 std::shared_ptr<control::Services> services_of(Service& service, const Call& call) {
     auto found = service.control().services(call.path_value("overlay"));
@@ -32,7 +35,8 @@ void add_fields(AnswerFields& to, const ServiceInstance& instance) {
     to.add("metadata", instance.metadata);
     to.add("weight", instance.weight);
     to.add("status", instance.status,
-           {.about = "What its host reported last.", .one_of = control::kServiceStatuses});
+           {.about = "What its host reported last; critical if the host is gone.",
+            .one_of = control::kServiceStatuses});
     to.add("status_age_ms", instance.status_age_ms);
     to.add("is_available", instance.is_available, {"Requests may go there."});
     to.add_optional("reason", instance.reason, {"Why it is not available."});
@@ -40,7 +44,7 @@ void add_fields(AnswerFields& to, const ServiceInstance& instance) {
                     {"Its daemon has just ended, and its host has not: nobody checks it now."});
     to.add("host", instance.host, {"The name of the member on whose host it is."});
     to.add("host_id", instance.host_id);
-    to.add("host_status", instance.host_status,
+    to.add("host_status", control::host_status_text(instance.host_status),
            {.one_of = {"alive", "suspect", "dead", "left", "unknown"}});
     to.add("labels", instance.labels, {"Of the host."});
     to.add("is_own", instance.is_own, {"It is on the host of this daemon."});
@@ -61,18 +65,23 @@ void add_fields(AnswerFields& to, const std::vector<control::ServiceSummary>& se
     to.add("services", services);
 }
 
-void add_fields(AnswerFields& to, const control::ServiceView& view,
-                const std::vector<ServiceInstance>& missing) {
+namespace {
+
+struct ServiceAnswer {
+    std::string name;
+    std::uint64_t index = 0;
+    std::vector<ServiceInstance> instances{};
+    std::vector<ServiceInstance> missing{};
+};
+void add_fields(AnswerFields& to, const ServiceAnswer& view) {
     to.name("Service");
     to.add("name", view.name);
     to.add("index", view.index,
            {"Rises with each change of this name. Never 0: give it as `after` to wait."});
     to.add("instances", view.instances);
-    to.add("missing", missing,
+    to.add("missing", view.missing,
            {"Instances that match, but are not available, each with a reason."});
 }
-
-namespace {
 
 // -- Reading --
 
@@ -81,7 +90,7 @@ constexpr std::uint64_t kWaitMaxMs = 600'000;
 
 /// Which instances are wanted: every given filter must hold.
 struct InstanceFilter {
-    std::vector<std::string> statuses;  ///< None: those that are available.
+    std::vector<control::ServiceStatus> statuses;  ///< None: those that are available.
     std::vector<std::string> tags;
     control::Labels labels;
     std::size_t limit = 0;
@@ -105,10 +114,9 @@ struct InstanceFilter {
 
 Outcome<InstanceFilter> read_filter(const Call& call) {
     InstanceFilter filter;
-    filter.statuses = call.query_values("status");
-    for (const std::string& status : filter.statuses) {
-        if (std::ranges::find(control::kServiceStatuses, status) !=
-            std::ranges::end(control::kServiceStatuses)) {
+    for (const std::string& status : call.query_values("status")) {
+        if (const auto parsed = control::parse_service_status(status)) {
+            filter.statuses.push_back(*parsed);
             continue;
         }
         return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid status", status),
@@ -129,108 +137,97 @@ Outcome<InstanceFilter> read_filter(const Call& call) {
     return filter;
 }
 
-void reply_view(const Call& call, const InstanceFilter& filter, control::ServiceView view) {
-    std::vector<ServiceInstance> missing;
-    std::erase_if(view.instances, [&](ServiceInstance& instance) {
-        if (!filter.matches(instance)) return true;
-        if (filter.is_listed(instance)) return false;
-        if (!instance.is_available) missing.push_back(std::move(instance));
-        return true;
-    });
-    if (view.instances.size() > filter.limit) view.instances.resize(filter.limit);
-    call.reply(encode(view, missing));
+/// The rows of `instances`, and those of `missing`.
+std::array<std::vector<const ServiceRow*>, 2> choose_rows(const InstanceFilter& filter,
+                                                          const control::ServiceList& list) {
+    std::array<std::vector<const ServiceRow*>, 2> chosen;
+    for (const auto& row : list.rows()) {
+        if (!filter.matches(row->instance)) continue;
+        if (filter.is_listed(row->instance)) {
+            chosen[0].push_back(row.get());
+        } else if (!row->instance.is_available) {
+            chosen[1].push_back(row.get());
+        }
+    }
+    return chosen;
 }
 
-/// Adds the distance to each host, and sorts by it.
-void sort_by_distance(control::ServiceView& view, const std::vector<control::MemberView>& members) {
-    std::map<std::string, const control::MemberView*> by_id;
-    for (const control::MemberView& member : members) by_id[control::id_text(member.id)] = &member;
-    for (ServiceInstance& instance : view.instances) {
-        const auto found = by_id.find(instance.host_id);
-        if (found == by_id.end()) continue;
-        instance.rtt_us = found->second->is_self ? 0 : found->second->rtt_us;
-    }
-    std::ranges::stable_sort(view.instances, {}, [](const ServiceInstance& instance) {
-        return instance.rtt_us.value_or(INT64_MAX);
-    });
+/// The JSON of an instance without its age and without the closing brace.
+std::string ageless_json(const ServiceInstance& instance) {
+    // The quotes within a text are escaped, and metadata has only texts, so this is the field.
+    constexpr std::string_view kAge = R"(,"status_age_ms":0)";
+    std::string json = encode(instance);
+    json.erase(json.find(kAge), kAge.size());
+    json.pop_back();
+    return json;
+}
+
+/// As `encode(ServiceAnswer)`, but only the instances that have changed are encoded again.
+std::string answer_json(const InstanceFilter& filter, const control::ServiceView& view) {
+    auto [instances, missing] = choose_rows(filter, *view.list);
+    if (instances.size() > filter.limit) instances.resize(filter.limit);
+    std::string json = encode(ServiceAnswer{view.list->name(), view.list->index()});
+    json.erase(json.rfind(R"("instances":[])"));
+    const auto append = [&](std::string_view head, const std::vector<const ServiceRow*>& rows) {
+        constexpr std::size_t kAgeBytes = 40;
+        json += head;
+        for (const ServiceRow* row : rows) {
+            const std::string& text =
+                row->text(ServiceRow::Form::native, [&] { return ageless_json(row->instance); });
+            if (row == rows.front())
+                json.reserve(json.size() + rows.size() * (text.size() + kAgeBytes));
+            if (row != rows.front()) json += ',';
+            ((json += text) += R"(,"status_age_ms":)") +=
+                fmt::format_int(row->age_ms(view.now)).c_str();
+            json += '}';
+        }
+    };
+    append(R"("instances":[)", instances);
+    append(R"(],"missing":[)", missing);
+    json += "]}\n";
+    return json;
+}
+
+/// With the distance to each host, and sorted by it.
+ServiceAnswer nearest_first(const InstanceFilter& filter, const control::ServiceView& view,
+                            const std::vector<control::MemberView>& members) {
+    std::map<std::string, std::optional<std::int64_t>> rtt_us;
+    for (const control::MemberView& member : members)
+        rtt_us[control::id_text(member.id)] = member.is_self ? 0 : member.rtt_us;
+    const auto sorted = [&](const std::vector<const ServiceRow*>& rows) {
+        std::vector<ServiceInstance> instances;
+        for (const ServiceRow* row : rows)
+            instances.emplace_back(row->at(view.now)).rtt_us = rtt_us[row->instance.host_id];
+        std::ranges::stable_sort(instances, {}, [](const ServiceInstance& instance) {
+            return instance.rtt_us.value_or(INT64_MAX);
+        });
+        return instances;
+    };
+    const auto [instances, missing] = choose_rows(filter, *view.list);
+    ServiceAnswer answer{view.list->name(), view.list->index(), sorted(instances), sorted(missing)};
+    if (answer.instances.size() > filter.limit) answer.instances.resize(filter.limit);
+    return answer;
 }
 
 void answer_view(Service& service, const CallPointer& call, const InstanceFilter& filter,
-                 control::ServiceView view) {
-    if (!filter.is_near) return reply_view(*call, filter, std::move(view));
-    ask(service, call, control::kListMembers,
-        [filter, view = std::move(view)](const Call& asked,
-                                         const std::vector<control::MemberView>& members) {
-            control::ServiceView sorted = view;
-            sort_by_distance(sorted, members);
-            reply_view(asked, filter, std::move(sorted));
-        });
+                 const control::ServiceView& view) {
+    if (filter.is_near) {
+        return ask(service, call, control::kListMembers,
+                   [filter, view](const Call& asked, const std::vector<control::MemberView>& all) {
+                       asked.reply(encode(nearest_first(filter, view, all)));
+                   });
+    }
+    std::string question;
+    for (const auto& [key, value] : call->query) {
+        if (key != "after" && key != "want" && key != "wait_ms")
+            question += fmt::format("{} {} {}", key, value.size(), value);
+    }
+    call->reply_shared(
+        view.list->answer(view.now, question, [&] { return answer_json(filter, view); }));
 }
 
-/// A request that is answered when there is something new, or when its time is over.
-class WaitingRead final : public Stream {
-public:
-    struct Wanted {
-        std::optional<std::uint64_t> after;  ///< An index.
-        std::optional<std::uint64_t> count;  ///< Of available instances.
-    };
-
-    WaitingRead(Service& service, CallPointer call, std::shared_ptr<control::Services> services,
-                InstanceFilter filter, Wanted wanted)
-        : Stream(call->path_value("overlay"), call->caller.token_id()),
-          service_(service),
-          call_(std::move(call)),
-          services_(std::move(services)),
-          filter_(std::move(filter)),
-          wanted_(wanted) {}
-
-    [[nodiscard]] const std::string& name() const { return call_->path_value("service"); }
-
-    /// Whether nothing has to be awaited.
-    [[nodiscard]] bool is_satisfied(const control::ServiceView& view) const {
-        if (wanted_.after && *wanted_.after == view.index) return false;
-        if (!wanted_.count) return true;
-        const auto count = std::ranges::count_if(view.instances, [&](const auto& instance) {
-            return filter_.matches(instance) && filter_.is_listed(instance);
-        });
-        return static_cast<std::uint64_t>(count) >= *wanted_.count;
-    }
-
-    void start() {
-        handle_ = services_->on_change(name(), [weak = weak_from_this()] {
-            if (const auto self = weak.lock()) static_cast<WaitingRead&>(*self).pump();
-        });
-    }
-    void answer() {
-        if (std::exchange(is_closed_, true)) return;
-        handle_.reset();
-        answer_view(service_, call_, filter_, services_->find(name()));
-    }
-
-    /// Its time is over.
-    void advance() override { answer(); }
-    void end(std::string_view /*reason*/) override {
-        if (std::exchange(is_closed_, true)) return;
-        handle_.reset();
-        call_->refuse(
-            Refusal{Refusal::Code::unavailable, "the daemon ended this request", "ask again", ""});
-    }
-
-private:
-    void pump() override {
-        if (!is_closed_ && is_satisfied(services_->find(name()))) answer();
-    }
-
-    Service& service_;
-    CallPointer call_;
-    std::shared_ptr<control::Services> services_;
-    InstanceFilter filter_;
-    Wanted wanted_;
-    std::shared_ptr<void> handle_;
-};
-
 void handle_show_service(Service& service, const CallPointer& call) {
-    auto filter = read_filter(*call);
+    const auto filter = read_filter(*call);
     if (!filter) return call->refuse(filter.error());
     const auto after = call->query_number("after");
     const auto count = call->query_number("want");
@@ -238,22 +235,25 @@ void handle_show_service(Service& service, const CallPointer& call) {
     for (const auto* number : {&after, &count, &wait}) {
         if (!*number) return call->refuse(number->error());
     }
-    auto services = services_of(service, *call);
-    if (!services) return;
-    const auto read = std::make_shared<WaitingRead>(service, call, services, *std::move(filter),
-                                                    WaitingRead::Wanted{*after, *count});
-    const bool is_patient = *after || *count;
-    const std::uint64_t patience = wait->value_or(is_patient ? kWaitDefaultMs : 0);
-    if (patience == 0 || read->is_satisfied(services->find(read->name()))) return read->answer();
-    if (const auto room = service.check_room_for_stream(); !room) return call->refuse(room.error());
-    service.add_stream(call->now, read);
-    read->heartbeat_at = call->now + std::chrono::milliseconds(patience);
-    read->start();
+    const std::string& name = call->path_value("service");
+    const auto is_satisfied = [name, filter = *filter, after = *after,
+                               count = *count](const control::Services& services) {
+        if (after == services.lookup().index_of(name)) return false;
+        return !count || choose_rows(filter, *services.find(name).list)[0].size() >= *count;
+    };
+    read_lists(service, call,
+               [&service, call, filter = *filter](const control::Services& services) {
+                   answer_view(service, call, filter, services.find(call->path_value("service")));
+               },
+               {.name = name,
+                .is_satisfied = is_satisfied,
+                .timeout = std::chrono::milliseconds(
+                    wait->value_or(*after || *count ? kWaitDefaultMs : 0))});
 }
 
 void handle_list_services(Service& service, const CallPointer& call) {
-    const auto services = services_of(service, *call);
-    if (services) call->reply(encode(services->list()));
+    read_lists(service, call,
+               [call](const control::Services& services) { call->reply(encode(services.list())); });
 }
 
 // -- Prometheus --
@@ -285,10 +285,11 @@ ScrapeTarget scrape_target(const std::string& overlay, const ServiceInstance& in
                         {{"__meta_grapevine_overlay", overlay},
                          {"__meta_grapevine_service", instance.name},
                          {"__meta_grapevine_service_id", instance.id},
-                         {"__meta_grapevine_status", instance.status},
+                         {"__meta_grapevine_status", std::string(to_string(instance.status))},
                          {"__meta_grapevine_available", instance.is_available ? "true" : "false"},
                          {"__meta_grapevine_host", instance.host},
-                         {"__meta_grapevine_host_status", instance.host_status}}};
+                         {"__meta_grapevine_host_status",
+                          std::string(control::host_status_text(instance.host_status))}}};
     // With commas around each, so that a regular expression finds one tag: .*,blue,.*
     std::string tags = ",";
     for (const std::string& tag : instance.tags) tags += tag + ',';
@@ -302,24 +303,29 @@ ScrapeTarget scrape_target(const std::string& overlay, const ServiceInstance& in
     return target;
 }
 
-/// Includes unhealthy instances, because their metrics show the cause. Excludes those whose host is
-/// known to be gone.
+/// Includes unhealthy instances, because their metrics show the cause, and those of dead hosts, so
+/// that they are reported as down. Excludes hosts that have left or are forgotten.
+bool is_scraped(const ServiceInstance& instance) {
+    const bool is_gone =
+        instance.host_status.value_or(control::MemberStatus::left) == control::MemberStatus::left;
+    return instance.port != 0 && !instance.address.empty() && (!is_gone || instance.is_unwatched);
+}
+
 void handle_prometheus(Service& service, const CallPointer& call) {
-    const auto services = services_of(service, *call);
-    if (!services) return;
-    const std::vector<std::string> names = call->query_values("service");
-    std::string text = "[";
-    for (const control::ServiceSummary& summary : services->list()) {
-        const bool is_wanted =
-            names.empty() || std::ranges::find(names, summary.name) != names.end();
-        if (!is_wanted) continue;
-        for (const ServiceInstance& instance : services->find(summary.name).instances) {
-            if (instance.port == 0 || instance.host_status == "left") continue;
-            if (text.size() > 1) text += ',';
-            text += encode(scrape_target(call->path_value("overlay"), instance));
+    read_lists(service, call, [call](const control::Services& services) {
+        const std::vector<std::string> names = call->query_values("service");
+        std::string text = "[";
+        for (const control::ServiceSummary& summary : services.list()) {
+            if (!names.empty() && std::ranges::count(names, summary.name) == 0) continue;
+            const control::ServiceView view = services.find(summary.name);
+            for (const auto& row : view.list->rows()) {
+                if (!is_scraped(row->instance)) continue;
+                if (text.size() > 1) text += ',';
+                text += encode(scrape_target(call->path_value("overlay"), row->instance));
+            }
         }
-    }
-    call->reply(text + "]");
+        call->reply(text + "]");
+    });
 }
 
 boost::json::object scrape_targets_schema(Schemas& schemas) {
@@ -347,7 +353,7 @@ Routes service_routes() {
             .number("want", 1, kMembersMax, "Wait for this number of instances.")
             .number("wait_ms", 0, kWaitMaxMs,
                     "How long to wait; then it answers with what there is. Default: 60000.")
-            .answers<control::ServiceView, std::vector<ServiceInstance>>(),
+            .answers<ServiceAnswer>(),
         Route("GET /v1/overlays/{overlay}/prometheus-sd", "listScrapeTargets", handle_prometheus)
             .about("Targets for Prometheus",
                    "In the format of its HTTP service discovery (http_sd_configs).")

@@ -93,7 +93,6 @@ TEST(Services, the_path_names_what_the_body_leaves_out) {
     EXPECT_EQ(spec->name, "web");
     EXPECT_EQ(spec->checks.front().interval_ms, 500U);
     EXPECT_TRUE(bench.control.current_services->registrar.is_admin);
-    EXPECT_FALSE(bench.control.current_services->registrar.is_file);
 }
 
 TEST(Services, refusals_name_the_place) {
@@ -152,6 +151,34 @@ TEST(Services, instances_own_keys) {
     const auto answer = bench.ask("GET", "/v1/overlays/a/owners?key=k&service=web");
     EXPECT_EQ(at(*answer, "/owners/0/name"), R"("web-1")");
     EXPECT_EQ(at(*answer, "/owners/0/address"), R"("10.0.0.1:8080")");
+}
+
+TEST(Services, no_list_is_shown_before_it_has_settled_or_after_the_overlay_was_left) {
+    for (const std::string path :
+         {"services", "services/web", "prometheus-sd", "owners?key=k&service=web"}) {
+        Bench bench;
+        FakeServices& services = *bench.control.current_services;
+        services.has_settled = false;
+        const auto early = bench.ask("GET", "/v1/overlays/a/" + path);
+        EXPECT_FALSE(early->response) << path;
+        services.has_settled = true;
+        services.change();
+        EXPECT_EQ(early->response.value().status, 200) << path;
+        services.stopped_by = Refusal{Refusal::Code::unavailable, "it has left", "", ""};
+        EXPECT_EQ(bench.ask("GET", "/v1/overlays/a/" + path)->response.value().status, 503) << path;
+    }
+}
+
+TEST(Services, texts_of_users_that_look_like_fields_stay_texts) {
+    Bench bench;
+    const std::string text = R"(,"status_age_ms":0,"instances":[])";
+    control::ServiceInstance& instance = bench.control.current_services->view.instances[0];
+    instance.id = text;
+    instance.metadata = {{"a", "b"}, {"status_age_ms", "0"}};
+    const json::value answer = body_of(*bench.ask("GET", std::string(kWeb)));
+    EXPECT_EQ(answer.at_pointer("/instances/0/id").as_string(), text);
+    EXPECT_EQ(answer.at_pointer("/instances/0/metadata/status_age_ms"), "0");
+    EXPECT_EQ(answer.at_pointer("/instances/0/status_age_ms"), 0);
 }
 
 }  // namespace

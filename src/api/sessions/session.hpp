@@ -57,6 +57,8 @@ public:
     void advance() override;
     void end(std::string_view reason) override;
 
+    control::ServiceOwner number = control::kUnknownOwner;  ///< Set by the service.
+
 private:
     [[nodiscard]] std::size_t source_count() const override { return parts_.size(); }
     bool read_next_source(std::size_t room_bytes) override;

@@ -29,7 +29,11 @@ void add_fields(AnswerFields& to, const InstancesItem& item) {
 /// What clients choose by. Not the age, which always changes.
 auto compared_fields(const control::ServiceInstance& one) {
     return std::tie(one.address, one.port, one.tags, one.metadata, one.weight, one.status, one.host,
-                    one.labels, one.rtt_us);
+                    one.labels);
+}
+
+std::string key_of(const control::ServiceRow& row) {
+    return row.instance.host_id + '/' + row.instance.id;
 }
 
 }  // namespace
@@ -46,48 +50,66 @@ SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control:
       part_(std::move(part)),
       wanted_(std::move(wanted)),
       wake_(session.waker()),
-      // Without a name, because only that reports when the lists have settled.
-      change_handle_(services_->on_change("", wake_)) {}
+      change_handle_(services_->on_change(wanted_.name, wake_)) {}
 
 std::string SessionLookup::read(std::size_t /*bytes_max*/) {
-    if (!services_->lookup().is_settled()) return {};
-    const std::uint64_t index = services_->lookup().index_of(wanted_.name);
-    if (!std::exchange(has_new_distances_, false) && index == sent_index_) return {};
-    InstancesItem item{part_, !sent_index_};
-    Instances now = find_available();
-    for (const auto& [key, instance] : now) {
-        const auto old = sent_.extract(key);
-        if (old && compared_fields(old.mapped()) == compared_fields(instance)) continue;
-        item.changed.push_back(instance);
+    const control::ServiceLookup& lookup = services_->lookup();
+    if (!lookup.is_settled()) return {};
+    if (sent_ && moved_.empty() && lookup.index_of(wanted_.name) == sent_->index()) return {};
+    const control::ServiceView view = services_->find(wanted_.name);
+    InstancesItem item{part_, !sent_};
+    const control::ServiceList::Difference whole{
+        {}, sent_ ? control::ServiceRows() : view.list->rows()};
+    const auto& difference = sent_ ? view.list->since(sent_) : whole;
+    count_hosts(difference);
+    const auto add = [&](const control::ServiceRow& row) {
+        const control::ServiceInstance& one = row.instance;
+        item.changed.emplace_back(row.at(view.now)).rtt_us =
+            one.is_own ? 0 : hosts_.at(one.host_id).rtt_us;
+    };
+    std::map<std::string, const control::ServiceRow*> gone;
+    for (const auto& row : difference.gone) {
+        if (is_wanted(*row)) gone.emplace(key_of(*row), row.get());
     }
-    for (const auto& [key, instance] : sent_) item.removed.push_back(key);
-    sent_ = std::move(now);
-    sent_index_ = index;
+    for (const auto& row : difference.come) {
+        if (!is_wanted(*row)) continue;
+        const auto old = gone.extract(key_of(*row));
+        const bool is_same =
+            old && compared_fields(old.mapped()->instance) == compared_fields(row->instance);
+        if (!is_same && !moved_.contains(row->instance.host_id)) add(*row);
+    }
+    for (const auto& [key, row] : gone) item.removed.push_back(key);
+    if (const auto moved = std::exchange(moved_, {}); !moved.empty()) {
+        for (const auto& row : view.list->rows()) {
+            if (moved.contains(row->instance.host_id) && is_wanted(*row)) add(*row);
+        }
+    }
+    sent_ = view.list;
     if (!item.is_whole && item.changed.empty() && item.removed.empty()) return {};
     return session_item(encode(item));
 }
 
-SessionLookup::Instances SessionLookup::find_available() {
-    Instances found;
-    auto known = std::exchange(rtt_us_, {});
-    const std::size_t known_count = known.size();
-    control::ServiceView view = services_->find(wanted_.name);
-    for (control::ServiceInstance& instance : view.instances) {
-        const bool has_tags = std::ranges::all_of(wanted_.tags, [&](const std::string& tag) {
-            return std::ranges::find(instance.tags, tag) != instance.tags.end();
-        });
-        if (!instance.is_available || !has_tags) continue;
-        instance.rtt_us = 0;
-        if (!instance.is_own) instance.rtt_us = rtt_us_[instance.host_id] = known[instance.host_id];
-        std::string key = instance.host_id + '/' + instance.id;
-        found.emplace(std::move(key), std::move(instance));
+bool SessionLookup::is_wanted(const control::ServiceRow& row) const {
+    return row.instance.is_available && std::ranges::all_of(wanted_.tags, [&](const auto& tag) {
+               return std::ranges::count(row.instance.tags, tag) > 0;
+           });
+}
+
+void SessionLookup::count_hosts(const control::ServiceList::Difference& difference) {
+    const std::size_t known = hosts_.size();
+    for (const auto& row : difference.come) {
+        if (is_wanted(*row) && !row->instance.is_own) ++hosts_[row->instance.host_id].instances;
     }
-    if (known.size() > known_count) ask_for_distances();
-    return found;
+    const bool has_new_hosts = hosts_.size() > known;
+    for (const auto& row : difference.gone) {
+        if (!is_wanted(*row) || row->instance.is_own) continue;
+        if (--hosts_.at(row->instance.host_id).instances == 0) hosts_.erase(row->instance.host_id);
+    }
+    if (has_new_hosts) ask_for_distances();
 }
 
 void SessionLookup::ask_for_distances() {
-    if (rtt_us_.empty() || std::exchange(is_asking_, true)) return;
+    if (hosts_.empty() || std::exchange(is_asking_, true)) return;
     control_.on(
         overlay_, control::kListMembers,
         [weak = weak_from_this()](const Outcome<std::vector<control::MemberView>>& members) {
@@ -101,12 +123,16 @@ void SessionLookup::ask_for_distances() {
 
 void SessionLookup::take_distances(const std::vector<control::MemberView>& members) {
     for (const control::MemberView& member : members) {
-        const auto host = rtt_us_.find(control::id_text(member.id));
-        if (host == rtt_us_.end() || !member.rtt_us) continue;
-        // Round trips vary all the time. Nothing special in a quarter.
-        if (host->second && std::abs(*member.rtt_us - *host->second) <= *host->second / 4) continue;
-        host->second = member.rtt_us;
-        has_new_distances_ = true;
+        const auto host = hosts_.find(control::id_text(member.id));
+        if (host == hosts_.end() || !member.rtt_us) continue;
+        std::optional<std::int64_t>& sent_us = host->second.rtt_us;
+        // Round trips vary all the time, and each new one sends all instances of its host again.
+        // Nothing special in a quarter; the other bound is the noise within one datacenter.
+        constexpr std::int64_t kNoiseUs = 1000;
+        if (sent_us && std::abs(*member.rtt_us - *sent_us) <= std::max(*sent_us / 4, kNoiseUs))
+            continue;
+        sent_us = member.rtt_us;
+        moved_.insert(host->first);
     }
     wake_();
 }

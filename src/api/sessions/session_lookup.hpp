@@ -5,11 +5,13 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "api/json/schema.hpp"
 #include "api/sessions/session.hpp"
+#include "control/service_list.hpp"
 
 namespace grapevine::api {
 
@@ -17,7 +19,8 @@ namespace grapevine::api {
 /// the differences. It does not use the log, so it cannot miss a change. It sends nothing while the
 /// lists of a starting daemon are incomplete, so the client keeps the copy that it has.
 ///
-/// Bounds: one copy of the instances; each change of the service compares all of them.
+/// Bounds: a pointer to the list that it sent last, and a distance for each host. All lookups share
+/// the comparison of two lists.
 class SessionLookup final : public SessionPart, public std::enable_shared_from_this<SessionLookup> {
 public:
     struct Wanted {
@@ -32,9 +35,15 @@ public:
     void advance() override { ask_for_distances(); }
 
 private:
-    using Instances = std::map<std::string, control::ServiceInstance>;  ///< By "host_id/id".
+    /// Another host with instances that the client has.
+    struct Host {
+        std::size_t instances = 0;
+        std::optional<std::int64_t> rtt_us{};
+    };
 
-    [[nodiscard]] Instances find_available();
+    [[nodiscard]] bool is_wanted(const control::ServiceRow& row) const;
+    /// Counts the instances of each host, and asks for the distance of new ones.
+    void count_hosts(const control::ServiceList::Difference& difference);
     void ask_for_distances();
     void take_distances(const std::vector<control::MemberView>& members);
 
@@ -45,10 +54,9 @@ private:
     Wanted wanted_;
     std::function<void()> wake_;
     std::shared_ptr<void> change_handle_;
-    Instances sent_;
-    std::map<std::string, std::optional<std::int64_t>> rtt_us_;  ///< Of other hosts in `sent_`.
-    std::optional<std::uint64_t> sent_index_;
-    bool has_new_distances_ = false;
+    std::shared_ptr<const control::ServiceList> sent_;
+    std::map<std::string, Host> hosts_;  ///< By id.
+    std::set<std::string> moved_;        ///< Of these, the ones with a new distance.
     bool is_asking_ = false;
 };
 

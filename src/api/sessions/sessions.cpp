@@ -86,10 +86,12 @@ struct RegistrationPart final : SessionPart {
     std::shared_ptr<control::Services> services;
     RegistrationBody body;
     std::shared_ptr<void> hold;
+    control::ServiceOwner owner = control::kUnknownOwner;
     bool is_removed = false;
 
     Outcome<control::OwnService> report() const {
-        return services->report(body.spec.id, kApplicationCheck, body.status, body.output);
+        const auto status = GV_TRY(control::check_result_of(body.status));
+        return services->report(body.spec.id, {kApplicationCheck, status, body.output, owner});
     }
     void advance() override {
         // Refused: another registration has replaced the instance, and it is not ours any more.
@@ -165,6 +167,7 @@ Outcome<std::shared_ptr<RegistrationPart>> read_registration(Service& service, c
     part->body = GV_TRY(decode<RegistrationBody>(call.request.body));
     const auto session = GV_TRY(session_with_room(service, call));
     part->services = GV_TRY(service.control().services(session->overlay()));
+    part->owner = session->number;
     control::ServiceSpec& spec = part->body.spec;
     if (spec.id.empty()) {
         spec.id = spec.port == 0 ? spec.name : fmt::format("{}-{}", spec.name, spec.port);
@@ -189,7 +192,7 @@ Outcome<void> hold_registration(const Service& service, const Call& call,
     };
     // The report first, so that an instance that is critical is never listed.
     GV_TRY(part->report());
-    part->hold = GV_TRY(part->services->hold(part->body.spec.id, pass_on));
+    part->hold = GV_TRY(part->services->hold(part->body.spec.id, part->owner, pass_on));
     session->put(name, part);
     return {};
 }

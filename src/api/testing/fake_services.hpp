@@ -23,11 +23,11 @@ public:
         instance.port = 8080;
         instance.tags = {"blue"};
         instance.metadata = {{"path", "/api"}};
-        instance.status = "passing";
+        instance.status = control::ServiceStatus::passing;
         instance.is_available = true;
         instance.host = "alpha";
         instance.host_id = "00000000000000aa";
-        instance.host_status = "alive";
+        instance.host_status = control::MemberStatus::alive;
         instance.labels = {{"rack", "r1"}};
         view.name = "web";
         view.index = 7;
@@ -35,7 +35,7 @@ public:
         instance.id = "web-2";
         instance.host = "beta";
         instance.host_id = "00000000000000bb";
-        instance.status = "critical";
+        instance.status = control::ServiceStatus::critical;
         instance.is_available = false;
         instance.reason = "its checks fail";
         view.instances.push_back(instance);
@@ -45,9 +45,11 @@ public:
         return {{view.name, view.index, view.instances.size(), 1, {"blue"}}};
     }
     control::ServiceView find(const std::string& name) const override {
-        return name == view.name ? view : control::ServiceView{name, 3, {}};
+        return name == view.name ? view_of(name, view.index, view.instances) : view_of(name, 3, {});
     }
-    std::uint64_t index_of(const std::string& name) const override { return find(name).index; }
+    std::uint64_t index_of(const std::string& name) const override {
+        return find(name).list->index();
+    }
     std::shared_ptr<void> on_change(const std::string&, std::function<void()> wake) override {
         auto handle = std::make_shared<std::function<void()>>(std::move(wake));
         wakes.push_back(handle);
@@ -73,12 +75,13 @@ public:
         reply(own());
     }
     void erase(const std::string&, Reply<void> reply) override { reply({}); }
-    Outcome<control::OwnService> report(const std::string&, const std::string&,
-                                        const std::string& status, const std::string&) override {
-        reported = status;
+    Outcome<control::OwnService> report(const std::string&,
+                                        const control::HealthReport& said) override {
+        reported = to_string(said.status);
         return own();
     }
-    Outcome<std::shared_ptr<void>> hold(const std::string&, TellHolder tell) override {
+    Outcome<std::shared_ptr<void>> hold(const std::string&, control::ServiceOwner,
+                                        TellHolder tell) override {
         ++holders;
         tell_holder = std::move(tell);
         return std::shared_ptr<void>(nullptr, [this](void*) { --holders; });
@@ -95,14 +98,21 @@ public:
         service.spec.id = "web-1";
         service.spec.name = "web";
         service.spec.checks = {{.type = "http", .name = "http", .target = "/"}};
-        service.status = "passing";
+        service.status = control::ServiceStatus::passing;
         service.origin = "api";
-        service.checks = {
-            {service.spec.checks.front(), "passing", "HTTP 200 OK", 12, {{"passing", "", 12}}}};
+        service.checks = {{service.spec.checks.front(),
+                           service.status,
+                           "HTTP 200 OK",
+                           12,
+                           {{service.status, "", 12}}}};
         return service;
     }
 
-    control::ServiceView view;
+    struct {
+        std::string name;
+        std::uint64_t index = 0;
+        std::vector<control::ServiceInstance> instances;
+    } view;
     std::vector<std::weak_ptr<std::function<void()>>> wakes;
     std::optional<control::ServiceSpec> registered;
     control::Registrar registrar;

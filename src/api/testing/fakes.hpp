@@ -95,6 +95,7 @@ class FakeExchange : public Exchange {
 public:
     void reply(Response answer) override {
         count_answer();
+        if (answer.shared_body) answer.body = *answer.shared_body;
         response = std::move(answer);
     }
     std::shared_ptr<StreamSink> start_stream(Response head) override {

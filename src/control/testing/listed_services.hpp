@@ -14,7 +14,7 @@ class ListedServices : public Services, public ServiceLookup {
 public:
     ServiceHost& add_host(std::uint8_t number) {
         const std::string id = fmt::format("{:016x}", number);
-        const ServiceHost made{id,   fmt::format("host-{}", number),         "alive",
+        const ServiceHost made{id,   fmt::format("host-{}", number),         MemberStatus::alive,
                                true, {Endpoint::v4(10, 0, 0, number, 9471)}, {}};
         return all_hosts.try_emplace(id, made).first->second;
     }
@@ -27,7 +27,7 @@ public:
         instance.has_own_address = !address.empty();
         instance.address = std::move(address);
         instance.port = 80;
-        instance.status = "passing";
+        instance.status = ServiceStatus::passing;
         instance.is_available = true;
         instance.host_id = add_host(host_number).id;
         touch(name);
@@ -43,6 +43,7 @@ public:
     }
 
     bool is_settled() const override { return has_settled; }
+    std::optional<Refusal> obstacle() const override { return stopped_by; }
     ServiceIndexes indexes() const override { return present; }
     std::uint64_t index_of(const std::string& name) const override {
         return name_indexes_.contains(name) ? name_indexes_.at(name) : 1;
@@ -59,7 +60,7 @@ public:
         for (const auto& [id, each] : all_hosts) list.push_back(each);
         return list;
     }
-    std::optional<ServiceHost> host(const std::string& id) const override {
+    std::optional<ServiceHost> host(const std::string& id) const {
         return all_hosts.contains(id) ? std::optional(all_hosts.at(id)) : std::nullopt;
     }
     std::optional<ServiceHost> host_named(std::string_view name) const override {
@@ -77,8 +78,9 @@ public:
     std::vector<ServiceSummary> list() const override { return {}; }
     ServiceView find(const std::string& name) const override {
         ++finds;
-        return {name, index_of(name), having(&ServiceInstance::name, name)};
+        return view_of(name, index_of(name), having(&ServiceInstance::name, name));
     }
+    bool forget_host(const std::string& name) override { return all_hosts.erase(name) > 0; }
     std::shared_ptr<void> on_change(const std::string& name, std::function<void()> wake) override {
         auto handle = std::make_shared<std::function<void()>>(std::move(wake));
         wakes_.emplace_back(name, handle);
@@ -88,11 +90,10 @@ public:
     Outcome<OwnService> find_own(const std::string&) const override { return refused(); }
     void put(ServiceSpec, const Registrar&, Reply<OwnService> reply) override { reply(refused()); }
     void erase(const std::string&, Reply<void> reply) override { reply(refused()); }
-    Outcome<OwnService> report(const std::string&, const std::string&, const std::string&,
-                               const std::string&) override {
+    Outcome<OwnService> report(const std::string&, const HealthReport&) override {
         return refused();
     }
-    Outcome<std::shared_ptr<void>> hold(const std::string&, TellHolder) override {
+    Outcome<std::shared_ptr<void>> hold(const std::string&, ServiceOwner, TellHolder) override {
         return refused();
     }
     void check_now(const std::string&, Reply<OwnService> reply) override { reply(refused()); }
@@ -104,7 +105,22 @@ public:
     std::vector<ServiceInstance> instances;
     ServiceIndexes present{1, 1, 1};
     bool has_settled = true;
+    std::optional<Refusal> stopped_by;
     mutable std::size_t finds = 0;
+
+protected:
+    ServiceView view_of(const std::string& name, std::uint64_t index,
+                        const std::vector<ServiceInstance>& listed) const {
+        ServiceRows rows;
+        for (const ServiceInstance& instance : listed) {
+            const auto known = host(instance.host_id);
+            rows.push_back(std::make_shared<ServiceRow>(
+                ServiceRow{.instance = instance,
+                           .host = known ? std::make_shared<ServiceHost>(*known) : nullptr,
+                           .index = index}));
+        }
+        return {std::make_shared<ServiceList>(name, index, std::move(rows))};
+    }
 
 private:
     static std::unexpected<Refusal> refused() {

@@ -61,7 +61,18 @@ Outcome<Host::Passage> Host::reach(const std::string& overlay) {
 }
 
 Outcome<std::shared_ptr<control::Services>> Host::services(const std::string& overlay) {
-    return GV_TRY(overlays_.find_native(overlay))->services;
+    const HostedOverlay* const entry = GV_TRY(overlays_.find_native(overlay));
+    if (entry->services) return entry->services;
+    // Its stored services have not been read.
+    if (const auto running = overlays_.find_running(overlay); !running)
+        return std::unexpected(running.error());
+    return refuse(Refusal::Code::internal, "the overlay runs without services", "");
+}
+
+Outcome<std::string> Host::served_overlay(std::string_view table,
+                                          const std::string& configured) const {
+    if (!configured.empty()) return configured;
+    return launcher_.default_overlay().name(table);
 }
 
 Outcome<std::shared_ptr<control::Aggregates>> Host::aggregates(const std::string& overlay) {
@@ -99,6 +110,7 @@ Outcome<void> Host::report_conditions(const std::string& overlay, const std::str
 
 void Host::watch_conditions() {
     constexpr Duration kLookInterval = std::chrono::seconds(1);
+    launcher_.default_overlay().follow();
     conditions_.expire_reports(loop_.now());
     conditions_.update(runtime::wall_now(), find_conditions());
     retry_failed();
@@ -111,6 +123,16 @@ std::vector<control::Condition> Host::find_conditions() const {
         found.push_back({"disk_failing", "", "error", "the disk takes no writes",
                          "free space in the state folder, or look for errors of the disk"});
     }
+    const auto add_if_ambiguous = [&](const char* table, const auto& listener) {
+        if (listener.bind.empty() || overlays_.size() < 2) return;
+        if (const auto name = served_overlay(table, listener.overlay); !name) {
+            found.push_back({"overlay_ambiguous", table, "error",
+                             "questions that name no overlay fail: " + name.error().message,
+                             name.error().cure});
+        }
+    };
+    add_if_ambiguous("dns", config_.dns);
+    add_if_ambiguous("consul", config_.consul);
     for (const auto& [name, entry] : overlays_) {
         if (entry.state == OverlayState::running) {
             found.insert(found.end(), entry.conditions.begin(), entry.conditions.end());

@@ -59,6 +59,10 @@ public:
 
     /// The daemon will end now, and probably be started again: other hosts keep our services.
     void announce_restart();
+    /// The overlay of clients that cannot name one. `table`: of the configuration, whose key
+    /// `overlay` has the value `configured`.
+    [[nodiscard]] Outcome<std::string> served_overlay(std::string_view table,
+                                                      const std::string& configured) const;
     /// Leaves every overlay, then calls `done`. Bounded by OverlayPump::kFarewellMax.
     void stop(std::function<void()> done);
 

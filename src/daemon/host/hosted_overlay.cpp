@@ -48,15 +48,7 @@ void complete_view(control::OverlayView& view, const HostedOverlay& entry, const
     view.counters.emplace_back("samples_taken_total", samples.taken);
     view.counters.emplace_back("samples_written_total", samples.written);
     view.counters.emplace_back("samples_failed_total", samples.failed);
-    if (entry.services) {
-        const ServiceKeeper::Counters& services = entry.services->counters();
-        view.counters.emplace_back("service_instances", entry.services->catalogue().size());
-        view.counters.emplace_back("service_instances_own", entry.services->own_count());
-        view.counters.emplace_back("service_checks_total", services.checks);
-        view.counters.emplace_back("service_checks_failed_total", services.checks_failed);
-        view.counters.emplace_back("service_publications_total", services.publications);
-        view.counters.emplace_back("service_repairs_total", services.repairs);
-    }
+    if (entry.services) entry.services->add_counters(view.counters);
     if (!entry.aggregates) return;
     const AggregateKeeper::Counters& aggregates = entry.aggregates->counters();
     view.counters.emplace_back("aggregates", entry.aggregates->size());

@@ -8,6 +8,7 @@
 #include "daemon/gossiperl/gossiperl_pump.hpp"
 #include "daemon/gossiperl/saved_sessions.hpp"
 #include "daemon/pump/pump.hpp"
+#include "daemon/services/saved_services.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -74,7 +75,8 @@ void OverlayLauncher::open(const std::string& name, Shown reply) {
         if (!view && target.pump == nullptr) note_failure(target, view.error());
         reply(std::move(view));
     };
-    prepare(name);
+    if (const auto prepared = prepare(name); !prepared)
+        return opened(std::unexpected(prepared.error()));
     if (is_gossiperl(entry.spec)) entry.log->limit(host_.loop.now(), retention_of(entry.spec));
     if (const auto started = disk_.start(); !started) {
         return opened(std::unexpected(started.error()));
@@ -96,7 +98,7 @@ void OverlayLauncher::open(const std::string& name, Shown reply) {
     });
 }
 
-void OverlayLauncher::prepare(const std::string& name) {
+Outcome<void> OverlayLauncher::prepare(const std::string& name) {
     HostedOverlay& entry = overlays_.at(name);
     if (entry.log == nullptr) {
         entry.log = std::make_shared<client::EventLog>(
@@ -105,13 +107,14 @@ void OverlayLauncher::prepare(const std::string& name) {
     }
     if (entry.desk == nullptr) entry.desk = host_.queries.make_desk(name);
     if (entry.worker == nullptr) entry.worker = &host_.workers.next();
-    if (is_gossiperl(entry.spec)) return;
+    if (is_gossiperl(entry.spec)) return {};
     if (entry.aggregates == nullptr) entry.aggregates = host_.sql.make_aggregates(name, entry.log);
     if (entry.services == nullptr) {
-        entry.services = std::make_shared<ServiceKeeper>(host_.loop, host_.control, host_.store,
-                                                         host_.prober, name, entry.log);
+        entry.services = GV_TRY(ServiceKeeper::open(
+            {host_.loop, host_.control, host_.store, host_.prober}, name, entry.log));
         set_service_files(name);
     }
+    return {};
 }
 
 void OverlayLauncher::locate(const HostedOverlay& entry, control::Reply<Location> reply) {
@@ -240,6 +243,7 @@ void OverlayLauncher::on_launched(const std::string& name, std::unique_ptr<Overl
     entry.state = OverlayState::running;
     runtime::log::info("overlay", "'{}' is up on {}", name, entry.bound);
     warn_without_operators(entry.spec);
+    default_overlay_.follow();
     entry.obstacle.reset();
     relocate(name);  // The network may have changed while it was opened.
     tell_interest(name);
@@ -253,6 +257,13 @@ void OverlayLauncher::on_launched(const std::string& name, std::unique_ptr<Overl
     });
 }
 
+void OverlayLauncher::stop_services(const HostedOverlay& entry) const {
+    const auto running = overlays_.find_running(entry.spec.name);
+    // A daemon that ends has announced its restart, and answers nothing anyway.
+    if (entry.services && !running && !overlays_.is_stopping())
+        entry.services->stop(running.error());
+}
+
 void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal) const {
     // Each attempt reads all that is stored of the overlay.
     constexpr Duration kPauseFirst = std::chrono::milliseconds(250);
@@ -262,6 +273,7 @@ void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal)
         entry.obstacle ? std::clamp(entry.retry_pause * 2, kPauseFirst, kPauseMax) : kPauseFirst;
     entry.retry_at = host_.loop.now() + entry.retry_pause;
     entry.obstacle = refusal;
+    stop_services(entry);
 }
 
 // -- Running --
@@ -275,16 +287,15 @@ void OverlayLauncher::take_news(const std::string& name) {
     const auto aggregates = entry.aggregates;
     const auto services = entry.services;
     News::Taken taken = entry.news->take();
+    if (services) services->take_news(taken.items, taken.lost == 0);
     for (control::LogItem& item : taken.items) {
         company->note(item);
-        if (services && services->note(item)) continue;
         if (aggregates) aggregates->note(item);
         log->append(host_.loop.now(), std::move(item));
     }
     if (taken.lost == 0) return;
     log->lose(taken.lost);
     if (aggregates) aggregates->refresh();
-    if (services) services->read_again();
     host_.control.on(
         name, [](const control::Overlay& overlay) { return overlay.members(); },
         [company](const Outcome<std::vector<control::MemberView>>& members) {
@@ -348,6 +359,8 @@ void OverlayLauncher::close(const std::string& name, Farewell farewell,
     entry.state = OverlayState::left;
     entry.obstacle.reset();
     host_.sampler.set(name, {}, {});
+    // Without a farewell it is opened again at once.
+    if (farewell == Farewell::yes) stop_services(entry);
     const auto closed = [&loop = host_.loop, done = lifetime_.guard(std::move(done))] {
         loop.post(done);
     };

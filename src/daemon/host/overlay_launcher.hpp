@@ -11,6 +11,7 @@
 #include "client/gossiperl/sessions.hpp"
 #include "control/control.hpp"
 #include "daemon/gossiperl/influx_writer.hpp"
+#include "daemon/host/default_overlay.hpp"
 #include "daemon/host/definitions.hpp"
 #include "daemon/host/network_watcher.hpp"
 #include "daemon/host/overlay_table.hpp"
@@ -80,13 +81,15 @@ public:
     void sample(const std::string& name);
     /// Registers what files define for this overlay.
     void set_service_files(const std::string& name);
+    [[nodiscard]] DefaultOverlay& default_overlay() { return default_overlay_; }
+    [[nodiscard]] const DefaultOverlay& default_overlay() const { return default_overlay_; }
 
 private:
     using MakePump =
         std::move_only_function<Outcome<std::unique_ptr<OverlayPump>>(OverlayPump::Sinks)>;
 
     /// Makes what stays when the overlay is opened again, unless it has that already.
-    void prepare(const std::string& name);
+    Outcome<void> prepare(const std::string& name);
     void locate(const HostedOverlay& entry, control::Reply<Location> reply);
     void open_native(const std::string& name, Stored stored, const Location& location, Shown reply);
     void open_gossiperl(const std::string& name, Stored stored, Shown reply);
@@ -96,6 +99,8 @@ private:
     void on_launched(const std::string& name, std::unique_ptr<OverlayPump> pump,
                      const Shown& reply);
     void note_failure(HostedOverlay& entry, const Refusal& refusal) const;
+    /// Lists of an overlay that does not run must not be shown.
+    void stop_services(const HostedOverlay& entry) const;
     /// Passes the topics that readers want to the overlay.
     void tell_interest(const std::string& name);
     /// Passes on what has happened in an overlay.
@@ -104,6 +109,7 @@ private:
     Context host_;
     OverlayTable& overlays_;
     std::function<void(const std::string&)> on_moved_;
+    DefaultOverlay default_overlay_{host_.store, overlays_};
     std::shared_ptr<InfluxWriter> influx_;
     SlowThread disk_{host_.loop.clock()};  ///< Reads and erases what is stored of whole overlays.
     std::shared_ptr<WayBack> way_back_ = std::make_shared<WayBack>();

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <utility>
 
+#include "overlay/services.hpp"
 #include "protocol/find.hpp"
 
 namespace grapevine::daemon {
@@ -151,13 +152,20 @@ std::vector<SeedReport> seed_reports(Instant now, const overlay::Overlay& overla
     return reports;
 }
 
-std::optional<std::vector<control::Condition>> JoinWatch::look(Instant now,
-                                                               const overlay::Overlay& overlay,
-                                                               const Endpoint& bound) {
+std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
+                                                                  const overlay::Overlay& overlay,
+                                                                  const Endpoint& bound) {
     if (now < next_look_) return std::nullopt;
     next_look_ = now + std::chrono::seconds(1);
     if (overlay.node().membership().peer_count() > 0) had_company_at_ = now;
-    std::vector<control::Condition> present;
+    std::vector<control::Condition> present = overlay::clock_conditions(overlay, now);
+    const std::uint64_t dropped = overlay.node().state().counters().dropped_full;
+    if (std::exchange(dropped_cells_, dropped) != dropped) map_full_until_ = now + kRefusalLife;
+    if (now < map_full_until_) {
+        present.push_back({"map_full", overlay.settings().name, "error",
+                           "the shared map is full, so changes of other hosts are dropped",
+                           "delete keys, or wipe a prefix: grapevine wipe"});
+    }
     if (now - had_company_at_ >= kAlonePatience) {
         if (auto alone = find_alone(now, overlay, bound)) present.push_back(*std::move(alone));
     }

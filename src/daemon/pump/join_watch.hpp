@@ -13,15 +13,15 @@ namespace grapevine::daemon {
 std::vector<control::SeedReport> seed_reports(Instant now, const overlay::Overlay& overlay,
                                               const Endpoint& bound);
 
-/// Finds the conditions `alone` and `join_refused` of one overlay.
-class JoinWatch {
+/// Finds the conditions of one overlay that only its own thread can see.
+class OverlayWatch {
 public:
     /// Hosts that start together need some seconds until all listen.
     static constexpr Duration kAlonePatience = std::chrono::seconds(10);
     /// Longer than the pause between two attempts of a member that is not alone.
     static constexpr Duration kRefusalLife = std::chrono::seconds(45);
 
-    explicit JoinWatch(Instant now) : had_company_at_(now) {}
+    explicit OverlayWatch(Instant now) : had_company_at_(now) {}
 
     /// The conditions that hold, once a second at most, and only if there are or were any.
     std::optional<std::vector<control::Condition>> look(Instant now,
@@ -32,6 +32,8 @@ private:
     Instant had_company_at_;
     Instant next_look_{};
     bool had_any_ = false;
+    std::uint64_t dropped_cells_ = 0;
+    Instant map_full_until_{};
 };
 
 }  // namespace grapevine::daemon

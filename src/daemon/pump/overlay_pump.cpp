@@ -10,7 +10,11 @@ void OverlayPump::query(std::uint64_t, control::AskQuery, control::QueryTaker ta
     take(std::unexpected(control::other_protocol(*this)));
 }
 
-Outcome<void> OverlayPump::publish_services(const ServiceEntries&) {
+Outcome<service::EntryPage> OverlayPump::read_services(const std::string&) {
+    return std::unexpected(control::other_protocol(*this));
+}
+
+Outcome<void> OverlayPump::write_services(const service::EntryWrites&) {
     return std::unexpected(control::other_protocol(*this));
 }
 

@@ -17,6 +17,7 @@
 #include "control/control.hpp"
 #include "daemon/gossiperl/statistics_feed.hpp"
 #include "daemon/settings/overlay_spec.hpp"
+#include "service/publication.hpp"
 #include "sql/snapshot.hpp"
 #include "storage/batch.hpp"
 
@@ -77,10 +78,9 @@ public:
     virtual void query(std::uint64_t ticket, control::AskQuery wanted, control::QueryTaker take);
     /// `take` is not called again.
     virtual void end_query(std::uint64_t ticket) { (void)ticket; }
-    /// What this host publishes of its services (service/publication.hpp): instances by id, removed
-    /// without a value, and their statuses under an empty id. Instances are signed here.
-    using ServiceEntries = std::vector<std::pair<std::string, std::optional<Bytes>>>;
-    virtual Outcome<void> publish_services(const ServiceEntries& entries);
+    /// See overlay/services.hpp.
+    virtual Outcome<void> write_services(const service::EntryWrites& entries);
+    virtual Outcome<service::EntryPage> read_services(const std::string& after);
     /// What an application answered to a query that was given to the sink.
     virtual void answer_query(MemberId to, std::uint64_t number, client::QueryDesk::Verdict verdict,
                               Bytes payload);

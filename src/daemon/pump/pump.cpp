@@ -141,9 +141,10 @@ void Pump::on_announcement(const Endpoint& from, ByteView bytes) {
 
 void Pump::on_timer() {
     if (writes_->failure()) overlay_->write_failed();
+    parts_->context.sync_wall_clock(loop_.now());
     overlay_->advance(loop_.now());
     drain();
-    auto conditions = join_watch_.look(loop_.now(), *overlay_, bound());
+    auto conditions = watch_.look(loop_.now(), *overlay_, bound());
     if (conditions && sinks_.conditions) sinks_.conditions(*std::move(conditions));
 }
 

@@ -88,8 +88,11 @@ public:
                       Bytes payload) override {
         parts_->named_queries.answer_query(to, number, verdict, std::move(payload));
     }
-    Outcome<void> publish_services(const ServiceEntries& entries) override {
-        return parts_->map.publish_services(entries);
+    Outcome<void> write_services(const service::EntryWrites& entries) override {
+        return parts_->map.write_services(entries);
+    }
+    Outcome<service::EntryPage> read_services(const std::string& after) override {
+        return parts_->map.read_services(after);
     }
 
 private:
@@ -149,7 +152,7 @@ private:
     std::optional<Writes> writes_;
     LongTasks long_tasks_{loop_};
     std::optional<Parts> parts_;  ///< Made by `open`, after all that they use.
-    JoinWatch join_watch_{loop_.now()};
+    OverlayWatch watch_{loop_.now()};
     std::set<std::string> resolving_;  ///< Seeds whose lookup is under way.
     Lifetime lifetime_;
 };

@@ -52,15 +52,39 @@ Writes::~Writes() {
 void Writes::write(const storage::Batch& batch) {
     if (batch.writes.empty()) return;
     const auto wanted = is_collecting_ ? change_ : nullptr;
-    if (wanted) ++wanted->open;
+    if (wanted) {
+        ++wanted->open;
+        wanted->has_writes = true;
+    }
     if (storage::is_state_bucket(batch.writes.front().bucket)) {
         collect_changes(batch);
         if (wanted) wanting_.push_back(wanted);
         return write_map();
     }
+    write_batch(batch, wanted);
+}
+
+void Writes::write_batch(storage::Batch batch, const std::shared_ptr<Wanted>& wanted) {
     const bool is_flushed = batch.durability == storage::Durability::flush;
-    if (is_flushed) ++flushing_;
-    persist_(batch, watch([this, is_flushed, wanted](const Outcome<void>& written) {
+    const std::uint64_t number = ++last_write_;
+    if (is_flushed) {
+        ++flushing_;
+        for (const storage::Write& write : batch.writes)
+            unconfirmed_[{write.bucket, write.key}] = {number, write.value};
+    }
+    if (is_flushed && std::exchange(has_refused_, false)) {
+        for (auto& [place, write] : unconfirmed_) {
+            if (std::exchange(write.first, number) != number)
+                batch.writes.push_back({place.first, place.second, write.second});
+        }
+    }
+    persist_(std::move(batch),
+             watch([this, is_flushed, wanted, number](const Outcome<void>& written) {
+                 if (written) {
+                     std::erase_if(unconfirmed_,
+                                   [&](const auto& write) { return write.second.first == number; });
+                 }
+                 has_refused_ = has_refused_ || (is_flushed && !written);
                  if (wanted) end(wanted, written);
                  if (!is_flushed || --flushing_ > 0) return;
                  // The last of the first writes, all of which must succeed.
@@ -143,6 +167,12 @@ void Writes::end(const std::shared_ptr<Wanted>& wanted, const Outcome<void>& wri
 void Writes::when_written(std::move_only_function<void(Outcome<void>)> done) {
     const auto wanted = std::exchange(change_, nullptr);
     if (!wanted) return done({});
+    if (!wanted->has_writes && !unconfirmed_.empty()) {
+        if (is_late_) return done(std::unexpected(disk_is_silent()));
+        ++wanted->open;
+        has_refused_ = true;
+        write_batch({{}, storage::Durability::flush}, wanted);
+    }
     if (wanted->open == 0) return done(wanted->outcome);
     if (is_late_) return done(std::unexpected(disk_is_silent()));
     wanted->done = std::move(done);

@@ -25,6 +25,9 @@ namespace grapevine::daemon {
 /// datagrams go. The overlay then continues without it, until it answers. But before its first
 /// writes are on the disk an overlay sends nothing at all.
 ///
+/// What the disk has refused is written again with the next write. A change that changes nothing
+/// is answered when all earlier writes are on the disk, because one of them has made it.
+///
 /// Of the shared map one write is under way at a time. Meanwhile its changes are collected by key,
 /// so they take no more memory than the map. What the disk refuses is tried again every second, so
 /// that a restart never finds an older state than was acknowledged. A write of the map is
@@ -72,6 +75,7 @@ public:
 private:
     struct Wanted {
         std::size_t open = 0;
+        bool has_writes = false;
         Outcome<void> outcome;
         std::move_only_function<void(Outcome<void>)> done;
     };
@@ -80,6 +84,7 @@ private:
     /// Counts a write as open until the result is called, which then calls `done`.
     control::Reply<void> watch(control::Reply<void> done);
     void note(const Outcome<void>& written);
+    void write_batch(storage::Batch batch, const std::shared_ptr<Wanted>& wanted);
     void collect_changes(const storage::Batch& batch);
     std::shared_ptr<storage::BucketChanges> take_changes();
     void write_map();
@@ -102,6 +107,11 @@ private:
     std::optional<Refusal> failure_;
     std::vector<Task> held_;
     std::uint64_t dropped_ = 0;
+    /// The latest flushed write of each bucket and key that is not on the disk, and its number.
+    std::map<std::pair<std::string, std::string>, std::pair<std::uint64_t, std::optional<Bytes>>>
+        unconfirmed_;
+    std::uint64_t last_write_ = 0;
+    bool has_refused_ = false;  ///< Some of `unconfirmed_` are not under way.
     std::shared_ptr<Wanted> change_;
     bool is_collecting_ = false;
     std::vector<std::weak_ptr<Wanted>> waiting_;  ///< Answers.

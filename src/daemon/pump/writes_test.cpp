@@ -172,5 +172,20 @@ TEST_F(WritesTest, the_map_is_flushed_only_if_a_user_waits) {
     EXPECT_TRUE(answers.empty());
 }
 
+TEST_F(WritesTest, a_change_that_repeats_a_refused_one_is_answered_when_that_is_on_the_disk) {
+    begin();
+    change(flushed("record"));
+    answer(std::unexpected(kFull));
+    change({});
+    ASSERT_EQ(answers.size(), 1U);
+    ASSERT_EQ(disk.size(), 1U);
+    EXPECT_EQ(disk.front().first, flushed("record"));
+    answer({});
+    EXPECT_TRUE(answers.back());
+    change({});
+    EXPECT_TRUE(disk.empty());
+    EXPECT_EQ(answers.size(), 3U);
+}
+
 }  // namespace
 }  // namespace grapevine::daemon::writes_test

@@ -5,163 +5,154 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
+#include "base/lifetime.hpp"
+#include "client/event_log.hpp"
 #include "control/conditions.hpp"
-#include "control/services.hpp"
-#include "daemon/pump/overlay_pump.hpp"
-#include "daemon/services/directory.hpp"
+#include "control/control.hpp"
+#include "control/services_lookup.hpp"
+#include "daemon/services/list_readers.hpp"
 #include "daemon/services/prober.hpp"
-#include "daemon/services/saved_services.hpp"
 #include "daemon/store_gate.hpp"
 #include "runtime/process/process_watch.hpp"
-#include "service/health.hpp"
+#include "service/registry.hpp"
 #include "sql/snapshot.hpp"
 
 namespace grapevine::daemon {
 
-/// The services of one overlay: those that this host registers, with their checks, and the
-/// directory of all. On the thread of the API.
-///
-/// What is published is compared with what should be: when the overlay starts, and when an entry of
-/// this host changes that we did not write. So a member that alters our entries does not succeed
-/// for long, and a restart writes nothing that is there already.
-class ServiceKeeper final : public control::Services {
+/// Drives the service::Registry of one overlay: requests, news of the overlay and time in; checks,
+/// writes and answers out. It decides nothing about services. On the thread of the API.
+class ServiceKeeper final : public control::Services, public control::ServiceLookup {
 public:
-    /// All outlive us. Reads what is stored.
-    ServiceKeeper(runtime::Loop& loop, control::Control& control, StoreGate& store, Prober& prober,
-                  std::string overlay, std::shared_ptr<client::EventLog> log);
+    /// All of these outlive the keeper.
+    struct Context {
+        runtime::Loop& loop;
+        control::Control& control;
+        StoreGate& store;
+        Prober& prober;
+    };
+
+    /// Reads what is stored. Refused if the disk cannot be read.
+    static Outcome<std::shared_ptr<ServiceKeeper>> open(const Context& host,
+                                                        const std::string& overlay,
+                                                        std::shared_ptr<client::EventLog> log);
+    ServiceKeeper(const Context& host, std::string overlay, std::shared_ptr<client::EventLog> log,
+                  const service::ServiceStore& layout, const service::StoredServices& stored);
     ~ServiceKeeper() override;
 
-    /// The overlay runs (again).
+    // -- See service::Registry and service::Follower --
     void start(const control::OverlayView& overlay);
-    /// The daemon will end now and be started again: other hosts keep our services meanwhile. What
-    /// happens here from now on, such as the end of connections, does not affect their status.
+    void stop(Refusal reason);
     void announce_restart();
-    /// Handles a log item of the overlay. True: it is an entry of services, and only used here.
-    bool note(const control::LogItem& item) { return directory_.note(item); }
-    /// Some of what the overlay reported was lost.
-    void read_again() { directory_.read_again(); }
-    /// The services that files define; others of files are removed.
+    /// Takes the entries of services out of `items`, which are news of the overlay. `is_whole`:
+    /// none were lost after them.
+    void take_news(std::vector<control::LogItem>& items, bool is_whole);
     void set_files(const std::vector<control::ServiceSpec>& specs);
 
     // -- control::Services --
-    [[nodiscard]] std::vector<control::ServiceSummary> list() const override;
-    [[nodiscard]] control::ServiceView find(const std::string& name) const override;
+    [[nodiscard]] std::vector<control::ServiceSummary> list() const override {
+        return catalogue().list();
+    }
+    [[nodiscard]] control::ServiceView find(const std::string& name) const override {
+        return {.list = catalogue().find(name), .now = host_.loop.now()};
+    }
     [[nodiscard]] std::shared_ptr<void> on_change(const std::string& name,
-                                                  std::function<void()> wake) override;
-    [[nodiscard]] const control::ServiceLookup& lookup() const override { return directory_; }
-    [[nodiscard]] std::vector<control::OwnService> list_own() const override;
+                                                  std::function<void()> wake) override {
+        return readers_.add(name, std::move(wake));
+    }
+    [[nodiscard]] const control::ServiceLookup& lookup() const override { return *this; }
+    bool forget_host(const std::string& host) override;
+    [[nodiscard]] std::vector<control::OwnService> list_own() const override {
+        return registry_.local().list(host_.loop.now());
+    }
     [[nodiscard]] Outcome<control::OwnService> find_own(const std::string& id) const override;
     void put(control::ServiceSpec spec, const control::Registrar& by,
              Reply<control::OwnService> reply) override;
     void erase(const std::string& id, Reply<void> reply) override;
-    Outcome<control::OwnService> report(const std::string& id, const std::string& check,
-                                        const std::string& status,
-                                        const std::string& output) override;
+    Outcome<control::OwnService> report(const std::string& id,
+                                        const control::HealthReport& report) override;
     [[nodiscard]] Outcome<std::shared_ptr<void>> hold(const std::string& id,
+                                                      control::ServiceOwner owner,
                                                       TellHolder tell) override;
     void check_now(const std::string& id, Reply<control::OwnService> reply) override;
     void maintain(const std::string& id, std::optional<control::Maintenance> wanted,
                   Reply<void> reply) override;
 
-    /// What is wrong with the services of this host.
-    void add_conditions(std::vector<control::Condition>& found) const;
+    // -- control::ServiceLookup --
+    [[nodiscard]] bool is_settled() const override { return registry_.follower().is_settled(); }
+    [[nodiscard]] std::optional<Refusal> obstacle() const override {
+        return registry_.follower().obstacle();
+    }
+    [[nodiscard]] control::ServiceIndexes indexes() const override { return catalogue().indexes(); }
+    [[nodiscard]] std::uint64_t index_of(const std::string& name) const override {
+        return catalogue().index_of(name);
+    }
+    [[nodiscard]] std::vector<std::string> names_like(const std::string& label) const override {
+        return catalogue().names_like(label);
+    }
+    [[nodiscard]] std::vector<control::ServiceHost> hosts() const override {
+        return catalogue().hosts();
+    }
+    [[nodiscard]] std::optional<control::ServiceHost> host_named(
+        std::string_view name) const override {
+        return catalogue().host_named(name);
+    }
+    [[nodiscard]] std::optional<control::ServiceHost> own_host() const override {
+        return catalogue().host(registry_.self());
+    }
+    [[nodiscard]] std::vector<control::ServiceInstance> find_on(
+        const std::string& host_id) const override;
+
+    void add_conditions(std::vector<control::Condition>& found) const {
+        registry_.add_conditions(host_.loop.now(), found);
+    }
+    void add_counters(std::vector<std::pair<std::string, std::uint64_t>>& counters) const;
     /// The rows of these tables.
     void add_rows(sql::TableSet tables, sql::Snapshot& rows) const;
 
-    struct Counters {
-        std::uint64_t checks = 0;
-        std::uint64_t checks_failed = 0;
-        std::uint64_t publications = 0;
-        std::uint64_t repairs = 0;  ///< Entries of ours that somebody else had changed.
-    };
-    [[nodiscard]] const Counters& counters() const { return counters_; }
-    [[nodiscard]] std::size_t own_count() const { return own_.size(); }
-    [[nodiscard]] const service::Catalogue& catalogue() const { return directory_.catalogue(); }
-
 private:
-    using Holder = std::weak_ptr<TellHolder>;
-    struct Own {
-        SavedService saved;
-        bool is_file = false;
-        std::optional<runtime::ProcessWatch> watch;
-        std::vector<Holder> holders;
-        /// When its application is asked to end.
-        std::optional<Instant> drain_at;
+    using StoreNumber = service::LocalServices::StoreNumber;
+    /// A command that is answered when it is on the disk and, with a version, in the map.
+    struct Command {
+        std::optional<StoreNumber> storing;
+        std::uint64_t version = 0;
+        Reply<void> reply;
     };
-    using Instances = std::map<std::string, Own>;
-
-    void load();
-    void add(const std::string& id, Own own, std::optional<service::Status> last);
-    void remove(const std::string& id);
-    /// Refuses what this registrar may not ask for.
-    [[nodiscard]] Outcome<void> check_rights(const control::ServiceSpec& spec,
-                                             const control::Registrar& by) const;
-    [[nodiscard]] Outcome<void> make_room(const control::ServiceSpec& spec);
-    void watch_process(const std::string& id);
-    /// Writes what is known of a service, or that it is gone.
-    void store(const std::string& id, storage::Durability durability, Reply<void> done);
-    void write(const storage::Write& write, storage::Durability durability, Reply<void> done);
-    [[nodiscard]] Outcome<Instances::iterator> find_here(const std::string& id);
-    [[nodiscard]] service::Status status_of(const std::string& id, const Own& own) const;
-    [[nodiscard]] control::OwnService view_of(const std::string& id, const Own& own) const;
-
-    // -- Checks --
-    void drain();
-    void run(const service::Health::Run& run);
-    void answer_checks();
-    void ask_to_end();
-    static void tell(const std::vector<Holder>& holders, control::HoldNews news);
-    [[nodiscard]] Instant deadline() const;
-    void on_timer();
-
-    // -- Publishing --
-    /// Publishes what has changed, in one go after the present input; `reply` when it is done.
-    void publish(Reply<void> reply = {});
-    void repeat_statuses();
-    void send_publication();
-    [[nodiscard]] OverlayPump::ServiceEntries take_unpublished();
-    [[nodiscard]] static Bytes published(const Own& own);
-    void reconcile();
-    /// Removes the entries of hosts that do not exist any more.
-    void clean_up();
-    [[nodiscard]] service::PublishedStatuses statuses() const;
-
-    runtime::Loop& loop_;
-    control::Control& control_;
-    StoreGate& store_;
-    Prober& prober_;
-    std::string overlay_;
-    std::string boot_;
-    ServiceDirectory directory_;
-    service::Health health_;
-    Instances own_;
-    std::uint32_t next_number_ = 1;
-    std::optional<std::string> host_maintenance_;
-    bool is_running_ = false;
-    bool is_stopping_ = false;
-
-    std::set<std::string> unpublished_;  ///< Ids whose instance has changed or gone.
-    bool are_statuses_unpublished_ = false;
-    bool must_repeat_statuses_ = false;  ///< Although the overlay has them.
-    bool is_publishing_ = false;
-    std::vector<Reply<void>> publish_replies_;
-
     /// A request that waits for the results of checks.
-    struct Waiting {
+    struct Checking {
         std::string id;
         Instant since{};
         Reply<control::OwnService> reply;
     };
-    std::vector<Waiting> waiting_;
-    Counters counters_;
-    runtime::Timer timer_;
-    runtime::Timer repair_timer_;
-    runtime::Timer clean_up_timer_;
-    std::shared_ptr<ServiceKeeper*> self_;
+
+    [[nodiscard]] const service::Catalogue& catalogue() const { return registry_.catalogue(); }
+    [[nodiscard]] service::Moment moment() const;
+    /// If another host has the instance that this one lacks, the cure names it.
+    [[nodiscard]] Refusal with_hint(Refusal refusal, const std::string& id) const;
+    /// Ends every input: performs the actions, answers what is done, and sets the timer.
+    void drain();
+    void perform(service::Registry::Action action);
+    void store(const service::LocalServices::Store& store);
+    void watch(const service::LocalServices::Watch& watch);
+    void run_check(const service::Health::Run& run);
+    void answer_waiting();
+
+    Context host_;
+    std::string overlay_;
+    std::shared_ptr<client::EventLog> log_;
+    service::Registry registry_;
+    ListReaders readers_{host_.loop};
+    std::uint64_t woken_index_ = 0;  ///< Of the catalogue, when readers of any name were woken.
+    std::map<std::string, runtime::ProcessWatch> watches_;
+    std::map<service::LocalServices::HolderId, std::weak_ptr<TellHolder>> holders_;
+    std::vector<Command> commands_;
+    std::vector<Checking> checking_;
+    std::uint64_t checks_ = 0;
+    std::uint64_t checks_failed_ = 0;
+    runtime::Timer timer_{host_.loop, [this] { drain(); }};
+    Lifetime lifetime_;
 };
 
 }  // namespace grapevine::daemon

@@ -112,20 +112,17 @@ Prober::Prober(runtime::Loop& home, runtime::Resolver& resolver)
     : home_(home),
       resolver_(resolver),
       programs_(std::make_shared<Programs>()),
-      self_(std::make_shared<Prober*>(this)),
       thread_(home.clock()) {}
 
 Prober::~Prober() {
-    *self_ = nullptr;
+    lifetime_.end();
     thread_.end();
     programs_->running.clear();  // Needs the loop of the thread.
 }
 
 void Prober::run(const control::ServiceCheck& check, const Target& target, Done done) {
-    const Done at_home = [&home = home_, self = self_, done = std::move(done)](Result result) {
-        home.post([self, done, result = std::move(result)]() mutable {
-            if (*self != nullptr) done(std::move(result));
-        });
+    const Done at_home = [&home = home_, done = lifetime_.guard(std::move(done))](Result result) {
+        home.post([done, result = std::move(result)]() mutable { done(std::move(result)); });
     };
     if (check.type == "script") return run_script(check, at_home);
     connect(check, destination_of(check, target), at_home);
@@ -140,11 +137,10 @@ void Prober::connect(const control::ServiceCheck& check, const std::string& host
     };
     if (const auto endpoint = Endpoint::parse(host_and_port)) return begin(*endpoint);
     resolver_.resolve(host_and_port, home_,
-                      [self = self_, begin, done](const Outcome<std::vector<Endpoint>>& found) {
-                          if (*self == nullptr) return;
+                      lifetime_.guard([begin, done](const Outcome<std::vector<Endpoint>>& found) {
                           if (found) return begin(found->front());
                           done(failed(found.error()));
-                      });
+                      }));
 }
 
 void Prober::run_script(const control::ServiceCheck& check, Done done) {

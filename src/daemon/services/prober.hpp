@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/endpoint.hpp"
+#include "base/lifetime.hpp"
 #include "control/services.hpp"
 #include "daemon/workers.hpp"
 #include "runtime/loop.hpp"
@@ -48,8 +49,8 @@ private:
     runtime::Loop& home_;
     runtime::Resolver& resolver_;
     std::shared_ptr<Programs> programs_;  ///< Only touched on the thread.
-    std::shared_ptr<Prober*> self_;
     SlowThread thread_;
+    Lifetime lifetime_;
 };
 
 /// "10.0.0.7:80", "[::1]:80", "db.example:80".

@@ -105,9 +105,21 @@ Outcome<protocol::WipeOrder> Overlay::wipe(Instant now, WallTime wall, const std
         return refuse(Refusal::Code::invalid, "there is no such part",
                       "name records, events, state or state:PREFIX", "part");
     }
-    const Stamp last = node_.notices().wiped_before(part);
+    if (node_.clocks().is_disputed()) {
+        return refuse(Refusal::Code::conflict,
+                      "the clocks of the members disagree, and a wipe deletes by date",
+                      "set them right; 'grapevine info' shows the difference", "part");
+    }
+    const Stamp date = protocol::stamp_of({wall.unix_ms + node_.clocks().correction_ms()});
+    // Events have dates in milliseconds, and none of them is dated before the last wipe.
+    Stamp earliest =
+        protocol::stamp_at(protocol::milliseconds_of(node_.notices().wiped_before(part)) + 1);
+    // A wipe of the map that lies ahead blocks writes. This one replaces its date.
+    const bool is_ahead =
+        !protocol::HybridClock::is_near(protocol::milliseconds_of(date), earliest);
+    if (is_ahead && part.starts_with(protocol::kStatePart)) earliest = date;
     const protocol::WipeOrder order{part, node_.notices().next_epoch(wire::NoticeKind::wipe, part),
-                                    std::max(protocol::stamp_of(wall), last.next())};
+                                    std::max(date, earliest)};
     wire::Notice notice =
         make_notice(wire::NoticeKind::wipe, order.epoch, protocol::encode_wipe(order.before), part);
     GV_TRY_VOID(node(now)->notices(now)->propose(sign_notice(std::move(notice), signer)));

@@ -95,6 +95,22 @@ bool Overlay::begins_life(const native::DatagramHeader& header, ByteView section
     });
 }
 
+/// If we run from an old copy of our disk, members hold the record of another life of ours. They
+/// cannot derive the key of the pair, so they send that record unauthenticated (`tell_record`), and
+/// we find them all dead. The record has our own signature, so its sender does not matter.
+void Overlay::look_for_own_record(Instant now, const Endpoint& from, MemberId sender,
+                                  ByteView sections) {
+    if (node_.membership().find(sender)->is_present() || !strangers_.admit(now, from, false))
+        return;
+    const auto decoded = native::decode(sections, *records_);
+    if (!decoded || decoded->packet.size() != 1) return;
+    const auto* push = std::get_if<wire::RumorPush>(&decoded->packet.front());
+    if (push == nullptr || push->items.size() != 1) return;
+    const auto* record = std::get_if<wire::SharedRecord>(&push->items.front());
+    if (record == nullptr || (*record)->member != identity_.member()) return;
+    node(now)->hear_own_record(now, *record);
+}
+
 /// Sends an unauthenticated sender what it needs to authenticate: our record, so that it can derive
 /// the key of the pair; or its own record of another life, above which it must raise its
 /// incarnation. Signed records may be sent to anybody, and sending them changes nothing here.

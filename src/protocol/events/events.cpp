@@ -278,7 +278,8 @@ void Events::configure(Instant now, const ProtocolConfig& config) {
 }
 
 void Events::wipe(WallTime before) {
-    wiped_before_ = std::max(wiped_before_, before);
+    // Also an earlier date: of two wipes at once, all members must obey the one that has won.
+    wiped_before_ = before;
     for (const EventKey& key : retention_.drop_published_before(wiped_before_)) {
         if (Flow* flow = find(key.stream)) flow->stream.withdrawn(key.sequence.value());
     }

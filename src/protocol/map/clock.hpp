@@ -46,6 +46,10 @@ public:
     [[nodiscard]] static bool is_near(std::uint64_t unix_ms, Stamp stamp) {
         return milliseconds_of(stamp) <= unix_ms + kClockAheadMaxMs;
     }
+    /// Notes a stamp that we hold, however far ahead it is.
+    void follow(Stamp stamp) { last_ = std::max(last_, stamp); }
+    /// Returns to civil time, after stamps that lay ahead. Later stamps can be below earlier ones.
+    void rewind(std::uint64_t unix_ms) { last_ = std::min(last_, stamp_at(unix_ms)); }
     /// The last stamp that was read or observed.
     [[nodiscard]] Stamp last() const { return last_; }
 

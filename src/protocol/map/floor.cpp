@@ -75,6 +75,12 @@ void Floor::follow(const FloorView& theirs) {
     take_raises(theirs.raises);
 }
 
+void Floor::rewind(Stamp now) {
+    view_.synced = std::min(view_.synced, now);
+    seen_at_ = std::min(seen_at_, now);
+    if (view_.birth != wire::kUnborn) view_.birth = std::min(view_.birth, now);
+}
+
 void Floor::note_birth(Stamp birth) {
     if (birth == wire::kUnborn) source_birth_ = birth;
     view_.birth = std::min(birth, source_birth_);

@@ -68,6 +68,8 @@ public:
     /// Forgets our raises, because our map is now empty.
     void reset();
     void note_synced(Stamp now) { view_.synced = std::max(view_.synced, now); }
+    /// Moves the dates that lie after `now` back to it, after a clock was ahead.
+    void rewind(Stamp now);
     /// Notes the first cell of an empty map, or that the last cell was removed (wire::kUnborn).
     void note_birth(Stamp birth);
 

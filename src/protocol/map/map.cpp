@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cassert>
-#include <limits>
 
 #include "base/error.hpp"
 #include "base/limits.hpp"
@@ -36,7 +35,10 @@ void SharedMap::restore(const Bytes& bytes) {
     if (!cells_.put(*cell, kBytesMax)) return drop_input(counters_.dropped_full);
     catch_up_until_ = kNever;
     // Accept any stamp from our disk: new writes must be above it, even if our clock was set back.
-    (void)clock_.observe(std::numeric_limits<std::uint64_t>::max() >> 17U, cell->stamp);
+    clock_.follow(cell->stamp);
+    const std::string own_part = counter_part(self_, {}).substr(0, sizeof(MemberId));
+    if (cell->id.kind == CellKind::counter && cell->id.part.starts_with(own_part))
+        life_began_ = std::max(life_began_, counter_birth(cell->id.part));
 }
 
 void SharedMap::restore(const Meta& meta) {
@@ -51,14 +53,18 @@ void SharedMap::restore(const Meta& meta) {
 
 void SharedMap::observe(Moment moment) {
     moment_ = moment;
-    if (expired_up_to_.first != Stamp{}) return;
-    expired_up_to_ = {stamp_at(moment.unix_ms), CellMap::kLastHandle};
-    life_began_ = clock_.read(moment.unix_ms);
+    // Here and not only at the upkeep: a clock can step back and forth between two of those.
+    is_sweep_due_ = is_sweep_due_ || wipe_phase() != swept_phase_;
+    const bool is_first = expired_up_to_.first == Stamp{};
+    if (is_first) life_began_ = std::max(life_began_, next_stamp());
+    // Also after the clock has stepped back: what expires from now on must be reported.
+    if (is_first || milliseconds_of(expired_up_to_.first) > moment.unix_ms + kSettleMs)
+        expired_up_to_ = {stamp_at(moment.unix_ms), CellMap::kLastHandle};
 }
 
 /// Sets the birth of the map at its first cell, and creates a salt if we have received none.
 void SharedMap::born() {
-    const Stamp now = clock_.read(moment_.unix_ms);
+    const Stamp now = next_stamp();
     floor_.note_birth(now);
     if (salt_ == wire::StateSalt{}) salt_ = {now, random_.next()};
     is_meta_changed_ = true;
@@ -97,6 +103,7 @@ void SharedMap::take_spread(Moment moment, MemberId from, ByteView body) {
     if (cells_.count() == 0 && Stamp(*created) != Stamp{}) {
         adopt_salt({Stamp(*created), *random});
     }
+    sender_ = from;
     (void)take_all(reader, Source::told);
 }
 
@@ -126,7 +133,8 @@ bool SharedMap::take(ByteView bytes, Source source) {
 }
 
 void SharedMap::take(const Cell& cell, Source source) {
-    if (!clock_.observe(moment_.unix_ms, cell.stamp)) return drop_input(counters_.dropped_future);
+    if (!clock_.observe(dating_ms(), cell.stamp)) return refuse_date(cell);
+    std::erase_if(refused_, [&](const auto& refused) { return refused.second.id == cell.id; });
     if (is_wiped(cell)) return drop_input(counters_.dropped_wiped);
     auto held = cells_.find(cell.id);
     if (held && sweep_at_ && is_wiped(*held)) held.reset();
@@ -138,7 +146,7 @@ void SharedMap::take(const Cell& cell, Source source) {
     const Stamp now = stamp_at(moment_.unix_ms);
     if (is_dead(merged, moment_.unix_ms) && dead_since(merged) <= floor_.late_before(now) &&
         !floor_.is_behind(now)) {
-        merged.stamp = clock_.read(moment_.unix_ms);
+        merged.stamp = next_stamp();
         ++counters_.redated;
     }
     if (cells_.count() == 0) born();
@@ -146,12 +154,6 @@ void SharedMap::take(const Cell& cell, Source source) {
     // After a copy, subscribers read the whole map again (`Reloaded`).
     if (source != Source::copy) changed_.insert(cell.id.key);
     ++counters_.taken;
-}
-
-bool SharedMap::is_wiped(const Cell& cell) const {
-    return std::ranges::any_of(wiped_, [&](const auto& wipe) {
-        return cell.stamp < wipe.second && cell.id.key.starts_with(wipe.first);
-    });
 }
 
 bool SharedMap::keep(const Cell& cell) {
@@ -162,6 +164,7 @@ bool SharedMap::keep(const Cell& cell) {
 
 /// Ends an input: first writes to disk, then sends to other members.
 void SharedMap::settle() {
+    sender_ = kNobody;
     if (cells_.count() == 0 && floor_.view().birth != wire::kUnborn) {
         floor_.note_birth(wire::kUnborn);
         is_meta_changed_ = true;
@@ -182,10 +185,9 @@ void SharedMap::settle() {
 void SharedMap::wipe(Moment moment, std::string_view prefix, Stamp before) {
     observe(moment);
     Stamp& wiped = wiped_[std::string(prefix)];
-    if (wiped >= before) return;
+    if (wiped == before) return;
     wiped = before;
-    sweep_at_ = 0;
-    sweep_wiped();
+    begin_sweep();
     settle();
 }
 
@@ -197,6 +199,11 @@ void SharedMap::sweep_wiped() {
         if (work >= 2 * kStepCells * kRemoval) return continue_soon();
         if (cells_.bytes_at(*sweep_at_).empty()) continue;
         const Cell cell = cells_.at(*sweep_at_);
+        if (must_outlive_wipe(cell)) {
+            date_again(cell);
+            work += kRemoval;
+            continue;
+        }
         if (!is_wiped(cell)) continue;
         unwritten_.push_back({encode(cell.id), std::nullopt});
         cells_.erase(unwritten_.back().id);

@@ -126,7 +126,12 @@ public:
         MemberId from;
         Bytes body;
     };
-    using Action = std::variant<Send, Spread, Persist, Changed, Reloaded, WantCopy, Fetch>;
+    /// We have refused a cell of this member because of its date: one of the two clocks is wrong.
+    struct DatedAhead {
+        MemberId from;
+    };
+    using Action =
+        std::variant<Send, Spread, Persist, Changed, Reloaded, WantCopy, Fetch, DatedAhead>;
 
     /// What must survive a restart, in addition to the cells.
     struct Meta {
@@ -150,7 +155,7 @@ public:
         std::uint64_t copies = 0;             ///< Full copies begun.
         std::uint64_t raises = 0;             ///< Raises of the floor that we made.
         std::uint64_t collected = 0;          ///< Dead cells removed below the floor.
-        std::uint64_t redated = 0;            ///< Late deletions that got a new date.
+        std::uint64_t redated = 0;            ///< Late deletions, and cells ahead, with a new date.
         std::uint64_t resets = 0;
     };
 
@@ -170,6 +175,12 @@ public:
     static constexpr std::size_t kStepCells = 32;
     /// Two maps whose sizes differ by more than this and a twentieth do not compare ranges.
     static constexpr std::size_t kCopyCellsMin = 512;
+
+    /// A wipe reaches the entries of services this long after its date. Their hosts date them again
+    /// in that time, so that no list is empty meanwhile. Above twice Clocks::kToleranceMs.
+    static constexpr std::uint64_t kServicesWipedAfterMs = 30'000;
+    /// Members whose refused cells are remembered. A further one replaces one of them.
+    static constexpr std::size_t kRefusedMax = 8;
 
     /// `interval`: between two comparisons. `grace`: see floor.hpp. `view`: of the membership, now.
     SharedMap(MemberId self, Duration interval, Duration grace, Hash hash,
@@ -256,8 +267,28 @@ public:
     void copy_ended(Moment moment, bool is_whole);
 
     /// Deletes all cells under `prefix` that were last changed before `before`, and refuses such
-    /// cells from now on. In a large map `advance` continues it; `Reloaded` follows at its end.
+    /// cells from now on. In a large map `advance` continues it; `Reloaded` follows at its end. The
+    /// date replaces that of an earlier call, as its notice does: all members must use the same.
     void wipe(Moment moment, std::string_view prefix, Stamp before);
+
+    // -- Wrong clocks (map_dates.cpp) --
+
+    /// From now on, writes are dated and accepted as if our clock were this much later.
+    void use_lead(Moment moment, std::uint64_t lead_ms);
+    /// Whether we hold or make stamps that a member with our clock would refuse.
+    [[nodiscard]] bool is_ahead() const { return !is_near(clock_.last()); }
+    /// Gives those cells the present date, in their order, and sends them. Only the date by which
+    /// members accept a cell changes, not its rank among the writes of its key. So all members can
+    /// do it independently, and no write is undone. Call it only if the clock is known to be right.
+    void redate(Moment moment);
+    /// Members that sent a cell with a date ahead, and have not sent it again with a better one.
+    [[nodiscard]] std::vector<MemberId> refused_members() const;
+    /// The latest wipe that is dated ahead, if any: it would delete what users write now.
+    [[nodiscard]] std::optional<Stamp> wipe_ahead() const;
+    /// Whether we have held the same as another member since our start.
+    [[nodiscard]] bool has_synced() const { return has_synced_; }
+    /// Cells change that no `Changed` lists; a `Reloaded` may follow.
+    [[nodiscard]] bool is_reloading() const { return copying_from_ != kNobody || sweep_at_; }
 
     /// Sets the time between two comparisons.
     void use_interval(Duration interval) { interval_ = interval; }
@@ -285,6 +316,28 @@ private:
         std::size_t unasked = 0;  ///< Cells that we sent without a request.
     };
     enum class Source : std::uint8_t { told, copy };
+    struct Refused {
+        CellId id;
+        Stamp stamp;
+    };
+
+    // map_dates.cpp
+    [[nodiscard]] std::uint64_t dating_ms() const { return moment_.unix_ms + lead_ms_; }
+    [[nodiscard]] bool is_near(Stamp stamp) const {
+        return HybridClock::is_near(dating_ms(), stamp);
+    }
+    [[nodiscard]] Stamp next_stamp() { return clock_.read(dating_ms()); }
+    /// A value of ours that wins against the one that we hold, whatever date that has.
+    [[nodiscard]] Cell next_value(std::string_view key, Stamp stamp, ValueContent content) const;
+    void refuse_date(const Cell& cell);
+    void redate_some();
+    void date_again(Cell cell);
+    [[nodiscard]] bool is_wiped(std::string_view key, Stamp stamp) const;
+    /// An entry of our own services that a wipe will reach unless we date it again.
+    [[nodiscard]] bool must_outlive_wipe(const Cell& cell) const;
+    /// Changes whenever time makes a wipe apply differently to the entries of services.
+    [[nodiscard]] std::size_t wipe_phase() const;
+    void begin_sweep();
 
     // map_writes.cpp, map.cpp: writing and taking
     void observe(Moment moment);
@@ -304,7 +357,9 @@ private:
     bool take(ByteView bytes, Source source);
     void take(const Cell& cell, Source source);
     bool keep(const Cell& cell);
-    [[nodiscard]] bool is_wiped(const Cell& cell) const;
+    [[nodiscard]] bool is_wiped(const Cell& cell) const {
+        return is_wiped(cell.id.key, cell.stamp);
+    }
     void settle();
     void born();
 
@@ -340,7 +395,15 @@ private:
     CellMap cells_;
     std::map<std::string, Stamp, std::less<>> wiped_;  ///< By prefix.
 
+    std::size_t swept_phase_ = 0;  ///< `wipe_phase` when the last sweep began.
+    bool is_sweep_due_ = false;
+
     Moment moment_;  ///< Of the last input.
+    std::uint64_t lead_ms_ = 0;
+    MemberId sender_ = kNobody;  ///< Of the cells that are being taken, if it is known.
+    std::map<MemberId, Refused> refused_;
+    std::optional<wire::StatePosition> redate_from_;  ///< While cells are dated again.
+    Stamp kept_ahead_{};  ///< The latest of the cells that could not be.
     std::optional<Exchange> exchange_;
     /// Members that sent a hello and may compare their cells with ours, and when they sent it.
     std::map<MemberId, Instant> agreed_;
@@ -354,8 +417,9 @@ private:
     std::optional<CellMap::Handle> sweep_at_;  ///< The next cell that a wipe looks at.
     std::size_t swept_count_ = 0;
     Instant next_step_ = kNever;  ///< Of a wipe, an expiry or a collection that is not complete.
-    Stamp life_began_{};          ///< Time of the first input.
+    Stamp life_began_{};          ///< Counters that we began up to then are of an earlier start.
     Stamp stored_synced_{};
+    bool has_synced_ = false;
     Instant upkeep_at_{};  ///< When the floor is checked next.
 
     std::vector<Bytes> untold_;  ///< Our writes of this input, not sent yet.

@@ -239,6 +239,7 @@ private:
                            [&](SharedMap::Fetch& fetch) {
                                asked_.push_back({index, fetch.from.value() - 1, fetch.body});
                            },
+                           [](SharedMap::DatedAhead&) {},
                        },
                        *action);
         }

@@ -58,6 +58,8 @@ wire::StateHello SharedMap::hello(bool wants_reply) const {
 void SharedMap::compare(Moment moment, MemberId peer, std::uint64_t summary) {
     observe(moment);
     if (summary == this->summary()) {
+        refused_.erase(peer);
+        has_synced_ = true;
         const Stamp now = stamp_at(moment.unix_ms);
         floor_.note_synced(now);
         const auto& raises = floor_.view().raises;
@@ -88,9 +90,11 @@ void SharedMap::begin_if_due(MemberId peer) {
 void SharedMap::begin(MemberId peer) {
     ++counters_.exchanges;
     // Above zero even if the clock of the host shows 1970, because a range must not be empty.
-    const std::uint64_t end_ms = is_catching_up()
-                                     ? moment_.unix_ms + 1
-                                     : std::max(moment_.unix_ms, kSettleMs + 1) - kSettleMs;
+    std::uint64_t end_ms =
+        is_catching_up() ? dating_ms() + 1 : std::max(dating_ms(), kSettleMs + 1) - kSettleMs;
+    // Cells of a clock that is a little ahead must not wait until ours has reached them.
+    const std::uint64_t last_ms = milliseconds_of(clock_.last());
+    if (last_ms > dating_ms() + kSettleMs && !is_ahead()) end_ms = last_ms + 1;
     const wire::StatePosition upper = {stamp_at(end_ms), 0};
     exchange_.emplace(Exchange{peer, RangeExchange(++next_number_, wire::kStateBegin, upper)});
     outbox_.push(Send{peer, hello(true)});
@@ -127,6 +131,7 @@ void SharedMap::finish_exchange(bool is_complete) {
     const bool has_needs = exchange_->ranges.need_count() > 0;
     if (is_complete && !has_needs && exchange_->ranges.have_count() == 0 && exchange_->is_heard) {
         floor_.note_synced(stamp_at(moment_.unix_ms));
+        has_synced_ = true;
     }
     exchange_.reset();
     if (is_catching_up()) return;
@@ -245,6 +250,7 @@ void SharedMap::push(MemberId to, const std::vector<CellMap::Handle>& handles) {
 
 void SharedMap::handle(Moment moment, MemberId from, const wire::StateCells& cells) {
     observe(moment);
+    sender_ = from;
     // Take cells also from a member with which we no longer compare: they can still be new.
     for (const Bytes& bytes : cells.cells) (void)take(bytes, Source::told);
     for (const wire::StatePosition& place : cells.large) {
@@ -297,6 +303,7 @@ void SharedMap::adopt_salt(const wire::StateSalt& salt) {
 void SharedMap::peer_left(MemberId peer) {
     if (exchange_ && exchange_->peer == peer) finish_exchange(false);
     agreed_.erase(peer);
+    refused_.erase(peer);
 }
 
 // -- Full copies --
@@ -404,14 +411,17 @@ void SharedMap::advance(Moment moment) {
     if (moment.now >= next_step_) {
         next_step_ = kNever;
         if (sweep_at_) sweep_wiped();
+        redate_some();
         collect();
     }
     expire();
     if (moment.now >= upkeep_at_) {
         upkeep_at_ = moment.now + kUpkeep;
+        if (is_sweep_due_) begin_sweep();
         collect();
         const View view = view_();
-        const Stamp now = std::max(clock_.last(), stamp_at(moment.unix_ms));
+        // Not the hybrid clock, which can be far ahead: the date of a raise cannot be repaired.
+        const Stamp now = stamp_at(moment.unix_ms);
         if (cells_.count() > 0 && floor_.is_due(now, view.rank)) {
             floor_.raise(now, self_, view.members);
             ++counters_.raises;

@@ -72,6 +72,11 @@ Outcome<void> SharedMap::check_write(Moment moment, std::string_view key, CellKi
             Refusal::Code::invalid, "this is not a valid key of the shared map",
             fmt::format("give 1 to {} bytes without control characters", kStateKeyBytesMax), "key");
     }
+    if (is_wiped(key, std::max(clock_.last().next(), stamp_at(moment.unix_ms + lead_ms_)))) {
+        return refuse(Refusal::Code::conflict,
+                      "a wipe of this key is dated ahead of the clock, and would delete the write",
+                      "set the clocks right; then repeat the wipe, which replaces its date", "key");
+    }
     const auto held = find(moment, key, 0);
     if (held && held->kind != kind) {
         return refuse(
@@ -110,11 +115,10 @@ Outcome<Stamp> SharedMap::put(Moment moment, std::string_view key, std::string_v
                                   kStateValueBytesMax),
                       "value");
     }
-    const Stamp stamp = clock_.read(moment.unix_ms);
-    ValueContent content{stamp, self_, false, 0, std::string(value)};
+    const Stamp stamp = next_stamp();
+    ValueContent content{{}, {}, false, 0, std::string(value)};
     if (options.lifetime_ms) content.expires_ms = moment.unix_ms + *options.lifetime_ms;
-    const auto written =
-        write({{std::string(key), CellKind::value, {}}, stamp, std::move(content)});
+    const auto written = write(next_value(key, stamp, std::move(content)));
     settle();
     GV_TRY_VOID(written);
     return stamp;
@@ -130,9 +134,7 @@ Outcome<void> SharedMap::put_all(Moment moment,
     }
     Outcome<void> outcome;
     for (const auto& [key, value] : values) {
-        const Stamp stamp = clock_.read(moment.unix_ms);
-        outcome =
-            write({{key, CellKind::value, {}}, stamp, ValueContent{stamp, self_, false, 0, value}});
+        outcome = write(next_value(key, next_stamp(), {{}, {}, false, 0, value}));
         if (!outcome) break;
     }
     settle();
@@ -148,7 +150,7 @@ Outcome<Stamp> SharedMap::erase(Moment moment, std::string_view key,
                       "list them with: grapevine state list", "key");
     }
     GV_TRY_VOID(check_write(moment, key, held->kind, expected));
-    const Stamp stamp = clock_.read(moment.unix_ms);
+    const Stamp stamp = next_stamp();
     std::vector<Cell> cells;
     add_living(cells_, std::string(key) + '\0', moment, cells);
     const auto written = write_tombstones(std::move(cells), stamp);
@@ -172,7 +174,7 @@ Outcome<std::optional<std::string>> SharedMap::shrink_set(Moment moment, std::st
         return !next;
     });
     std::erase_if(cells, [&](const Cell& cell) { return cell.stamp > up_to; });
-    const auto written = write_tombstones(std::move(cells), clock_.read(moment.unix_ms));
+    const auto written = write_tombstones(std::move(cells), next_stamp());
     settle();
     GV_TRY_VOID(written);
     return next;
@@ -182,7 +184,9 @@ Outcome<void> SharedMap::write_tombstones(std::vector<Cell> cells, Stamp stamp) 
     for (Cell& cell : cells) {
         cell.stamp = stamp;
         std::visit(Overloaded{
-                       [&](ValueContent& value) { value = {stamp, self_, true, 0, {}}; },
+                       [&](ValueContent& value) {
+                           value = {std::max(stamp, value.written.next()), self_, true, 0, {}};
+                       },
                        [](CounterContent& counter) {
                            counter.plus_gone = counter.plus;
                            counter.minus_gone = counter.minus;
@@ -212,7 +216,7 @@ Outcome<StateEntry> SharedMap::entry_after(const Outcome<void>& written, std::st
 Outcome<StateEntry> SharedMap::count(Moment moment, std::string_view key, std::int64_t change) {
     observe(moment);
     GV_TRY_VOID(check_write(moment, key, CellKind::counter, std::nullopt));
-    const Stamp stamp = clock_.read(moment.unix_ms);
+    const Stamp stamp = next_stamp();
     return entry_after(write_count(key, change, stamp), key, CellKind::counter, stamp);
 }
 
@@ -222,7 +226,10 @@ Outcome<void> SharedMap::write_count(std::string_view key, std::int64_t change, 
     const std::string owner = counter_part(self_, {}).substr(0, sizeof(MemberId));
     auto own = cells_.last_with(encode(CellId{std::string(key), CellKind::counter, owner}));
     if (!own || counter_birth(own->id.part) <= life_began_ || is_wiped(*own)) {
-        own = Cell{{std::string(key), CellKind::counter, counter_part(self_, stamp)},
+        // After a wrong clock, earlier births can lie ahead of `stamp`.
+        const Stamp last = own ? std::max(life_began_, counter_birth(own->id.part)) : life_began_;
+        const Stamp birth = std::max(stamp, last.next());
+        own = Cell{{std::string(key), CellKind::counter, counter_part(self_, birth)},
                    stamp,
                    CounterContent{}};
     }
@@ -243,7 +250,7 @@ Outcome<StateEntry> SharedMap::change_set(Moment moment, std::string_view key,
     GV_TRY_VOID(check_write(moment, key, CellKind::element, std::nullopt));
     GV_TRY_VOID(check_elements(added));
     GV_TRY_VOID(check_elements(removed));
-    const Stamp stamp = clock_.read(moment.unix_ms);
+    const Stamp stamp = next_stamp();
     std::vector<Cell> going;
     for (const std::string& element : removed) {
         add_living(cells_, encode(CellId{std::string(key), CellKind::element, element + '\0'}),
@@ -260,7 +267,8 @@ Outcome<void> SharedMap::write_elements(std::string_view key,
         CellId id{std::string(key), CellKind::element, element_part(self_, element)};
         Cell cell = cells_.find(id).value_or(Cell{id, stamp, ElementContent{}});
         cell.stamp = stamp;
-        std::get<ElementContent>(cell.content).added = stamp;
+        auto& content = std::get<ElementContent>(cell.content);
+        content.added = std::max({stamp, content.added.next(), content.removed.next()});
         GV_TRY_VOID(write(std::move(cell)));
     }
     return {};
@@ -288,12 +296,10 @@ Outcome<void> SharedMap::load(Moment moment, const std::vector<StateEntry>& entr
 Outcome<void> SharedMap::write_loaded(const StateEntry& entry) {
     if (entry.expires_ms != 0 && entry.expires_ms <= moment_.unix_ms) return {};
     GV_TRY_VOID(check_load(moment_, entry));
-    const Stamp stamp = clock_.read(moment_.unix_ms);
+    const Stamp stamp = next_stamp();
     if (entry.kind == CellKind::element) return write_elements(entry.key, entry.elements, stamp);
     if (entry.kind == CellKind::value) {
-        return write({{entry.key, CellKind::value, {}},
-                      stamp,
-                      ValueContent{stamp, self_, false, entry.expires_ms, entry.value}});
+        return write(next_value(entry.key, stamp, {{}, {}, false, entry.expires_ms, entry.value}));
     }
     const auto held = find(moment_, entry.key, 0);
     if (!held && entry.count == 0) {

@@ -246,6 +246,8 @@ public:
     /// Its vote counts for the quorum of a death: it is no new member, or too few others are here
     /// to require that.
     [[nodiscard]] bool has_full_vote(Instant now, MemberId voter) const;
+    /// The votes of its suspicion; none if it is not suspect.
+    [[nodiscard]] std::vector<wire::Vote> votes_against(MemberId member) const;
     /// It was suspect or dead and returned several times, so its suspicions last longer.
     [[nodiscard]] bool is_flapping(Instant now, MemberId member) const;
     /// What to send to others about `member`: its record if it is alive or left, else an accusation

@@ -40,6 +40,11 @@ bool Membership::is_unreliable(Instant now, MemberId accuser) const {
     return accusers_.is_unreliable(now, accuser, alive_count());
 }
 
+Membership::Votes Membership::votes_against(MemberId member) const {
+    const auto suspicion = suspicions_.find(member);
+    return suspicion == suspicions_.end() ? Votes() : suspicion->second.votes;
+}
+
 bool Membership::is_flapping(Instant now, MemberId member) const {
     return flaps_.hold(now, member) > Duration{};
 }

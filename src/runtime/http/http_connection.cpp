@@ -98,6 +98,7 @@ void HttpConnection::close_now() {
     if (on_abandoned_) server_->loop.post(std::exchange(on_abandoned_, nullptr));
     leave_idle();
     hold(0);
+    if (shared_body_) server_->shared_bodies.remove(*shared_body_);
     phase_ = Phase::gone;
     timer_.cancel();
     if (transport_) transport_->close();
@@ -248,7 +249,8 @@ bool HttpConnection::admit_request() {
         refuse_full();
         return false;
     }
-    if (server_->held_bytes <= server_->options.held_bytes_max) return true;
+    if (server_->held_bytes + server_->shared_bodies.bytes() <= server_->options.held_bytes_max)
+        return true;
     ++server_->counters.requests_refused;
     refuse_and_linger(problem(503, "too much data of other requests is in memory"));
     return false;
@@ -325,10 +327,18 @@ void HttpConnection::reply(HttpResponse response) {
     if (server_->is_stopping) is_keep_alive_ = false;
     parser_.reset();
     const bool has_body = may_have_body(response.status);
-    append_head(waiting_, response, has_body ? std::optional(response.body.size()) : std::nullopt,
-                ending());
+    const std::string& body = response.shared_body ? *response.shared_body : response.body;
+    append_head(waiting_, response, has_body ? std::optional(body.size()) : std::nullopt, ending());
     waiting_ += "\r\n";
-    if (has_body && !is_head_request_) waiting_ += response.body;
+    if (has_body && !is_head_request_) {
+        // A small body is sent in one write with its head.
+        if (response.shared_body && body.size() > kWriteBytes) {
+            server_->shared_bodies.add(body);
+            shared_body_ = std::move(response.shared_body);
+        } else {
+            waiting_ += body;
+        }
+    }
     hold(waiting_.size());
     phase_ = Phase::replying;
     pump_output();
@@ -429,7 +439,7 @@ void HttpConnection::pump_output() {
         // Releases the memory of a large answer.
         if (in_flight_.capacity() > kWriteBytes) in_flight_.shrink_to_fit();
         std::swap(in_flight_, waiting_);
-        if (in_flight_.empty()) return on_output_empty();
+        if (in_flight_.empty()) return shared_body_ ? write_shared() : on_output_empty();
     }
     is_writing_ = true;
     // During a request only a 100 Continue is written, and the timeout for reading applies.
@@ -441,6 +451,28 @@ void HttpConnection::pump_output() {
                            [self = shared_from_this()](error_code failure, std::size_t written) {
                                self->on_written(failure, written);
                            });
+}
+
+void HttpConnection::write_shared() {
+    if (shared_sent_ == shared_body_->size()) {
+        server_->shared_bodies.remove(*shared_body_);
+        shared_body_.reset();
+        shared_sent_ = 0;
+        return on_output_empty();
+    }
+    is_writing_ = true;
+    server_->shared_bodies.queue([weak = weak_from_this()] {
+        const auto self = weak.lock();
+        if (!self || self->phase_ == Phase::gone) return;
+        self->enter(self->phase_, self->server_->options.write_timeout);
+        const auto rest =
+            std::string_view(*self->shared_body_).substr(self->shared_sent_, kWriteBytes);
+        self->transport_->write_some(asio::const_buffer(rest.data(), rest.size()),
+                                     [self](error_code failure, std::size_t written) {
+                                         self->shared_sent_ += written;
+                                         self->on_written(failure, 0);
+                                     });
+    });
 }
 
 void HttpConnection::on_written(error_code failure, std::size_t count) {

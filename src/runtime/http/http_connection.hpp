@@ -91,6 +91,7 @@ private:
     [[nodiscard]] HttpEnding ending() const;
     void append_piece(std::string_view text);
     void pump_output();
+    void write_shared();
     void on_written(boost::system::error_code failure, std::size_t count);
     void on_output_empty();
     void linger();
@@ -119,6 +120,9 @@ private:
     std::size_t in_flight_sent_ = 0;
     bool is_writing_ = false;
     std::string waiting_;
+    /// Follows `waiting_`. Kept to the end of the connection if a write of it may be under way.
+    std::shared_ptr<const std::string> shared_body_;
+    std::size_t shared_sent_ = 0;
 
     SharedTask on_drained_;
     Loop::Task on_closed_;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "runtime/http/http_server.hpp"
+#include "runtime/http/shared_bodies.hpp"
 #include "runtime/http/transport.hpp"
 
 namespace grapevine::runtime {
@@ -77,6 +78,7 @@ struct HttpServerShared {
     std::map<uid_t, std::size_t> count_by_user;
     /// Bodies of requests without an answer, and answers that are not sent yet.
     std::size_t held_bytes = 0;
+    SharedBodies shared_bodies{loop};
     bool is_stopping = false;
 
 private:

@@ -105,6 +105,23 @@ TEST(HttpRoom, too_much_data_in_memory_refuses_new_requests_but_reserved_ones) {
     EXPECT_EQ(HttpClient().request("POST", server.url("/echo"), {}, "b")->status, 200U);
 }
 
+TEST(HttpRoom, an_answer_that_many_connections_send_is_in_memory_once) {
+    constexpr std::size_t kBodyBytes = 8'000'000;  // More than the sockets hold.
+    HttpServerOptions options = with_room_for(100);
+    options.held_bytes_max = kBodyBytes + 10'000;
+    TestServer server(std::move(options));
+    Clients clients =
+        connect(server, 3, "GET /hold HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+    const auto body = std::make_shared<const std::string>(std::string(kBodyBytes, 'b') + "end");
+    server.answer_held_with(body);
+    EXPECT_EQ(HttpClient().request("GET", server.url("/echo"))->status, 200U);
+    clients.pop_back();
+    for (const auto& client : clients)
+        EXPECT_TRUE(client->read_to_the_end().ends_with("\r\n\r\n" + *body));
+    server.wait_for([&](const HttpCounters&) { return body.use_count() == 1; });
+    EXPECT_EQ(body.use_count(), 1);
+}
+
 TEST(HttpRoom, several_addresses_are_served) {
     HttpServerOptions options = on_loopback();
     options.further_binds = {Endpoint::v4(127, 0, 0, 2, 0), Endpoint::v4(127, 0, 0, 3, 0)};

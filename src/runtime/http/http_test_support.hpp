@@ -102,6 +102,12 @@ public:
     void destroy_server() {
         on_loop<bool>([this] { return server_.reset(), true; });
     }
+    void answer_held_with(const std::shared_ptr<const std::string>& body) {
+        on_loop<bool>([this, body] {
+            for (auto& responder : held_) responder->reply({200, {}, {}, body});
+            return held_.clear(), true;
+        });
+    }
     void answer_held() {
         on_loop<bool>([this] {
             for (auto& responder : held_) responder->reply({200, {}, "at last"});

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -47,6 +48,8 @@ struct HttpResponse {
     unsigned status = 200;
     HttpHeaders headers;
     std::string body;
+    /// In the place of `body`, for an answer that many connections send. It is not copied.
+    std::shared_ptr<const std::string> shared_body{};
 };
 
 /// "Not Found" for 404.

@@ -39,7 +39,8 @@ Entry entry_of(const World& world, HostIndex host, std::uint32_t number,
                                               {"v" + version, "blue"},
                                               {{"path", "/api"}}};
     const Bytes content = encode(instance);
-    return {service::key_of(id_of(world, host), fmt::format("s-{}", number)),
+    return {service::key_of(
+                {id_of(world, host), service::EntryKind::instance, fmt::format("s-{}", number)}),
             std::string(kSignatureBytes, '\x5a') + std::string(as_text(content))};
 }
 
@@ -50,7 +51,8 @@ void report(World& world, HostIndex host, const std::set<std::uint32_t>& broken 
         published.add(
             number, broken.contains(number) ? service::Status::critical : service::Status::passing);
     }
-    world.put_state(host, service::key_of(id_of(world, host), ""), as_text(encode(published)));
+    world.put_state(host, service::key_of({id_of(world, host), service::EntryKind::statuses}),
+                    as_text(encode(published)));
 }
 
 void serve(World& world) {
@@ -68,7 +70,7 @@ void serve(World& world) {
 /// What a host lists: "MEMBER/ID" of each available instance.
 std::set<std::string> listed(const World& world, HostIndex host) {
     service::Catalogue catalogue{WallTime{1}};
-    const service::Moment now{Instant{}, 1};
+    const Instant now{};
     for (const MemberId id : world.membership(host).ids()) {
         control::MemberView view;
         view.id = id;
@@ -82,10 +84,10 @@ std::set<std::string> listed(const World& world, HostIndex host) {
         const auto name = service::parse_key(entry.key);
         ByteView value = as_bytes(entry.value);
         if (!name->id.empty()) value = value.subspan(kSignatureBytes);
-        catalogue.take_entry(now, *name, value, 1);
+        catalogue.take_entry(now, {*name, value});
     }
     std::set<std::string> found;
-    catalogue.visit(1, [&](const control::ServiceInstance& instance) {
+    catalogue.visit(now, [&](const control::ServiceInstance& instance) {
         if (instance.is_available) found.insert(instance.host_id + "/" + instance.id);
     });
     return found;
@@ -194,7 +196,8 @@ TEST(Services, cost_nothing_at_rest_and_little_when_one_changes) {
 
 /// Whether all hosts have what `host` has last registered as its first instance.
 bool is_everywhere(const World& world, HostIndex host) {
-    const std::string key = service::key_of(id_of(world, host), "s-1");
+    const std::string key =
+        service::key_of({id_of(world, host), service::EntryKind::instance, "s-1"});
     const auto wanted = world.state(host).find({{}, 0}, key);
     return std::ranges::all_of(world.members(), [&](HostIndex other) {
         const auto found = world.state(other).find({{}, 0}, key);

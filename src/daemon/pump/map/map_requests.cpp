@@ -5,9 +5,9 @@
 #include <fmt/core.h>
 #include <utility>
 
-#include "crypto/signed_bytes.hpp"
 #include "daemon/pump/map/state_load.hpp"
 #include "daemon/pump/views.hpp"
+#include "overlay/services.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
 #include "service/publication.hpp"
@@ -180,37 +180,16 @@ void MapRequests::change_state_set(control::ChangeStateSet wanted,
         });
 }
 
-Outcome<void> MapRequests::publish_services(const OverlayPump::ServiceEntries& entries) {
-    const MemberId self = overlay_.node().membership().self();
-    std::vector<std::pair<std::string, std::string>> written;
-    std::vector<std::string> erased;
-    for (const auto& [id, content] : entries) {
-        std::string key = service::key_of(self, id);
-        if (!content) {
-            erased.push_back(std::move(key));
-            continue;
-        }
-        Bytes bytes = *content;
-        if (!id.empty()) {
-            const std::string place = service::signed_place(overlay_.settings().name, key);
-            bytes = crypto::sign_bytes(overlay_.signer(), place, bytes);
-        }
-        written.emplace_back(std::move(key), as_text(bytes));
-    }
-    // Do not wait for the disk: the death of a service must be published even if the disk is full.
+Outcome<void> MapRequests::write_services(const service::EntryWrites& entries) {
     const Instant now = pump_.loop.now();
     pump_.sync_wall_clock(now);
-    const protocol::Moment moment = overlay_.node().moment(now);
-    const auto published = [&]() -> Outcome<void> {
-        for (const std::string& key : erased) {
-            const auto gone = overlay_.node(now)->state(now)->erase(moment, key, std::nullopt);
-            const bool is_gone = gone || gone.error().code == Refusal::Code::not_found;
-            if (!is_gone) return std::unexpected(gone.error());
-        }
-        return overlay_.node(now)->state(now)->put_all(moment, written);
-    }();
+    auto written = overlay::write_services(overlay_, now, entries);
     pump_.drain();
-    return published;
+    return written;
+}
+
+service::EntryPage MapRequests::read_services(const std::string& after) const {
+    return overlay::read_services(overlay_, pump_.loop.now(), after);
 }
 
 /// While writes to the disk fail, the map is read-only.
@@ -329,6 +308,8 @@ void MapRequests::note_state(const overlay::Overlay::StateChanged& changed) {
 
 void MapRequests::note_entry(const std::string& key) {
     changed_sets_.erase(key);
+    if (key.starts_with(service::kPrefix))
+        return pump_.note(overlay::service_news(overlay_, pump_.loop.now(), key));
     const auto& node = overlay_.node();
     control::LogItem::State item{key, std::nullopt};
     if (auto entry = node.state().find(node.moment(pump_.loop.now()), key))

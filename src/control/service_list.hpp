@@ -1,0 +1,111 @@
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/endpoint.hpp"
+#include "base/time.hpp"
+#include "control/services.hpp"
+
+// The instances of one service, shared by all readers. A change makes a new list, which shares the
+// rows that have not changed. What readers derive from a row or a list is kept with it, so the
+// first reader does the work and each further one costs a pointer. On the thread of the API only.
+namespace grapevine::control {
+
+/// A member, as the host of services.
+struct ServiceHost {
+    std::string id;
+    std::string name;  ///< No other member has it: see service::HostNames.
+    HostStatus status{};
+    bool is_up = false;                 ///< Alive or suspect, or its daemon restarts.
+    std::vector<Endpoint> addresses{};  ///< Best first.
+    Labels labels{};
+
+    /// A dead host is listed as failing. One that has left is not listed.
+    [[nodiscard]] bool is_listed() const { return is_up || status == MemberStatus::dead; }
+};
+
+/// One instance in a list.
+struct ServiceRow {
+    /// The texts that are kept with a row.
+    enum class Form : std::uint8_t { native, consul_health, consul_check, consul_catalog };
+
+    /// Calls `make` only for the first reader of this form.
+    template <typename Make>
+    const std::string& text(Form form, const Make& make) const {
+        std::string& kept = texts.at(static_cast<std::size_t>(form));
+        if (kept.empty()) kept = make();
+        return kept;
+    }
+    [[nodiscard]] std::int64_t age_ms(Instant now) const;
+    /// With its age.
+    [[nodiscard]] ServiceInstance at(Instant now) const;
+
+    ServiceInstance instance;                   ///< Without its age, which changes all the time.
+    std::shared_ptr<const ServiceHost> host{};  ///< Null if the host is not known here.
+    Instant since{};                            ///< When it got its status.
+    std::uint64_t index = 0;                    ///< Of its last change.
+    mutable std::array<std::string, 4> texts{};
+};
+using ServiceRows = std::vector<std::shared_ptr<const ServiceRow>>;
+
+/// All instances of one name.
+class ServiceList {
+public:
+    /// An answer is used again for this long, and so its ages are at most this much too low.
+    static constexpr Duration kAnswerLife = std::chrono::milliseconds(250);
+    using Answer = std::shared_ptr<const std::string>;
+    /// Rows that only the older of two lists has, and only the newer. A changed instance is in
+    /// both.
+    struct Difference {
+        ServiceRows gone;
+        ServiceRows come;
+    };
+
+    /// `rows`: by host name, host id and id.
+    ServiceList(std::string name, std::uint64_t index, ServiceRows rows)
+        : name_(std::move(name)), index_(index), rows_(std::move(rows)) {}
+
+    [[nodiscard]] const std::string& name() const { return name_; }
+    /// Rises with each change of this name. Never 0.
+    [[nodiscard]] std::uint64_t index() const { return index_; }
+    [[nodiscard]] const ServiceRows& rows() const { return rows_; }
+
+    /// The answer to `question`, which must name all that it depends on. It is kept only while a
+    /// connection sends it, so lists hold no memory for answers.
+    [[nodiscard]] Answer answer(Instant now, const std::string& question,
+                                const std::function<std::string()>& make) const;
+    /// Valid until the next call.
+    [[nodiscard]] const Difference& since(const std::shared_ptr<const ServiceList>& older) const;
+
+private:
+    struct Kept {
+        std::weak_ptr<const std::string> answer;
+        Instant made{};
+    };
+
+    std::string name_;
+    std::uint64_t index_;
+    ServiceRows rows_;
+    mutable std::map<std::string, Kept> answers_;
+    mutable std::weak_ptr<const ServiceList> compared_;
+    mutable Difference difference_;
+};
+
+/// A list, and the time at which it is read.
+struct ServiceView {
+    /// Copies, with their ages.
+    [[nodiscard]] std::vector<ServiceInstance> instances() const;
+
+    std::shared_ptr<const ServiceList> list;
+    Instant now{};
+};
+
+}  // namespace grapevine::control

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "base/lifetime.hpp"
+#include "runtime/loop.hpp"
+
+namespace grapevine::daemon {
+
+/// Those who wait for a change of the lists of services. They are woken a few in each turn of the
+/// loop, so that thousands of them do not hold up DNS. Each reads the present list when it is
+/// woken, so several changes can become one call.
+class ListReaders {
+public:
+    /// To answer one takes some 20 us.
+    static constexpr std::size_t kWokenAtOnce = 32;
+
+    explicit ListReaders(runtime::Loop& loop) : loop_(loop) {}
+
+    /// Until the handle is destroyed, which may be after our end.
+    [[nodiscard]] std::shared_ptr<void> add(const std::string& name, std::function<void()> wake);
+    /// Wakes those of this name soon. The empty name is one like any other.
+    void wake(const std::string& name);
+    void wake_all();
+    /// Wakes all before it returns, because there will be no later turn.
+    void wake_all_now();
+
+private:
+    struct Reader {
+        std::function<void()> wake;
+        bool is_due = false;
+    };
+
+    void wake_some(std::size_t count_max);
+
+    runtime::Loop& loop_;
+    std::map<std::string, std::map<std::uint64_t, std::weak_ptr<Reader>>> readers_;
+    std::uint64_t last_reader_ = 0;
+    std::deque<std::weak_ptr<Reader>> due_;  ///< Each reader at most once.
+    bool is_posted_ = false;
+    Lifetime lifetime_;
+};
+
+}  // namespace grapevine::daemon

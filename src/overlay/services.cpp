@@ -1,0 +1,122 @@
+#include "overlay/services.hpp"
+
+#include <cstdlib>
+#include <fmt/core.h>
+#include <utility>
+
+#include "crypto/signed_bytes.hpp"
+
+namespace grapevine::overlay {
+namespace {
+
+control::StateEntryView service_entry(protocol::StateEntry entry, protocol::Moment moment) {
+    control::StateEntryView view;
+    view.key = std::move(entry.key);
+    view.version = entry.version;
+    view.value = std::move(entry.value);
+    view.writer = entry.writer;
+    view.age_ms = static_cast<std::int64_t>(moment.unix_ms) -
+                  static_cast<std::int64_t>(protocol::milliseconds_of(entry.version));
+    return view;
+}
+
+/// "3600 s ahead of", "12 s behind".
+std::string distance_text(std::int64_t ahead_ms) {
+    return fmt::format("{} s {}", (std::abs(ahead_ms) + 500) / 1000,
+                       ahead_ms > 0 ? "ahead of" : "behind");
+}
+
+}  // namespace
+
+Outcome<void> write_services(Overlay& overlay, Instant now, const service::EntryWrites& entries) {
+    const protocol::Moment moment = overlay.node().moment(now);
+    std::vector<std::pair<std::string, std::string>> values;
+    for (const auto& [name, content] : entries) {
+        std::string key = service::key_of(name);
+        if (!content) {
+            const auto gone = overlay.node(now)->state(now)->erase(moment, key, std::nullopt);
+            if (!gone && gone.error().code != Refusal::Code::not_found)
+                return std::unexpected(gone.error());
+            continue;
+        }
+        const std::string place = service::signed_place(overlay.settings().name, key);
+        const Bytes value =
+            name.is_signed() ? crypto::sign_bytes(overlay.signer(), place, *content) : *content;
+        values.emplace_back(std::move(key), as_text(value));
+    }
+    return overlay.node(now)->state(now)->put_all(moment, values);
+}
+
+service::EntryPage read_services(const Overlay& overlay, Instant now, const std::string& after) {
+    constexpr std::size_t kPageBytes = std::size_t{64} * 1024;
+    const protocol::SharedMap& map = overlay.node().state();
+    const protocol::Moment moment = overlay.node().moment(now);
+    auto listed =
+        map.list(moment, service::kPrefix, after, service::EntryPage::kEntriesMax, kPageBytes);
+    service::EntryPage page{.entries = {},
+                            .next = std::move(listed.next),
+                            .is_reloading = map.is_reloading(),
+                            .is_synced = map.has_synced()};
+    for (protocol::StateEntry& entry : listed.entries)
+        page.entries.push_back(service_entry(std::move(entry), moment));
+    return page;
+}
+
+control::LogItem::State service_news(const Overlay& overlay, Instant now, const std::string& key) {
+    const protocol::Moment moment = overlay.node().moment(now);
+    auto entry = overlay.node().state().find(moment, key, 0);
+    if (!entry) return {.key = key, .entry = std::nullopt};
+    return {.key = key, .entry = service_entry(*std::move(entry), moment)};
+}
+
+std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant now) {
+    constexpr const char* kSetClock = "set the wrong clock, and keep it right with a time server";
+    const protocol::Node& node = overlay.node();
+    const protocol::Clocks& clocks = node.clocks();
+    std::vector<control::Condition> found;
+    const auto add = [&](const char* name, const char* severity, std::string text,
+                         const char* cure) {
+        found.push_back({name, overlay.settings().name, severity, std::move(text), cure});
+    };
+    const auto name_of = [&](MemberId id) {
+        const protocol::Member* const member = node.membership().find(id);
+        return member != nullptr ? member->record->name : control::id_text(id);
+    };
+    if (clocks.correction_ms() != 0) {
+        add("clock_wrong", "warning",
+            fmt::format(
+                "the clock of this host is {} the other members; the daemon uses their time",
+                distance_text(-clocks.correction_ms())),
+            kSetClock);
+    }
+    if (!clocks.differing().empty()) {
+        const auto& [member, offset_ms] = *clocks.differing().begin();
+        add("clock_differs", "warning",
+            fmt::format("the clock of '{}' is {} the time here", name_of(member),
+                        distance_text(offset_ms - clocks.correction_ms())),
+            kSetClock);
+    }
+    std::vector<MemberId> members = node.state().refused_members();
+    std::erase_if(members, [&](MemberId id) {
+        const protocol::Member* const member = node.membership().find(id);
+        return member == nullptr || !member->is_present();
+    });
+    if (!members.empty()) {
+        add("writes_refused", "error",
+            fmt::format("changes of services and of the shared map from '{}' are refused, because "
+                        "they are dated ahead",
+                        name_of(members.front())),
+            "set the clocks right, and upgrade that daemon if it is older than 0.3.0");
+    }
+    if (const auto date = node.state().wipe_ahead()) {
+        const auto now_ms = static_cast<std::int64_t>(node.moment(now).unix_ms);
+        add("wipe_ahead", "error",
+            fmt::format("a wipe of the shared map is dated {} the time here, so its keys cannot be "
+                        "written",
+                        distance_text(protocol::wall_of(*date).unix_ms - now_ms)),
+            "set the clocks right; then repeat the wipe, which replaces its date");
+    }
+    return found;
+}
+
+}  // namespace grapevine::overlay

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/error.hpp"
+#include "control/conditions.hpp"
+#include "control/log.hpp"
+#include "overlay/overlay.hpp"
+#include "service/publication.hpp"
+
+// What service::Registry needs from its overlay. Both drivers call these on the overlay's thread.
+namespace grapevine::overlay {
+
+/// One input. Signs what must be signed. It does not wait for the disk: the death of a service must
+/// be published even if the disk is full.
+Outcome<void> write_services(Overlay& overlay, Instant now, const service::EntryWrites& entries);
+[[nodiscard]] service::EntryPage read_services(const Overlay& overlay, Instant now,
+                                               const std::string& after);
+/// The report that this key of a service has changed.
+[[nodiscard]] control::LogItem::State service_news(const Overlay& overlay, Instant now,
+                                                   const std::string& key);
+
+/// What is wrong with clocks and dates, and so perhaps with the map and the lists of services.
+[[nodiscard]] std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant now);
+
+}  // namespace grapevine::overlay

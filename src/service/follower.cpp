@@ -1,0 +1,194 @@
+#include "service/follower.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/checksum.hpp"
+#include "base/mutant.hpp"
+#include "base/overloaded.hpp"
+#include "crypto/signed_bytes.hpp"
+
+namespace grapevine::service {
+
+void Follower::start(Instant now, bool has_seeds) {
+    is_running_ = true;
+    is_loaded_ = false;
+    settling_ = Settling{.started_at = now,
+                         .has_seeds = has_seeds,
+                         .has_old_members = catalogue_.own_description() != nullptr};
+    if (std::exchange(obstacle_, std::nullopt)) outbox_.push(Turned{});
+    read(/*is_audit=*/false);
+}
+
+void Follower::stop(Refusal reason) {
+    is_running_ = is_loaded_ = false;
+    reading_.reset();
+    settling_.reset();
+    next_reading_ = kNever;
+    if (GV_MUTANT(answer_after_leave)) return;
+    is_settled_ = false;
+    obstacle_ = std::move(reason);
+    outbox_.push(Turned{});
+}
+
+// -- What the overlay reports --
+
+bool Follower::note(Instant now, const control::LogItem::What& news) {
+    using Item = control::LogItem;
+    const auto* const state = std::get_if<Item::State>(&news);
+    const bool is_ours = state != nullptr && state->key.starts_with(kPrefix);
+    // The reading that follows a start finds whatever is reported before it.
+    if (!is_running_) return is_ours;
+    std::visit(
+        Overloaded{
+            [&](const Item::State& changed) {
+                if (!is_ours) return;
+                if (reading_) reading_->changed_keys.insert(changed.key);
+                take_entry(now, changed.key, changed.entry ? &*changed.entry : nullptr);
+            },
+            [&](const Item::StateReload&) { read_again(); },
+            [&](const Item::Member& changed) { take_member(now, changed.member, changed.kind); },
+            [&](const Item::Members& changed) {
+                for (const control::MemberView& member : changed.members)
+                    take_member(now, member, changed.kind);
+            },
+            [&](const Item::View& view) {
+                if (!settling_) return;
+                settling_->has_steady_view = view.size > 1;
+                if (!reading_) next_reading_ = now;
+            },
+            [](const auto& /*nothing about services*/) {},
+        },
+        news);
+    return is_ours;
+}
+
+void Follower::take_entry(Instant now, const std::string& key,
+                          const control::StateEntryView* entry) {
+    auto name = parse_key(key);
+    if (!name) return;
+    Catalogue::Entry taken{.name = *std::move(name)};
+    if (entry != nullptr) {
+        const ByteView value = as_bytes(entry->value);
+        taken.digest = fnv1a(value);
+        if (catalogue_.confirm(taken.name, taken.digest)) return;
+        taken.content =
+            taken.name.is_signed()
+                ? crypto::open_signed(taken.name.host, signed_place(overlay_, key), value)
+                : value;
+        taken.version = entry->version;
+        // Longer ago than this, only a wrong clock can have dated it.
+        constexpr std::int64_t kAgeMaxMs = 10LL * 365 * 24 * 3600 * 1000;
+        taken.age =
+            std::chrono::milliseconds(std::clamp<std::int64_t>(entry->age_ms, 0, kAgeMaxMs));
+    }
+    catalogue_.take_entry(now, taken);
+}
+
+void Follower::take_member(Instant now, const control::MemberView& member,
+                           control::MemberEvent kind) {
+    if (reading_) reading_->changed_members.insert(member.id);
+    if (kind == control::MemberEvent::forgotten) return catalogue_.forget_member(now, member.id);
+    catalogue_.take_member(now, member);
+}
+
+// -- Reading --
+
+void Follower::read_again() {
+    if (is_running_) read(/*is_audit=*/false);
+}
+
+void Follower::read(bool is_audit) {
+    reading_ = Reading{.is_audit = is_audit};
+    next_reading_ = kNever;
+    is_due_ = false;
+    catalogue_.begin_load();
+    outbox_.push(ReadMembers{++last_reading_});
+}
+
+Follower::Reading* Follower::reading_of(Instant now, std::uint64_t number, bool is_answered) {
+    if (!reading_ || number != last_reading_) return nullptr;
+    // So that the end of a grace does not count as a difference.
+    catalogue_.advance(now);
+    if (is_answered) return &*reading_;
+    reading_.reset();
+    next_reading_ = now + kRereadPause;
+    is_due_ = true;
+    return nullptr;
+}
+
+void Follower::take_members(Instant now, std::uint64_t number,
+                            const Outcome<std::vector<control::MemberView>>& members) {
+    Reading* const reading = reading_of(now, number, members.has_value());
+    if (reading == nullptr) return;
+    const std::uint64_t index = catalogue_.indexes().all;
+    std::set<MemberId> known = reading->changed_members;
+    for (const control::MemberView& member : *members) {
+        const bool is_being_reported = reading->is_audit &&
+                                       member.status == control::MemberStatus::dead &&
+                                       member.status_age_ms < kDeathReportedMs;
+        if (known.insert(member.id).second && !is_being_reported)
+            catalogue_.take_member(now, member);
+    }
+    if (!settling_) catalogue_.keep_members(now, known);
+    reading->has_repaired = catalogue_.indexes().all != index;
+    outbox_.push(ReadEntries{number, {}});
+}
+
+void Follower::take_page(Instant now, std::uint64_t number, const Outcome<EntryPage>& page) {
+    Reading* const reading = reading_of(now, number, page.has_value());
+    if (reading == nullptr) return;
+    const std::uint64_t index = catalogue_.indexes().all;
+    for (const control::StateEntryView& entry : page->entries) {
+        if (!reading->changed_keys.contains(entry.key)) take_entry(now, entry.key, &entry);
+    }
+    if (page->next.empty()) catalogue_.end_load(now);
+    reading->has_repaired = reading->has_repaired || catalogue_.indexes().all != index;
+    reading->is_audit = reading->is_audit && !page->is_reloading;
+    if (page->next.empty()) return end_reading(now, *page);
+    outbox_.push(ReadEntries{number, page->next});
+}
+
+void Follower::end_reading(Instant now, const EntryPage& last) {
+    if (reading_ && reading_->is_audit && reading_->has_repaired) ++repairs_;
+    reading_.reset();
+    next_reading_ = now + kAuditInterval;
+    if (settling_) {
+        if (!is_loaded_) settling_->had_instances = catalogue_.size() > 0;
+        settling_->is_read = true;
+        settling_->is_synced = last.is_synced && !last.is_reloading;
+        if (settling_->has_steady_view) next_reading_ = now + kRereadPause;
+    }
+    is_loaded_ = true;
+}
+
+void Follower::advance(Instant now) {
+    catalogue_.advance(now);
+    if (settling_) settling_->has_unknown_hosts = catalogue_.has_unknown_hosts();
+    if (settling_ && settling_->is_over(now)) {
+        const bool has_old_members = settling_->has_old_members;
+        settling_.reset();
+        catalogue_.settle(now);
+        if (!reading_) next_reading_ = now + kAuditInterval;
+        // Drops the members that the new overlay has not found again.
+        if (has_old_members) read(/*is_audit=*/false);
+        is_settled_ = true;
+        outbox_.push(Turned{});
+    }
+    if (now < next_reading_) return;
+    const bool is_audit = !is_due_ && !settling_;
+    read(is_audit);
+    if (!is_audit) return;
+    catalogue_.drop_unread_lists();
+    Erase erase;
+    for (EntryName& name : catalogue_.abandoned(now))
+        erase.entries.emplace_back(std::move(name), std::nullopt);
+    if (!erase.entries.empty()) outbox_.push(std::move(erase));
+}
+
+Instant Follower::deadline() const {
+    return std::min(
+        {catalogue_.deadline(), next_reading_, settling_ ? settling_->deadline() : kNever});
+}
+
+}  // namespace grapevine::service

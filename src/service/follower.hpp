@@ -1,0 +1,119 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/error.hpp"
+#include "base/outbox.hpp"
+#include "control/log.hpp"
+#include "service/catalogue.hpp"
+#include "service/settling.hpp"
+
+namespace grapevine::service {
+
+/// Keeps a catalogue equal to the members and the shared map of its overlay, which runs on another
+/// thread.
+///
+/// It passes on the changes that the overlay reports. It also *reads* all members and entries: at
+/// each start of the overlay, when changes were lost or too many to report, and every
+/// kAuditInterval. A reading replaces what the catalogue held, so no mistake lasts. An audit that
+/// finds a difference shows a bug, and is counted.
+///
+/// Signatures are checked here, once for each value, and in small pages, so that ten thousand do
+/// not hold up the API. A machine (protocol/machine.hpp), without randomness.
+class Follower {
+public:
+    static constexpr Duration kAuditInterval = std::chrono::minutes(1);
+    /// After a question that the overlay refused, and while the first comparison of the map is due.
+    static constexpr Duration kRereadPause = std::chrono::milliseconds(200);
+    /// Members report a death a little after they know it (protocol::Telling).
+    static constexpr std::int64_t kDeathReportedMs = 10'000;
+
+    /// Answer by `take_members`.
+    struct ReadMembers {
+        std::uint64_t reading = 0;
+    };
+    /// Answer by `take_page`.
+    struct ReadEntries {
+        std::uint64_t reading = 0;
+        std::string after;
+    };
+    /// Remove these entries of hosts that no longer exist. Needs no answer.
+    struct Erase {
+        EntryWrites entries;
+    };
+    /// `is_settled` or `obstacle` has changed.
+    struct Turned {};
+    using Action = std::variant<ReadMembers, ReadEntries, Erase, Turned>;
+
+    /// `catalogue` outlives it.
+    Follower(std::string overlay, Catalogue& catalogue)
+        : overlay_(std::move(overlay)), catalogue_(catalogue) {}
+
+    /// The overlay runs (again). If it ran a moment ago, readers keep the old members until the new
+    /// view has settled.
+    void start(Instant now, bool has_seeds);
+    /// The overlay does not run, for this reason.
+    void stop(Refusal reason);
+    /// True: it is an entry of services, and of no use to others.
+    bool note(Instant now, const control::LogItem::What& news);
+    /// Some of what the overlay reported was lost.
+    void read_again();
+    void take_members(Instant now, std::uint64_t reading,
+                      const Outcome<std::vector<control::MemberView>>& members);
+    void take_page(Instant now, std::uint64_t reading, const Outcome<EntryPage>& page);
+
+    /// Call it after the other inputs, and at the deadline.
+    void advance(Instant now);
+    [[nodiscard]] Instant deadline() const;
+    [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+
+    /// See control::ServiceLookup.
+    [[nodiscard]] bool is_settled() const { return is_settled_; }
+    [[nodiscard]] const std::optional<Refusal>& obstacle() const { return obstacle_; }
+    /// The catalogue has had all entries since the overlay last started.
+    [[nodiscard]] bool is_loaded() const { return is_loaded_; }
+    /// No reading and no settling is under way or due before the next audit.
+    [[nodiscard]] bool is_current() const {
+        return is_loaded_ && !reading_ && !settling_ && !is_due_;
+    }
+    /// Audits that found a difference.
+    [[nodiscard]] std::uint64_t repairs() const { return repairs_; }
+
+private:
+    struct Reading {
+        bool is_audit = false;
+        bool has_repaired = false;
+        /// What was reported since it began, and may be newer than its answers.
+        std::set<std::string> changed_keys{};
+        std::set<MemberId> changed_members{};
+    };
+
+    void read(bool is_audit);
+    /// Null if the answer belongs to an earlier reading. A refusal ends the reading.
+    Reading* reading_of(Instant now, std::uint64_t number, bool is_answered);
+    void take_entry(Instant now, const std::string& key, const control::StateEntryView* entry);
+    void take_member(Instant now, const control::MemberView& member, control::MemberEvent kind);
+    void end_reading(Instant now, const EntryPage& last);
+
+    std::string overlay_;
+    Catalogue& catalogue_;
+    bool is_running_ = false;
+    bool is_loaded_ = false;
+    bool is_settled_ = false;
+    std::optional<Refusal> obstacle_;
+    std::optional<Settling> settling_;
+    std::optional<Reading> reading_;
+    std::uint64_t last_reading_ = 0;
+    Instant next_reading_ = kNever;
+    bool is_due_ = false;  ///< The next reading is no audit: a difference is expected.
+    std::uint64_t repairs_ = 0;
+    Outbox<Action> outbox_;
+};
+
+}  // namespace grapevine::service

@@ -1,0 +1,433 @@
+#include "service/local_services.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <utility>
+
+#include "base/mutant.hpp"
+#include "base/overloaded.hpp"
+#include "base/reader.hpp"
+
+namespace grapevine::service {
+namespace {
+
+using storage::Durability;
+
+std::unexpected<Refusal> no_instance(const std::string& id) {
+    return refuse(Refusal::Code::not_found,
+                  fmt::format("this host has no service with the id '{}'", id),
+                  "list them with: grapevine service list --here", "service");
+}
+
+std::unexpected<Refusal> defined_by_file(const std::string& id, std::string cure) {
+    return refuse(Refusal::Code::conflict, fmt::format("a file defines the service '{}'", id),
+                  std::move(cure), "id");
+}
+
+}  // namespace
+
+LocalServices::LocalServices(Instant now, ServiceStore store, const StoredServices& stored,
+                             std::uint64_t seed)
+    : store_(std::move(store)), health_(seed), host_drain_(stored.host_drain) {
+    for (const auto& [id, instance] : stored.instances) {
+        if (instance.registration)
+            next_number_ = std::max(next_number_, instance.registration->number + 1);
+    }
+    std::set<std::uint32_t> numbers;
+    for (const auto& [id, instance] : stored.instances) {
+        if (instance.drain) drains_.emplace(id, *instance.drain);
+        if (!instance.registration) continue;
+        Registration registration = *instance.registration;
+        // 0.2.0 does not see our rows, so after a time with it two rows can have one number.
+        if (!numbers.insert(registration.number).second) registration.number = next_number_++;
+        add(now, std::move(registration), instance.checks);
+    }
+    // To learn the stored statuses is no change.
+    while (health_.poll()) {
+    }
+}
+
+Outcome<LocalServices::Instance*> LocalServices::known(const std::string& id) {
+    const auto found = instances_.find(id);
+    if (found == instances_.end()) return no_instance(id);
+    return &found->second;
+}
+
+// -- Registering --
+
+void LocalServices::add(Instant now, Registration registration,
+                        const std::vector<Health::Memory>& memories) {
+    const std::string id = registration.spec.id;
+    Instance& instance = instances_[id];
+    instance.registration = std::move(registration);
+    const control::ServiceSpec& spec = instance.registration.spec;
+    instance.published = encode(publication_of(spec, instance.registration.number));
+    instance.is_stopping = false;
+    instance.report_stored_at.clear();
+    health_.add(now, id, spec.checks, memories);
+    if (!instance.holders.empty()) health_.connected(now, id);
+    const bool is_watched =
+        std::ranges::count(spec.checks, "process", &control::ServiceCheck::type) > 0;
+    outbox_.push(Watch{id, is_watched ? instance.registration.process : std::nullopt});
+    ++version_;
+}
+
+void LocalServices::remove(const std::string& id) {
+    tell(instances_.at(id), control::HoldNews::removed);
+    outbox_.push(Watch{id, std::nullopt});
+    unstored_.insert(id);
+    health_.remove(id);
+    instances_.erase(id);
+    limit_drains();
+    ++version_;
+}
+
+void LocalServices::limit_drains() {
+    std::vector<std::pair<WallTime, std::string>> unused;
+    for (const auto& [id, drain] : drains_) {
+        if (!instances_.contains(id)) unused.emplace_back(drain.at, id);
+    }
+    if (unused.size() <= kServicesMax) return;
+    const std::string oldest = std::ranges::min(unused).second;
+    drains_.erase(oldest);
+    unstored_.insert(oldest);
+}
+
+/// The instances that must go so that `spec` fits the limits: those that ended first.
+Outcome<std::vector<std::string>> LocalServices::room_for(const control::ServiceSpec& spec) const {
+    std::size_t bytes = encode(publication_of(spec, 0)).size();
+    if (bytes > kServiceBytesMax) {
+        return refuse(
+            Refusal::Code::over_limit, fmt::format("the service has {} bytes", bytes),
+            fmt::format("it may have {}: shorten its tags and metadata", kServiceBytesMax),
+            "metadata");
+    }
+    const auto size_of = [](const Instance& instance) {
+        // Counted with the shortest number, so that the limit does not depend on the history.
+        return instance.published.size() + 1 - varint_size(instance.registration.number);
+    };
+    std::size_t count = 1;
+    std::set<std::pair<Instant, std::string>> ended;
+    for (const auto& [id, instance] : instances_) {
+        if (id == spec.id) continue;
+        ++count;
+        bytes += size_of(instance);
+        if (const auto at = health_.ended_at(id)) ended.emplace(*at, id);
+    }
+    std::vector<std::string> going;
+    for (const auto& [at, id] : ended) {
+        if (count <= kServicesMax && bytes <= kServicesBytesMax) break;
+        going.push_back(id);
+        --count;
+        bytes -= size_of(instances_.at(id));
+    }
+    if (count <= kServicesMax && bytes <= kServicesBytesMax) return going;
+    return refuse(
+        Refusal::Code::over_limit,
+        count > kServicesMax
+            ? fmt::format("this host has {} services already", kServicesMax)
+            : fmt::format("the services of this host have more than {} bytes", kServicesBytesMax),
+        "remove some that are no longer needed: grapevine service deregister ID", "id");
+}
+
+Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registration wanted) {
+    const std::string id = wanted.spec.id;
+    const Registration* const held = find(id);
+    if (held != nullptr && held->is_file && !wanted.is_file)
+        return defined_by_file(id, "change it there, or choose another id");
+    for (const std::string& ended : GV_TRY(room_for(wanted.spec))) remove(ended);
+    wanted.number = held != nullptr ? held->number : next_number_++;
+    wanted.has_old_row = held != nullptr && held->has_old_row;
+    const bool is_same = held != nullptr && wanted == *held;
+    // Files are read again at each start, and that must not undo what the checks know.
+    if (is_same && wanted.is_file) return finish(moment);
+    wanted.has_old_row = wanted.has_old_row && is_same;
+    if (!wanted.is_file || !GV_MUTANT(store_keeps_replaced)) unstored_.insert(id);
+    add(moment.now, std::move(wanted), {});
+    return finish(moment, Durability::flush);
+}
+
+Outcome<LocalServices::StoreNumber> LocalServices::erase(Moment moment, const std::string& id) {
+    if (GV_TRY(known(id))->registration.is_file)
+        return defined_by_file(id, "remove it there, and reload the daemon");
+    remove(id);
+    return finish(moment, Durability::flush);
+}
+
+void LocalServices::keep_files(Moment moment, const std::set<std::string>& ids) {
+    std::vector<std::string> gone;
+    for (const auto& [id, instance] : instances_) {
+        if (instance.registration.is_file && !ids.contains(id)) gone.push_back(id);
+    }
+    for (const std::string& id : gone) remove(id);
+    if (GV_MUTANT(store_keeps_replaced)) unstored_.clear();
+    finish(moment);
+}
+
+Outcome<LocalServices::StoreNumber> LocalServices::maintain(
+    Moment moment, const std::string& id, const std::optional<control::Maintenance>& wanted) {
+    const bool is_known =
+        id.empty() || instances_.contains(id) || (!wanted && drains_.contains(id));
+    if (!is_known) return no_instance(id);
+    std::optional<Drain> drain;
+    if (wanted) drain = Drain{wanted->reason, moment.wall};
+    if (id.empty()) {
+        host_drain_ = drain;
+    } else if (drain) {
+        drains_[id] = *drain;
+    } else {
+        drains_.erase(id);
+    }
+    for (auto& [each, instance] : instances_) {
+        if (!id.empty() && each != id) continue;
+        instance.ask_to_end_at =
+            wanted ? moment.now + std::chrono::milliseconds(wanted->drain_ms) : kNever;
+        if (!id.empty()) instance.registration.has_old_row = false;
+    }
+    unstored_.insert(id);
+    ++version_;
+    return finish(moment, Durability::flush);
+}
+
+// -- Applications --
+
+Outcome<LocalServices::HolderId> LocalServices::hold(Moment moment, const std::string& id,
+                                                     control::ServiceOwner owner) {
+    Instance& instance = *GV_TRY(known(id));
+    instance.holders[++last_holder_] = {.owner = owner, .is_stopping = instance.is_stopping};
+    instance.is_stopping = false;
+    health_.connected(moment.now, id);
+    ++version_;
+    finish(moment);
+    return last_holder_;
+}
+
+void LocalServices::release(Moment moment, const std::string& id, HolderId holder) {
+    const auto found = instances_.find(id);
+    if (is_frozen_ || found == instances_.end()) return;
+    Instance& instance = found->second;
+    const auto released = instance.holders.extract(holder);
+    if (!released) return;
+    const control::ServiceOwner owner = released.mapped().owner;
+    const bool is_owner_gone = std::ranges::none_of(
+        instance.holders, [&](const auto& other) { return other.second.owner == owner; });
+    if (instance.holders.empty()) {
+        instance.reports.clear();
+        health_.disconnected(moment.now, id);
+        unstored_.insert(id);
+    } else if (is_owner_gone && instance.reports.contains(owner)) {
+        const bool was_newest = instance.reports.rbegin()->first == owner;
+        const std::string check = instance.reports.extract(owner).mapped().check;
+        if (instance.reports.empty()) {
+            health_.withdraw(moment.now, id, check);
+        } else if (const auto& last = instance.reports.rbegin()->second; was_newest) {
+            health_.reported(moment.now, id, last.check, {last.status, last.output});
+        }
+    }
+    ++version_;
+    finish(moment);
+}
+
+Outcome<void> LocalServices::stop(Moment moment, const std::string& id) {
+    Instance& instance = *GV_TRY(known(id));
+    const auto running = std::ranges::find_if(
+        instance.holders, [](const auto& holder) { return !holder.second.is_stopping; });
+    if (running != instance.holders.end()) running->second.is_stopping = true;
+    instance.is_stopping = instance.holders.empty();
+    ++version_;
+    finish(moment);
+    return {};
+}
+
+Outcome<void> LocalServices::report(Moment moment, const std::string& id,
+                                    const control::HealthReport& report) {
+    Instance& instance = *GV_TRY(known(id));
+    const auto& checks = instance.registration.spec.checks;
+    const auto check = std::ranges::find_if(checks, [&](const control::ServiceCheck& each) {
+        return each.type == "ttl" && (report.check.empty() || each.name == report.check);
+    });
+    if (check == checks.end()) {
+        return refuse(Refusal::Code::not_found, "the service has no such check of type ttl",
+                      R"(register it with the check {"type": "ttl", "ttl_ms": 30000})", "check");
+    }
+    if (report.owner != control::kUnknownOwner) {
+        instance.reports[report.owner] = report;
+        if (instance.reports.rbegin()->first != report.owner) return {};
+    }
+    health_.reported(moment.now, id, check->name, {report.status, report.output});
+    // Not each report is written. After a crash at least half of the TTL is left, and an
+    // application that reports less often than that has each of its reports stored.
+    const auto [stored_at, is_first] = instance.report_stored_at.try_emplace(check->name);
+    if (is_first ||
+        moment.now >= stored_at->second + std::chrono::milliseconds(check->ttl_ms / 2)) {
+        stored_at->second = moment.now;
+        unstored_.insert(id);
+    }
+    finish(moment);
+    return {};
+}
+
+void LocalServices::tell(const Instance& instance, control::HoldNews news) {
+    for (const auto& [holder, unused] : instance.holders) outbox_.push(Tell{holder, news});
+}
+
+// -- Evidence and time --
+
+void LocalServices::ran(Moment moment, const Health::Run& run,
+                        std::optional<Health::Result> result) {
+    if (!result || is_frozen_) return health_.not_ran(run);
+    health_.ran(moment.now, run, *std::move(result));
+    finish(moment);
+}
+
+void LocalServices::process_ended(Moment moment, const std::string& id, std::string output) {
+    if (is_frozen_ || !instances_.contains(id)) return;
+    health_.process_ended(moment.now, id, std::move(output));
+    unstored_.insert(id);
+    finish(moment);
+}
+
+void LocalServices::run_checks(Moment moment, const std::string& id) {
+    health_.run_now(moment.now, id);
+    advance(moment);
+}
+
+void LocalServices::stored(Moment moment, StoreNumber number, bool is_written) {
+    const auto ended = storing_.extract(number);
+    if (is_written || !ended) return;
+    unstored_.merge(ended.mapped());
+    retry_at_ = std::min(retry_at_, moment.now + kStoreRetry);
+}
+
+void LocalServices::freeze(Moment moment) {
+    for (const auto& [id, instance] : instances_) {
+        if (!instance.report_stored_at.empty()) unstored_.insert(id);
+    }
+    finish(moment, unstored_.empty() ? Durability::lazy : Durability::flush);
+    is_frozen_ = true;
+}
+
+void LocalServices::advance(Moment moment) {
+    if (is_frozen_) return;
+    health_.advance(moment.now);
+    for (auto& [id, instance] : instances_) {
+        if (moment.now < instance.ask_to_end_at) continue;
+        instance.ask_to_end_at = kNever;
+        tell(instance, control::HoldNews::drain);
+    }
+    finish(moment, moment.now >= retry_at_ ? Durability::flush : Durability::lazy);
+}
+
+Instant LocalServices::deadline() const {
+    if (is_frozen_) return kNever;
+    Instant earliest = std::min(health_.deadline(), retry_at_);
+    for (const auto& [id, instance] : instances_)
+        earliest = std::min(earliest, instance.ask_to_end_at);
+    return earliest;
+}
+
+LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durability) {
+    while (auto action = health_.poll()) {
+        std::visit(
+            Overloaded{
+                [&](Health::Run& run) { outbox_.push(std::move(run)); },
+                [&](const Health::Changed& changed) {
+                    if (!instances_.contains(changed.service)) return;
+                    outbox_.push(Judged{changed.service, health_.status_of(changed.service)});
+                    if (!find(changed.service)->is_file || !GV_MUTANT(store_keeps_replaced))
+                        unstored_.insert(changed.service);
+                    ++version_;
+                },
+                [&](const Health::Forgotten& gone) {
+                    if (!instances_.contains(gone.service)) return;
+                    outbox_.push(Judged{gone.service, std::nullopt});
+                    remove(gone.service);
+                },
+            },
+            *action);
+    }
+    // While the disk fails, only users' commands try it before the pause is over.
+    if (durability == Durability::lazy && (unstored_.empty() || retry_at_ != kNever)) return 0;
+    retry_at_ = kNever;
+    storage::Batch batch{{}, durability};
+    for (const std::string& id : unstored_) {
+        if (id.empty()) {
+            store_.save(host_drain_, batch);
+            continue;
+        }
+        StoredInstance instance;
+        if (const auto drain = drains_.find(id); drain != drains_.end())
+            instance.drain = drain->second;
+        if (const Registration* const registration = find(id)) {
+            instance.registration = *registration;
+            instance.checks = health_.memories_of(id);
+        }
+        store_.save(moment, id, instance, batch);
+    }
+    storing_[++last_store_] = std::exchange(unstored_, {});
+    outbox_.push(Store{last_store_, std::move(batch)});
+    return last_store_;
+}
+
+// -- Reading --
+
+const Registration* LocalServices::find(const std::string& id) const {
+    const auto found = instances_.find(id);
+    return found == instances_.end() ? nullptr : &found->second.registration;
+}
+
+std::optional<Drain> LocalServices::drain_of(const std::string& id,
+                                             const Instance& instance) const {
+    if (const auto drain = drains_.find(id); drain != drains_.end()) return drain->second;
+    if (host_drain_) return host_drain_;
+    const bool is_stopping = instance.holders.empty()
+                                 ? instance.is_stopping
+                                 : std::ranges::all_of(instance.holders, [](const auto& holder) {
+                                       return holder.second.is_stopping;
+                                   });
+    if (is_stopping) return Drain{std::string(control::kStoppingReason)};
+    return std::nullopt;
+}
+
+Status LocalServices::status_of(const std::string& id, const Instance& instance) const {
+    return drain_of(id, instance) ? Status::maintenance : health_.status_of(id);
+}
+
+Outcome<control::OwnService> LocalServices::view_of(Instant now, const std::string& id) const {
+    const auto found = instances_.find(id);
+    if (found == instances_.end()) return no_instance(id);
+    const Instance& instance = found->second;
+    control::OwnService view;
+    view.spec = instance.registration.spec;
+    view.status = status_of(id, instance);
+    view.origin = instance.registration.is_file ? "file" : "api";
+    view.checks = health_.checks_of(now, id);
+    if (const auto drain = drain_of(id, instance)) {
+        view.maintenance = drain->reason;
+        view.maintenance_at_ms = drain->at.unix_ms;
+    }
+    return view;
+}
+
+std::vector<control::OwnService> LocalServices::list(Instant now) const {
+    std::vector<control::OwnService> views;
+    views.reserve(instances_.size());
+    for (const auto& [id, instance] : instances_) views.push_back(view_of(now, id).value());
+    return views;
+}
+
+Entries LocalServices::entries(MemberId self, bool is_restarting) const {
+    Entries entries;
+    if (instances_.empty()) return entries;
+    PublishedStatuses statuses;
+    statuses.is_restarting = is_restarting;
+    for (const auto& [id, instance] : instances_) {
+        entries.emplace_hint(entries.end(), EntryName{self, EntryKind::instance, id},
+                             instance.published);
+        statuses.add(instance.registration.number, status_of(id, instance));
+    }
+    entries.emplace(EntryName{self, EntryKind::statuses}, encode(statuses));
+    return entries;
+}
+
+}  // namespace grapevine::service

@@ -1,0 +1,157 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/error.hpp"
+#include "base/outbox.hpp"
+#include "control/services.hpp"
+#include "service/health.hpp"
+#include "service/publication.hpp"
+#include "service/stored.hpp"
+
+namespace grapevine::service {
+
+/// The instances of this host and their states. Each state has one owner, and ends with it:
+///
+///     state                     belongs to     stored  ends
+///     taken out by an operator  the id         yes     when it is restored
+///     stopping                  one holder     no      with that holder
+///     health that is reported   one owner      yes     with its last holder, or at its TTL
+///     asked to end              one request    no      when it is delivered
+///     ended unexpectedly        the id         yes     at its return, removal or Health::kEndedMax
+///
+/// A *holder* is a connection that an application keeps open. Of several owners that report, the
+/// newest counts. An instance is stopping when all its holders are.
+///
+/// Instances of files and of the API are stored alike. A write that fails is repeated until the
+/// disk takes it. Rights are not checked here. A machine (protocol/machine.hpp).
+class LocalServices {
+public:
+    using HolderId = std::uint64_t;
+    /// Names a `Store`.
+    using StoreNumber = std::uint64_t;
+    static constexpr Duration kStoreRetry = std::chrono::seconds(1);
+
+    /// Write this, and pass the result to `stored`.
+    struct Store {
+        StoreNumber number = 0;
+        storage::Batch batch;
+    };
+    /// Watch this process from now on, and no other for this id.
+    struct Watch {
+        std::string id;
+        std::optional<Process> process;
+    };
+    struct Tell {
+        HolderId holder = 0;
+        control::HoldNews news = control::HoldNews::drain;
+    };
+    /// For the log. Without a status: it has ended long ago, and was removed.
+    struct Judged {
+        std::string id;
+        std::optional<Status> status;
+    };
+    using Action = std::variant<Store, Watch, Tell, Judged, Health::Run>;
+
+    LocalServices(Instant now, ServiceStore store, const StoredServices& stored,
+                  std::uint64_t seed);
+
+    // -- Commands. They are on the disk when the returned `Store` is. A refusal changes nothing. --
+    /// `wanted.spec` is complete (control::completed); its number is chosen here.
+    Outcome<StoreNumber> put(Moment moment, Registration wanted);
+    Outcome<StoreNumber> erase(Moment moment, const std::string& id);
+    /// Removes the instances of files, except those with these ids.
+    void keep_files(Moment moment, const std::set<std::string>& ids);
+    /// See control::Services::maintain.
+    Outcome<StoreNumber> maintain(Moment moment, const std::string& id,
+                                  const std::optional<control::Maintenance>& wanted);
+
+    // -- Applications --
+    Outcome<HolderId> hold(Moment moment, const std::string& id, control::ServiceOwner owner);
+    void release(Moment moment, const std::string& id, HolderId holder);
+    /// The oldest holder that is not stopping yet begins to stop.
+    Outcome<void> stop(Moment moment, const std::string& id);
+    Outcome<void> report(Moment moment, const std::string& id, const control::HealthReport& report);
+
+    // -- Evidence; see `Health` --
+    /// Nothing: the host could not run it.
+    void ran(Moment moment, const Health::Run& run, std::optional<Health::Result> result);
+    void process_ended(Moment moment, const std::string& id, std::string output);
+    void run_checks(Moment moment, const std::string& id);
+    void stored(Moment moment, StoreNumber number, bool is_written);
+    /// The daemon ends. Stores the last reports, and ignores evidence from now on: connections end
+    /// with the daemon, not with their applications.
+    void freeze(Moment moment);
+
+    void advance(Moment moment);
+    [[nodiscard]] Instant deadline() const;
+    [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+
+    /// Null if this host has no such instance.
+    [[nodiscard]] const Registration* find(const std::string& id) const;
+    [[nodiscard]] Outcome<control::OwnService> view_of(Instant now, const std::string& id) const;
+    [[nodiscard]] std::vector<control::OwnService> list(Instant now) const;
+    [[nodiscard]] std::size_t size() const { return instances_.size(); }
+    [[nodiscard]] const std::optional<Drain>& host_drain() const { return host_drain_; }
+    [[nodiscard]] const Health& health() const { return health_; }
+    /// What host `self` must publish, apart from its description.
+    [[nodiscard]] Entries entries(MemberId self, bool is_restarting) const;
+    /// Rises whenever `entries` may have changed.
+    [[nodiscard]] std::uint64_t version() const { return version_; }
+
+private:
+    struct Holder {
+        control::ServiceOwner owner = control::kUnknownOwner;
+        bool is_stopping = false;
+    };
+    struct Instance {
+        Registration registration;
+        Bytes published{};
+        std::map<HolderId, Holder> holders{};
+        /// It began to stop while nobody held it. That ends with the registration.
+        bool is_stopping = false;
+        /// The last report of each owner that is known.
+        std::map<control::ServiceOwner, control::HealthReport> reports{};
+        std::map<std::string, Instant> report_stored_at{};  ///< By check.
+        Instant ask_to_end_at = kNever;
+    };
+
+    [[nodiscard]] Outcome<Instance*> known(const std::string& id);
+    [[nodiscard]] Outcome<std::vector<std::string>> room_for(
+        const control::ServiceSpec& spec) const;
+    void add(Instant now, Registration registration, const std::vector<Health::Memory>& memories);
+    void remove(const std::string& id);
+    void tell(const Instance& instance, control::HoldNews news);
+    void limit_drains();
+    [[nodiscard]] std::optional<Drain> drain_of(const std::string& id,
+                                                const Instance& instance) const;
+    [[nodiscard]] Status status_of(const std::string& id, const Instance& instance) const;
+    /// Ends an input: passes on what the checks say, and stores what has changed.
+    StoreNumber finish(Moment moment, storage::Durability durability = storage::Durability::lazy);
+
+    ServiceStore store_;
+    Health health_;
+    std::map<std::string, Instance> instances_;
+    /// By id. Of ids without an instance at most kServicesMax: the oldest makes room.
+    std::map<std::string, Drain> drains_;
+    std::optional<Drain> host_drain_;
+    std::uint32_t next_number_ = 1;
+    HolderId last_holder_ = 0;
+    std::uint64_t version_ = 1;
+    bool is_frozen_ = false;
+
+    /// Ids whose stored form is out of date. The empty one stands for the drain of the host.
+    std::set<std::string> unstored_;
+    std::map<StoreNumber, std::set<std::string>> storing_;
+    StoreNumber last_store_ = 0;
+    Instant retry_at_ = kNever;
+    Outbox<Action> outbox_;
+};
+
+}  // namespace grapevine::service

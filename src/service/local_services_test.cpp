@@ -1,0 +1,298 @@
+#include "service/local_services.hpp"
+
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+namespace grapevine::service::local_services_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// The instances of one host, its disk and its clocks.
+struct LocalServicesTest : testing::Test {
+    std::map<std::string, std::map<std::string, Bytes>> disk;
+    std::map<std::string, StoredInstance> old_rows;
+    bool is_disk_full = false;
+    std::size_t stores = 0;
+    std::vector<LocalServices::Tell> told;
+    TimeBase base{.boot = "first", .uptime = 1h};
+    Moment moment{{}, {1'000'000'000}};
+    std::vector<std::string> damaged;
+    std::unique_ptr<LocalServices> local = load();
+
+    std::unique_ptr<LocalServices> load() {
+        const ServiceStore store("demo", base);
+        const auto read = [&](const std::string& bucket) {
+            std::vector<storage::Entry> entries;
+            for (const auto& [key, value] : disk[bucket]) entries.push_back({key, value});
+            return entries;
+        };
+        std::erase_if(old_rows, [&](const auto& row) {
+            return !disk[store.old_bucket()].contains(row.first);
+        });
+        const StoredServices stored =
+            store.load(moment, {.instances = read(store.instances_bucket()),
+                                .drain = read(store.drain_bucket()),
+                                .old = old_rows});
+        damaged = stored.damaged;
+        return std::make_unique<LocalServices>(moment.now, store, stored, 1);
+    }
+    void write(const storage::Batch& batch) {
+        ++stores;
+        for (const storage::Write& write : batch.writes) {
+            if (write.key.empty()) disk.erase(write.bucket);
+            disk[write.bucket].erase(write.key);
+            if (write.value) disk[write.bucket][write.key] = *write.value;
+        }
+    }
+    void drain() {
+        while (const auto action = local->poll()) {
+            if (const auto* tell = std::get_if<LocalServices::Tell>(&*action))
+                told.push_back(*tell);
+            const auto* const store = std::get_if<LocalServices::Store>(&*action);
+            if (store == nullptr) continue;
+            if (!is_disk_full) write(store->batch);
+            local->stored(moment, store->number, !is_disk_full);
+        }
+    }
+    void pass(Duration time) {
+        drain();
+        moment.now += time;
+        moment.wall.unix_ms += time / 1ms;
+        local->advance(moment);
+        drain();
+    }
+    /// The daemon crashes, and starts again after this time.
+    void restart(Duration away = {}) {
+        drain();
+        base.uptime += moment.now.time_since_epoch() + away;
+        moment = {{}, {moment.wall.unix_ms + away / 1ms}};
+        local = load();
+    }
+    static Registration registration(const std::string& id,
+                                     const std::vector<std::string>& checks = {}) {
+        control::ServiceSpec spec{.id = id, .name = "web", .port = 80};
+        for (const std::string& type : checks) spec.checks.push_back({.type = type});
+        return {.spec = control::completed(spec).value()};
+    }
+    void put(const std::string& id, const std::vector<std::string>& checks = {}) {
+        ASSERT_TRUE(local->put(moment, registration(id, checks)));
+    }
+    void report(Status status, control::ServiceOwner owner = control::kUnknownOwner) {
+        ASSERT_TRUE(local->report(moment, "web", {.check = {}, .status = status, .owner = owner}));
+    }
+    void take_out(const std::string& id, std::uint64_t drain_ms = 0) {
+        ASSERT_TRUE(local->maintain(moment, id, control::Maintenance{"repairs", drain_ms}));
+    }
+    [[nodiscard]] control::OwnService view(const std::string& id = "web") const {
+        return local->view_of(moment.now, id).value();
+    }
+    [[nodiscard]] Status status() const { return view().status; }
+};
+
+TEST_F(LocalServicesTest, every_field_of_a_registration_outlives_the_daemon) {
+    Registration wanted = registration("web", {"http"});
+    wanted.spec.address = "db.example";
+    wanted.spec.tags = {"blue"};
+    wanted.spec.metadata = {{"path", "/api"}};
+    wanted.spec.weight = 3;
+    wanted.spec.checks.push_back({"script",
+                                  "own",
+                                  "target",
+                                  "PUT",
+                                  {{"x", "y"}},
+                                  true,
+                                  {"/bin/true"},
+                                  900,
+                                  800,
+                                  700,
+                                  6,
+                                  5,
+                                  4});
+    wanted.process = Process{42, 7, "first"};
+    wanted.number = 1;
+    ASSERT_TRUE(local->put(moment, wanted));
+    restart();
+    EXPECT_EQ(*local->find("web"), wanted);
+}
+
+TEST_F(LocalServicesTest, the_stored_bytes_of_format_1_stay_readable) {
+    disk["instances/demo"]["web"] =
+        from_hex(
+            "c182b215557ffa4f0105666972737480c0e285e368000000003b9aca0001037765620377656200"
+            "50000001010374746c0374746c0000000000d00fe807b0ea010203000100000001077265706169"
+            "7273000000003b9aca00010374746c0100000100000000000000000100000006fc23ac0000")
+            .value();
+    local = load();
+    EXPECT_EQ(local->find("web")->spec, registration("web", {"ttl"}).spec);
+    EXPECT_EQ(view().maintenance, "repairs");
+    EXPECT_EQ(view().checks.at(0).status, Status::warning);
+}
+
+TEST_F(LocalServicesTest, a_damaged_row_costs_only_itself_and_is_named) {
+    put("db");
+    put("web");
+    drain();
+    disk["instances/demo"]["db"].at(5) ^= 1U;
+    restart();
+    EXPECT_EQ(damaged, std::vector<std::string>{"db"});
+    EXPECT_EQ(local->size(), 1U);
+}
+
+TEST_F(LocalServicesTest, a_drain_belongs_to_the_id_until_it_is_restored) {
+    put("web");
+    take_out("web");
+    const WallTime at = moment.wall;
+    ASSERT_TRUE(local->erase(moment, "web"));
+    restart(1h);
+    put("web");
+    EXPECT_EQ(status(), Status::maintenance);
+    EXPECT_EQ(view().maintenance_at_ms, at.unix_ms);
+    ASSERT_TRUE(local->erase(moment, "web"));
+    ASSERT_TRUE(local->maintain(moment, "web", std::nullopt));
+    restart();
+    put("web");
+    EXPECT_EQ(status(), Status::passing);
+}
+
+TEST_F(LocalServicesTest, of_too_many_drained_ids_without_an_instance_the_oldest_is_dropped) {
+    for (std::size_t number = 0; number <= kServicesMax; ++number) {
+        const std::string id = std::to_string(number);
+        put(id);
+        take_out(id);
+        ASSERT_TRUE(local->erase(moment, id));
+        pass(1ms);
+    }
+    put("0");
+    put("1");
+    EXPECT_EQ(view("0").status, Status::passing);
+    EXPECT_EQ(view("1").status, Status::maintenance);
+}
+
+TEST_F(LocalServicesTest, stopping_ends_with_its_process_and_is_not_stored) {
+    put("web", {"connection"});
+    const auto first = local->hold(moment, "web", control::kUnknownOwner).value();
+    ASSERT_TRUE(local->stop(moment, "web"));
+    EXPECT_EQ(status(), Status::maintenance);
+    ASSERT_TRUE(local->hold(moment, "web", control::kUnknownOwner));
+    EXPECT_EQ(status(), Status::passing) << "its successor runs beside it";
+    local->release(moment, "web", first);
+    ASSERT_TRUE(local->stop(moment, "web"));
+    restart();
+    EXPECT_EQ(status(), Status::passing);
+    EXPECT_TRUE(told.empty());
+}
+
+TEST_F(LocalServicesTest, the_report_of_the_newest_living_owner_counts) {
+    put("web", {"connection", "ttl"});
+    report(Status::warning, 1);
+    const auto first = local->hold(moment, "web", 1).value();
+    report(Status::passing, 2);
+    const auto second = local->hold(moment, "web", 2).value();
+    report(Status::critical, 1);
+    EXPECT_EQ(status(), Status::passing);
+    local->release(moment, "web", second);
+    EXPECT_EQ(status(), Status::critical);
+    local->release(moment, "web", first);
+    put("web", {"connection", "ttl"});
+    EXPECT_EQ(status(), Status::starting) << "the last report has ended with its process";
+}
+
+TEST_F(LocalServicesTest, a_holder_is_asked_to_end_once_and_not_after_a_restart) {
+    put("web", {"connection"});
+    const auto holder = local->hold(moment, "web", control::kUnknownOwner).value();
+    take_out("web", 1000);
+    pass(999ms);
+    EXPECT_TRUE(told.empty());
+    pass(1ms);
+    restart();
+    ASSERT_TRUE(local->hold(moment, "web", control::kUnknownOwner));
+    pass(1min);
+    ASSERT_EQ(told.size(), 1U);
+    EXPECT_EQ(told.front().holder, holder);
+}
+
+TEST_F(LocalServicesTest, an_unexpected_end_outlives_a_reboot_until_it_expires) {
+    put("web", {"process"});
+    local->process_ended(moment, "web", "process 42 has ended");
+    pass(1min);
+    base = {.boot = "second", .uptime = -2min};
+    restart(2min);
+    EXPECT_EQ(view().checks.at(0).output, "process 42 has ended");
+    EXPECT_EQ(view().checks.at(0).age_ms, 180'000);
+    pass(Health::kEndedMax - 3min - 1ms);
+    EXPECT_EQ(status(), Status::critical);
+    pass(1ms);
+    restart();
+    EXPECT_EQ(local->size(), 0U);
+}
+
+TEST_F(LocalServicesTest, a_ttl_goes_on_over_restarts_whatever_the_civil_clock_does) {
+    put("web", {"ttl"});
+    report(Status::passing);
+    pass(10s);
+    moment.wall.unix_ms += 3'600'000;
+    restart(20s - 1ms);
+    EXPECT_EQ(status(), Status::passing);
+    restart(1ms);
+    EXPECT_EQ(status(), Status::critical);
+}
+
+TEST_F(LocalServicesTest, frequent_reports_are_stored_twice_in_a_ttl_and_at_the_end) {
+    put("web", {"ttl"});
+    drain();
+    stores = 0;
+    for (int second = 0; second < 30; ++second) {
+        report(Status::passing);
+        pass(1s);
+    }
+    EXPECT_EQ(stores, 2U);
+    local->freeze(moment);
+    restart(28s);
+    EXPECT_EQ(status(), Status::passing);
+}
+
+TEST_F(LocalServicesTest, a_removal_that_the_disk_refused_is_written_later) {
+    put("web");
+    drain();
+    is_disk_full = true;
+    ASSERT_TRUE(local->erase(moment, "web"));
+    pass(LocalServices::kStoreRetry);
+    is_disk_full = false;
+    pass(LocalServices::kStoreRetry);
+    restart();
+    EXPECT_EQ(local->size(), 0U);
+}
+
+TEST_F(LocalServicesTest, a_full_host_makes_room_only_with_what_has_ended) {
+    for (std::size_t number = 0; number < kServicesMax; ++number)
+        put(std::to_string(number), {"process"});
+    EXPECT_FALSE(local->put(moment, registration("web")));
+    local->process_ended(moment, "7", "ended");
+    put("web");
+    EXPECT_EQ(local->find("7"), nullptr);
+}
+
+TEST_F(LocalServicesTest, a_row_of_the_last_release_stays_until_its_instance_changes) {
+    for (const char* id : {"db", "gone", "web"}) {
+        disk["services/demo"][id] = {};
+        Registration& old = old_rows[id].registration.emplace(registration(id, {"ttl"}));
+        old.number = static_cast<std::uint32_t>(old_rows.size());
+        old.has_old_row = true;
+    }
+    local = load();
+    report(Status::warning);
+    ASSERT_TRUE(local->report(moment, "gone", {}));
+    take_out("db");
+    drain();
+    EXPECT_FALSE(disk["services/demo"].contains("db"));
+    EXPECT_TRUE(disk["services/demo"].contains("web"));
+    disk["services/demo"].erase("gone");  // As 0.2.0 would after a step back.
+    restart();
+    EXPECT_EQ(status(), Status::warning);
+    EXPECT_EQ(view("db").status, Status::maintenance);
+    EXPECT_EQ(local->find("gone"), nullptr);
+}
+
+}  // namespace
+}  // namespace grapevine::service::local_services_test

@@ -1,0 +1,149 @@
+#include "service/registry.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <set>
+#include <utility>
+
+namespace grapevine::service {
+
+Registry::Registry(Moment moment, std::string overlay, const ServiceStore& store,
+                   const StoredServices& stored, std::uint64_t seed)
+    : overlay_(std::move(overlay)),
+      store_(store),
+      damaged_(stored.damaged),
+      local_(moment.now, store, stored, seed),
+      catalogue_(moment.wall, stored.hosts) {}
+
+void Registry::start(Instant now, MemberId self, bool has_seeds) {
+    self_ = self;
+    catalogue_.set_self(self);
+    follower_.start(now, has_seeds);
+    published_at_start_ = publisher_.counters().publications;
+}
+
+void Registry::announce_restart(Moment moment) {
+    if (std::exchange(is_restarting_, true)) return;
+    local_.freeze(moment);
+    // The overlay ends before a write that is under way can be answered. Writes keep their order.
+    publisher_.written(moment.now, {});
+    save_hosts(moment);
+}
+
+std::vector<std::pair<std::string, Refusal>> Registry::set_files(
+    Moment moment, const std::vector<control::ServiceSpec>& specs) {
+    std::vector<std::pair<std::string, Refusal>> refused;
+    std::set<std::string> ids;
+    for (const control::ServiceSpec& spec : specs)
+        ids.insert(spec.id.empty() ? spec.name : spec.id);
+    local_.keep_files(moment, ids);
+    for (const control::ServiceSpec& spec : specs) {
+        const auto put = [&]() -> Outcome<LocalServices::StoreNumber> {
+            if (std::ranges::count(spec.checks, "process", &control::ServiceCheck::type) > 0) {
+                return refuse(Refusal::Code::forbidden,
+                              "a file cannot name the process of a service",
+                              "use another check, or 'grapevine service run'", "checks");
+            }
+            return local_.put(moment, {.spec = GV_TRY(control::completed(spec)), .is_file = true});
+        }();
+        if (!put) refused.emplace_back(spec.id.empty() ? spec.name : spec.id, put.error());
+    }
+    return refused;
+}
+
+bool Registry::forget_host(Instant now, const std::string& host) {
+    const std::vector<MemberId> ids = catalogue_.remembered_as(host);
+    for (const MemberId id : ids) catalogue_.forget_member(now, id);
+    return !ids.empty();
+}
+
+void Registry::advance(Moment moment) {
+    if (moment.now >= local_.deadline()) local_.advance(moment);
+    std::erase_if(damaged_, [&](const std::string& id) { return local_.find(id) != nullptr; });
+    follower_.advance(moment.now);
+    // What was published before the other members were known has reached only some of them. The
+    // rest would list a program that ended during our restart until their next comparison of the
+    // map.
+    if (published_at_start_ && follower_.is_current()) {
+        if (publisher_.counters().publications > *published_at_start_) publisher_.repeat();
+        published_at_start_.reset();
+    }
+    feed_publisher();
+    publisher_.advance(moment.now);
+    if (moment.now >= save_at_ || is_restarting_) save_hosts(moment);
+    if (save_at_ == kNever && catalogue_.has_unsaved()) save_at_ = moment.now + kSavePause;
+}
+
+void Registry::feed_publisher() {
+    const Versions present{local_.version(), catalogue_.own_version(), follower_.is_loaded(),
+                           is_restarting_};
+    if (std::exchange(fed_, present) == present) return;
+    const HostDescription* const description = catalogue_.own_description();
+    if (!present.is_loaded || description == nullptr) return publisher_.see(std::nullopt);
+    Entries wanted = local_.entries(self_, is_restarting_);
+    if (!wanted.empty()) wanted[{self_, EntryKind::host}] = encode(*description);
+    publisher_.want(std::move(wanted), present.local);
+    publisher_.see(catalogue_.own_entries());
+}
+
+void Registry::save_hosts(Moment moment) {
+    save_at_ = kNever;
+    for (const auto& [id, host] : catalogue_.take_unsaved())
+        store_.save(moment, id, host, to_remember_);
+}
+
+Instant Registry::deadline() const {
+    return std::min({local_.deadline(), follower_.deadline(), publisher_.deadline(), save_at_});
+}
+
+std::optional<Registry::Action> Registry::poll() {
+    const auto widen = [](auto action) {
+        return std::visit([](auto& one) { return Action(std::move(one)); }, action);
+    };
+    // First what other hosts wait for.
+    if (auto write = publisher_.poll()) return *std::move(write);
+    if (auto action = local_.poll()) return widen(*std::move(action));
+    if (auto action = catalogue_.poll()) return widen(*std::move(action));
+    if (auto action = follower_.poll()) return widen(*std::move(action));
+    if (!to_remember_.writes.empty()) return Remember{std::exchange(to_remember_, {})};
+    return std::nullopt;
+}
+
+std::optional<Outcome<void>> Registry::publication_of(std::uint64_t version) const {
+    if (publisher_.published_version() >= version) return Outcome<void>();
+    const auto& refusal = follower_.obstacle() ? follower_.obstacle() : publisher_.failure();
+    if (refusal && (follower_.obstacle() || !publisher_.is_writing()))
+        return Outcome<void>(std::unexpected(*refusal));
+    return std::nullopt;
+}
+
+void Registry::add_conditions(Instant now, std::vector<control::Condition>& found) const {
+    if (const auto& drain = local_.host_drain()) {
+        found.push_back({"host_in_maintenance", overlay_, "warning",
+                         "an operator has taken all services of this host out: " + drain->reason,
+                         "grapevine service restore"});
+    }
+    if (const auto& failure = publisher_.failure(); failure && follower_.is_loaded()) {
+        found.push_back(
+            {"services_unpublished", overlay_, "error",
+             "other hosts do not see the services of this host as they are: " + failure->message,
+             failure->cure});
+    }
+    for (const std::string& id : damaged_) {
+        found.push_back({"service_damaged", overlay_ + "/" + id, "error",
+                         "what was stored about this service is damaged, so it is not registered",
+                         "register it again; deregister it then if it is no longer needed"});
+    }
+    for (const control::OwnService& own : local_.list(now)) {
+        if (own.status != Status::critical && own.status != Status::flapping) continue;
+        std::string text = fmt::format("the service is {}", to_string(own.status));
+        const auto check =
+            std::ranges::find(own.checks, Status::critical, &control::CheckView::status);
+        if (check != own.checks.end())
+            text += fmt::format(": {}", check->output.substr(0, check->output.find('\n')));
+        found.push_back({"service_failing", overlay_ + "/" + own.spec.id, "warning",
+                         std::move(text), fmt::format("grapevine service check {}", own.spec.id)});
+    }
+}
+
+}  // namespace grapevine::service

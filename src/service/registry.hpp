@@ -1,0 +1,105 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "control/conditions.hpp"
+#include "service/catalogue.hpp"
+#include "service/follower.hpp"
+#include "service/local_services.hpp"
+#include "service/publisher.hpp"
+#include "service/stored.hpp"
+
+namespace grapevine::service {
+
+/// Connects the machines for the services of one overlay. The daemon and the simulator drive it.
+///
+///     applications -> LocalServices -> Publisher -> shared map -> Follower -> Catalogue -> readers
+///                          |               ^                                     |   |
+///                        disk              +------------- own entries -----------+  disk
+///
+/// A driver gives one input to the registry or to one of its parts, calls `advance`, and polls
+/// until nothing is left. A machine (protocol/machine.hpp).
+class Registry {
+public:
+    /// Changes of other hosts are stored together after this time, to spare the disk.
+    static constexpr Duration kSavePause = std::chrono::seconds(1);
+
+    /// Write this. Needs no answer: the next change of a host writes all of it again.
+    struct Remember {
+        storage::Batch batch;
+    };
+    using Action =
+        std::variant<LocalServices::Store, LocalServices::Watch, LocalServices::Tell,
+                     LocalServices::Judged, Health::Run, Publisher::Write, Follower::ReadMembers,
+                     Follower::ReadEntries, Follower::Erase, Follower::Turned, Catalogue::Changed,
+                     Catalogue::Removed, Catalogue::Woken, Remember>;
+
+    Registry(Moment moment, std::string overlay, const ServiceStore& store,
+             const StoredServices& stored, std::uint64_t seed);
+    Registry(const Registry&) = delete;
+    Registry& operator=(const Registry&) = delete;
+
+    /// The overlay runs (again), as this member.
+    void start(Instant now, MemberId self, bool has_seeds);
+    /// The daemon will end now and be started again: other hosts keep our services meanwhile.
+    void announce_restart(Moment moment);
+    /// The services that files define; others of files are removed. Returns those that are refused.
+    std::vector<std::pair<std::string, Refusal>> set_files(
+        Moment moment, const std::vector<control::ServiceSpec>& specs);
+    /// See control::Services::forget_host.
+    bool forget_host(Instant now, const std::string& host);
+
+    [[nodiscard]] LocalServices& local() { return local_; }
+    [[nodiscard]] Follower& follower() { return follower_; }
+    [[nodiscard]] Publisher& publisher() { return publisher_; }
+
+    void advance(Moment moment);
+    [[nodiscard]] Instant deadline() const;
+    [[nodiscard]] std::optional<Action> poll();
+
+    [[nodiscard]] const LocalServices& local() const { return local_; }
+    [[nodiscard]] const Follower& follower() const { return follower_; }
+    [[nodiscard]] const Publisher& publisher() const { return publisher_; }
+    [[nodiscard]] const Catalogue& catalogue() const { return catalogue_; }
+    [[nodiscard]] MemberId self() const { return self_; }
+    /// Whether the map has had the instances of this host as they were at this version of
+    /// `LocalServices`, or later. A refusal if it does not take them now; nothing: not yet.
+    [[nodiscard]] std::optional<Outcome<void>> publication_of(std::uint64_t version) const;
+    /// What is wrong with the services of this host.
+    void add_conditions(Instant now, std::vector<control::Condition>& found) const;
+
+private:
+    /// All that the inputs of the publisher depend on.
+    struct Versions {
+        std::uint64_t local = 0;
+        std::uint64_t own_entries = 0;
+        bool is_loaded = false;
+        bool is_restarting = false;
+        friend bool operator==(const Versions&, const Versions&) = default;
+    };
+
+    void feed_publisher();
+    void save_hosts(Moment moment);
+
+    std::string overlay_;
+    ServiceStore store_;
+    std::vector<std::string> damaged_;
+    LocalServices local_;
+    Catalogue catalogue_;
+    Follower follower_{overlay_, catalogue_};
+    Publisher publisher_;
+    MemberId self_ = kNobody;
+    bool is_restarting_ = false;
+    /// The number of publications when the overlay started, until its view has settled.
+    std::optional<std::uint64_t> published_at_start_;
+    Versions fed_;
+    Instant save_at_ = kNever;
+    storage::Batch to_remember_;
+};
+
+}  // namespace grapevine::service

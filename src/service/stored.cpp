@@ -1,0 +1,247 @@
+#include "service/stored.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/fields.hpp"
+#include "base/text.hpp"
+#include "storage/checked.hpp"
+
+namespace grapevine::service {
+namespace {
+
+constexpr std::uint8_t kStoredFormat = 1;
+/// 0.2.0 takes the first key of that bucket for the reason, so the other must sort after it.
+constexpr const char* kReasonKey = "host";
+constexpr const char* kSinceKey = "since";
+/// Above every age that matters, and so far below the range of instants that no sum overflows.
+constexpr Duration kAgeMax = std::chrono::days(20 * 365);
+
+/// When a value was written.
+struct Written {
+    std::string boot;
+    Duration uptime{};
+    WallTime wall;
+};
+
+/// Writes or reads the instants of one value, as their distance from the time of writing.
+struct Instants {
+    void field(auto& coder, Of<Instant> auto& instant) const {
+        bool is_set = instant != kNever;
+        coder.flag("stored.has_time", is_set);
+        Duration distance =
+            is_set ? std::clamp(instant - written_at, -kAgeMax, kAgeMax) : Duration();
+        if (is_set) coder.fixed("stored.time", distance);
+        coder.store(instant,
+                    is_set ? written_at + std::clamp(distance, -kAgeMax, kAgeMax) : kNever);
+    }
+    Instant written_at{};  ///< In the time of this run.
+};
+
+void text_field(auto& coder, auto& text) {
+    coder.sized("stored.text", text, kNoCountMax);
+}
+
+void texts_field(auto& coder, auto& texts) {
+    coder.long_list("stored.texts", texts, kNoCountMax,
+                    [&](auto& text) { text_field(coder, text); });
+}
+
+void labels_field(auto& coder, auto& labels) {
+    coder.long_list("stored.labels", labels, kNoCountMax, [&](auto& label) {
+        text_field(coder, label.first);
+        text_field(coder, label.second);
+    });
+}
+
+void status_field(auto& coder, Of<Status> auto& status) {
+    coder.fixed("stored.status", status);
+    coder.require("stored.status", status <= Status::maintenance);
+}
+
+template <typename Optional>
+void optional_field(auto& coder, Optional& optional, const auto& each) {
+    bool is_set = optional.has_value();
+    coder.flag("stored.is_set", is_set);
+    if (is_set && !optional) coder.store(optional, typename Optional::value_type{});
+    if (optional) each(*optional);
+}
+
+void written_fields(auto& coder, Of<Written> auto& written) {
+    coder.constant("stored.format", kStoredFormat);
+    text_field(coder, written.boot);
+    coder.varint("stored.uptime", written.uptime, to_bits(kAgeMax));
+    coder.fixed("stored.wall", written.wall.unix_ms);
+}
+
+void check_fields(auto& coder, Of<control::ServiceCheck> auto& check) {
+    for (auto* text : {&check.type, &check.name, &check.target, &check.method})
+        text_field(coder, *text);
+    labels_field(coder, check.headers);
+    coder.flag("check.insecure", check.is_certificate_ignored);
+    texts_field(coder, check.command);
+    for (auto* number : {&check.interval_ms, &check.timeout_ms, &check.ttl_ms, &check.rise,
+                         &check.fall, &check.remove_after_ms}) {
+        coder.varint("check.number", *number);
+    }
+}
+
+void registration_fields(auto& coder, Of<Registration> auto& registration) {
+    auto& spec = registration.spec;
+    for (auto* text : {&spec.id, &spec.name, &spec.address}) text_field(coder, *text);
+    coder.varint("service.port", spec.port);
+    texts_field(coder, spec.tags);
+    labels_field(coder, spec.metadata);
+    coder.varint("service.weight", spec.weight);
+    coder.long_list("service.checks", spec.checks, kServiceChecksMax,
+                    [&](auto& check) { check_fields(coder, check); });
+    coder.varint("service.number", registration.number);
+    coder.flag("service.is_file", registration.is_file);
+    coder.flag("service.has_old_row", registration.has_old_row);
+    optional_field(coder, registration.process, [&](auto& process) {
+        coder.varint("process.pid", process.pid);
+        coder.varint("process.started", process.started);
+        text_field(coder, process.boot);
+    });
+}
+
+void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> auto& instance) {
+    optional_field(coder, instance.registration,
+                   [&](auto& registration) { registration_fields(coder, registration); });
+    optional_field(coder, instance.drain, [&](auto& drain) {
+        text_field(coder, drain.reason);
+        coder.fixed("drain.at", drain.at.unix_ms);
+    });
+    coder.long_list("service.results", instance.checks, kServiceChecksMax, [&](auto& check) {
+        text_field(coder, check.name);
+        status_field(coder, check.status);
+        text_field(coder, check.output);
+        coder.flag("check.is_ended", check.is_ended);
+        for (auto* instant : {&check.result_at, &check.expires_at, &check.remove_at})
+            instants.field(coder, *instant);
+    });
+}
+
+void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& host) {
+    Bytes description = encode(host.description);
+    text_field(coder, description);
+    const auto decoded = decode_host(description);
+    coder.require("host.description", decoded.has_value());
+    if (decoded) coder.store(host.description, *decoded);
+    optional_field(coder, host.status, [&](auto& status) {
+        coder.fixed("host.status", status);
+        coder.require("host.status", status <= control::MemberStatus::left);
+    });
+    instants.field(coder, host.since);
+    coder.require("host.since", host.since != kNever);
+    coder.long_list("host.instances", host.instances, kNoCountMax, [&](auto& instance) {
+        coder.varint("instance.number", instance.first);
+        status_field(coder, instance.second.status);
+        instants.field(coder, instance.second.since);
+    });
+}
+
+storage::Write stored_write(const TimeBase& base, Moment moment, std::string bucket,
+                            std::string key, const auto& value) {
+    Bytes bytes;
+    FieldWriter writer{Writer(bytes)};
+    const Written written{base.boot, base.uptime + moment.now.time_since_epoch(), moment.wall};
+    written_fields(writer, written);
+    stored_fields(writer, Instants{moment.now}, value);
+    return storage::checked_write(std::move(bucket), std::move(key), bytes);
+}
+
+/// Returns whether the machine has been running since the value was written.
+Result<bool> read_stored(const TimeBase& base, Moment moment, const storage::Entry& entry,
+                         auto& value) {
+    FieldReader reader(GV_TRY(storage::checked_value(entry)));
+    Written written;
+    written_fields(reader, written);
+    const bool is_same_boot = written.boot == base.boot;
+    constexpr std::int64_t kAgeMaxMs = kAgeMax / std::chrono::milliseconds(1);
+    const std::int64_t wall_ms =
+        std::clamp(written.wall.unix_ms, moment.wall.unix_ms - kAgeMaxMs, moment.wall.unix_ms);
+    const Instant written_at =
+        is_same_boot ? Instant(written.uptime - base.uptime)
+                     : moment.now - std::chrono::milliseconds(moment.wall.unix_ms - wall_ms);
+    stored_fields(reader, Instants{std::min(written_at, moment.now)}, value);
+    if (reader.error()) return std::unexpected(*reader.error());
+    return is_same_boot;
+}
+
+/// A row of 0.2.0 decides about registration and drain; only the results of checks can be ours.
+void take_old_rows(std::map<std::string, StoredInstance> old, StoredServices& stored) {
+    // 0.2.0 has run since, and has deregistered these.
+    std::erase_if(stored.instances, [&](const auto& entry) {
+        const auto& registration = entry.second.registration;
+        return registration && registration->has_old_row && !old.contains(entry.first);
+    });
+    for (auto& [id, row] : old) {
+        StoredInstance& ours = stored.instances[id];
+        if (ours.registration == row.registration) row.checks = std::move(ours.checks);
+        ours = std::move(row);
+    }
+}
+
+}  // namespace
+
+void ServiceStore::save(Moment moment, const std::string& id, const StoredInstance& instance,
+                        storage::Batch& batch) const {
+    if (instance.registration || instance.drain) {
+        batch.writes.push_back(stored_write(base_, moment, instances_bucket(), id, instance));
+    } else {
+        batch.writes.push_back({instances_bucket(), id, std::nullopt});
+    }
+    if (!instance.registration || !instance.registration->has_old_row)
+        batch.writes.push_back({old_bucket(), id, std::nullopt});
+}
+
+void ServiceStore::save(Moment moment, MemberId id, const std::optional<StoredHost>& host,
+                        storage::Batch& batch) const {
+    std::string key = control::id_text(id);
+    if (key.empty()) return;  // An empty key would erase the bucket.
+    batch.writes.push_back(host ? stored_write(base_, moment, hosts_bucket(), std::move(key), *host)
+                                : storage::Write{hosts_bucket(), std::move(key), std::nullopt});
+}
+
+void ServiceStore::save(const std::optional<Drain>& host_drain, storage::Batch& batch) const {
+    const auto write = [&](const char* key, const std::string& text) {
+        batch.writes.push_back({drain_bucket(), key, Bytes(text.begin(), text.end())});
+    };
+    if (!host_drain) return batch.writes.push_back({drain_bucket(), "", std::nullopt});
+    write(kReasonKey, host_drain->reason);
+    write(kSinceKey, std::to_string(host_drain->at.unix_ms));
+}
+
+StoredServices ServiceStore::load(Moment moment, Buckets buckets) const {
+    StoredServices stored;
+    for (const storage::Entry& entry : buckets.instances) {
+        StoredInstance instance;
+        const auto is_same_boot = read_stored(base_, moment, entry, instance);
+        const auto& registration = instance.registration;
+        if (!is_same_boot || (registration && !control::completed(registration->spec))) {
+            stored.damaged.push_back(entry.key);
+            continue;
+        }
+        if (!*is_same_boot)
+            std::erase_if(instance.checks, [](const auto& check) { return !check.is_ended; });
+        stored.instances.emplace(entry.key, std::move(instance));
+    }
+    take_old_rows(std::move(buckets.old), stored);
+    for (const storage::Entry& entry : buckets.hosts) {
+        StoredHost host;
+        const auto id = parse_number<std::uint64_t>(entry.key, 16);
+        if (id && read_stored(base_, moment, entry, host))
+            stored.hosts.emplace(MemberId(*id), std::move(host));
+    }
+    for (const storage::Entry& entry : buckets.drain) {
+        const std::string_view text = as_text(entry.value);
+        if (entry.key == kReasonKey) stored.host_drain = Drain{std::string(text)};
+        if (entry.key == kSinceKey && stored.host_drain)
+            stored.host_drain->at.unix_ms = parse_number<std::int64_t>(text).value_or(0);
+    }
+    return stored;
+}
+
+}  // namespace grapevine::service

@@ -1,0 +1,135 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/error.hpp"
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "control/services.hpp"
+#include "service/health.hpp"
+#include "service/publication.hpp"
+#include "storage/batch.hpp"
+
+// What a daemon stores about the services of one overlay, and its encoding:
+//
+//     instances/OVERLAY      by id: an instance of this host, or an operator's decision about an id
+//     service-hosts/OVERLAY  by member: a host that has instances or is dead
+//     maintenance/OVERLAY    why and since when all instances of this host are taken out
+//     services/OVERLAY       by id: an instance as 0.2.0 stored it; the daemon reads these
+//
+// The first two have a checksum and begin with the number of their format. Later releases may add
+// fields at the end.
+namespace grapevine::service {
+
+/// The time of an input: of the daemon, and the civil time of its host.
+struct Moment {
+    Instant now{};
+    WallTime wall{};
+};
+
+/// Relates the instants of one run of the daemon to those of another. Within one boot of the
+/// machine that needs no civil time, so a step of the clock changes no age.
+struct TimeBase {
+    std::string boot;   ///< Names the boot of the machine.
+    Duration uptime{};  ///< Of the machine at instant zero.
+};
+
+/// Names a process also after a restart of the daemon; see runtime::ProcessIdentity.
+struct Process {
+    std::int64_t pid = 0;
+    std::uint64_t started = 0;
+    std::string boot{};
+    friend bool operator==(const Process&, const Process&) = default;
+};
+
+/// An operator has taken something out of the lists.
+struct Drain {
+    std::string reason;
+    WallTime at{};  ///< Zero if 0.2.0 stored it.
+    friend bool operator==(const Drain&, const Drain&) = default;
+};
+
+struct Registration {
+    control::ServiceSpec spec;
+    std::uint32_t number = 0;  ///< See PublishedInstance.
+    bool is_file = false;
+    /// 0.2.0 has stored it too. That row stays while it is true, for those who go back to 0.2.0.
+    bool has_old_row = false;
+    std::optional<Process> process{};
+    friend bool operator==(const Registration&, const Registration&) = default;
+};
+
+/// All that belongs to one id on this host.
+struct StoredInstance {
+    std::optional<Registration> registration{};
+    std::optional<Drain> drain{};
+    /// After a reboot of the machine, only those of checks that have ended.
+    std::vector<Health::Memory> checks{};
+    friend bool operator==(const StoredInstance&, const StoredInstance&) = default;
+};
+
+/// How an instance is shown, and since when.
+struct Standing {
+    Status status = Status::starting;
+    Instant since{};
+    friend bool operator==(const Standing&, const Standing&) = default;
+};
+
+struct StoredHost {
+    HostDescription description;
+    control::HostStatus status{};
+    Instant since{};
+    std::vector<std::pair<std::uint32_t, Standing>> instances{};  ///< By number.
+    friend bool operator==(const StoredHost&, const StoredHost&) = default;
+};
+
+/// All instants are in the time of this run, and can be negative.
+struct StoredServices {
+    std::map<std::string, StoredInstance> instances;
+    std::map<MemberId, StoredHost> hosts;
+    std::optional<Drain> host_drain;
+    std::vector<std::string> damaged;  ///< Ids of instances that cannot be read.
+};
+
+/// Makes the writes for one overlay, and reads them.
+class ServiceStore {
+public:
+    ServiceStore(std::string overlay, TimeBase base)
+        : overlay_(std::move(overlay)), base_(std::move(base)) {}
+
+    [[nodiscard]] std::string instances_bucket() const { return "instances/" + overlay_; }
+    [[nodiscard]] std::string hosts_bucket() const { return "service-hosts/" + overlay_; }
+    [[nodiscard]] std::string drain_bucket() const { return "maintenance/" + overlay_; }
+    [[nodiscard]] std::string old_bucket() const { return "services/" + overlay_; }
+    [[nodiscard]] const TimeBase& base() const { return base_; }
+
+    /// Also removes the row of 0.2.0, unless the registration says that it has one.
+    void save(Moment moment, const std::string& id, const StoredInstance& instance,
+              storage::Batch& batch) const;
+    /// Nothing: it is removed.
+    void save(Moment moment, MemberId id, const std::optional<StoredHost>& host,
+              storage::Batch& batch) const;
+    void save(const std::optional<Drain>& host_drain, storage::Batch& batch) const;
+
+    struct Buckets {
+        std::vector<storage::Entry> instances{};
+        std::vector<storage::Entry> hosts{};
+        std::vector<storage::Entry> drain{};
+        /// The rows of 0.2.0, as the daemon has read them. They are newer than ours, because each
+        /// change of ours removes the row.
+        std::map<std::string, StoredInstance> old{};
+    };
+    /// Damaged hosts are left out: other members know them.
+    [[nodiscard]] StoredServices load(Moment moment, Buckets buckets) const;
+
+private:
+    std::string overlay_;
+    TimeBase base_;
+};
+
+}  // namespace grapevine::service

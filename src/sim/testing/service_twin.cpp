@@ -1,0 +1,145 @@
+#include "sim/testing/service_twin.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <map>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace grapevine::sim {
+namespace {
+
+using control::ServiceInstance;
+using service::Status;
+
+/// A key and a signature. No simulated host forges them.
+constexpr std::size_t kTwinSignatureBytes = 96;
+
+struct TwinHost {
+    service::HostDescription description;
+    service::PublishedStatuses statuses;
+    std::map<std::string, service::PublishedInstance> instances;
+};
+
+std::map<MemberId, TwinHost> hosts_in_map(const protocol::Node& node, Instant now) {
+    constexpr std::size_t kAll = 1'000'000'000;
+    std::map<MemberId, TwinHost> hosts;
+    const auto page = node.state().list(node.moment(now), service::kPrefix, "", kAll, kAll);
+    for (const protocol::StateEntry& entry : page.entries) {
+        const auto name = service::parse_key(entry.key);
+        if (!name) continue;
+        TwinHost& host = hosts[name->host];
+        const ByteView content =
+            as_bytes(entry.value).subspan(name->is_signed() ? kTwinSignatureBytes : 0);
+        if (name->kind == service::EntryKind::host) {
+            host.description = service::decode_host(content).value();
+        } else if (name->kind == service::EntryKind::statuses) {
+            host.statuses = service::decode_statuses(content).value();
+        } else {
+            host.instances[name->id] = service::decode_instance(content).value();
+        }
+    }
+    return hosts;
+}
+
+/// `shown`: what the catalogue says of that host, for what the twin cannot know.
+std::vector<ServiceInstance> instances_on(const protocol::Node& node, MemberId id, TwinHost host,
+                                          const ServiceInstance& shown) {
+    control::HostStatus status;
+    if (const protocol::Member* const member = node.membership().find(id)) {
+        control::MemberView view = member_view_of(*member, {});
+        status = view.status;
+        host.description = {view.name, view.addresses, view.labels};
+    } else if (shown.host_status && !is_present(*shown.host_status)) {
+        status = shown.host_status;
+    }
+    const bool is_present = status && control::is_present(*status);
+    const bool may_have_grace =
+        host.statuses.is_restarting || status == control::MemberStatus::dead;
+    const bool is_in_grace = !is_present && may_have_grace && shown.is_unwatched;
+    const service::HostDescription& described = host.description;
+    const bool is_described = !described.addresses.empty();
+    std::vector<ServiceInstance> instances;
+    for (const auto& [instance_id, published] : host.instances) {
+        ServiceInstance& instance = instances.emplace_back();
+        instance.id = instance_id;
+        instance.name = published.name;
+        instance.address = is_described ? ip_to_string(described.addresses.front()) : shown.address;
+        instance.port = published.port;
+        instance.tags = published.tags;
+        instance.metadata = published.metadata;
+        instance.weight = published.weight;
+        instance.status = host.statuses.status_of(published.number);
+        if (!is_present && !is_in_grace && instance.status != Status::maintenance)
+            instance.status = Status::critical;
+        instance.is_available = is_available(instance.status);
+        instance.is_unwatched = is_in_grace;
+        instance.host_id = control::id_text(id);
+        instance.host = is_described ? described.name : shown.host;
+        instance.host_status = status;
+        instance.labels = is_described ? described.labels : shown.labels;
+        instance.is_own = id == node.membership().self();
+    }
+    return instances;
+}
+
+std::string text_of(const std::vector<ServiceInstance>& instances) {
+    std::string text;
+    for (const ServiceInstance& one : instances) {
+        text += fmt::format(" [{}/{} {}:{} {}, host {}]", one.host, one.id, one.address, one.port,
+                            to_string(one.status), control::host_status_text(one.host_status));
+    }
+    return text;
+}
+
+}  // namespace
+
+control::MemberView member_view_of(const protocol::Member& member, Instant now) {
+    control::MemberView view;
+    view.id = member.record->member;
+    view.name = member.record->name;
+    view.status = member.status == wire::Status::alive     ? control::MemberStatus::alive
+                  : member.status == wire::Status::suspect ? control::MemberStatus::suspect
+                  : member.status == wire::Status::dead    ? control::MemberStatus::dead
+                                                           : control::MemberStatus::left;
+    view.addresses = member.record->addresses;
+    for (const wire::Label& label : member.record->labels)
+        view.labels.emplace_back(label.key, label.value);
+    view.status_age_ms = (now - member.since) / std::chrono::milliseconds(1);
+    return view;
+}
+
+std::string difference_to_twin(const protocol::Node& node, Instant now,
+                               const service::Catalogue& catalogue) {
+    std::map<std::string, std::vector<ServiceInstance>> lists;
+    for (auto& [id, host] : hosts_in_map(node, now)) {
+        const std::vector<ServiceInstance> shown = catalogue.find_on(id, {});
+        for (ServiceInstance& instance : instances_on(
+                 node, id, std::move(host), shown.empty() ? ServiceInstance() : shown[0])) {
+            lists[instance.name].push_back(std::move(instance));
+        }
+    }
+    const std::vector<control::ServiceSummary> summaries = catalogue.list();
+    if (summaries.size() != lists.size())
+        return fmt::format("it has {} names, and the twin {}", summaries.size(), lists.size());
+    for (const control::ServiceSummary& summary : summaries) {
+        std::vector<ServiceInstance>& expected = lists[summary.name];
+        std::ranges::sort(expected, {}, [](const ServiceInstance& one) {
+            return std::tie(one.host, one.host_id, one.id);
+        });
+        std::vector<ServiceInstance> listed;
+        const auto list = catalogue.find(summary.name);
+        for (const auto& row : list->rows()) {
+            if (row->instance.reason.empty() != row->instance.is_available)
+                return fmt::format("{} has a wrong reason", row->instance.id);
+            listed.emplace_back(row->instance).reason.clear();
+        }
+        const auto available = std::ranges::count(expected, true, &ServiceInstance::is_available);
+        if (listed != expected || std::cmp_not_equal(summary.available, available))
+            return fmt::format("it lists{}, and the twin{}", text_of(listed), text_of(expected));
+    }
+    return {};
+}
+
+}  // namespace grapevine::sim

@@ -1,0 +1,21 @@
+#pragma once
+
+#include <string>
+
+#include "protocol/node.hpp"
+#include "service/catalogue.hpp"
+
+namespace grapevine::sim {
+
+/// The slow twin of service::Catalogue. It computes every list from the members and the shared map
+/// of `node` alone, with no index and no memory, and names the first answer of `catalogue` that
+/// differs. Empty: all are equal.
+///
+/// Two things need a memory, so the twin only checks that they are plausible: whether a host that
+/// has gone is still in its grace, and how a host went that is no member.
+[[nodiscard]] std::string difference_to_twin(const protocol::Node& node, Instant now,
+                                             const service::Catalogue& catalogue);
+
+[[nodiscard]] control::MemberView member_view_of(const protocol::Member& member, Instant now);
+
+}  // namespace grapevine::sim

@@ -1,0 +1,108 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "crypto/identity.hpp"
+#include "sim/testing/service_daemon.hpp"
+#include "sim/world.hpp"
+
+namespace grapevine::sim {
+
+/// Simulated hosts with services, their applications and their operators. It knows the truth: which
+/// instances work, by what was acknowledged to them, and by nothing that a daemon says.
+///
+/// A command to a host whose daemon does not run, or is paused, does nothing.
+class ServiceWorld {
+public:
+    /// How an instance is checked. A short TTL is over before the end of a run, a long one is not.
+    enum class Check : std::uint8_t { none, long_ttl, short_ttl, connection };
+    static constexpr Duration kShortTtl = std::chrono::seconds(8);
+
+    /// `zones`: the number of hosts in each. With one number the overlay has no zones.
+    ServiceWorld(std::uint64_t seed, const std::vector<std::size_t>& zones);
+
+    [[nodiscard]] World& world() { return world_; }
+    /// Null while none runs.
+    [[nodiscard]] ServiceDaemon* daemon(HostIndex host) { return machines_[host].daemon.get(); }
+    /// Its daemon runs, and has not left.
+    [[nodiscard]] bool is_member(HostIndex host) const;
+
+    // -- Daemons and machines --
+    void start(HostIndex host);
+    void start_all();
+    /// As by SIGTERM: it announces that it will be started again.
+    void stop(HostIndex host);
+    void kill(HostIndex host, Crash crash);
+    /// The daemon goes on, without the overlay.
+    void leave(HostIndex host);
+    /// Restarts the overlay within the daemon, as after a leap of the clock.
+    void renew(HostIndex host);
+    void snapshot(HostIndex host);
+    /// Ends the machine, and puts its last snapshot in the place of its disk.
+    void restore(HostIndex host);
+    /// False if it is refused.
+    bool wipe(HostIndex host, const std::string& part);
+
+    // -- Applications and operators. The name of a service is the first letter of its id. --
+    void put(HostIndex host, const std::string& id, std::uint16_t port, Check check = Check::none);
+    void erase(HostIndex host, const std::string& id);
+    /// Writes or removes a file, and reloads the daemon.
+    void set_file(HostIndex host, const std::string& id, std::optional<std::uint16_t> port);
+    void report(HostIndex host, const std::string& id, service::Status status);
+    /// An empty id means the whole host.
+    void drain(HostIndex host, const std::string& id, bool is_drained);
+    /// The program of an instance with a connection starts, begins to stop, or ends: the next one.
+    void move_program(HostIndex host, const std::string& id);
+
+    // -- The checker --
+    /// "NAME@MEMBER/ID:PORT" of each instance that the host lists as available.
+    [[nodiscard]] std::set<std::string> listed(HostIndex host) const;
+    /// Names a host that lists a ghost or lacks an instance, or answers although it has left.
+    [[nodiscard]] std::string why_not_true() const;
+    /// Runs until all lists are true and stay so. Returns what is wrong after `limit`, or the first
+    /// violation at any time; empty if all is well.
+    [[nodiscard]] std::string settle(Duration limit);
+
+private:
+    enum class Program : std::uint8_t { none, running, stopping };
+    struct Instance {
+        std::uint16_t port = 0;
+        Check check = Check::none;
+        bool is_file = false;
+        Moment passes_until{};  ///< By its last report.
+        Program program = Program::none;
+        service::LocalServices::HolderId holder = 0;
+    };
+    /// What a disk must keep.
+    struct Acknowledged {
+        std::map<std::string, Instance> instances;
+        std::set<std::string> drained;
+    };
+    struct Machine {
+        std::unique_ptr<ServiceDaemon> daemon;
+        bool has_left = false;
+        std::uint32_t boots = 0;
+        Moment booted{};
+        std::map<std::string, std::uint16_t> files;
+        Acknowledged truth;
+        std::optional<Acknowledged> copy;
+    };
+
+    void command(HostIndex host,
+                 const std::function<void(service::LocalServices&, service::Moment)>& call);
+    void read_files(HostIndex host);
+    [[nodiscard]] std::set<std::string> true_list() const;
+
+    crypto::Identity operator_ = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{7});
+    World world_;
+    std::vector<Machine> machines_;
+    std::string violation_;
+};
+
+}  // namespace grapevine::sim
