@@ -45,8 +45,8 @@ if(TARGET grapevine)
     endif()
     set(when)
     set(labels system)
-    if(name MATCHES "^test_(mixture|upgrade)$")
-      # Needs the released program, which takes minutes to build.
+    if(name MATCHES "^test_(lists_chaos|mixture|upgrade)$")
+      # These take minutes, or need a released program, which takes minutes to build.
       set(when CONFIGURATIONS soak)
       set(labels soak)
     endif()
