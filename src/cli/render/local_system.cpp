@@ -252,8 +252,7 @@ std::unique_ptr<Job> LocalSystem::run(const render::Command& command) {
 }
 
 Outcome<std::unique_ptr<render::Process>> LocalSystem::start(const render::Texts& arguments) {
-    auto child = GV_TRY(runtime::ChildProcess::spawn(
-        {.arguments = arguments, .group = runtime::ProcessOptions::Group::own}));
+    auto child = GV_TRY(runtime::ChildProcess::spawn({.arguments = arguments, .is_guarded = true}));
     return std::make_unique<LocalProcess>(std::move(child));
 }
 

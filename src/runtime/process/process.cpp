@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <fmt/core.h>
-#include <fstream>
 #include <grp.h>
 #include <mutex>
 #include <poll.h>
@@ -15,6 +14,7 @@
 #include <set>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -162,25 +162,82 @@ ExitStatus to_exit_status(int status) {
     return ExitStatus{WEXITSTATUS(status), std::nullopt};
 }
 
-/// Children that a `ChildProcess` waits for. Any thread.
+/// Never executes another program, because an image may contain none. So only calls that are safe
+/// in a signal handler are allowed here too. All signals are blocked.
+[[noreturn]] void run_guard(pid_t group, int pipe) {
+    // A `killall grapevine` must not end the guard together with us.
+    ::prctl(PR_SET_NAME, "gv-guard");
+    // Our sockets and locks must end with us, and our end of the pipe must be the only one.
+    ::dup2(pipe, STDIN_FILENO);
+    if (::close_range(STDIN_FILENO + 1, ~0U, 0) != 0) {
+        rlimit files{};  // Linux before 5.9.
+        ::getrlimit(RLIMIT_NOFILE, &files);
+        for (rlim_t file = STDIN_FILENO + 1; file < files.rlim_cur; ++file) {
+            ::close(static_cast<int>(file));
+        }
+    }
+    char unused = 0;
+    while (::read(STDIN_FILENO, &unused, 1) < 0 && errno == EINTR) continue;
+    ::kill(-group, SIGKILL);
+    ::_exit(0);
+}
+
+/// The children that we have started, as opposed to orphans. Any thread.
 class OwnChildren {
 public:
-    void add(pid_t pid) {
+    /// Only its `ChildProcess` reaps a program. A guard that somebody has killed counts as an
+    /// orphan, because its `ChildProcess` does not notice that.
+    enum class Role : std::uint8_t { program, guard };
+
+    /// Under the lock, so that a child that ends at once is not taken for an orphan.
+    pid_t fork(Role role) {
         const std::scoped_lock lock(mutex_);
-        pids_.insert(pid);
+        const pid_t pid = ::fork();
+        if (pid > 0) (role == Role::program ? awaited_ : guards_).insert(pid);
+        return pid;
     }
-    void remove(pid_t pid) {
+    /// From now on only the caller reaps this guard. False: it has been reaped.
+    bool claim_guard(pid_t pid) {
         const std::scoped_lock lock(mutex_);
-        pids_.erase(pid);
+        if (guards_.erase(pid) == 0) return false;
+        awaited_.insert(pid);
+        return true;
     }
-    [[nodiscard]] bool has(pid_t pid) {
+    /// Waits for the end of a program or of a claimed guard.
+    ExitStatus reap(pid_t pid) {
+        int status = 0;
+        pid_t reaped = 0;
+        do {
+            reaped = ::waitpid(pid, &status, 0);
+        } while (reaped < 0 && errno == EINTR);
         const std::scoped_lock lock(mutex_);
-        return pids_.contains(pid);
+        awaited_.erase(pid);
+        if (std::exchange(is_held_up_, false)) reap_others();
+        // After an error, other code has reaped it.
+        return reaped == pid ? to_exit_status(status) : ExitStatus{};
+    }
+    void reap_orphans() {
+        const std::scoped_lock lock(mutex_);
+        reap_others();
     }
 
 private:
+    void reap_others() {
+        for (;;) {
+            // Only a look: the kernel shows one child that has ended, and it may be one of ours.
+            siginfo_t ended{};
+            if (::waitid(P_ALL, 0, &ended, WEXITED | WNOHANG | WNOWAIT) != 0) return;
+            is_held_up_ = awaited_.contains(ended.si_pid);
+            if (ended.si_pid == 0 || is_held_up_) return;
+            ::waitpid(ended.si_pid, nullptr, WNOHANG);
+            guards_.erase(ended.si_pid);
+        }
+    }
+
     std::mutex mutex_;
-    std::set<pid_t> pids_;
+    std::set<pid_t> awaited_;
+    std::set<pid_t> guards_;
+    bool is_held_up_ = false;  ///< Orphans may wait behind one of `awaited_`.
 };
 
 OwnChildren& own_children() {
@@ -224,6 +281,7 @@ Outcome<ChildProcess> ChildProcess::spawn(ProcessOptions options) {
     if (options.arguments.empty()) {
         return refuse(Refusal::Code::invalid, "no program was named", "name one");
     }
+    if (options.is_guarded) options.group = ProcessOptions::Group::own;
     Redirection output = GV_TRY(redirect(options.standard_output));
     const bool is_one_pipe = options.standard_error.kind == OutputTarget::Kind::pipe;
     Redirection error = GV_TRY(redirect(is_one_pipe ? OutputTarget() : options.standard_error));
@@ -247,12 +305,12 @@ Outcome<ChildProcess> ChildProcess::spawn(ProcessOptions options) {
                         options.group,
                         account.user == ::geteuid() ? nullptr : &account,
                         options.folder.c_str()};
-    const pid_t pid = ::fork();
+    const pid_t pid = own_children().fork(OwnChildren::Role::program);
     if (pid < 0) return std::unexpected(system_refusal("cannot start a process", errno));
     if (pid == 0) run_child(launch);
     ChildProcess child(pid, options.group);
-    own_children().add(pid);
     report_end.reset();
+    if (options.is_guarded) GV_TRY_VOID(child.start_guard());
     // Exec closes the other end of the report without data. Data means that exec failed.
     if (const int error_number = read_report(report.value()); error_number != 0) {
         child.wait();
@@ -263,11 +321,33 @@ Outcome<ChildProcess> ChildProcess::spawn(ProcessOptions options) {
     return child;
 }
 
+Outcome<void> ChildProcess::start_guard() {
+    // The program may not have made its group yet. If it has, this fails or changes nothing.
+    ::setpgid(pid_, pid_);
+    auto [read_end, write_end] = GV_TRY(make_pipe());
+    // The guard gets the signals that are sent to the group, and must not run our handlers.
+    sigset_t all;
+    sigset_t before;
+    ::sigfillset(&all);
+    ::pthread_sigmask(SIG_SETMASK, &all, &before);
+    const pid_t pid = own_children().fork(OwnChildren::Role::guard);
+    if (pid == 0) run_guard(pid_, read_end.value());
+    const int error_number = errno;
+    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    if (pid < 0) return std::unexpected(system_refusal("cannot start a process", error_number));
+    guard_ = Guard{pid, std::move(write_end)};
+    // As a member, it keeps the number of the group from being used again, and a signal to our own
+    // group does not reach it.
+    if (::setpgid(pid, pid_) == 0) return {};
+    return std::unexpected(system_refusal("cannot guard the program", errno));
+}
+
 ChildProcess::ChildProcess(ChildProcess&& other) noexcept
     : pid_(std::exchange(other.pid_, -1)),
       group_(other.group_),
       status_(other.status_),
-      output_(std::move(other.output_)) {}
+      output_(std::move(other.output_)),
+      guard_(std::exchange(other.guard_, std::nullopt)) {}
 
 ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
     if (this != &other) {
@@ -276,6 +356,7 @@ ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
         group_ = other.group_;
         status_ = other.status_;
         output_ = std::move(other.output_);
+        guard_ = std::exchange(other.guard_, std::nullopt);
     }
     return *this;
 }
@@ -285,6 +366,13 @@ ChildProcess::~ChildProcess() {
 }
 
 void ChildProcess::end() {
+    if (guard_ && own_children().claim_guard(guard_->pid)) {
+        // The guard is not reaped, so the number of the group still belongs to it.
+        ::kill(-pid_, SIGKILL);
+        ::kill(guard_->pid, SIGKILL);
+        own_children().reap(guard_->pid);
+    }
+    guard_.reset();
     if (pid_ < 0 || status_) return;
     // Not reaped, so the number of the group still belongs to it.
     if (group_ == ProcessOptions::Group::own) ::kill(-pid_, SIGKILL);
@@ -298,15 +386,7 @@ void ChildProcess::signal(int signal_number) {
 }
 
 ExitStatus ChildProcess::wait() {
-    while (!status_) {
-        int status = 0;
-        if (::waitpid(pid_, &status, 0) == pid_) {
-            status_ = to_exit_status(status);
-        } else if (errno != EINTR) {
-            status_ = ExitStatus{};  // Other code has reaped it.
-        }
-    }
-    own_children().remove(pid_);
+    if (!status_) status_ = own_children().reap(pid_);
     return *status_;
 }
 
@@ -331,11 +411,7 @@ std::optional<ExitStatus> ChildProcess::wait_for(Duration patience) {
 }
 
 void reap_orphans() {
-    // The list of the kernel: a wait for any child would take the status of our own ones.
-    std::ifstream children(fmt::format("/proc/self/task/{}/children", ::getpid()));
-    for (pid_t pid = 0; children >> pid;) {
-        if (!own_children().has(pid)) ::waitpid(pid, nullptr, WNOHANG);
-    }
+    own_children().reap_orphans();
 }
 
 void ignore_broken_pipes() {

@@ -55,6 +55,10 @@ struct ProcessOptions {
     std::string user{};
     /// Where it runs; empty: where we do.
     std::filesystem::path folder{};
+    /// Its whole process group is killed when we end, even by SIGKILL, and at the end of the
+    /// `ChildProcess`, even if the program has ended before. Implies `Group::own`, and costs one
+    /// more process, which has our rights. A process that leaves the group is not covered.
+    bool is_guarded = false;
 };
 
 struct Account {
@@ -99,10 +103,18 @@ private:
     ChildProcess(pid_t pid, ProcessOptions::Group group) : pid_(pid), group_(group) {}
     void end();
 
+    /// The process that kills the group when the pipe closes, which the kernel does at our end.
+    struct Guard {
+        pid_t pid = -1;
+        FileDescriptor pipe;
+    };
+    Outcome<void> start_guard();
+
     pid_t pid_ = -1;
     ProcessOptions::Group group_ = ProcessOptions::Group::ours;
     std::optional<ExitStatus> status_;
     FileDescriptor output_;
+    std::optional<Guard> guard_;
 };
 
 /// From now on, writing to a pipe or socket without a reader fails and does not end the process
@@ -110,7 +122,9 @@ private:
 void ignore_broken_pipes();
 
 /// Reaps processes that became our children because their parent has ended, which happens to
-/// process 1 of a container. Leaves those of `ChildProcess` alone.
+/// process 1 of a container. Call it at each SIGCHLD. It needs no /proc. It leaves the status of a
+/// `ChildProcess` to its owner, whose `wait` then reaps the orphans that the kernel lists behind
+/// it.
 void reap_orphans();
 
 }  // namespace grapevine::runtime

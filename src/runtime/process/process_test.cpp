@@ -24,6 +24,36 @@ std::string first_line(const ChildProcess& child) {
     return LinePipe(SteadyClock(), child.output_descriptor(), -1, 1000).next(kNever).value().line;
 }
 
+/// Leaves it to be reaped.
+void await_end(pid_t pid) {
+    siginfo_t ended{};
+    ASSERT_EQ(::waitid(P_PID, static_cast<id_t>(pid), &ended, WEXITED | WNOWAIT), 0);
+}
+
+TEST(ChildProcess, orphans_are_reaped_also_behind_a_child_of_ours_whose_status_stays) {
+    ChildProcess ours = ChildProcess::spawn(shell("exit 7")).value();
+    const pid_t orphan = ::fork();
+    if (orphan == 0) ::_exit(0);
+    await_end(ours.pid());
+    await_end(orphan);
+    reap_orphans();
+    EXPECT_EQ(ours.wait().code, 7);
+    EXPECT_EQ(::waitpid(orphan, nullptr, WNOHANG), -1);
+}
+
+TEST(ChildProcess, what_a_guarded_program_leaves_behind_ends_with_the_object) {
+    ProcessOptions options = shell("sleep 1000 & exit 7");
+    options.standard_output = OutputTarget::pipe();
+    options.is_guarded = true;
+    std::optional<ChildProcess> child = ChildProcess::spawn(options).value();
+    const FileDescriptor output(::dup(child->output_descriptor()));
+    EXPECT_EQ(child->wait().code, 7);
+    child.reset();
+    const SteadyClock clock;
+    EXPECT_EQ(LinePipe(clock, output.value(), -1, 1000).next(clock.now() + 60s).value().kind,
+              LinePipe::Input::Kind::end);
+}
+
 TEST(ChildProcess, its_exit_code_and_output_lines_are_read) {
     const TemporaryDirectory folder = TemporaryDirectory::make("grapevine-process").value();
     ProcessOptions options = shell("echo one; echo two >&2; printf three; exit 7");
