@@ -31,6 +31,7 @@ const std::vector<Example> kExamples = {
     {"getHealth", "/v1/health", ""},
     {"getReadiness", "/v1/ready", ""},
     {"getInfo", "/v1/info", ""},
+    {"reloadConfiguration", "/v1/reload", ""},
     {"reportConditions", "/v1/overlays/a/conditions",
      R"({"reporter":"r","conditions":[{"name":"render_loop","subject":"","text":"","cure":""}]})"},
     {"getMetrics", "/metrics", ""},

@@ -69,11 +69,20 @@ template class Option<std::optional<double>>;
 template class Option<std::optional<std::uint64_t>>;
 template class Option<std::optional<std::string>>;
 
+Attempt<void> Command::fail_with(const std::vector<Refusal>& refusals) const {
+    if (refusals.empty()) return {};
+    for (std::size_t index = 0; index + 1 < refusals.size(); ++index) {
+        console.err << describe(to_failure(refusals[index]));
+    }
+    return fail(ExitCode::failed, refusals.back().message, refusals.back().cure);
+}
+
 Commands Commands::add_word(const std::string& name, const std::string& help,
                             const std::string& examples) {
     CLI::App* app = place_.app.add_subcommand(name, help);
     app->set_help_flag("-h,--help", "Show this help.");
     app->footer(examples);
+    app->group(section_);
     return Commands({*app, place_.console}, *all_);
 }
 

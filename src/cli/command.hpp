@@ -46,6 +46,9 @@ struct Command {
     /// failure.
     virtual Attempt<void> run() = 0;
 
+    /// Succeeds without refusals. Otherwise prints all but the last, which is the failure.
+    [[nodiscard]] Attempt<void> fail_with(const std::vector<Refusal>& refusals) const;
+
     CLI::App& app;  ///< Only for the constructor: the parser has ended when `run` is called.
     Console& console;
     int exit_code = 0;  ///< Of the process, if `run` succeeds.
@@ -154,6 +157,9 @@ public:
     Commands add_family(const std::string& name, const std::string& help,
                         const std::string& examples = {});
 
+    /// The help lists the commands that are added from now on under this title.
+    void begin_section(std::string title) { section_ = std::move(title); }
+
     /// Adds a word that `cli::run` handles itself.
     Commands add_word(const std::string& name, const std::string& help,
                       const std::string& examples);
@@ -161,6 +167,7 @@ public:
 private:
     Place place_;
     All* all_;
+    std::string section_ = "Subcommands";
 };
 
 /// Adds every command of `grapevine`; commands/list.cpp.

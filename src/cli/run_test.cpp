@@ -26,7 +26,15 @@ std::vector<CommandInfo> all_commands() {
 TEST(CommandLine, without_words_it_shows_the_help) {
     const Ended outcome = grapevine({});
     EXPECT_EQ(outcome.code, 0);
-    EXPECT_NE(outcome.out.find("Subcommands:"), std::string::npos);
+    EXPECT_NE(outcome.out.find("Usage: grapevine"), std::string::npos);
+}
+
+TEST(CommandLine, the_help_groups_the_commands_and_begins_with_services) {
+    const std::string help = grapevine({"--help"}).out;
+    EXPECT_EQ(help.find("commands:\n"), help.find("commands:\n  service "));
+    EXPECT_NE(help.find("\nDaemon commands:\n  agent "), std::string::npos);
+    EXPECT_EQ(help.find("Subcommands:"), std::string::npos);
+    EXPECT_NE(grapevine({"service", "--help"}).out.find("Subcommands:"), std::string::npos);
 }
 
 TEST(CommandLine, every_command_has_help_and_an_example) {
@@ -77,13 +85,11 @@ INSTANTIATE_TEST_SUITE_P(
                 "error: --members: Value 21 not in range 2 to 20\n  cure: see: grapevine demo "
                 "--help\n"},
         Mistake{{"help", "nothing-like-it"},
-                "error: 'grapevine nothing-like-it' is not a command\n  cure: known are: agent, "
-                "demo, members, info, token, rtt, reachability, owners, sql, aggregate, publish, "
-                "ui, top, "
-                "trace, query, estimate, subscribe, join, leave, forget, invite, record, service, "
-                "render, dns, state, "
-                "overlay, keys, operator, wipe, config, summary, sim, version, completion, lab, "
-                "help\n"},
+                "error: 'grapevine nothing-like-it' is not a command\n  cure: known are: service, "
+                "dns, render, agent, reload, info, token, overlay, invite, join, leave, members, "
+                "forget, owners, ui, top, rtt, reachability, sql, aggregate, estimate, summary, "
+                "publish, subscribe, trace, query, state, record, keys, operator, config, wipe, "
+                "demo, lab, sim, version, completion, help\n"},
         Mistake{{"members", "--url", "ftp://x"},
                 "error: \"ftp://x\" is not an http or https URL\n  cure: write it like "
                 "http://127.0.0.1:9470/v1\n"},

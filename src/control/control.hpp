@@ -42,6 +42,12 @@ struct QuestionForm<T(Arguments...) const> : QuestionForm<T(Arguments...)> {};
 template <typename Class, typename Function>
 QuestionForm<Function> question_form(Function Class::*);
 
+/// What a reload of the configuration has not done.
+struct ReloadView {
+    std::vector<Refusal> problems;  ///< What was refused or left out.
+    std::vector<std::string> keys_needing_restart;
+};
+
 /// The daemon as the outside sees it. All calls and replies happen on the thread of the API.
 class Control {
 public:
@@ -52,6 +58,11 @@ public:
     /// Replaces the conditions of one client; see control/reported_conditions.hpp.
     virtual Outcome<void> report_conditions(const std::string& overlay, const std::string& reporter,
                                             std::vector<Condition> conditions) = 0;
+    /// Reads the configuration and the service files again, and replies when they are applied.
+    virtual void reload(Reply<ReloadView> reply) = 0;
+    /// The paths of the service files that are published in this overlay and in another one.
+    [[nodiscard]] virtual std::vector<std::string> shared_service_files(
+        const std::string& overlay) const = 0;
     /// In the text format of Prometheus.
     virtual void metrics(Reply<std::string> reply) = 0;
     virtual void list_overlays(Reply<std::vector<OverlayView>> reply) = 0;

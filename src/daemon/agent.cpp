@@ -141,6 +141,7 @@ public:
         loop_.on_signal({SIGTERM, SIGINT}, [this](int) { stop(0); });
         loop_.on_signal({SIGHUP}, [this](int) { reload(); });
         if (::getpid() == 1) loop_.on_signal({SIGCHLD}, [](int) { runtime::reap_orphans(); });
+        host_.reload_from([this] { return read_config_again(); });
         GV_TRY_VOID(open_api());
         show_life();
         watch_time();
@@ -315,27 +316,34 @@ private:
 
     void reload() {
         manager_.reloading();
+        // Problems are logged, and are conditions. A reload that is refused as one too many is done
+        // by those that wait.
+        host_.reload([](const Outcome<control::ReloadView>&) {});
+        report_ready();
+    }
+
+    /// Applies what concerns the log and the HTTP server.
+    Host::NextConfig read_config_again() {
         auto next = load_config(config_.sources);
         if (!next) {
             for (const Refusal& refusal : next.error()) {
                 runtime::log::error("config", "not reloaded: {}", describe(refusal));
             }
-            report_ready();
-            return;
+            return {.view = {.problems = next.error()}};
         }
-        for (const std::string& key : keys_needing_restart(config_, *next)) {
+        control::ReloadView view{.keys_needing_restart = keys_needing_restart(config_, *next)};
+        for (const std::string& key : view.keys_needing_restart) {
             runtime::log::warn("config", "{} has changed and takes effect at the next start", key);
         }
         configure_log(next->log);
         if (server_ && !config_.http.tls_certificate.empty()) {
             if (auto outcome = server_->reload_tls(); !outcome) {
                 runtime::log::error("config", "{}", describe(outcome.error()));
+                view.problems.push_back(outcome.error());
             }
         }
-        config_ = *next;
-        host_.reload(*std::move(next));
         runtime::log::info("agent", "configuration read again");
-        report_ready();
+        return {*std::move(next), std::move(view)};
     }
 
     void report_ready() {
@@ -344,13 +352,16 @@ private:
         ready_timer_->arm(loop_.now() + kReadyRetry);
     }
 
-    /// Reports to the service manager, as often as it expects, that this loop is running.
+    /// Reports to the service manager, as often as it expects, that this loop and all workers
+    /// are running.
     void show_life() {
         const auto interval = manager_.watchdog_interval();
         if (!interval) return;
         if (!watchdog_timer_) watchdog_timer_.emplace(loop_, [this] { show_life(); });
-        manager_.watchdog();
-        watchdog_timer_->arm(loop_.now() + *interval);
+        workers_.when_all_respond(loop_, [this, interval] {
+            manager_.watchdog();
+            watchdog_timer_->arm(loop_.now() + *interval);
+        });
     }
 
     void watch_time() {
@@ -385,7 +396,7 @@ private:
         host_.stop([this] { loop_.stop(); });
     }
 
-    Config config_;
+    const Config config_;  ///< As it was at the start.
     runtime::Loop loop_;
     StoreGate store_;
     runtime::Resolver resolver_;

@@ -37,6 +37,12 @@ inline constexpr std::size_t kSettingsJsonBytesMax = 1024 * 1024;
 /// Conditions that are reported at once.
 /// At the limit: the rest is not reported.
 inline constexpr std::size_t kConditionsMax = 64;
+/// Conditions of one kind that each name a service or its file, so that others have room.
+/// At the limit: the last one says how many more there are.
+inline constexpr std::size_t kServiceConditionsMax = 16;
+/// Entries of services.d or render.d: two for each template that a renderer can have.
+/// At the limit: the folder is not read, which is reported; at a reload, what was read stays.
+inline constexpr std::size_t kDropInFilesMax = 8192;
 /// Rows of the tables that are cut before a statement sees them: the newest events, and of the
 /// shared map the first keys. More would take too long to copy. The answer says so.
 /// At the limit: cut, and reported.

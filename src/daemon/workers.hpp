@@ -1,8 +1,10 @@
 #pragma once
 
+#include <atomic>
 #include <cassert>
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <thread>
@@ -33,6 +35,16 @@ public:
     Workers& operator=(const Workers&) = delete;
 
     [[nodiscard]] runtime::Loop& next() { return loops_[next_++ % loops_.size()]; }
+    /// Calls `then` on `home` when each thread has run a task, so not while one of them hangs.
+    /// `home` must outlive the workers.
+    void when_all_respond(runtime::Loop& home, const std::function<void()>& then) {
+        const auto missing = std::make_shared<std::atomic<std::size_t>>(loops_.size());
+        for (runtime::Loop& loop : loops_) {
+            loop.post([missing, &home, then] {
+                if (--*missing == 0) home.post(then);
+            });
+        }
+    }
     [[nodiscard]] const runtime::TurnMeter& meter() const { return meter_; }
 
 private:

@@ -139,7 +139,7 @@ def parse_help(text: str) -> Json:
             # Long names have their description on the next line.
             is_long = following.startswith(" " * HELP_COLUMN)
             name, _, rest = (line if is_long else line[:HELP_COLUMN]).strip().partition(" ")
-            if section == "Subcommands":
+            if section.endswith("commands"):
                 command["commands"].append(name)
             elif section == "Positionals":
                 command["positionals"].append({"name": name, **parse_value(rest)})
@@ -212,7 +212,8 @@ def effective(program: str, file: pathlib.Path) -> Json:
     """What the program makes of a configuration file; says why if it is refused."""
     file = file.resolve()
     code, out, err = _output(program, "agent", "--check", "--config", str(file))
-    if code != 0:
+    # The configuration is printed also if the check fails for a file of services.d.
+    if code != 0 and not out:
         return {"refused": err}
     with contextlib.suppress(tomllib.TOMLDecodeError):
         return tomllib.loads(out.replace(f"{file.parent}/", "FOLDER/"))

@@ -37,6 +37,28 @@ void add_fields(AnswerFields& to, const Readiness& readiness) {
            {"The names of conditions that hold now. `getInfo` explains them."});
 }
 
+struct ReloadProblem {
+    std::string text;
+    std::string cure;
+};
+void add_fields(AnswerFields& to, const ReloadProblem& problem) {
+    to.name("ReloadProblem");
+    to.add("text", problem.text, {"Names the file or the overlay, and the cause."});
+    to.add("cure", problem.cure);
+}
+
+struct Reload {
+    std::vector<ReloadProblem> problems;
+    std::vector<std::string> keys_needing_restart;
+};
+void add_fields(AnswerFields& to, const Reload& reload) {
+    to.name("Reload");
+    to.add("is_complete", reload.problems.empty(), {"Nothing was refused or left out."});
+    to.add("problems", reload.problems);
+    to.add("keys_needing_restart", reload.keys_needing_restart,
+           {"Keys that have changed since the start, and take effect at the next one."});
+}
+
 struct ReportedCondition : control::Condition {};
 void add_fields(BodyFields& from, ReportedCondition& condition) {
     from.name("ReportedCondition");
@@ -86,7 +108,7 @@ void add_fields(AnswerFields& to, const control::InfoView& info) {
 void add_fields(AnswerFields& to, const control::Condition& condition) {
     to.name("Condition", "Something that is wrong with the daemon, or with what it looks after.");
     to.add("name", condition.name, {"For programs, such as disk_failing."});
-    to.add_optional("subject", condition.subject, {"An overlay, or overlay/service."});
+    to.add_optional("subject", condition.subject, {"An overlay, overlay/service, or a file."});
     to.add("severity", condition.severity, {.one_of = {"warning", "error"}});
     to.add("text", condition.text);
     to.add("cure", condition.cure);
@@ -122,6 +144,16 @@ void handle_ready(Service& service, const CallPointer& call) {
 
 void handle_info(Service& service, const CallPointer& call) {
     call->reply(encode(service.control().info()));
+}
+
+void handle_reload(Service& service, const CallPointer& call) {
+    service.control().reload(answer(call, [](const Call& asked, const control::ReloadView& view) {
+        Reload reload{{}, view.keys_needing_restart};
+        for (const Refusal& problem : view.problems) {
+            reload.problems.push_back({problem.message, problem.cure});
+        }
+        asked.reply(encode(reload));
+    }));
 }
 
 Outcome<void> take_condition_report(Service& service, const Call& call) {
@@ -178,6 +210,13 @@ Routes daemon_routes() {
             .about("Show the daemon", "Its version, name, memory, files and age.")
             .on(Reach::any_overlay)
             .answers<control::InfoView>()
+            .fails_with({ProblemKind::unavailable}),
+        Route("POST /v1/reload", "reloadConfiguration", Access::admin, handle_reload)
+            .about("Reload the configuration",
+                   "Reads the configuration and the service files again, as SIGHUP does. Answers "
+                   "when they are applied, with what was refused or left out.")
+            .on(Reach::all_overlays)
+            .answers<Reload>()
             .fails_with({ProblemKind::unavailable}),
         Route("PUT /v1/overlays/{overlay}/conditions", "reportConditions", Access::publish,
               handle_condition_report)

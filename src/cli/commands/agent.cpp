@@ -1,6 +1,7 @@
 #include "daemon/agent.hpp"
 
 #include "cli/config_flags.hpp"
+#include "daemon/service_files_check.hpp"
 #include "daemon/settings/config_keys.hpp"
 
 namespace grapevine::cli {
@@ -12,7 +13,7 @@ struct Agent : Command {
 
     Option<std::optional<std::string>> config_file{
         this, "--config FILE", std::string(daemon::find_key("config")->description)};
-    Flag is_check{this, "--check", "Check the configuration, print it, and start nothing."};
+    Flag is_check{this, "--check", "Check the configuration and the service files; start nothing."};
     ConfigFlags flags{this, ConfigFlags::Keys::all};
 
     Attempt<void> run() override {
@@ -23,24 +24,20 @@ struct Agent : Command {
         }
         sources.config_file = *config_file;
         const auto config = daemon::load_config(sources);
-        if (!config) {
-            // All but the last, which is returned like the failure of any command.
-            const auto& refusals = config.error();
-            for (std::size_t index = 0; index + 1 < refusals.size(); ++index) {
-                console.err << describe(to_failure(refusals[index]));
-            }
-            return fail(ExitCode::failed, refusals.back().message, refusals.back().cure);
-        }
+        if (!config) return fail_with(config.error());
         if (!*is_check) {
             exit_code = daemon::run_agent(*config);
             return {};
         }
-        // A running daemon writes them to its log.
-        for (const std::string& warning : config->warnings) {
+        daemon::ServiceFilesCheck files = daemon::check_service_files(*config);
+        // A running daemon writes those of the configuration to its log.
+        files.warnings.insert(files.warnings.begin(), config->warnings.begin(),
+                              config->warnings.end());
+        for (const std::string& warning : files.warnings) {
             console.err << fmt::format("warning: {}\n", safe_text(warning));
         }
-        console.out << daemon::describe_config(*config);
-        return {};
+        console.out << daemon::describe_config(*config) << std::flush;
+        return fail_with(daemon::refusals_of(files.problems));
     }
 };
 
@@ -54,7 +51,8 @@ void add_agent(Commands& commands) {
   grapevine agent --join gv1.ABCD...               enter the overlay of an invitation
   grapevine agent --config ./grapevine.toml --log-level debug
 
-On SIGTERM the daemon leaves its overlays and ends. On SIGHUP it reads the configuration again.)");
+On SIGTERM the daemon leaves its overlays and ends. On SIGHUP it reads the configuration again;
+`grapevine reload` does the same, and says whether it worked.)");
 }
 
 }  // namespace grapevine::cli

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "base/text.hpp"
+#include "cli/commands/pages.hpp"
 #include "cli/daemon_command.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -59,6 +60,8 @@ private:
     Attempt<void> accept(const std::string& token) {
         const json::value joined =
             GV_TRY(remote.send("POST", "/v1/join", json::object{{"token", token}}));
+        // Before the wait, because the overlay stays if no seed answers.
+        console.err << shared_files_note(joined);
         if (const auto invitation = daemon::parse_invitation(token)) {
             const json::array seeds(invitation->seeds.begin(), invitation->seeds.end());
             GV_TRY_VOID(await_answer(invitation->overlay, seeds));

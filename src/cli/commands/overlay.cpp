@@ -137,6 +137,7 @@ struct OverlayCreate : OverlaySettingsCommand {
                 "settings, wipes; keep it safe, and not on a host of the overlay\n",
                 file);
         }
+        console.err << shared_files_note(overlay);
         return print_overlay(overlay);
     }
 
@@ -174,6 +175,18 @@ std::string overlays_table(const json::value& answer, const Paint& paint) {
                      {"LEFT", "/members_left", kRight, count_in(Style::dim)},
                      {"FROM", "/origin"}},
                     paint);
+}
+
+std::string shared_files_note(const json::value& overlay) {
+    std::string paths;
+    for (const json::value& path : items_at(overlay, "shared_service_files")) {
+        paths += fmt::format("  {}\n", safe_text(text_of(path)));
+    }
+    if (paths.empty()) return {};
+    return fmt::format(
+        "the services of these files are published in {} too:\n{}to keep one out of it, add "
+        "overlays = [\"NAME\"] to its file, and run: grapevine reload\n",
+        safe_text(text_at(overlay, "name")), paths);
 }
 
 void add_overlay(Commands& commands) {

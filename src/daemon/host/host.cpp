@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/limits.hpp"
+#include "daemon/host/service_conditions.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "daemon/settings/protocol_settings.hpp"
@@ -111,6 +112,7 @@ Outcome<void> Host::report_conditions(const std::string& overlay, const std::str
 void Host::watch_conditions() {
     constexpr Duration kLookInterval = std::chrono::seconds(1);
     launcher_.default_overlay().follow();
+    select_services();
     conditions_.expire_reports(loop_.now());
     conditions_.update(runtime::wall_now(), find_conditions());
     retry_failed();
@@ -123,6 +125,15 @@ std::vector<control::Condition> Host::find_conditions() const {
         found.push_back({"disk_failing", "", "error", "the disk takes no writes",
                          "free space in the state folder, or look for errors of the disk"});
     }
+    if (!reload_problems_.empty()) {
+        const Refusal& first = reload_problems_.front();
+        const std::size_t more = reload_problems_.size() - 1;
+        found.push_back({"reload_failed", "", "error",
+                         fmt::format("the last reload was refused: {}{}", first.message,
+                                     more == 0 ? "" : fmt::format(" (and {} more)", more)),
+                         with_reload(first.cure)});
+    }
+    std::ranges::move(file_conditions(service_file_problems()), std::back_inserter(found));
     const auto add_if_ambiguous = [&](const char* table, const auto& listener) {
         if (listener.bind.empty() || overlays_.size() < 2) return;
         if (const auto name = served_overlay(table, listener.overlay); !name) {
@@ -152,9 +163,45 @@ std::vector<control::Condition> Host::find_conditions() const {
                                          entry.spec.wait_for.value_or(1)),
                              "look at the other hosts, and at the seeds of this overlay"});
         }
-        if (entry.services) entry.services->add_conditions(found);
+        if (!entry.services) continue;
+        entry.services->add_conditions(found);
+        std::ranges::move(loopback_conditions(name, *entry.services, network_.interfaces()),
+                          std::back_inserter(found));
     }
     return found;
+}
+
+std::set<std::string> Host::native_overlays() const {
+    std::set<std::string> names;
+    // During a reload the table does not have the overlays of the configuration yet.
+    for (const control::OverlaySpec& spec : config_.overlays) {
+        if (!is_gossiperl(spec)) names.insert(spec.name);
+    }
+    for (const auto& [name, entry] : overlays_) {
+        if (entry.origin == OverlayOrigin::api) names.insert(name);
+    }
+    return names;
+}
+
+std::vector<FileProblem> Host::service_file_problems() const {
+    std::vector<FileProblem> problems = services_used_.problems;
+    for (const auto& [name, entry] : overlays_) {
+        if (!entry.services) continue;
+        std::ranges::move(find_unregistered(services_used_.files, name, *entry.services),
+                          std::back_inserter(problems));
+    }
+    return problems;
+}
+
+std::vector<std::string> Host::shared_service_files(const std::string& overlay) const {
+    std::set<std::string> others = native_overlays();
+    others.erase(overlay);
+    std::vector<std::string> paths;
+    for (const ServiceFile& file : services_used_.files) {
+        const auto has_it = [&](const std::string& other) { return file.is_for(other); };
+        if (file.is_for(overlay) && std::ranges::any_of(others, has_it)) paths.push_back(file.path);
+    }
+    return paths;
 }
 
 bool Host::has_company() const {

@@ -3,6 +3,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -66,14 +68,23 @@ public:
     /// Leaves every overlay, then calls `done`. Bounded by OverlayPump::kFarewellMax.
     void stop(std::function<void()> done);
 
-    /// Applies the overlays of a reloaded configuration: starts new ones, leaves removed ones and
-    /// updates changed ones. Overlays made over the API stay as they are.
-    void reload(Config config);
+    /// A configuration that was read again.
+    struct NextConfig {
+        std::optional<Config> config;  ///< Nothing: it has an error, so nothing changes.
+        control::ReloadView view;      ///< Of the parts that are not the host's.
+    };
+    /// Each `reload` begins by calling `read`. Before `start`.
+    void reload_from(std::function<NextConfig()> read) { read_config_ = std::move(read); }
 
     // -- control::Control --
     [[nodiscard]] control::InfoView info() const override;
     Outcome<void> report_conditions(const std::string& overlay, const std::string& reporter,
                                     std::vector<control::Condition> conditions) override;
+    /// Starts the overlays that are new in the configuration, leaves removed ones and updates
+    /// changed ones. Overlays made over the API stay as they are. Reloads run one after the other.
+    void reload(control::Reply<control::ReloadView> reply) override;
+    [[nodiscard]] std::vector<std::string> shared_service_files(
+        const std::string& overlay) const override;
     void metrics(control::Reply<std::string> reply) override;
     void list_overlays(control::Reply<std::vector<control::OverlayView>> reply) override;
     void show_overlay(const std::string& name, Shown reply) override;
@@ -131,6 +142,9 @@ private:
     /// Everything that is wrong now.
     [[nodiscard]] std::vector<control::Condition> find_conditions() const;
     void watch_conditions();
+    /// Those with services: of the configuration and of the API, whether they run or not.
+    [[nodiscard]] std::set<std::string> native_overlays() const;
+    [[nodiscard]] std::vector<FileProblem> service_file_problems() const;
     /// Of what waits between threads.
     [[nodiscard]] Counters queue_counters() const;
     /// Adds what the pump does not know to an answer about `name`, if it has a view.
@@ -154,6 +168,12 @@ private:
     void change(
         const std::string& name, const control::OverlaySpec& next, Shown reply,
         const Closed& closed = [](const auto& go_on) { go_on(); });
+    /// Reads the folder of service files, and logs its problems.
+    void read_services();
+    /// Registers the files that were read, unless that was done for the present overlays.
+    void select_services();
+    /// Calls `done` with the refusals of overlays, by their names.
+    void follow_overlays(std::function<void(const std::map<std::string, Refusal>&)> done);
     /// Applies the configuration to one overlay. Empty `listed`: it is no longer configured.
     void follow(const std::string& name, const std::optional<control::OverlaySpec>& listed,
                 const Closed& closed, Shown done);
@@ -167,6 +187,13 @@ private:
     StoreGate& store_;
     runtime::Resolver& resolver_;
     Config config_;
+    std::function<NextConfig()> read_config_;
+    Turns reloads_;
+    /// Of the last reload, apart from those that have a condition of their own.
+    std::vector<Refusal> reload_problems_;
+    ServiceFiles services_read_;
+    ServiceFiles services_used_;
+    std::optional<std::set<std::string>> services_selected_for_;
     Definitions definitions_;
     std::function<void(Counters&)> add_counters_;
     ConditionBook conditions_;

@@ -79,6 +79,7 @@ Host::Host(runtime::Loop& loop, Workers& workers, StoreGate& store, runtime::Res
       launcher_({.loop = loop,
                  .control = *this,
                  .config = config_,
+                 .service_files = services_used_,
                  .workers = workers,
                  .store = store,
                  .resolver = resolver,
@@ -139,6 +140,8 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
                                spec.name);
         }
     }
+
+    read_services();
 
     const auto refusals = std::make_shared<std::vector<Refusal>>();
     const auto all_started = std::make_shared<Barrier>(overlays_.size() + 1);
@@ -214,6 +217,7 @@ void Host::make(control::OverlaySpec spec, OverlayOrigin origin, Shown reply) {
     spec = completed(std::move(spec), config_.name);
     const std::string name = spec.name;
     overlays_.add(spec, origin);
+    select_services();
     launcher_.open(name, [this, name, spec, origin,
                           reply = std::move(reply)](const Outcome<control::OverlayView>& made) {
         // Store only what works: a definition that cannot be opened would fail at every start.
@@ -376,11 +380,63 @@ void Host::change_gossiperl(const std::string& name, control::gossiperl::Setting
 
 // -- Following the configuration --
 
+void Host::read_services() {
+    services_read_ = read_service_files(config_.services_folder);
+    services_selected_for_.reset();
+    select_services();
+    for (const FileProblem& problem : services_used_.problems)
+        runtime::log::error("services", "{}", describe(problem.why));
+}
+
+void Host::select_services() {
+    const std::set<std::string> names = native_overlays();
+    if (overlays_.is_stopping() || services_selected_for_ == names) return;
+    services_selected_for_ = names;
+    services_used_ = select_service_files(services_read_, names, services_used_.files);
+    for (const auto& [name, entry] : overlays_) launcher_.set_service_files(name);
+}
+
+void Host::reload(control::Reply<control::ReloadView> reply) {
+    const auto finish = [this, reply](control::ReloadView view, const Turns::Done& done) {
+        for (const FileProblem& problem : service_file_problems())
+            view.problems.push_back(problem.why);
+        if (is_started_) conditions_.update(runtime::wall_now(), find_conditions());
+        reply(std::move(view));
+        done();
+    };
+    const auto task = [this, reply, finish](const Turns::Done& done) {
+        if (overlays_.is_stopping()) {
+            reply(refuse(Refusal::Code::unavailable, "the daemon is ending",
+                         "it reads the configuration at its next start"));
+            return done();
+        }
+        NextConfig next = read_config_();
+        reload_problems_ = next.view.problems;
+        if (!next.config) return finish(next.view, done);
+        config_ = *std::move(next.config);
+        read_services();
+        follow_overlays([this, view = next.view, finish, done](const auto& refusals) mutable {
+            for (const auto& [name, refusal] : refusals) {
+                Refusal& problem = view.problems.emplace_back(refusal);
+                problem.message = fmt::format("overlay '{}': {}", name, refusal.message);
+                runtime::log::error("config", "{}", describe(problem));
+                // One that has failed is tried again, and is a condition for as long as it fails.
+                const HostedOverlay* const entry = overlays_.get(name);
+                if (entry == nullptr || entry->state != OverlayState::failed)
+                    reload_problems_.push_back(problem);
+            }
+            finish(view, done);
+        });
+    };
+    if (reloads_.run("", task)) return;
+    reply(std::unexpected(Refusal{Refusal::Code::busy,
+                                  fmt::format("{} reloads are waiting already", Turns::kMax),
+                                  "they read the present files when their turn comes", "", 1}));
+}
+
 /// Closes all that have to go or to be opened again before it opens any, because one may want the
 /// port of another.
-void Host::reload(Config config) {
-    config_ = std::move(config);
-    for (const auto& [name, entry] : overlays_) launcher_.set_service_files(name);
+void Host::follow_overlays(std::function<void(const std::map<std::string, Refusal>&)> done) {
     std::map<std::string, std::optional<control::OverlaySpec>> wanted;
     for (const auto& [name, entry] : overlays_) {
         if (entry.origin == OverlayOrigin::file) wanted[name] = std::nullopt;
@@ -390,22 +446,26 @@ void Host::reload(Config config) {
     const auto all_idle = std::make_shared<Barrier>(wanted.size());
     const auto all_closed = std::make_shared<Barrier>(wanted.size());
     const Closed closed = [all_closed](auto go_on) { all_closed->arrive(std::move(go_on)); };
+    const auto refusals = std::make_shared<std::map<std::string, Refusal>>();
+    const auto all_followed = std::make_shared<Barrier>(wanted.size() + 1);
     for (const auto& [name, spec] : wanted) {
-        const auto task = [this, name, spec, all_idle, closed](const Turns::Done& done) {
-            const Shown followed = [name, done](const Outcome<control::OverlayView>& opened) {
-                if (!opened) {
-                    runtime::log::error("config", "overlay '{}': {}", name,
-                                        describe(opened.error()));
-                }
-                done();
+        const Shown note = [name, refusals, all_followed](const auto& opened) {
+            if (!opened) refusals->emplace(name, opened.error());
+            all_followed->arrive([] {});
+        };
+        const auto task = [this, name, spec, all_idle, closed, note](const Turns::Done& ended) {
+            const Shown followed = [note, ended](const Outcome<control::OverlayView>& opened) {
+                ended();
+                note(opened);
             };
             all_idle->arrive(
                 [this, name, spec, closed, followed] { follow(name, spec, closed, followed); });
         };
         if (turns_.run(name, task)) continue;
-        runtime::log::error("config", "overlay '{}' is not reloaded: too many changes wait", name);
+        note(refuse(Refusal::Code::busy, "too many changes wait", "reload again"));
         all_idle->arrive([closed] { closed([] {}); });
     }
+    all_followed->arrive([refusals, done = std::move(done)] { done(*refusals); });
 }
 
 void Host::follow(const std::string& name, const std::optional<control::OverlaySpec>& listed,

@@ -124,12 +124,16 @@ TEST_F(HostTest, an_overlay_that_could_not_be_opened_is_tried_again_at_a_reload)
     Config config = config_in(folder_.path());
     config.overlays = {spec_of("a")};
     config.overlays[0].bind = port;
-    host_.reload(config);
-    until([&] { return host_.log("a") != nullptr && show("a").state == "failed"; });
+    host_.reload_from([&] { return Host::NextConfig{config, {}}; });
+    const auto reload = [&] {
+        return wait<control::ReloadView>([&](auto reply) { host_.reload(reply); }).value().problems;
+    };
+    EXPECT_EQ(reload().size(), 1U);
+    EXPECT_EQ(show("a").state, "failed");
     EXPECT_FALSE(host_.info().is_ready);
     ASSERT_TRUE(wait<void>([&](auto reply) { host_.remove_overlay("other", reply); }));
-    host_.reload(config);
-    until([&] { return show("a").state == "running"; });
+    EXPECT_TRUE(reload().empty());
+    EXPECT_EQ(show("a").state, "running");
     EXPECT_TRUE(host_.info().is_ready);
 }
 

@@ -28,6 +28,7 @@ public:
     /// up.
     void locate(const control::OverlaySpec& spec, const Endpoint& bound,
                 control::Reply<Location> reply);
+    [[nodiscard]] const std::vector<runtime::Interface>& interfaces() const { return interfaces_; }
 
 private:
     void list_interfaces();

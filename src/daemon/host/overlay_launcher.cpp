@@ -342,10 +342,8 @@ void OverlayLauncher::set_service_files(const std::string& name) {
     const HostedOverlay& entry = overlays_.at(name);
     if (!entry.services) return;
     std::vector<control::ServiceSpec> specs;
-    for (const ServiceFile& file : host_.config.services) {
-        const bool is_meant =
-            file.overlays.empty() || std::ranges::find(file.overlays, name) != file.overlays.end();
-        if (is_meant) specs.push_back(file.spec);
+    for (const ServiceFile& file : host_.service_files.files) {
+        if (file.is_for(name)) specs.push_back(file.spec);
     }
     entry.services->set_files(specs);
 }

@@ -17,6 +17,7 @@
 #include "daemon/host/overlay_table.hpp"
 #include "daemon/host/query_router.hpp"
 #include "daemon/settings/config.hpp"
+#include "daemon/settings/service_files.hpp"
 #include "daemon/sql/sql_runner.hpp"
 #include "daemon/store_gate.hpp"
 #include "daemon/workers.hpp"
@@ -45,6 +46,7 @@ public:
         runtime::Loop& loop;
         control::Control& control;
         const Config& config;
+        const ServiceFiles& service_files;
         Workers& workers;
         StoreGate& store;
         runtime::Resolver& resolver;

@@ -454,17 +454,13 @@ std::string default_token_file(std::string_view state_folder) {
 
 namespace {
 
-/// A service that cannot be read is an error like any other of the configuration.
-std::expected<Config, std::vector<Refusal>> with_services(
+std::expected<Config, std::vector<Refusal>> with_services_folder(
     const ConfigSources& sources, std::expected<Config, std::vector<Refusal>> config) {
     if (!config) return config;
     if (config->services_folder.empty()) {
         const fs::path usual = default_config_file(sources);
         config->services_folder = (usual.parent_path() / "services.d").string();
     }
-    std::vector<Refusal> refusals;
-    config->services = read_service_files(config->services_folder, refusals);
-    if (!refusals.empty()) return std::unexpected(std::move(refusals));
     return config;
 }
 
@@ -472,7 +468,7 @@ std::expected<Config, std::vector<Refusal>> with_services(
 
 std::expected<Config, std::vector<Refusal>> load_config(const ConfigSources& sources) {
     const auto file = file_to_read(sources);
-    if (!file) return with_services(sources, Merger(sources).run(FileContent{}));
+    if (!file) return with_services_folder(sources, Merger(sources).run(FileContent{}));
     const auto content = runtime::read_file(*file, kConfigFileBytesMax);
     if (!content) {
         Refusal refusal = content.error();
@@ -484,7 +480,7 @@ std::expected<Config, std::vector<Refusal>> load_config(const ConfigSources& sou
         config->config_file = *file;
         warn_of_readable_secrets(*config);
     }
-    return with_services(sources, std::move(config));
+    return with_services_folder(sources, std::move(config));
 }
 
 std::expected<Config, std::vector<Refusal>> load_config_text(const ConfigSources& sources,

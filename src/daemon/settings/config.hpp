@@ -11,7 +11,6 @@
 
 #include "base/error.hpp"
 #include "control/control.hpp"
-#include "daemon/settings/service_files.hpp"
 
 namespace grapevine::daemon {
 
@@ -93,15 +92,13 @@ struct Config {
     DnsConfig dns;
     LogConfig log;
     GossiperlConfig gossiperl;
-    std::string services_folder;  ///< Files that define services of this host.
+    std::string services_folder;  ///< See service_files.hpp; its files are not read here.
     control::Labels labels;  ///< Of every overlay, except for keys that the overlay's labels have.
 
     /// By name. `bind`, `profile`, `cipher`, `member_name`, `labels` (merged), `retention_*` are
     /// always set. `keys` may be absent only if there are no seeds: the daemon then makes a key at
     /// the first start and keeps it. `advertise` may be absent: the addresses of `bind`.
     std::vector<control::OverlaySpec> overlays;
-
-    std::vector<ServiceFile> services;  ///< Of the files in `services_folder`.
 
     std::optional<std::string> join_token;  ///< From --join; checked by `parse_invitation`.
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <filesystem>
-#include <fmt/core.h>
+#include <cassert>
+#include <fmt/format.h>
 #include <map>
 #include <sstream>
 #include <sys/stat.h>
@@ -11,13 +11,12 @@
 #include <unistd.h>
 
 #include "api/json/decode.hpp"
-#include "daemon/limits.hpp"
-#include "runtime/files/files.hpp"
+#include "control/limits.hpp"
+#include "service/publication.hpp"
 
 namespace grapevine::daemon {
 namespace {
 
-namespace fs = std::filesystem;
 namespace json = boost::json;
 
 constexpr std::size_t kFileBytesMax = std::size_t{64} * 1024;
@@ -26,7 +25,7 @@ std::unexpected<Refusal> refuse_file(std::string_view path, const std::string& f
                                      const std::string& message, std::string cure) {
     return refuse(Refusal::Code::invalid,
                   fmt::format("{}: {}{}{}", path, field, field.empty() ? "" : ": ", message),
-                  std::move(cure), "services");
+                  std::move(cure));
 }
 
 /// The overlays that the file names; the key goes, because the rest is a service as in the API.
@@ -47,9 +46,13 @@ Outcome<std::vector<std::string>> take_overlays(toml::table& root, std::string_v
     return overlays;
 }
 
-bool has_script(const control::ServiceSpec& spec) {
-    return std::ranges::any_of(spec.checks,
-                               [](const auto& check) { return check.type == "script"; });
+bool has_check(const control::ServiceSpec& spec, std::string_view type) {
+    return std::ranges::count(spec.checks, type, &control::ServiceCheck::type) > 0;
+}
+
+/// As service::LocalServices counts them.
+std::size_t published_bytes(const control::ServiceSpec& spec) {
+    return service::encode(service::publication_of(spec, 0)).size();
 }
 
 /// Root or the daemon's user, and nobody else, can change the file.
@@ -61,15 +64,132 @@ bool is_safe(const std::string& path) {
 }
 
 Outcome<ServiceFile> read_one(const std::string& path) {
-    const auto text = GV_TRY(runtime::read_file(path, kFileBytesMax));
-    ServiceFile file = GV_TRY(parse_service_file(as_text(text), path));
-    if (!has_script(file.spec) || is_safe(path)) return file;
+    const std::string text = GV_TRY(read_drop_in_file(path, kFileBytesMax));
+    ServiceFile file = GV_TRY(parse_service_file(text, path));
+    if (!has_check(file.spec, "script") || is_safe(path)) return file;
     return refuse_file(path, "checks",
                        "other users can change this file, so its program is not run",
                        fmt::format("chown root {} && chmod go-w {}", path, path));
 }
 
+bool is_used_by_check(const std::vector<ServiceFile>& files, const std::string& path) {
+    for (const ServiceFile& file : files) {
+        for (const control::ServiceCheck& check : file.spec.checks) {
+            if (std::ranges::count(check.command, path) > 0) return true;
+        }
+    }
+    return false;
+}
+
+/// Definitions that do not conflict, and fit the limits of each overlay together.
+class FittingFiles {
+public:
+    /// In place of the definition that this path has. A refusal changes nothing.
+    Outcome<void> put(const ServiceFile& file) {
+        const auto owner = paths_by_id_.find(file.spec.id);
+        if (owner != paths_by_id_.end() && owner->second != file.path) {
+            return refuse_file(file.path, "id",
+                               fmt::format("{} defines '{}' already", owner->second, file.spec.id),
+                               "give one of them an id of its own");
+        }
+        const auto before = files_.extract(file.path);
+        if (before) remove(before.mapped());
+        auto room = room_for(file);
+        if (room || before) add(room ? file : before.mapped());
+        return room;
+    }
+    /// All or none. Two files that have exchanged their ids fit only if both change at once.
+    bool put_all(const std::vector<const ServiceFile*>& files) {
+        std::map<std::string, ServiceFile> wanted = files_;
+        for (const ServiceFile* const file : files) wanted[file->path] = *file;
+        FittingFiles next;
+        for (const auto& [path, file] : wanted) {
+            if (!next.put(file)) return false;
+        }
+        *this = std::move(next);
+        return true;
+    }
+    [[nodiscard]] const std::map<std::string, ServiceFile>& by_path() const { return files_; }
+
+private:
+    struct Load {
+        std::size_t count = 0;
+        std::size_t bytes = 0;
+    };
+
+    [[nodiscard]] Outcome<void> room_for(const ServiceFile& file) const {
+        Load fullest;
+        for (const auto& [overlay, load] : loads_) {
+            if (!file.is_for(overlay)) continue;
+            fullest = {std::max(fullest.count, load.count), std::max(fullest.bytes, load.bytes)};
+        }
+        const bool has_place = fullest.count + everywhere_.count < kServicesMax;
+        const std::size_t bytes = fullest.bytes + everywhere_.bytes + published_bytes(file.spec);
+        if (has_place && bytes <= kServicesBytesMax) return {};
+        return refuse_file(
+            file.path, "",
+            has_place ? fmt::format("with it, the services of this host have more than {} bytes",
+                                    kServicesBytesMax)
+                      : fmt::format("other files define {} services already", kServicesMax),
+            has_place ? "remove files that are no longer needed, or shorten tags and metadata"
+                      : "remove files that are no longer needed");
+    }
+    std::set<Load*> loads_of(const ServiceFile& file) {
+        if (file.overlays.empty()) return {&everywhere_};
+        std::set<Load*> loads;
+        for (const std::string& overlay : file.overlays) loads.insert(&loads_[overlay]);
+        return loads;
+    }
+    void add(const ServiceFile& file) {
+        files_[file.path] = file;
+        paths_by_id_[file.spec.id] = file.path;
+        const std::size_t bytes = published_bytes(file.spec);
+        for (Load* const load : loads_of(file)) *load = {load->count + 1, load->bytes + bytes};
+    }
+    void remove(const ServiceFile& file) {
+        paths_by_id_.erase(file.spec.id);
+        const std::size_t bytes = published_bytes(file.spec);
+        for (Load* const load : loads_of(file)) *load = {load->count - 1, load->bytes - bytes};
+    }
+
+    std::map<std::string, ServiceFile> files_;
+    std::map<std::string, std::string> paths_by_id_;
+    Load everywhere_;
+    std::map<std::string, Load> loads_;  ///< Of the files that name this overlay.
+};
+
+Outcome<void> check_overlays(const ServiceFile& file, const std::set<std::string>& overlays) {
+    for (const std::string& name : file.overlays) {
+        if (overlays.contains(name)) continue;
+        const std::string known = overlays.empty()
+                                      ? "it has none yet"
+                                      : fmt::format("it has {}", fmt::join(overlays, ", "));
+        return refuse_file(file.path, "overlays",
+                           fmt::format("this daemon has no overlay '{}'", name),
+                           fmt::format("correct the name, or create or join it; {}", known));
+    }
+    return {};
+}
+
+/// The definitions of `previous` whose file is still there, or may be.
+FittingFiles still_there(const ServiceFiles& read, const std::vector<ServiceFile>& previous) {
+    std::set<std::string> paths;
+    for (const ServiceFile& file : read.files) paths.insert(file.path);
+    for (const FileProblem& problem : read.problems) paths.insert(problem.path);
+    FittingFiles kept;
+    for (const ServiceFile& file : previous) {
+        if (!paths.contains(file.path) && read.is_listed) continue;
+        [[maybe_unused]] const auto put = kept.put(file);
+        assert(put && "they have fitted before");
+    }
+    return kept;
+}
+
 }  // namespace
+
+bool ServiceFile::is_for(const std::string& overlay) const {
+    return overlays.empty() || std::ranges::count(overlays, overlay) > 0;
+}
 
 Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view path) {
     toml::table root;
@@ -90,43 +210,62 @@ Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view 
         return refuse_file(path, refusal.field, refusal.message, refusal.cure);
     }
     file.spec = *std::move(decoded);
+    if (has_check(file.spec, "process")) {
+        return refuse_file(path, "checks", "a file cannot name the process of a service",
+                           "use another check, or 'grapevine service run'");
+    }
+    if (const std::size_t bytes = published_bytes(file.spec); bytes > kServiceBytesMax) {
+        return refuse_file(
+            path, "", fmt::format("the service has {} bytes", bytes),
+            fmt::format("it may have {}: shorten its tags and metadata", kServiceBytesMax));
+    }
     return file;
 }
 
-std::vector<ServiceFile> read_service_files(const std::string& folder,
-                                            std::vector<Refusal>& refusals) {
-    std::vector<std::string> paths;
-    std::error_code error;
-    for (const auto& entry : fs::directory_iterator(folder, error)) {
-        const fs::path& path = entry.path();
-        const bool is_hidden = path.filename().string().starts_with('.');
-        if (path.extension() == ".toml" && !is_hidden) paths.push_back(path.string());
-    }
-    if (error && error != std::errc::no_such_file_or_directory) {
-        refusals.push_back({Refusal::Code::invalid,
-                            fmt::format("{} cannot be read: {}", folder, error.message()),
-                            "let the daemon's user read it", "services"});
-    }
-    std::ranges::sort(paths);
-    std::vector<ServiceFile> files;
-    std::map<std::string, std::string> ids;
-    for (const std::string& path : paths) {
-        auto file = read_one(path);
-        if (!file) {
-            refusals.push_back(file.error());
-            continue;
+ServiceFiles read_service_files(const std::string& folder) {
+    const auto listed = list_drop_in_folder(folder);
+    if (!listed) return {.problems = {{folder, listed.error()}}, .is_listed = false};
+    ServiceFiles read;
+    for (const std::string& path : listed->toml_files) {
+        if (auto file = read_one(path)) {
+            read.files.push_back(*std::move(file));
+        } else {
+            read.problems.push_back({path, file.error()});
         }
-        const auto [first, is_new] = ids.emplace(file->spec.id, path);
-        if (is_new) {
-            files.push_back(*std::move(file));
-            continue;
-        }
-        refusals.push_back(
-            {Refusal::Code::conflict,
-             fmt::format("{} and {} both define '{}'", first->second, path, file->spec.id),
-             "give one of them an id of its own", "services"});
     }
-    return files;
+    for (const std::string& path : listed->other_files) {
+        if (!is_used_by_check(read.files, path)) read.problems.push_back(wrong_ending(path));
+    }
+    std::ranges::sort(read.problems, {}, &FileProblem::path);
+    return read;
+}
+
+ServiceFiles select_service_files(const ServiceFiles& read, const std::set<std::string>& overlays,
+                                  const std::vector<ServiceFile>& previous) {
+    std::map<std::string, Refusal> problems;
+    for (const FileProblem& problem : read.problems) problems[problem.path] = problem.why;
+    FittingFiles fitting = still_there(read, previous);
+    std::vector<const ServiceFile*> waiting;
+    for (const ServiceFile& file : read.files) {
+        const auto known = check_overlays(file, overlays);
+        if (!known) problems[file.path] = known.error();
+        if (known || !fitting.by_path().contains(file.path)) waiting.push_back(&file);
+    }
+    if (fitting.put_all(waiting)) waiting.clear();
+    // A file may need the id or the room that a later one gives up.
+    while (std::erase_if(waiting, [&](const auto* file) { return bool(fitting.put(*file)); }) > 0) {
+    }
+    for (const ServiceFile* const file : waiting) problems[file->path] = fitting.put(*file).error();
+
+    ServiceFiles selected{.is_listed = read.is_listed};
+    for (const auto& [path, file] : fitting.by_path()) selected.files.push_back(file);
+    for (auto& [path, why] : problems) {
+        const auto used = fitting.by_path().find(path);
+        if (used != fitting.by_path().end() && std::ranges::count(read.files, used->second) == 0)
+            why.message += " (its previous definition stays until the daemon restarts)";
+        selected.problems.push_back({path, std::move(why)});
+    }
+    return selected;
 }
 
 }  // namespace grapevine::daemon

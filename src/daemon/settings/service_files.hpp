@@ -1,11 +1,13 @@
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/error.hpp"
 #include "control/services.hpp"
+#include "daemon/settings/drop_in_folder.hpp"
 
 namespace grapevine::daemon {
 
@@ -15,15 +17,32 @@ struct ServiceFile {
     std::vector<std::string> overlays;  ///< Empty: all that this daemon has.
     control::ServiceSpec spec;          ///< Complete.
     friend bool operator==(const ServiceFile&, const ServiceFile&) = default;
+
+    [[nodiscard]] bool is_for(const std::string& overlay) const;
 };
 
-/// Reads all files of `folder` that end in .toml, by name; a folder that does not exist has none.
-/// Each defines one service, with the keys of the API and `overlays`. Adds what is wrong to
-/// `refusals`, each with the path of its file. Scripts are refused in files that others can change.
-std::vector<ServiceFile> read_service_files(const std::string& folder,
-                                            std::vector<Refusal>& refusals);
+/// Service files, and what is wrong with them or with others of their folder. Both by path.
+struct ServiceFiles {
+    std::vector<ServiceFile> files;
+    std::vector<FileProblem> problems;
+    bool is_listed = true;  ///< False: the folder could not be read.
+};
+
+/// Reads all files of `folder` that end in .toml, each by itself; a folder that does not exist has
+/// none. Each defines one service, with the keys of the API and `overlays`. Scripts are refused in
+/// files that others can change.
+ServiceFiles read_service_files(const std::string& folder);
 
 /// The same for the text of one file.
 Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view path);
+
+/// The definitions that a daemon with these `overlays` uses, of those that were `read`.
+///
+/// A file that could not be read, takes the id of another, exceeds the limits of all services, or
+/// names an unknown overlay has a problem, and keeps the definition that it has in `previous`. Of
+/// two files that conflict, the one in `previous` stays. Without a previous definition, a file with
+/// an unknown overlay is used for its other overlays.
+ServiceFiles select_service_files(const ServiceFiles& read, const std::set<std::string>& overlays,
+                                  const std::vector<ServiceFile>& previous);
 
 }  // namespace grapevine::daemon

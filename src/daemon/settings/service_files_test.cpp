@@ -1,9 +1,12 @@
 #include "daemon/settings/service_files.hpp"
 
 #include <filesystem>
+#include <fmt/core.h>
 #include <fstream>
 #include <gtest/gtest.h>
 
+#include "control/limits.hpp"
+#include "daemon/limits.hpp"
 #include "runtime/files/files.hpp"
 
 namespace grapevine::daemon::service_files_test {
@@ -11,9 +14,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-struct ServiceFiles : testing::Test {
+struct ServiceFolder : testing::Test {
     runtime::TemporaryDirectory folder = runtime::TemporaryDirectory::make("gv-services-").value();
     std::vector<Refusal> refusals;
+    std::vector<ServiceFile> used;
 
     std::string write(const std::string& name, const std::string& text) {
         const std::string path = (folder.path() / name).string();
@@ -21,13 +25,20 @@ struct ServiceFiles : testing::Test {
         fs::permissions(path, fs::perms::owner_read | fs::perms::owner_write);
         return path;
     }
+    /// As at a start.
     std::vector<ServiceFile> read() {
-        refusals.clear();
-        return read_service_files(folder.path().string(), refusals);
+        used.clear();
+        return reload();
+    }
+    std::vector<ServiceFile> reload() {
+        const ServiceFiles selected =
+            select_service_files(read_service_files(folder.path()), {"prod", "test"}, used);
+        refusals = refusals_of(selected.problems);
+        return used = selected.files;
     }
 };
 
-TEST_F(ServiceFiles, define_services_with_the_keys_of_the_api) {
+TEST_F(ServiceFolder, define_services_with_the_keys_of_the_api) {
     write("web.toml",
           "name = \"web\"\nport = 8080\noverlays = [\"prod\"]\n"
           "[[checks]]\ntype = \"http\"\ntarget = \"/health\"\n");
@@ -38,7 +49,7 @@ TEST_F(ServiceFiles, define_services_with_the_keys_of_the_api) {
     EXPECT_EQ(files.front().spec.checks.front().target, "/health");
 }
 
-TEST_F(ServiceFiles, are_read_as_editors_save_them) {
+TEST_F(ServiceFolder, are_read_as_editors_save_them) {
     write("a.toml", "\xef\xbb\xbfname = \"a\"\r\nport = 1\r\n");
     write("b.toml", "name = \"b\"");
     write("c.toml~", "name = \"backup\"");
@@ -47,7 +58,7 @@ TEST_F(ServiceFiles, are_read_as_editors_save_them) {
     EXPECT_TRUE(refusals.empty()) << describe(refusals.front());
 }
 
-TEST_F(ServiceFiles, refusals_name_file_and_key) {
+TEST_F(ServiceFolder, refusals_name_file_and_key) {
     const auto refusal = [&](const std::string& text) {
         write("x.toml", text);
         EXPECT_TRUE(read().empty());
@@ -61,7 +72,7 @@ TEST_F(ServiceFiles, refusals_name_file_and_key) {
     EXPECT_EQ(refusal("").find(path + ": name: "), 0U);
 }
 
-TEST_F(ServiceFiles, scripts_need_a_file_that_only_its_owner_changes) {
+TEST_F(ServiceFolder, scripts_need_a_file_that_only_its_owner_changes) {
     const std::string path =
         write("x.toml", "name = \"x\"\n[[checks]]\ntype = \"script\"\ncommand = [\"/bin/true\"]\n");
     EXPECT_EQ(read().size(), 1U);
@@ -71,17 +82,60 @@ TEST_F(ServiceFiles, scripts_need_a_file_that_only_its_owner_changes) {
     EXPECT_NE(refusals.front().cure.find("chmod go-w"), std::string::npos);
 }
 
-TEST_F(ServiceFiles, two_files_cannot_define_the_same_id) {
+TEST_F(ServiceFolder, two_files_cannot_define_the_same_id) {
     write("a.toml", "name = \"web\"\n");
     write("b.toml", "name = \"web\"\n");
     EXPECT_EQ(read().size(), 1U);
     EXPECT_EQ(refusals.size(), 1U);
 }
 
-TEST_F(ServiceFiles, a_folder_that_does_not_exist_has_none) {
-    std::vector<Refusal> none;
-    EXPECT_TRUE(read_service_files((folder.path() / "no").string(), none).empty());
-    EXPECT_TRUE(none.empty());
+TEST_F(ServiceFolder, a_running_service_keeps_its_id_against_a_new_file) {
+    const std::string running = write("b.toml", "name = \"web\"\n");
+    read();
+    write("a.toml", "name = \"web\"\n");
+    ASSERT_EQ(reload().size(), 1U);
+    EXPECT_EQ(used.front().path, running);
+    EXPECT_EQ(refusals.size(), 1U);
+}
+
+TEST_F(ServiceFolder, two_files_can_exchange_their_ids) {
+    write("a.toml", "name = \"one\"\n");
+    write("b.toml", "name = \"two\"\n");
+    read();
+    write("a.toml", "name = \"two\"\n");
+    write("b.toml", "name = \"one\"\n");
+    EXPECT_EQ(reload().at(0).spec.id, "two");
+    EXPECT_TRUE(refusals.empty());
+}
+
+TEST_F(ServiceFolder, the_limit_of_services_counts_for_each_overlay) {
+    for (std::size_t index = 0; index < kServicesMax; ++index) {
+        write(fmt::format("m{}.toml", index),
+              fmt::format("name = 's{}'\noverlays = ['prod']", index));
+    }
+    write("test.toml", "name = 'other'\noverlays = ['test']");
+    EXPECT_EQ(read().size(), kServicesMax + 1);
+    const std::string extra = write("a.toml", "name = 'extra'");
+    EXPECT_EQ(reload().size(), kServicesMax + 1);
+    ASSERT_EQ(refusals.size(), 1U);
+    EXPECT_TRUE(refusals.front().message.starts_with(extra));
+}
+
+TEST_F(ServiceFolder, a_folder_with_too_many_files_changes_nothing) {
+    write("web.toml", "name = 'web'");
+    for (std::size_t index = 1; index < kDropInFilesMax; ++index)
+        write(fmt::format("{}~", index), "");
+    EXPECT_EQ(read().size(), 1U);
+    EXPECT_TRUE(refusals.empty());
+    write("new.toml", "name = 'new'");
+    EXPECT_EQ(reload().size(), 1U);
+    EXPECT_EQ(refusals.size(), 1U);
+}
+
+TEST_F(ServiceFolder, a_folder_that_does_not_exist_has_none) {
+    const ServiceFiles none = read_service_files(folder.path() / "no");
+    EXPECT_TRUE(none.files.empty());
+    EXPECT_TRUE(none.problems.empty());
 }
 
 }  // namespace

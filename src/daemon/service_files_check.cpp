@@ -1,0 +1,103 @@
+#include "daemon/service_files_check.hpp"
+
+#include <cassert>
+#include <cerrno>
+#include <filesystem>
+#include <fmt/core.h>
+#include <grp.h>
+#include <pwd.h>
+#include <set>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "daemon/host/definitions.hpp"
+#include "daemon/settings/invitation.hpp"
+#include "daemon/settings/overlay_spec.hpp"
+#include "daemon/settings/service_files.hpp"
+#include "runtime/files/files.hpp"
+#include "runtime/process/process.hpp"
+#include "runtime/system_refusal.hpp"
+
+namespace grapevine::daemon {
+namespace {
+
+namespace fs = std::filesystem;
+
+/// Reads a copy of the store: a running daemon has locked it, and opening it may write to it.
+Outcome<std::vector<control::OverlaySpec>> read_stored_overlays(const fs::path& state_folder) {
+    const auto copy = GV_TRY(runtime::TemporaryDirectory::make("gv-check-"));
+    for (const char* const name : {"state.db", "state.db-wal"}) {
+        std::error_code error;
+        fs::copy_file(state_folder / name, copy.path() / name, error);
+        if (!error || error == std::errc::no_such_file_or_directory) continue;
+        return std::unexpected(runtime::system_refusal(
+            fmt::format("cannot copy {}", (state_folder / name).string()), error.value()));
+    }
+    StoreGate store(GV_TRY(runtime::Store::open(copy.path())));
+    std::vector<std::string> damaged;  // A start leaves them out too.
+    return Definitions(store).load(damaged);
+}
+
+/// Root's rights would hide that the daemon cannot read a file.
+Outcome<ServiceFiles> read_as_daemon(const Config& config) {
+    struct stat state{};
+    if (::geteuid() != 0 || ::stat(config.state_folder.c_str(), &state) != 0 || state.st_uid == 0)
+        return read_service_files(config.services_folder);
+    runtime::Account account{.user = state.st_uid, .group = state.st_gid};
+    if (const passwd* const entry = ::getpwuid(state.st_uid))
+        account = GV_TRY(runtime::find_user(entry->pw_name));
+    const gid_t own_group = ::getegid();
+    std::vector<gid_t> own_groups(::getgroups(0, nullptr));
+    own_groups.resize(::getgroups(static_cast<int>(own_groups.size()), own_groups.data()));
+    const auto refusal = [&] {
+        return std::unexpected(
+            runtime::system_refusal(fmt::format("cannot act as user {}", account.user), errno));
+    };
+    if (::setgroups(account.groups.size(), account.groups.data()) != 0) return refusal();
+    const bool is_changed = ::setegid(account.group) == 0 && ::seteuid(account.user) == 0;
+    Outcome<ServiceFiles> read =
+        is_changed ? Outcome<ServiceFiles>(read_service_files(config.services_folder)) : refusal();
+    [[maybe_unused]] const bool is_back = ::seteuid(0) == 0 && ::setegid(own_group) == 0 &&
+                                          ::setgroups(own_groups.size(), own_groups.data()) == 0;
+    assert(is_back && "the real user is still root");
+    return read;
+}
+
+}  // namespace
+
+ServiceFilesCheck check_service_files(const Config& config) {
+    ServiceFilesCheck check;
+    auto read = read_as_daemon(config);
+    if (!read) {
+        check.warnings.push_back(
+            "it is not checked whether the daemon may read the service files: " +
+            read.error().message);
+        read = read_service_files(config.services_folder);
+    }
+    std::set<std::string> overlays;
+    for (const control::OverlaySpec& spec : config.overlays) {
+        if (!is_gossiperl(spec)) overlays.insert(spec.name);
+    }
+    if (const auto invitation = parse_invitation(config.join_token.value_or("")))
+        overlays.insert(invitation->overlay);
+    std::set<std::string> unknown;
+    for (const ServiceFile& file : read->files) {
+        for (const std::string& name : file.overlays) {
+            if (!overlays.contains(name)) unknown.insert(name);
+        }
+    }
+    if (!unknown.empty()) {
+        if (const auto stored = read_stored_overlays(config.state_folder)) {
+            for (const control::OverlaySpec& spec : *stored) overlays.insert(spec.name);
+        } else {
+            check.warnings.push_back(
+                "it is not checked whether the overlays that service files name exist: " +
+                describe(stored.error()));
+            overlays.merge(unknown);
+        }
+    }
+    check.problems = select_service_files(*read, overlays, {}).problems;
+    return check;
+}
+
+}  // namespace grapevine::daemon
