@@ -19,13 +19,15 @@ struct Options {
     /// If set, it gets each file that would change, and nothing is written or run.
     std::function<void(const Target&, const std::optional<File>& before, const File& after)> show;
     Program* program = nullptr;  ///< Of --exec.
+    /// Why files of the configuration are not used as they are, by their names.
+    std::map<std::string, Refusal> bad_files{};
 };
 
 /// What the parts of one renderer share.
 struct Context {
     System& system;
     Options options;
-    Reports reports{system, options.reporter};
+    Reports reports{system, options.reporter, options.bad_files};
     Moment moment;
     View view;
     /// New work may begin: the view is complete and settled, and the renderer is not ending.

@@ -20,6 +20,12 @@ std::string reportable(std::string_view text) {
 
 }  // namespace
 
+Reports::Reports(System& system, std::string reporter,
+                 const std::map<std::string, Refusal>& bad_files)
+    : system_(system), reporter_(std::move(reporter)) {
+    for (const auto& [name, why] : bad_files) raise("render_file_failing", reportable(name), why);
+}
+
 void Reports::put(const std::string& key, const std::string& value, Duration lifetime) {
     json::object body{{"value", value}};
     if (lifetime > Duration::zero()) body["ttl_ms"] = lifetime / std::chrono::milliseconds(1);

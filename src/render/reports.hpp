@@ -14,9 +14,8 @@ namespace grapevine::render {
 /// same key replaces it, so at most one for each key or topic waits.
 class Reports {
 public:
-    /// Without a `reporter`, conditions are only logged.
-    Reports(System& system, std::string reporter)
-        : system_(system), reporter_(std::move(reporter)) {}
+    /// Without a `reporter`, conditions are only logged. Each of `bad_files` is a condition.
+    Reports(System& system, std::string reporter, const std::map<std::string, Refusal>& bad_files);
 
     /// With a `lifetime`, the key ends by itself if this renderer does.
     void put(const std::string& key, const std::string& value, Duration lifetime = {});

@@ -167,7 +167,7 @@ class Templates(RenderTest):
         render.expect("out", "1")
         render.write("render.toml", "[")
         render.process.send_signal(signal.SIGHUP)
-        render.expect_in("log", "the old configuration stays")
+        render.expect_in("log", "its previous definition stays")
         self.put("hup", "2")
         render.expect("out", "2")
         render.write("render.toml", of_key("hup", text="{{value}}!"))

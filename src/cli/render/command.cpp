@@ -64,7 +64,7 @@ struct Render : OverlayCommand {
 
     Attempt<void> run() override {
         GV_TRY_VOID(check_usage());
-        if (is_printing()) return show(GV_TRY(config_of_file()), {});
+        if (is_printing()) return show({.config = GV_TRY(config_of_file())}, {});
         daemon::ConfigSources sources = daemon::sources_of_process();
         sources.environment = console.environment;
         const fs::path usual = daemon::default_config_file(sources);
@@ -72,9 +72,20 @@ struct Render : OverlayCommand {
             config->empty() ? (usual.parent_path() / "render.toml").string() : *config, "");
         const fs::path folder = daemon::absolute_path(
             state->empty() ? daemon::default_state_folder(sources) + "-render" : *state, "");
-        render::Config read = GV_TRY(attempt(read_render_config(file)));
-        if (*is_dry) return show(std::move(read), folder);
-        if (!*is_check) return keep(std::move(read), file, folder);
+        const RenderFiles read = GV_TRY(attempt(read_render_config(file)));
+        const std::vector<Refusal> problems = daemon::refusals_of(read.problems);
+        // Only the files of the folder are left out. An error in the main file starts nothing.
+        if (std::ranges::count(read.problems, file.string(), &daemon::FileProblem::path) > 0)
+            return fail_with(problems);
+        if (!*is_check) {
+            const auto ran = *is_dry ? show(read, folder) : keep(read, file, folder);
+            const bool is_one_run = *is_once || (*is_dry && !*is_watching);
+            if (!is_one_run) return ran;
+            if (ran) return fail_with(problems);
+            for (const Refusal& problem : problems) console.err << describe(to_failure(problem));
+            return ran;
+        }
+        GV_TRY_VOID(fail_with(problems));
         console.out << "the configuration is valid\n";
         return {};
     }
@@ -135,11 +146,11 @@ private:
         return made;
     }
 
-    Attempt<void> show(render::Config read, const fs::path& folder) {
+    Attempt<void> show(RenderFiles read, const fs::path& folder) {
         using runtime::log::Level;
         GV_TRY_VOID(remote.get(""));
         // The result names only the first group that fails.
-        const bool has_more = *is_watching || read.groups.size() > 1;
+        const bool has_more = *is_watching || read.config.groups.size() > 1;
         runtime::log::configure(has_more ? Level::warn : Level::off, runtime::log::Format::text);
         std::optional<RenderDriver> driver;
         const auto print_file = [&](const auto& target, const auto& before, const auto& after) {
@@ -153,11 +164,11 @@ private:
             driver->fail({.message = "cannot write the output", .cure = "check where it goes"});
         };
         driver.emplace(connection, console, folder,
-                       render::Options{.is_once = !*is_watching, .show = print_file}, nullptr);
+                       render::Options{.is_once = !*is_watching, .show = print_file}, fs::path());
         return attempt(driver->run(std::move(read)), ExitCode::failed);
     }
 
-    Attempt<void> keep(render::Config read, const fs::path& file, const fs::path& folder) {
+    Attempt<void> keep(RenderFiles read, const fs::path& file, const fs::path& folder) {
         const std::chrono::milliseconds patience(
             GV_TRY(attempt(daemon::parse_duration_ms(*grace), ExitCode::usage)));
         if (*is_once) GV_TRY_VOID(remote.get(""));
@@ -167,8 +178,7 @@ private:
         render::Options options{.is_once = *is_once, .program = *is_exec ? &program : nullptr};
         if (!*is_once)
             options.reporter = fmt::format("render-{:x}", render::hash_of(folder.string()));
-        RenderDriver driver(connection, console, folder, options,
-                            [&] { return read_render_config(file); });
+        RenderDriver driver(connection, console, folder, options, file);
         const auto outcome = driver.run(std::move(read));
         runtime::log::flush();
         exit_code = program.exit_code().value_or(0);

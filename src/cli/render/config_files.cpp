@@ -1,5 +1,6 @@
 #include "cli/render/config_files.hpp"
 
+#include <cassert>
 #include <fmt/core.h>
 #include <list>
 #include <set>
@@ -13,10 +14,8 @@
 #include "control/services.hpp"
 #include "render/limits.hpp"
 #include "render/serf.hpp"
-#include "runtime/files/files.hpp"
 #include "runtime/http/http_client.hpp"
 #include "runtime/process/process.hpp"
-#include "runtime/system_refusal.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -27,11 +26,11 @@ using render::HandlerSpec;
 using render::Kind;
 
 Outcome<std::string> read_trusted(const std::string& path) {
-    const Bytes content = GV_TRY(runtime::read_file(path, render::kSourceBytesMax));
+    std::string content = GV_TRY(daemon::read_drop_in_file(path, render::kSourceBytesMax));
     struct stat file{};
     if (::stat(path.c_str(), &file) == 0 && (file.st_uid == 0 || file.st_uid == ::geteuid()) &&
         (file.st_mode & (S_IWGRP | S_IWOTH)) == 0) {
-        return std::string(as_text(content));
+        return content;
     }
     return refuse(Refusal::Code::invalid, fmt::format("other users can change {}", path),
                   fmt::format("chown {0} {1} && chmod go-w {1}", ::geteuid(), path));
@@ -140,13 +139,18 @@ void read_rights(Settings& from, render::TemplateSpec& spec) {
     spec.group_id = *group;
 }
 
-render::TemplateSpec read_template(Settings& from) {
+Outcome<std::string> read_source(RenderFile& file, const std::string& path) {
+    if (!file.templates.contains(path)) file.templates.emplace(path, GV_TRY(read_trusted(path)));
+    return file.templates.at(path);
+}
+
+render::TemplateSpec read_template(Settings& from, RenderFile& file) {
     render::TemplateSpec spec{.source = from.path("source")};
     Outcome<std::string> text = from.text("text");
     if (from.has("text") != spec.source.empty()) {
         from.refuse("", "needs either source or text", "give one of them");
     }
-    if (!spec.source.empty()) text = read_trusted(spec.source);
+    if (!spec.source.empty()) text = read_source(file, spec.source);
     if (!text) from.refuse("source", text.error());
     auto parsed = render::Template::parse(text.value_or(""));
     if (!parsed) from.refuse(from.has("text") ? "text" : "source", parsed.error());
@@ -256,18 +260,40 @@ std::vector<HandlerSpec> read_handlers(Settings& from) {
     return all;
 }
 
-/// Puts the tables of all files together.
+using FilesByPath = std::map<std::string, RenderFile>;
+
+/// Puts the tables of all files together. The field of a refusal is the path of the file at fault.
 class ConfigReader {
 public:
-    Outcome<void> add_file(const std::string& path) {
-        const std::string text = GV_TRY(read_trusted(path));
+    /// `preferred`: the files that are not at fault if they conflict with another.
+    ConfigReader(FilesByPath& files, const std::set<std::string>& preferred)
+        : texts_(files), preferred_(preferred) {}
+
+    /// `is_whole`: no file is left out, so a group without a template is a mistake.
+    Outcome<render::Config> read(bool is_whole) {
+        for (const auto& [path, file] : texts_) GV_TRY_VOID(add_file(path, file.text));
+        for (Settings& each : templates_) {
+            add_template(each);
+            if (failure_) return std::unexpected(*failure_);
+        }
+        for (std::size_t index = 0; is_whole && index < groups_.size(); ++index) {
+            if (!config_.groups[index].templates.empty()) continue;
+            groups_[index].refuse("", "has no template", "name it in one, or remove it");
+        }
+        if (failure_) return std::unexpected(*failure_);
+        std::erase_if(config_.groups, [](const auto& group) { return group.templates.empty(); });
+        return std::move(config_);
+    }
+
+private:
+    Outcome<void> add_file(const std::string& path, const std::string& text) {
         try {
             files_.push_back(toml::parse(text, path));
         } catch (const toml::parse_error& error) {
             return refuse(
                 Refusal::Code::invalid,
                 fmt::format("{}:{}: {}", path, error.source().begin.line, error.description()),
-                "see https://toml.io for the syntax");
+                "see https://toml.io for the syntax", path);
         }
         Settings file(files_.back(), failure_);
         for (Settings& group : file.tables("group", render::kTemplatesMax - groups_.size())) {
@@ -284,20 +310,13 @@ public:
         return {};
     }
 
-    Outcome<render::Config> finish() {
-        for (Settings& each : templates_) add_template(each);
-        for (std::size_t index = 0; index < groups_.size(); ++index) {
-            if (!config_.groups[index].templates.empty()) continue;
-            groups_[index].refuse("", "has no template", "name it in one, or remove it");
-        }
-        if (failure_) return std::unexpected(*failure_);
-        return std::move(config_);
-    }
-
-private:
     void reserve(Settings& from, std::string_view kind, const std::string& name) {
-        if (taken_.insert(fmt::format("{} {}", kind, name)).second) return;
-        from.refuse("", fmt::format("the {} {} occurs twice", kind, name), "change one of them");
+        const auto [first, is_new] = taken_.try_emplace(fmt::format("{} {}", kind, name), from);
+        if (is_new) return;
+        const bool is_first_wrong =
+            preferred_.contains(from.file()) && !preferred_.contains(first->second.file());
+        (is_first_wrong ? first->second : from)
+            .refuse("", fmt::format("the {} {} occurs twice", kind, name), "change one of them");
     }
 
     render::GroupSpec& add_group(Settings& from) {
@@ -314,7 +333,7 @@ private:
     }
 
     void add_template(Settings& from) {
-        render::TemplateSpec spec = read_template(from);
+        render::TemplateSpec spec = read_template(from, texts_.at(from.file()));
         reserve(from, "template", from.title());
         reserve(from, "target", spec.target.path);
         const std::string group = from.name("group");
@@ -334,38 +353,96 @@ private:
         from.finish();
     }
 
+    FilesByPath& texts_;
+    const std::set<std::string>& preferred_;
     std::list<toml::table> files_;
     std::vector<Settings> groups_;  ///< In the order of the first of `config_.groups`.
     std::vector<Settings> templates_;
-    std::set<std::string> taken_;
+    std::map<std::string, Settings> taken_;
     std::optional<Refusal> failure_;
     render::Config config_;
 };
 
+/// The templates, targets and arguments of commands, which may lie beside the configuration.
+std::set<std::string> files_named_by(const render::Config& config) {
+    std::set<std::string> paths;
+    const auto add = [&](const std::string& folder, const render::Texts& arguments) {
+        for (const auto& word : arguments)
+            paths.insert((fs::path(folder) / word).lexically_normal());
+    };
+    for (const render::GroupSpec& group : config.groups) {
+        add(group.reload.folder, group.reload.arguments);
+        for (const render::TemplateSpec& spec : group.templates) {
+            add(group.reload.folder, spec.check);
+            paths.insert({spec.source, spec.target.path});
+        }
+    }
+    for (const HandlerSpec& spec : config.handlers)
+        add(spec.command.folder, spec.command.arguments);
+    return paths;
+}
+
+/// Replaces each bad file with its previous version, and leaves it out if that fails too.
+RenderFiles read_good_files(const std::vector<std::string>& paths, const std::string& main_file,
+                            const FilesByPath& previous) {
+    RenderFiles read;
+    std::map<std::string, Refusal> problems;
+    std::set<std::string> preferred;
+    if (previous.empty()) preferred.insert(main_file);
+    const auto reject = [&](const std::string& path, const Refusal& why) {
+        read.used.erase(path);
+        const Refusal plain{.message = why.message, .cure = why.cure};
+        if (!problems.emplace(path, plain).second || !previous.contains(path)) return;
+        read.used[path] = previous.at(path);
+        preferred.insert(path);
+    };
+    for (const std::string& path : paths) {
+        const auto text = read_trusted(path);
+        if (!text) {
+            reject(path, text.error());
+            continue;
+        }
+        read.used[path].text = *text;
+        if (previous.contains(path) && previous.at(path).text == *text) preferred.insert(path);
+    }
+    // Each round replaces or removes one file.
+    for (;;) {
+        auto config = ConfigReader(read.used, preferred).read(problems.empty());
+        if (config) {
+            read.config = *std::move(config);
+            break;
+        }
+        assert(read.used.contains(config.error().field) && "a refusal names its file");
+        reject(config.error().field, config.error());
+    }
+    for (auto& [path, why] : problems) {
+        if (read.used.contains(path))
+            why.message += " (its previous definition stays until the renderer restarts)";
+        read.problems.push_back({path, std::move(why)});
+    }
+    return read;
+}
+
 }  // namespace
 
-Outcome<render::Config> read_render_config(const fs::path& file) {
+Outcome<RenderFiles> read_render_config(const fs::path& file, const FilesByPath& previous) {
     const fs::path folder = fs::path(file).replace_extension(".d");
-    std::set<std::string> paths;
+    daemon::DropInFolder listed = GV_TRY(daemon::list_drop_in_folder(folder));
     std::error_code error;
-    for (const fs::path& path : fs::directory_iterator(folder, error)) {
-        const bool is_hidden = path.filename().string().starts_with('.');
-        if (path.extension() == ".toml" && !is_hidden) paths.insert(path);
-    }
-    if (error && error != std::errc::no_such_file_or_directory) {
-        return std::unexpected(
-            runtime::system_refusal(fmt::format("cannot read {}", folder.string()), error.value()));
-    }
-    const bool has_folder = !error;
-    if (fs::exists(file, error) || error) paths.insert(file);
-    if (paths.empty() && !has_folder) {
+    if (fs::exists(file, error) || error) listed.toml_files.push_back(file);
+    if (listed.toml_files.empty() && !listed.exists) {
         return refuse(Refusal::Code::not_found,
                       fmt::format("there is neither {} nor {}", file.string(), folder.string()),
                       "write one, or name another with --config");
     }
-    ConfigReader reader;
-    for (const std::string& path : paths) GV_TRY_VOID(reader.add_file(path));
-    return reader.finish();
+    RenderFiles read = read_good_files(listed.toml_files, file, previous);
+    const std::set<std::string> named = files_named_by(read.config);
+    for (const std::string& path : listed.other_files) {
+        // Templates and scripts belong here too, and may have any other ending.
+        if (daemon::has_configuration_ending(path) && !named.contains(path))
+            read.problems.push_back(daemon::wrong_ending(path));
+    }
+    return read;
 }
 
 }  // namespace grapevine::cli

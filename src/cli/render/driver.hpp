@@ -3,6 +3,7 @@
 #include <atomic>
 #include <filesystem>
 
+#include "cli/render/config_files.hpp"
 #include "cli/render/local_system.hpp"
 #include "render/renderer.hpp"
 #include "runtime/process/service_manager.hpp"
@@ -11,22 +12,23 @@ namespace grapevine::cli {
 
 /// Drives a renderer with real time and signals. SIGTERM and SIGINT let running commands finish,
 /// and then end the program of --exec; a second one does not wait. SIGHUP reads the configuration
-/// again, and keeps the old one if that fails.
+/// again. Files that are not used as they are become conditions.
 class RenderDriver {
 public:
-    using ReadConfig = std::function<Outcome<render::Config>()>;
-
+    /// `config_file` is read again at SIGHUP.
     RenderDriver(const Connection& connection, const Console& console,
                  const std::filesystem::path& state_folder, render::Options options,
-                 ReadConfig read_again);
+                 std::filesystem::path config_file);
 
-    Outcome<void> run(render::Config config);
+    Outcome<void> run(RenderFiles files);
     /// From `Options::show`.
     void fail(Refusal why) { end(std::unexpected(std::move(why))); }
 
 private:
     void wake();
     void step();
+    Outcome<void> open_renderer();
+    void read_again();
     void on_signal(int number);
     void end(Outcome<void> outcome);
 
@@ -36,8 +38,9 @@ private:
     runtime::Timer timer_{loop_, [this] { step(); }};
     LocalSystem system_;
     render::Options options_;
-    ReadConfig read_again_;
-    std::optional<render::Config> next_config_;
+    std::filesystem::path config_file_;
+    RenderFiles files_;
+    bool is_outdated_ = false;  ///< `files_` are newer than `renderer_`.
     std::unique_ptr<render::Renderer> renderer_;
     bool is_announced_ = false;
     bool is_ending_ = false;

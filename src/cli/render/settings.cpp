@@ -19,7 +19,8 @@ void Settings::refuse(std::string_view key, std::string_view message, std::strin
     const std::string whole = key.empty() ? place_.substr(0, place_.size() - 1) : place_;
     *failure_ = Refusal{.message = fmt::format("{}:{}: {}{}: {}", source.path ? *source.path : "",
                                                source.begin.line, whole, key, message),
-                        .cure = std::string(cure)};
+                        .cure = std::string(cure),
+                        .field = source.path ? *source.path : ""};
 }
 
 void Settings::forbid(std::initializer_list<std::string_view> keys, std::string_view message) {

@@ -12,7 +12,7 @@
 namespace grapevine::cli {
 
 /// Reads one table of a TOML file. A key that is missing or wrong gives its default. The first
-/// error goes to `failure`, with file, line and key.
+/// error goes to `failure`, with file, line and key in its message, and the file as its field.
 class Settings {
 public:
     using Words = std::span<const std::string_view>;
@@ -45,6 +45,7 @@ public:
 
     /// The key of this table.
     [[nodiscard]] const std::string& title() const { return title_; }
+    [[nodiscard]] const std::string& file() const { return *table_->source().path; }
     [[nodiscard]] std::string folder() const;
 
 private:
