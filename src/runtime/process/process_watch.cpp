@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 #include <fstream>
 #include <memory>
+#include <poll.h>
 #include <sstream>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -52,7 +53,11 @@ struct ProcessWatch::State : std::enable_shared_from_this<State> {
     void wait() {
         watched.async_wait(boost::asio::posix::stream_descriptor::wait_read,
                            [self = shared_from_this()](boost::system::error_code failure) {
-                               if (!failure && self->on_end) std::exchange(self->on_end, {})();
+                               if (failure || !self->on_end) return;
+                               // Asio can report an old event of a descriptor that was closed.
+                               pollfd ended{self->watched.native_handle(), POLLIN, 0};
+                               if (::poll(&ended, 1, 0) <= 0) return self->wait();
+                               std::exchange(self->on_end, {})();
                            });
     }
     void close() {

@@ -54,12 +54,7 @@ public:
         output_.assign(::fcntl(child_->output_descriptor(), F_DUPFD_CLOEXEC, 0));
         output_.non_blocking(true);
         timer_.arm(loop_.now() + time_max_);
-        ended_.async_wait(asio::posix::stream_descriptor::wait_read,
-                          [self = shared_from_this()](error_code failure) {
-                              if (failure || !self->child_) return;
-                              self->status_ = self->child_->wait();
-                              self->take();
-                          });
+        await_end();
         read();
     }
 
@@ -71,6 +66,16 @@ public:
 private:
     static std::int64_t milliseconds(Duration duration) {
         return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+    }
+
+    void await_end() {
+        ended_.async_wait(asio::posix::stream_descriptor::wait_read,
+                          [self = shared_from_this()](error_code failure) {
+                              if (failure || !self->child_) return;
+                              // Asio can report an old event of a descriptor that was closed.
+                              self->status_ = self->child_->wait_for(Duration::zero());
+                              self->status_ ? self->take() : self->await_end();
+                          });
     }
 
     void read() {
