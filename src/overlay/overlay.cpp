@@ -123,6 +123,8 @@ void Overlay::resolved(Instant now, const std::string& name,
 
 void Overlay::leave(Instant now) {
     if (announcer_) announcer_->silence();
+    // A member that stops soon after it has met others must find them at its next start.
+    cache_peers();
     node(now)->leave(now);
 }
 
