@@ -187,6 +187,7 @@ void SharedMap::wipe(Moment moment, std::string_view prefix, Stamp before) {
     Stamp& wiped = wiped_[std::string(prefix)];
     if (wiped == before) return;
     wiped = before;
+    wipe_learned_at_ = moment.now;
     begin_sweep();
     settle();
 }

@@ -333,6 +333,7 @@ private:
     void redate_some();
     void date_again(Cell cell);
     [[nodiscard]] bool is_wiped(std::string_view key, Stamp stamp) const;
+    [[nodiscard]] bool reaches_services(Stamp wipe) const;
     /// An entry of our own services that a wipe will reach unless we date it again.
     [[nodiscard]] bool must_outlive_wipe(const Cell& cell) const;
     /// Changes whenever time makes a wipe apply differently to the entries of services.
@@ -397,6 +398,7 @@ private:
 
     std::size_t swept_phase_ = 0;  ///< `wipe_phase` when the last sweep began.
     bool is_sweep_due_ = false;
+    Instant wipe_learned_at_{};  ///< The last one.
 
     Moment moment_;  ///< Of the last input.
     std::uint64_t lead_ms_ = 0;

@@ -97,9 +97,14 @@ bool SharedMap::is_wiped(std::string_view key, Stamp stamp) const {
     return std::ranges::any_of(wiped_, [&](const auto& wipe) {
         const auto& [prefix, date] = wipe;
         if (stamp >= date || !key.starts_with(prefix)) return false;
-        return !key.starts_with(kServiceKeyPrefix) ||
-               dating_ms() > milliseconds_of(date) + kServicesWipedAfterMs;
+        return !key.starts_with(kServiceKeyPrefix) || reaches_services(date);
     });
+}
+
+bool SharedMap::reaches_services(Stamp wipe) const {
+    // A member that learns of it late needs time too, to fetch the entries with their new dates.
+    return dating_ms() > milliseconds_of(wipe) + kServicesWipedAfterMs &&
+           moment_.now > wipe_learned_at_ + std::chrono::milliseconds(kServicesWipedAfterMs);
 }
 
 bool SharedMap::must_outlive_wipe(const Cell& cell) const {
@@ -116,7 +121,7 @@ std::size_t SharedMap::wipe_phase() const {
     std::size_t phase = 0;
     for (const auto& [prefix, date] : wiped_) {
         if (is_near(date)) ++phase;
-        if (dating_ms() > milliseconds_of(date) + kServicesWipedAfterMs) ++phase;
+        if (reaches_services(date)) ++phase;
     }
     return phase;
 }
