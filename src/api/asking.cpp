@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "api/reading.hpp"
+
 namespace grapevine::api {
 
 Problem unsigned_problem(const control::ToSign& to_sign) {
@@ -26,7 +28,14 @@ control::Registrar registrar_of(const Call& call) {
     by.is_admin = call.caller.may(Scope::admin, call.path_value("overlay"));
     const auto& peer = call.request.local_peer;
     if (peer && peer->pid > 0) by.process = peer->pid;
+    if (peer) by.applicant.user = peer->uid;
+    by.applicant.token = call.caller.token_id();
+    if (call.caller.token) by.names = call.caller.token->services;
     return by;
+}
+
+std::optional<std::string> reader_of(const Call& call) {
+    return reader_of(call.request, call.caller.token ? &*call.caller.token : nullptr);
 }
 
 }  // namespace grapevine::api

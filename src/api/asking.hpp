@@ -60,6 +60,8 @@ Answering<Then> answer(CallPointer call, Then then = {}) {
 [[nodiscard]] Refusal no_overlay(const std::string& name);
 /// The caller, as one who registers a service.
 [[nodiscard]] control::Registrar registrar_of(const Call& call);
+/// The caller, as one who reads services; see reading.hpp.
+[[nodiscard]] std::optional<std::string> reader_of(const Call& call);
 
 /// The services of the overlay that the path names; null if it has replied with a refusal.
 [[nodiscard]] std::shared_ptr<control::Services> services_of(Service& service, const Call& call);

@@ -74,6 +74,9 @@ inline constexpr std::size_t kPageBytesMax = 2 * 1024 * 1024;
 /// Access tokens of one daemon.
 /// At the limit: refused.
 inline constexpr std::size_t kTokensMax = 256;
+/// Names or patterns of services to which one token is limited.
+/// At the limit: refused.
+inline constexpr std::size_t kTokenServicesMax = 256;
 /// Bytes of the name of a token.
 /// At the limit: refused.
 inline constexpr std::size_t kTokenNameBytesMax = 64;

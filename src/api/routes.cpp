@@ -102,6 +102,7 @@ std::span<const Route> routes() {
         add("state", state_routes());
         add("services", service_routes());
         add("services", local_service_routes());
+        add("services", reader_routes());
         add("sessions", session_routes());
         add("answers", answer_routes());
         add("queries", query_routes());

@@ -148,6 +148,7 @@ Routes event_routes();
 Routes state_routes();
 Routes service_routes();
 Routes local_service_routes();
+Routes reader_routes();
 Routes session_routes();
 Routes answer_routes();
 Routes query_routes();

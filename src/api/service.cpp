@@ -165,7 +165,7 @@ std::string Service::add_session(Instant now, const std::shared_ptr<Session>& se
     // Random, so that no id of before a restart names the session of another application.
     std::string id = to_hex(tokens_.environment().random(16));
     sessions_[id] = session;
-    session->number = ++last_session_;
+    session->number = new_owner();
     add_stream(now, session);
     return id;
 }
@@ -179,13 +179,6 @@ Outcome<std::shared_ptr<Session>> Service::session_of(const Call& call) const {
     }
     return refuse(Refusal::Code::not_found, "this session has ended, or belongs to another token",
                   "open a new one, and put its parts again", "session");
-}
-
-bool Service::is_held(std::string_view overlay, std::string_view instance) const {
-    return std::ranges::any_of(sessions_, [&](const auto& entry) {
-        const auto session = entry.second.lock();
-        return session && session->overlay() == overlay && session->holds(instance);
-    });
 }
 
 }  // namespace grapevine::api

@@ -82,14 +82,15 @@ public:
     [[nodiscard]] Instant deadline() const;
     [[nodiscard]] std::size_t stream_count() const;
 
+    /// For a session, or a connection that holds an instance.
+    [[nodiscard]] control::ServiceOwner new_owner() { return ++last_owner_; }
+
     // -- Sessions --
 
     /// Adds it as a stream, and returns its id.
     [[nodiscard]] std::string add_session(Instant now, const std::shared_ptr<Session>& session);
     /// The open session that the path names, if the caller's token has opened it.
     [[nodiscard]] Outcome<std::shared_ptr<Session>> session_of(const Call& call) const;
-    /// Whether a session holds the instance with this id.
-    [[nodiscard]] bool is_held(std::string_view overlay, std::string_view instance) const;
 
 private:
     control::Control& control_;
@@ -98,7 +99,7 @@ private:
     Logins logins_;
     std::vector<std::shared_ptr<Stream>> streams_;
     std::map<std::string, std::weak_ptr<Session>> sessions_;
-    control::ServiceOwner last_session_ = control::kUnknownOwner;
+    control::ServiceOwner last_owner_ = control::kUnknownOwner;
     Instant now_{};
     bool is_closing_ = false;
 };

@@ -14,6 +14,8 @@ inline constexpr std::array<std::string_view, 5> kBuiltInQueries = {"version", "
 /// Asks a host for the checks of its service with this id, and their last results. The answer is
 /// the JSON of GET .../local-services/{service}, or empty if it has no such service.
 inline constexpr std::string_view kServiceQuery = "gv.service";
+/// Asks a host about its readers of a service; see service/inquiry.hpp.
+inline constexpr std::string_view kReadersQuery = "gv.readers";
 /// Names with this prefix are reserved for the daemon.
 inline constexpr std::string_view kReservedQueryPrefix = "gv.";
 

@@ -29,6 +29,12 @@ struct Failure {
     /// What an operator must sign first, and what to send with the signature; else empty.
     std::string to_sign{};
     std::string draft{};
+    std::string problem{};  ///< The kind of the daemon's problem document, if it sent one.
+
+    /// The daemon is of a release that lacks what was asked for.
+    [[nodiscard]] bool is_unknown_route() const {
+        return problem.ends_with(":no-such-route") || problem.ends_with(":wrong-method");
+    }
 };
 
 template <typename T>

@@ -14,6 +14,7 @@
 
 #include "base/text.hpp"
 #include "cli/json.hpp"
+#include "control/service_readers.hpp"
 #include "daemon/token_store.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/files/files.hpp"
@@ -81,6 +82,7 @@ Failure failure_of(unsigned status, std::string_view body, std::string_view toke
     if (failure.message.empty()) failure.message = text_at(document, "title");
     failure.to_sign = text_at(document, "to_sign");
     failure.draft = text_at(document, "draft");
+    failure.problem = text_at(document, "type");
     if (failure.message.empty()) {
         failure.message =
             fmt::format("the daemon answered {} {}", status, runtime::reason_phrase(status));
@@ -275,6 +277,8 @@ runtime::HttpHeaders Remote::headers(std::string_view accept, std::string_view c
     runtime::HttpHeaders headers;
     headers.push_back({"accept", std::string(accept)});
     headers.push_back({"user-agent", fmt::format("grapevine/{}", GRAPEVINE_VERSION)});
+    if (!connection_.renderer.empty())
+        headers.push_back({std::string(control::kRendererHeader), connection_.renderer});
     if (!token_.empty() && is_token_sent_) headers.push_back({"authorization", "Bearer " + token_});
     if (!content_type.empty()) headers.push_back({"content-type", std::string(content_type)});
     return headers;

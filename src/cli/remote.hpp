@@ -25,6 +25,7 @@ struct Connection {
     bool is_insecure = false;
     double timeout_seconds = 10;
     double retry_seconds = 0;  ///< How long to wait for a daemon that is starting.
+    std::string renderer{};    ///< See control::kRendererHeader.
 };
 
 /// The daemon's HTTP API, with addresses, tokens and errors taken care of.

@@ -23,7 +23,8 @@ inline constexpr std::size_t kSamplesMax = 32;
 inline constexpr std::size_t kLabRunsMax = 4;
 
 /// Instances that one host registers in one overlay.
-/// At the limit: refused, unless one has ended for good: the oldest of those makes room.
+/// At the limit: refused, unless one has ended for good: the oldest of those makes room. For a
+/// service of a file, the newest of the API does.
 inline constexpr std::size_t kServicesMax = 512;
 /// Bytes of one instance as it is published.
 /// At the limit: refused.
@@ -56,5 +57,30 @@ inline constexpr std::size_t kCheckOutputBytesMax = 4096;
 /// Changes of a check that are remembered.
 /// At the limit: the oldest is forgotten.
 inline constexpr std::size_t kCheckHistoryMax = 16;
+/// Bytes of the reason of a drain.
+/// At the limit: refused.
+inline constexpr std::size_t kDrainReasonBytesMax = 1024;
+/// Earlier processes that are remembered of an instance that several have registered.
+/// At the limit: the oldest is forgotten.
+inline constexpr std::size_t kServiceProcessesMax = 64;
+
+/// Names of the services that a host publishes as read there.
+/// At the limit: the host counts as a reader of all services.
+inline constexpr std::size_t kReadNamesMax = 128;
+/// Readers without a connection that a daemon remembers in one overlay, such as DNS for one name.
+/// At the limit: further ones count as one poller of all services.
+inline constexpr std::size_t kPassingReadersMax = 4096;
+/// Different readers of a service that one host names.
+/// At the limit: those that have confirmed are left out first.
+inline constexpr std::size_t kReadersNamedMax = 64;
+/// Milliseconds that one request waits for the readers of a service.
+/// At the limit: refused.
+inline constexpr std::size_t kReaderWaitMsMax = 120'000;
+/// Requests that wait for readers, in one overlay of a daemon.
+/// At the limit: refused (429).
+inline constexpr std::size_t kSurveysMax = 1024;
+/// Questions of other hosts that wait for the readers of this one.
+/// At the limit: the answer is that this host has not confirmed.
+inline constexpr std::size_t kInquiriesMax = 1024;
 
 }  // namespace grapevine

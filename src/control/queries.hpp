@@ -9,6 +9,7 @@
 
 #include "base/bytes.hpp"
 #include "base/error.hpp"
+#include "base/ids.hpp"
 
 // Queries to all members, and the applications that answer them, as the outside sees both. Part of
 // control.hpp.
@@ -17,8 +18,9 @@ namespace grapevine::control {
 struct AskQuery {
     std::string name;
     Bytes payload;
-    std::vector<std::string> filters;  ///< See member_filter.hpp; all of them must hold.
-    std::int64_t patience_ms = 2000;   ///< 1 .. 120,000
+    std::vector<std::string> filters{};  ///< See member_filter.hpp; all of them must hold.
+    std::int64_t patience_ms = 2000;     ///< 1 .. 120,000
+    std::vector<MemberId> members{};     ///< Only these are asked; none: all.
 };
 
 struct QueryMember {

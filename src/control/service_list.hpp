@@ -27,6 +27,7 @@ struct ServiceHost {
     bool is_up = false;                 ///< Alive or suspect, or its daemon restarts.
     std::vector<Endpoint> addresses{};  ///< Best first.
     Labels labels{};
+    bool is_older = false;  ///< Has published services with a release before 0.3.0.
 
     /// A dead host is listed as failing. One that has left is not listed.
     [[nodiscard]] bool is_listed() const { return is_up || status == MemberStatus::dead; }

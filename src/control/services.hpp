@@ -22,7 +22,8 @@ namespace grapevine::control {
 struct ServiceCheck {
     std::string type;    ///< One of kCheckTypes.
     std::string name{};  ///< Unique among the checks of the service. Empty: the type.
-    /// http: a path, or a URL. tcp: empty, a port, or an address with a port.
+    /// http: a path, or a URL. tcp: empty, a port, or an address with a port. process: its id, if
+    /// it is not the caller.
     std::string target{};
     std::string method{};                 ///< http; empty: GET.
     Labels headers{};                     ///< http.
@@ -165,29 +166,46 @@ struct HealthReport {
     ServiceOwner owner = kUnknownOwner;
 };
 
-/// The caller of an API who registers, which decides what it may ask for.
+/// Who has made a request, as far as that is known.
+struct Applicant {
+    std::optional<std::uint32_t> user{};  ///< Only over the Unix socket.
+    std::string token{};                  ///< Its id.
+    friend bool operator==(const Applicant&, const Applicant&) = default;
+};
+
+/// The caller of an API who changes services, which decides what it may ask for.
 struct Registrar {
-    bool is_admin = false;  ///< May have other addresses checked than those of this host.
+    bool is_admin = false;
     std::optional<std::int64_t> process{};  ///< The caller's, if it is known for sure.
+    Applicant applicant{};
+    std::vector<std::string> names{};  ///< Patterns of the services that it may change; none: all.
+};
+
+/// What a caller does to an instance that is registered.
+enum class ServiceAct : std::uint8_t {
+    touch,       ///< Reports, holds, checks, takes out or puts back.
+    replace,     ///< Registers it again, removes it, or says that it stops.
+    ask_to_end,  ///< Takes it out with a time.
 };
 
 /// The notices sent to an application that holds a connection.
 enum class HoldNews : std::uint8_t {
-    drain,    ///< An operator has taken the service out: end when you have finished.
+    drain,    ///< An operator has taken the service out, and its time is over: end now.
     removed,  ///< It was deregistered, or registered without such a check.
 };
 
 struct Maintenance {
     std::string reason;
-    /// How long requests may still arrive. Applications are asked to end after it.
-    std::uint64_t drain_ms = 0;
+    /// Applications are asked to end after this time. Nothing: they are not.
+    std::optional<std::uint64_t> drain_ms{};
 };
 
-/// With this reason, `service run` of every release takes out its own program before it stops it.
-/// That is no decision of an operator: it is not stored, and ends with the program.
+/// The reason that is shown for an instance that stops. `service run` of 0.2.0 sends it as the
+/// reason of a drain, which therefore counts as `Services::stop`.
 inline constexpr std::string_view kStoppingReason = "it is being stopped";
 
 class ServiceLookup;
+class ServiceReaders;
 struct ServiceView;
 
 /// The services of one overlay, and those of this host in it. Lives on the thread of the API.
@@ -208,6 +226,7 @@ public:
                                                           std::function<void()> wake) = 0;
     /// Lives as long as this object.
     [[nodiscard]] virtual const ServiceLookup& lookup() const = 0;
+    [[nodiscard]] virtual ServiceReaders& readers() = 0;
 
     /// Forgets a host that is gone and that only the lists of services remember, by its name or id.
     /// False if there is none.
@@ -216,11 +235,25 @@ public:
     // -- What this host has --
     [[nodiscard]] virtual std::vector<OwnService> list_own() const = 0;
     [[nodiscard]] virtual Outcome<OwnService> find_own(const std::string& id) const = 0;
+    /// The instances that an id means: the one that has it first, then the programs that answer to
+    /// it (see service::LocalServices). The id itself if there is none.
+    [[nodiscard]] virtual std::vector<std::string> ids_of(const std::string& id) const = 0;
+    /// The id for a program: that of `spec`, or ID-PORT if a living one has that on another port.
+    [[nodiscard]] virtual std::string id_for_program(const ServiceSpec& spec) const = 0;
+    /// Whether the caller may do this to all that `id` means. Only `put` asks by itself.
+    [[nodiscard]] virtual Outcome<void> permit(const std::string& id, const Registrar& by,
+                                               ServiceAct act) const = 0;
     /// Adds an instance, or replaces the one with the same id. Replies when it is stored and
     /// published.
     virtual void put(ServiceSpec spec, const Registrar& by, Reply<OwnService> reply) = 0;
-    virtual void erase(const std::string& id, Reply<void> reply) = 0;
+    /// With a known `owner`, the instance stays if another owner holds it.
+    virtual void erase(const std::string& id, ServiceOwner owner, Reply<void> reply) = 0;
+    /// The holder of this owner is stopping; if that is unknown, the oldest that is not yet.
+    virtual void stop(const std::string& id, ServiceOwner owner, Reply<void> reply) = 0;
     virtual Outcome<OwnService> report(const std::string& id, const HealthReport& report) = 0;
+    /// Calls `then` when the writes that reports have caused so far have ended. One that failed
+    /// shows as a condition, and is repeated.
+    virtual void when_stored(std::function<void()> then) = 0;
     /// An application holds a connection until the handle is destroyed. `tell` may destroy it.
     using TellHolder = std::function<void(HoldNews)>;
     [[nodiscard]] virtual Outcome<std::shared_ptr<void>> hold(const std::string& id,

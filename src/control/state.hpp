@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/error.hpp"
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 
@@ -71,5 +72,13 @@ struct PutState {
     /// The version that the key must have here; zero: it must not exist.
     std::optional<Stamp> expected{};
 };
+
+/// Refuses a change of `key` if it holds a renderer's stable number. These decide which data a
+/// server takes for its own, so only administrators write them.
+[[nodiscard]] inline Outcome<void> check_open_to_applications(std::string_view key) {
+    if (!key.starts_with("render/numbers/")) return {};
+    return refuse(Refusal::Code::forbidden, "only administrators change the numbers of renderers",
+                  "run the renderer as root, or give it a token with the scope admin", "key");
+}
 
 }  // namespace grapevine::control

@@ -30,6 +30,8 @@ Bytes encode(const api::TokenEntry& entry) {
     for (const api::Scope scope : entry.scopes) writer.integer(static_cast<std::uint8_t>(scope));
     writer.varint(entry.overlays.size());
     for (const std::string& overlay : entry.overlays) writer.sized_text(overlay);
+    // 0.2.0 refuses a token with more bytes, which is better than to ignore its limit.
+    for (const std::string& service : entry.services) writer.sized_text(service);
     return bytes;
 }
 
@@ -56,7 +58,8 @@ Result<api::TokenEntry> decode(const std::string& id, ByteView bytes) {
     for (std::uint64_t index = 0; index < overlays; ++index) {
         entry.overlays.push_back(GV_TRY(reader.sized_text(kTextMax, "token.overlay")));
     }
-    GV_TRY_VOID(reader.expect_end("token"));
+    while (!reader.at_end())
+        entry.services.push_back(GV_TRY(reader.sized_text(kTextMax, "token.service")));
     return entry;
 }
 

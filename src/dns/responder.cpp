@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "control/service_readers.hpp"
 #include "control/services_lookup.hpp"
 #include "dns/limits.hpp"
 
@@ -73,6 +74,10 @@ Code Responder::resolve(const Question& question, AnswerWriter& writer) {
     if (const auto services = source_(subject.overlay)) {
         if (!(*services)->lookup().is_settled()) return Code::server_failure;
         records = find(**services, question, subject);
+        if (records != nullptr && subject.kind == Subject::Kind::service) {
+            for (const std::string& name : (*services)->lookup().names_like(subject.label))
+                (*services)->readers().note({.kind = control::ReaderKind::dns, .name = name});
+        }
     } else if (subject.overlay.empty() || services.error().code == Refusal::Code::unavailable) {
         return Code::server_failure;
     }

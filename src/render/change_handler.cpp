@@ -64,6 +64,10 @@ public:
         causes_.note(change);
     }
 
+    Pace* pace_for(const std::string& service) override {
+        return reads_service(spec_.reads, service) ? &pace_ : nullptr;
+    }
+
 private:
     void look() override {
         if (is_due() && !read_lists()) return;
@@ -120,6 +124,7 @@ private:
     void accept() {
         waits_since_ = kNever;
         is_start_owed_ = false;
+        pace_.note_done();
         causes_.forget_taken();
         if (handled_ == present_) return;
         handled_ = present_;

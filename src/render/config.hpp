@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -30,11 +31,20 @@ struct Selection {
 };
 using Selections = std::vector<Selection>;
 
+inline bool reads_service(const Selections& reads, const std::string& name) {
+    return std::ranges::any_of(reads, [&](const Selection& read) {
+        return read.kind == Kind::service && (read.subject == name || read.subject == "*");
+    });
+}
+
 struct Timing {
     Duration quiet = std::chrono::seconds(1);
     Duration quiet_max = std::chrono::seconds(10);
     Duration interval{};
     Duration splay{};
+    /// While a drain waits. What the configuration has given stays; the defaults are shorter.
+    Duration urgent_quiet{};
+    Duration urgent_interval = std::chrono::seconds(1);
 };
 
 struct Command {

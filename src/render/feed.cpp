@@ -51,6 +51,9 @@ void Feed::open() {
     add("state", prefixes_, "");
     // Only a stream that follows some keys gets `state_reload`.
     if (prefixes_.empty()) request.query.push_back({"state", "render/none"});
+    request.renderer = renderer_;
+    // The daemon sends them again on the new stream.
+    demands_.clear();
     stream_ = context_.system.follow(request);
     stage_ = Stage::opening;
 }
@@ -85,7 +88,7 @@ Outcome<void> Feed::take(const Request& request, const json::value& answer) {
         if (value_at(answer, "state") == "running") return {};
         return refuse(Refusal::Code::invalid,
                       fmt::format("the state of the overlay is '{}'", string_at(answer, "state")),
-                      "see 'grapevine info'");
+                      "see its other conditions; after 'leave', start the daemon again");
     }
     if (request.path == "/v1/info") {
         for (const json::value& condition : items_at(answer, "conditions")) {
@@ -153,6 +156,10 @@ Outcome<void> Feed::follow() {
             open();
             return {};
         }
+        if (item->kind == "confirm") {
+            if (demands_.size() < kDemandsMax) demands_.push_back(item->data);
+            continue;
+        }
         if (item->kind == "state") {
             const std::string key = string_at(item->data, "key");
             const auto is_prefix = [&](const std::string& each) { return key.starts_with(each); };
@@ -181,6 +188,10 @@ Outcome<void> Feed::step() {
     return refuse(Refusal::Code::over_limit,
                   fmt::format("more than {} keys of the shared map are read", kKeysReadMax),
                   "use longer prefixes");
+}
+
+std::vector<json::value> Feed::take_demands() {
+    return is_settled() ? std::exchange(demands_, {}) : std::vector<json::value>();
 }
 
 bool Feed::misses_others() const {

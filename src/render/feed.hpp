@@ -24,8 +24,13 @@ public:
     void want_service(const std::string& name) { services_.insert(name); }
     void want_keys(const std::string& prefix) { prefixes_.insert(prefix); }
 
+    /// The daemon names us so to those who wait for the readers of a service.
+    void read_as(std::string renderer) { renderer_ = std::move(renderer); }
+
     /// Returns the changes of a settled view. All of it may have changed when it becomes settled.
     std::vector<Change> advance();
+    /// The data of the events `confirm`, once the view is settled and has all changes before them.
+    [[nodiscard]] std::vector<json::value> take_demands();
     [[nodiscard]] bool is_settled() const { return stage_ == Stage::settled; }
     /// Why there is no view; empty if the last attempt has not failed.
     [[nodiscard]] const std::optional<Refusal>& failure() const { return failure_; }
@@ -47,6 +52,8 @@ private:
     std::set<std::string> services_;
     std::set<std::string> prefixes_;
     bool wants_records_ = false;
+    std::string renderer_;
+    std::vector<json::value> demands_;
 
     Stage stage_ = Stage::away;
     Instant open_at_{};

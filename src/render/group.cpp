@@ -161,9 +161,11 @@ void Group::finish(Outcome<void> outcome) {
     if (!is_held_) reports.clear("template_held", spec_.name);
     if (outcome) {
         pace_.note_success();
+        pace_.note_done();
         causes_.forget_taken();
     } else {
         reports.raise(is_held_ ? "template_held" : "template_failing", spec_.name, outcome.error());
+        if (is_held_) pace_.note_done(fmt::format("{}: {}", spec_.name, outcome.error().message));
         if (!is_held_) pace_.note_failure(context_.moment.now);
     }
     if (turn_) turn_->give_back();

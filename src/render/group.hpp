@@ -18,6 +18,10 @@ public:
     void note(const Change& change);
     void advance();
 
+    /// Null unless it reads this service.
+    [[nodiscard]] Pace* pace_for(const std::string& service) {
+        return reads_service(reads_, service) ? &pace_ : nullptr;
+    }
     [[nodiscard]] bool is_busy() const { return installer_.is_busy(); }
     /// Of the last attempt; empty before the first.
     [[nodiscard]] const std::optional<Outcome<void>>& outcome() const { return outcome_; }

@@ -94,6 +94,7 @@ std::optional<json::object> Handler::lists() {
     if (!is_soon) context_.reports.raise("handler_held", spec_.id, found.error());
     const Instant again = context_.moment.now + (is_soon ? kModelRetry : back_off(1));
     pace_.clear();
+    if (is_held_) pace_.note_done(fmt::format("{}: {}", spec_.id, found.error().message));
     pace_.look_at(again);
     context_.moment.wake_at(again);
     return std::nullopt;

@@ -21,6 +21,8 @@ public:
     virtual void note_view() {}
     virtual void note(const Change& /*change*/) {}
     void advance();
+    /// Null unless it runs when this service changes.
+    [[nodiscard]] virtual Pace* pace_for(const std::string& /*service*/) { return nullptr; }
     [[nodiscard]] bool is_busy() const { return job_ != nullptr; }
 
 protected:

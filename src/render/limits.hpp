@@ -54,4 +54,8 @@ inline constexpr std::size_t kHandlerQueriesMax = 64;
 /// At the limit: the one that was silent longest is forgotten, and its events may be repeated.
 inline constexpr std::size_t kHandlerPositionsMax = 512;
 
+/// Drains that wait for one renderer.
+/// At the limit: a further one gets no confirmation, and names the renderer when its time is over.
+inline constexpr std::size_t kDemandsMax = 1024;
+
 }  // namespace grapevine::render

@@ -28,25 +28,45 @@ Duration Pace::splay(std::string_view seed) const {
 }
 
 Instant Pace::due(std::string_view seed) const {
+    const bool is_urgent = taken_ < urgent_;
     Instant at = look_at_;
     if (first_change_ != kNever) {
-        const Duration quiet = GV_NAIVE(skip_quiet_time) ? Duration() : timing_.quiet;
+        const Duration quiet = GV_NAIVE(skip_quiet_time) ? Duration()
+                               : is_urgent               ? timing_.urgent_quiet
+                                                         : timing_.quiet;
         const Instant calm = std::min(last_change_ + quiet, first_change_ + timing_.quiet_max);
         at = std::min(at, calm + splay(seed));
     }
     if (runs_.empty() || GV_NAIVE(skip_rate_limit)) return at;
     if (runs_.back() < loops_until()) at = std::max(at, runs_.back() + kLoopInterval);
-    return std::max(at, runs_.back() + timing_.interval);
+    return std::max(at, runs_.back() + (is_urgent ? timing_.urgent_interval : timing_.interval));
 }
 
 void Pace::note_change(Instant now) {
     first_change_ = std::min(first_change_, now);
     last_change_ = now;
+    ++changes_;
+}
+
+void Pace::look_at(Instant at) {
+    look_at_ = std::min(look_at_, at);
+    ++changes_;
 }
 
 void Pace::clear() {
     first_change_ = kNever;
     look_at_ = kNever;
+    taken_ = changes_;
+}
+
+void Pace::note_done(std::string refusal) {
+    done_ = taken_;
+    refusal_ = std::move(refusal);
+}
+
+std::uint64_t Pace::await(bool is_urgent) {
+    if (is_urgent) urgent_ = changes_;
+    return changes_;
 }
 
 void Pace::note_run(Instant now) {

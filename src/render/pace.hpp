@@ -37,12 +37,19 @@ public:
 
     void note_change(Instant now);
     /// Makes it due at this time at the latest, within the rate limit.
-    void look_at(Instant at) { look_at_ = std::min(look_at_, at); }
+    void look_at(Instant at);
     /// All changes so far are taken care of.
     void clear();
     void note_run(Instant now);
     void note_failure(Instant now);
     void note_success() { failures_ = 0; }
+    /// The changes up to the last `clear` have had their effect; with a `refusal`, they will not.
+    void note_done(std::string refusal = {});
+
+    /// Somebody waits for the changes so far. Returns the argument for `has_done`.
+    [[nodiscard]] std::uint64_t await(bool is_urgent);
+    [[nodiscard]] bool has_done(std::uint64_t changes) const { return done_ >= changes; }
+    [[nodiscard]] const std::string& refusal() const { return refusal_; }
 
     /// Until when it runs so often that it probably causes its own changes.
     [[nodiscard]] Instant loops_until() const;
@@ -55,6 +62,12 @@ private:
     Instant look_at_ = kNever;
     std::vector<Instant> runs_;  ///< The last kLoopRunsMax.
     unsigned failures_ = 0;
+    // Counts of changes: all, and those up to `clear`, `note_done` and an urgent `await`.
+    std::uint64_t changes_ = 0;
+    std::uint64_t taken_ = 0;
+    std::uint64_t done_ = 0;
+    std::uint64_t urgent_ = 0;
+    std::string refusal_;
 };
 
 }  // namespace grapevine::render

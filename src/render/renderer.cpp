@@ -2,9 +2,32 @@
 
 #include <fmt/core.h>
 
+#include "control/limits.hpp"
+#include "render/limits.hpp"
 #include "render/program.hpp"
 
 namespace grapevine::render {
+namespace {
+
+/// The groups and handlers that read services.
+std::string names_of_readers(const Config& config) {
+    std::string names;
+    const auto add = [&](const std::string& name, const Selections& reads) {
+        const bool is_reader = std::ranges::count(reads, Kind::service, &Selection::kind) > 0;
+        if (is_reader && names.size() < kServiceTextBytesMax)
+            names += (names.empty() ? "" : " ") + name;
+        return is_reader;
+    };
+    for (const GroupSpec& group : config.groups) {
+        for (const TemplateSpec& each : group.templates) {
+            if (add(group.name, each.reads)) break;
+        }
+    }
+    for (const HandlerSpec& handler : config.handlers) add(handler.id, handler.reads);
+    return names;
+}
+
+}  // namespace
 
 Renderer::Renderer(System& system, Config config, Options options)
     : config_(std::move(config)), context_{system, std::move(options)} {}
@@ -19,6 +42,7 @@ Outcome<std::unique_ptr<Renderer>> Renderer::open(System& system, Config config,
     if (context.options.show) return made;
     GV_TRY_VOID(made->restore_removed_groups(saved.get_object()));
     if (context.options.is_once) return made;
+    made->feed_.read_as(names_of_readers(made->config_));
     for (const HandlerSpec& spec : made->config_.handlers) {
         MakeHandler* const make = !spec.query.empty()    ? make_query_handler
                                   : !spec.topics.empty() ? make_event_handler
@@ -54,10 +78,35 @@ void Renderer::follow() {
     for (const auto& handler : handlers_) handler->note_view();
 }
 
+void Renderer::await(json::value demand) {
+    if (awaited_.size() >= kDemandsMax) return;
+    const std::string service = string_at(demand, "service");
+    const bool is_urgent = value_at(demand, "is_urgent") == true;
+    Awaited& awaited = awaited_.emplace_back(Awaited{std::move(demand)});
+    const auto add = [&](Pace* pace) {
+        if (pace != nullptr) awaited.paces.emplace_back(pace, pace->await(is_urgent));
+    };
+    for (Group& group : groups_) add(group.pace_for(service));
+    for (const auto& handler : handlers_) add(handler->pace_for(service));
+}
+
+void Renderer::confirm() {
+    std::erase_if(awaited_, [&](const Awaited& awaited) {
+        std::string refusal;
+        for (const auto& [pace, changes] : awaited.paces) {
+            if (!pace->has_done(changes)) return false;
+            if (refusal.empty()) refusal = pace->refusal();
+        }
+        context_.reports.confirm(awaited.demand, refusal);
+        return true;
+    });
+}
+
 Instant Renderer::advance(Instant now, WallTime wall) {
     context_.moment = {now, wall};
     context_.attempts = 0;
     follow();
+    for (json::value& demand : feed_.take_demands()) await(std::move(demand));
     for (Group& group : groups_) group.advance();
     for (const auto& handler : handlers_) handler->advance();
     if (Program* const program = context_.options.program) {
@@ -67,6 +116,7 @@ Instant Renderer::advance(Instant now, WallTime wall) {
         }
         program->advance(context_);
     }
+    confirm();
     context_.reports.advance(context_.moment);
     return context_.moment.deadline;
 }

@@ -31,12 +31,21 @@ private:
     Renderer(System& system, Config config, Options options);
     Outcome<void> restore_removed_groups(const json::object& saved);
     void follow();
+    void await(json::value demand);
+    void confirm();
+
+    /// Somebody waits until these have done so many changes.
+    struct Awaited {
+        json::value demand;
+        std::vector<std::pair<const Pace*, std::uint64_t>> paces{};
+    };
 
     const Config config_;
     Context context_;
     Feed feed_{context_};
     std::list<Group> groups_;
     std::vector<std::unique_ptr<Handler>> handlers_;
+    std::list<Awaited> awaited_;  ///< At most kDemandsMax.
     bool is_ending_ = false;
 };
 

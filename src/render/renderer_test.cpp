@@ -36,6 +36,74 @@ TEST_F(Rendering, endless_changes_delay_a_file_by_ten_seconds) {
     EXPECT_EQ(host.runs.at(0).at - begin, 10s);
 }
 
+TEST_F(Rendering, a_drain_skips_the_default_waits_at_most_once_a_second) {
+    group().timing.interval = 5s;
+    start();
+    const Instant begin = now;
+    for (const char* name : {"b", "c"}) {
+        set_web(name);
+        demand(true);
+        run(100ms);
+    }
+    EXPECT_EQ(host.confirmed.size(), 1U);
+    set_web("d");
+    run(2s);
+    EXPECT_EQ(host.confirmed.size(), 2U);
+    set_web("e");
+    demand(false);
+    run(1min);
+    ASSERT_EQ(host.runs.size(), 3U);
+    EXPECT_EQ(host.runs[0].at, begin);
+    EXPECT_EQ(host.runs[1].at - host.runs[0].at, 1s + host.command_time);
+    EXPECT_EQ(host.runs[2].at - host.runs[1].at, 5s + host.command_time);
+    EXPECT_EQ(host.confirmed.size(), 3U);
+}
+
+TEST_F(Rendering, a_list_is_confirmed_only_after_a_reload_that_worked) {
+    start();
+    host.succeeds = [](const Command&) { return false; };
+    set_web("b");
+    demand(true);
+    demand(true, "db");
+    run(10s);
+    ASSERT_EQ(host.confirmed.size(), 1U);
+    EXPECT_EQ(string_at(host.confirmed[0], "service"), "db");
+    host.succeeds = [](const Command&) { return true; };
+    run(1min);
+    EXPECT_EQ(host.confirmed.size(), 2U);
+}
+
+TEST_F(Rendering, a_held_template_refuses_the_list) {
+    start();
+    set_web("a", false);
+    demand(true);
+    run(100ms);
+    EXPECT_NE(string_at(host.confirmed.at(0), "refusal"), "");
+}
+
+TEST_F(Rendering, a_demand_above_the_limit_is_dropped) {
+    start();
+    host.command_time = 10s;
+    set_web("b");
+    for (std::size_t count = 0; count < kDemandsMax; ++count) demand(true);
+    demand(true, "db");
+    run(1min);
+    ASSERT_EQ(host.confirmed.size(), 1U);
+    EXPECT_EQ(string_at(host.confirmed[0], "service"), "web");
+}
+
+TEST_F(Handling, a_list_is_confirmed_when_its_handler_has_run) {
+    handler();
+    start();
+    host.command_time = 3s;
+    set_web("b");
+    demand(true);
+    run(2900ms);
+    EXPECT_TRUE(host.confirmed.empty());
+    run(200ms);
+    EXPECT_EQ(host.confirmed.size(), 1U);
+}
+
 TEST_F(Rendering, services_that_the_daemon_loads_silently_are_found) {
     set_member("b");
     set_web("b");

@@ -1,7 +1,9 @@
 #include "render/reports.hpp"
 
+#include <array>
 #include <fmt/core.h>
 
+#include "control/limits.hpp"
 #include "control/reported_conditions.hpp"
 
 namespace grapevine::render {
@@ -16,6 +18,13 @@ std::string reportable(std::string_view text) {
         if (byte >= 0x7f) letter = '?';
     }
     return kept;
+}
+
+bool has_same_subject(const Request& one, const Request& other) {
+    return one.name == other.name &&
+           std::ranges::all_of(std::array{"topic", "service"}, [&](const char* key) {
+               return value_at(one.body, key) == value_at(other.body, key);
+           });
 }
 
 }  // namespace
@@ -36,6 +45,13 @@ void Reports::erase(const std::string& key) {
     send({"DELETE", "/state", key});
 }
 
+void Reports::confirm(const json::value& demand, std::string_view refusal) {
+    json::object body;
+    for (const char* key : {"service", "reader", "index"}) body[key] = value_at(demand, key);
+    if (!refusal.empty()) body["refusal"] = reportable(refusal.substr(0, kServiceValueBytesMax));
+    send({"POST", "/applied", "", {}, std::move(body)});
+}
+
 void Reports::announce(const std::string& topic, const json::value& self, std::string_view action,
                        std::string_view cause) {
     const std::string payload = to_json({{"host", string_at(self, "name")},
@@ -45,10 +61,7 @@ void Reports::announce(const std::string& topic, const json::value& self, std::s
 }
 
 void Reports::send(Request request) {
-    waiting_.remove_if([&](const Request& other) {
-        return other.name == request.name &&
-               value_at(other.body, "topic") == value_at(request.body, "topic");
-    });
+    waiting_.remove_if([&](const Request& other) { return has_same_subject(other, request); });
     waiting_.push_back(std::move(request));
 }
 
@@ -99,7 +112,7 @@ void Reports::finish(Moment& moment, const Outcome<std::string>& result) {
     if (sent_.path == "/conditions" || sent_.path == "/events") return;
     retry_at_ = moment.now + back_off(1);
     for (const Request& later : waiting_) {
-        if (later.name == sent_.name) return;
+        if (has_same_subject(later, sent_)) return;
     }
     waiting_.push_back(std::move(sent_));
 }

@@ -21,6 +21,9 @@ public:
     void put(const std::string& key, const std::string& value, Duration lifetime = {});
     void erase(const std::string& key);
 
+    /// Answers the event `confirm` that had this data.
+    void confirm(const json::value& demand, std::string_view refusal);
+
     /// Publishes what the member `self` has done. Not repeated, or it might be published twice.
     void announce(const std::string& topic, const json::value& self, std::string_view action,
                   std::string_view cause);

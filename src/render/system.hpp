@@ -24,6 +24,8 @@ struct Request {
     std::string name;  ///< A last segment of the path, not encoded.
     std::vector<std::pair<std::string, std::string>> query;
     json::value body;
+    /// Names the renderer among the readers of the services that this stream follows.
+    std::string renderer{};
 };
 
 /// Of an event stream. The first has only a cursor.

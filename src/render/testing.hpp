@@ -58,6 +58,9 @@ struct Overlay {
         tell({"state", "", json::object{{"key", key}}});
         keys.erase(key);
     }
+    void demand(bool is_urgent, const char* service = "web") {
+        tell({"confirm", "", {{"service", service}, {"index", 9}, {"is_urgent", is_urgent}}});
+    }
     void publish(const std::string& publisher = "p") {
         const std::size_t next = events.size() + 1;
         events.push_back({"event", to_json(next), {{"publisher", publisher}, {"sequence", next}}});
@@ -175,6 +178,7 @@ struct Host : System {
             for (const auto& instance : overlay.instances) list.push_back(instance.value());
             return {{"services", json_or_null(R"([{"name":"web"}])")}, {"instances", list}};
         }
+        if (request.path == "/applied") confirmed.push_back(request.body);
         if (request.path == "/conditions") conditions = to_json(request.body);
         if (request.path == "/events") announced.push_back(string_at(request.body, "payload"));
         if (request.path != "/state") return {{"state", "running"}};
@@ -245,6 +249,7 @@ struct Host : System {
     std::vector<Run> runs;
     std::string conditions;
     Texts announced;
+    json::array confirmed;
     std::string output;  ///< Of each command.
     std::string log;
     std::function<bool(const Command&)> succeeds = [](const Command&) { return true; };

@@ -136,6 +136,16 @@ public:
     /// The hosts with this name or id that have gone and are no members.
     [[nodiscard]] std::vector<MemberId> remembered_as(std::string_view name) const;
 
+    struct Reading {
+        MemberId host;
+        std::string name;
+        bool is_older = false;  ///< It does not say what is read there.
+    };
+    /// The members that are alive or suspect and may have readers of this service.
+    [[nodiscard]] std::vector<Reading> hosts_reading(const std::string& name) const;
+    /// Alive or suspect.
+    [[nodiscard]] bool has_member(MemberId id) const;
+
     // -- See control::ServiceLookup --
     [[nodiscard]] control::ServiceIndexes indexes() const {
         return {hosts_index_, registrations_index_, index_};

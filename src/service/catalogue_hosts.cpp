@@ -1,6 +1,7 @@
 // What follows from the facts about one host. See catalogue.hpp.
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/mutant.hpp"
@@ -28,12 +29,12 @@ void Catalogue::derive(Instant now, Hosts::iterator found, const HostDescription
               .status = host.status};
     if (!host.is_member && host.described)
         face.description = decode_host(host.described->content).value();
-    const bool is_present = host.status && control::is_present(*host.status);
-    if (is_present) face.status = control::MemberStatus::alive;
+    const bool is_there = host.status && control::is_present(*host.status);
+    if (is_there) face.status = control::MemberStatus::alive;
     // Without a description there is no address to send requests to.
     const bool is_in_grace =
-        !is_present && now < grace_until(host) && !face.description.addresses.empty();
-    face.is_up = is_present || is_in_grace;
+        !is_there && now < grace_until(host) && !face.description.addresses.empty();
+    face.is_up = is_there || is_in_grace;
     const bool is_changed = face != host.face;
     if (is_changed) show(id, host, std::move(face));
     for (auto& [instance_id, instance] : host.instances)
@@ -117,12 +118,14 @@ std::optional<control::ServiceHost> Catalogue::host(MemberId id) const {
     const auto found = hosts_.find(id);
     if (found == hosts_.end() || !found->second.face.is_known()) return std::nullopt;
     const Face& face = found->second.face;
-    return control::ServiceHost{.id = control::id_text(id),
-                                .name = host_names_.unique_name(id, face.description.name),
-                                .status = found->second.status,
-                                .is_up = face.is_up,
-                                .addresses = face.description.addresses,
-                                .labels = face.description.labels};
+    return control::ServiceHost{
+        .id = control::id_text(id),
+        .name = host_names_.unique_name(id, face.description.name),
+        .status = found->second.status,
+        .is_up = face.is_up,
+        .addresses = face.description.addresses,
+        .labels = face.description.labels,
+        .is_older = found->second.reported && !found->second.statuses.reads};
 }
 
 std::shared_ptr<const control::ServiceHost> Catalogue::shown(MemberId id, const Host& host) const {
@@ -139,6 +142,26 @@ std::optional<control::ServiceHost> Catalogue::host_named(std::string_view name)
         if (found && control::dns_label(found->name) == label) return found;
     }
     return std::nullopt;
+}
+
+bool Catalogue::has_member(MemberId id) const {
+    const auto found = hosts_.find(id);
+    return found != hosts_.end() && found->second.face.status == control::MemberStatus::alive;
+}
+
+std::vector<Catalogue::Reading> Catalogue::hosts_reading(const std::string& name) const {
+    std::vector<Reading> found;
+    // Until an overlay has a service, no host says what is read there.
+    const auto own = hosts_.find(self_);
+    if (own == hosts_.end() || !own->second.statuses.reads) return found;
+    const std::array marks{read_mark(name), read_mark("*")};
+    for (const auto& [id, each] : hosts_) {
+        const auto& reads = each.statuses.reads;
+        if (!has_member(id) || (reads && std::ranges::find_first_of(*reads, marks) == reads->end()))
+            continue;
+        found.push_back({id, host_names_.unique_name(id, each.face.description.name), !reads});
+    }
+    return found;
 }
 
 std::vector<control::ServiceHost> Catalogue::hosts() const {

@@ -64,9 +64,9 @@ public:
     bool note(Instant now, const control::LogItem::What& news);
     /// Some of what the overlay reported was lost.
     void read_again();
-    void take_members(Instant now, std::uint64_t reading,
+    void take_members(Instant now, std::uint64_t number,
                       const Outcome<std::vector<control::MemberView>>& members);
-    void take_page(Instant now, std::uint64_t reading, const Outcome<EntryPage>& page);
+    void take_page(Instant now, std::uint64_t number, const Outcome<EntryPage>& page);
 
     /// Call it after the other inputs, and at the deadline.
     void advance(Instant now);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fmt/core.h>
+#include <tuple>
 #include <utility>
 
 #include "base/mutant.hpp"
@@ -24,6 +25,20 @@ std::unexpected<Refusal> defined_by_file(const std::string& id, std::string cure
                   std::move(cure), "id");
 }
 
+bool is_watched(const Registration& registration) {
+    return std::ranges::count(registration.spec.checks, "process", &control::ServiceCheck::type) >
+           0;
+}
+
+/// The ids that an instance answers to, the most general one first.
+std::vector<std::string> addresses_of(const Registration& registration) {
+    const control::ServiceSpec& spec = registration.spec;
+    if (spec.port == 0 || !registration.is_program()) return {spec.id};
+    const std::string suffix = fmt::format("-{}", spec.port);
+    if (!spec.id.ends_with(suffix)) return {spec.id, spec.id + suffix};
+    return {spec.id.substr(0, spec.id.size() - suffix.size()), spec.id};
+}
+
 }  // namespace
 
 LocalServices::LocalServices(Instant now, ServiceStore store, const StoredServices& stored,
@@ -41,6 +56,7 @@ LocalServices::LocalServices(Instant now, ServiceStore store, const StoredServic
         // 0.2.0 does not see our rows, so after a time with it two rows can have one number.
         if (!numbers.insert(registration.number).second) registration.number = next_number_++;
         add(now, std::move(registration), instance.checks);
+        instances_.at(id).is_stopping = instance.is_stopping;
     }
     // To learn the stored statuses is no change.
     while (health_.poll()) {
@@ -66,9 +82,8 @@ void LocalServices::add(Instant now, Registration registration,
     instance.report_stored_at.clear();
     health_.add(now, id, spec.checks, memories);
     if (!instance.holders.empty()) health_.connected(now, id);
-    const bool is_watched =
-        std::ranges::count(spec.checks, "process", &control::ServiceCheck::type) > 0;
-    outbox_.push(Watch{id, is_watched ? instance.registration.process : std::nullopt});
+    outbox_.push(Watch{
+        id, is_watched(instance.registration) ? instance.registration.process : std::nullopt});
     ++version_;
 }
 
@@ -93,8 +108,10 @@ void LocalServices::limit_drains() {
     unstored_.insert(oldest);
 }
 
-/// The instances that must go so that `spec` fits the limits: those that ended first.
-Outcome<std::vector<std::string>> LocalServices::room_for(const control::ServiceSpec& spec) const {
+/// The instances that must go so that `wanted` fits the limits: those that ended first, and for a
+/// file also the newest of the API.
+Outcome<std::vector<std::string>> LocalServices::room_for(const Registration& wanted) const {
+    const control::ServiceSpec& spec = wanted.spec;
     std::size_t bytes = encode(publication_of(spec, 0)).size();
     if (bytes > kServiceBytesMax) {
         return refuse(
@@ -107,15 +124,18 @@ Outcome<std::vector<std::string>> LocalServices::room_for(const control::Service
         return instance.published.size() + 1 - varint_size(instance.registration.number);
     };
     std::size_t count = 1;
-    std::set<std::pair<Instant, std::string>> ended;
+    std::set<std::tuple<Instant, std::int64_t, std::string>> weakest;
     for (const auto& [id, instance] : instances_) {
         if (id == spec.id) continue;
         ++count;
         bytes += size_of(instance);
-        if (const auto at = health_.ended_at(id)) ended.emplace(*at, id);
+        const Registration& other = instance.registration;
+        const auto ended_at = health_.ended_at(id);
+        if (ended_at || (wanted.is_file && !other.is_file))
+            weakest.emplace(ended_at.value_or(kNever), -std::int64_t{other.number}, id);
     }
     std::vector<std::string> going;
-    for (const auto& [at, id] : ended) {
+    for (const auto& [at, age, id] : weakest) {
         if (count <= kServicesMax && bytes <= kServicesBytesMax) break;
         going.push_back(id);
         --count;
@@ -135,7 +155,17 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
     const Registration* const held = find(id);
     if (held != nullptr && held->is_file && !wanted.is_file)
         return defined_by_file(id, "change it there, or choose another id");
-    for (const std::string& ended : GV_TRY(room_for(wanted.spec))) remove(ended);
+    for (const std::string& going : GV_TRY(room_for(wanted))) {
+        outbox_.push(Judged{going, std::nullopt, !health_.ended_at(going)});
+        remove(going);
+    }
+    if (held != nullptr && is_living_program(id) && held->process &&
+        held->process != wanted.process) {
+        std::vector<Process>& earlier = instances_.at(id).earlier;
+        std::erase(earlier, *held->process);
+        if (earlier.size() == kServiceProcessesMax) earlier.erase(earlier.begin());
+        earlier.push_back(*held->process);
+    }
     wanted.number = held != nullptr ? held->number : next_number_++;
     wanted.has_old_row = held != nullptr && held->has_old_row;
     const bool is_same = held != nullptr && wanted == *held;
@@ -147,10 +177,16 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
     return finish(moment, Durability::flush);
 }
 
-Outcome<LocalServices::StoreNumber> LocalServices::erase(Moment moment, const std::string& id) {
-    if (GV_TRY(known(id))->registration.is_file)
+Outcome<LocalServices::StoreNumber> LocalServices::erase(Moment moment, const std::string& id,
+                                                         control::ServiceOwner owner) {
+    const Instance& instance = *GV_TRY(known(id));
+    if (instance.registration.is_file)
         return defined_by_file(id, "remove it there, and reload the daemon");
-    remove(id);
+    const bool is_shared = owner != control::kUnknownOwner &&
+                           std::ranges::any_of(instance.holders, [&](const auto& holder) {
+                               return holder.second.owner != owner;
+                           });
+    if (!is_shared) remove(id);
     return finish(moment, Durability::flush);
 }
 
@@ -164,11 +200,33 @@ void LocalServices::keep_files(Moment moment, const std::set<std::string>& ids) 
     finish(moment);
 }
 
+Outcome<void> LocalServices::restore(const std::string& id) {
+    std::set<std::string> decisions{id};
+    for (const std::string& each : ids_of(id)) {
+        const std::vector<std::string> addresses = addresses_of(*find(each));
+        if (addresses.front() != id && drains_.contains(addresses.front())) {
+            return refuse(Refusal::Code::conflict,
+                          fmt::format("'{}' is taken out as a part of '{}'", id, addresses.front()),
+                          fmt::format("grapevine service restore {}", addresses.front()),
+                          "service");
+        }
+        decisions.insert(addresses.back());
+    }
+    for (const std::string& each : decisions) {
+        if (drains_.erase(each) > 0) unstored_.insert(each);
+    }
+    return {};
+}
+
 Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     Moment moment, const std::string& id, const std::optional<control::Maintenance>& wanted) {
-    const bool is_known =
-        id.empty() || instances_.contains(id) || (!wanted && drains_.contains(id));
-    if (!is_known) return no_instance(id);
+    const std::vector<std::string> meant = ids_of(id);
+    if (!id.empty() && meant.empty() && (wanted || !drains_.contains(id))) return no_instance(id);
+    if (wanted && wanted->reason.size() > kDrainReasonBytesMax) {
+        return refuse(Refusal::Code::over_limit,
+                      fmt::format("it has {} bytes", wanted->reason.size()),
+                      fmt::format("give at most {}", kDrainReasonBytesMax), "reason");
+    }
     std::optional<Drain> drain;
     if (wanted) drain = Drain{wanted->reason, moment.wall};
     if (id.empty()) {
@@ -176,13 +234,17 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     } else if (drain) {
         drains_[id] = *drain;
     } else {
-        drains_.erase(id);
+        GV_TRY_VOID(restore(id));
     }
     for (auto& [each, instance] : instances_) {
-        if (!id.empty() && each != id) continue;
-        instance.ask_to_end_at =
-            wanted ? moment.now + std::chrono::milliseconds(wanted->drain_ms) : kNever;
-        if (!id.empty()) instance.registration.has_old_row = false;
+        if (!id.empty() && std::ranges::count(meant, each) == 0) continue;
+        for (auto& [number, holder] : instance.holders) {
+            if (!wanted) holder.ask_to_end_at = kNever;
+            if (wanted && wanted->drain_ms)
+                holder.ask_to_end_at = moment.now + std::chrono::milliseconds(*wanted->drain_ms);
+        }
+        if (!id.empty() && std::exchange(instance.registration.has_old_row, false))
+            unstored_.insert(each);
     }
     unstored_.insert(id);
     ++version_;
@@ -194,7 +256,14 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
 Outcome<LocalServices::HolderId> LocalServices::hold(Moment moment, const std::string& id,
                                                      control::ServiceOwner owner) {
     Instance& instance = *GV_TRY(known(id));
-    instance.holders[++last_holder_] = {.owner = owner, .is_stopping = instance.is_stopping};
+    // A successor ends the stop that is stored.
+    if (!instance.holders.empty() && is_stopping(instance)) unstored_.insert(id);
+    Holder added{.owner = owner, .is_stopping = instance.is_stopping};
+    // A session holds its instance anew with each report.
+    for (const auto& [number, holder] : instance.holders) {
+        if (owner != control::kUnknownOwner && holder.owner == owner) added = holder;
+    }
+    instance.holders[++last_holder_] = added;
     instance.is_stopping = false;
     health_.connected(moment.now, id);
     ++version_;
@@ -228,12 +297,18 @@ void LocalServices::release(Moment moment, const std::string& id, HolderId holde
     finish(moment);
 }
 
-Outcome<void> LocalServices::stop(Moment moment, const std::string& id) {
+Outcome<void> LocalServices::stop(Moment moment, const std::string& id,
+                                  control::ServiceOwner owner) {
     Instance& instance = *GV_TRY(known(id));
-    const auto running = std::ranges::find_if(
-        instance.holders, [](const auto& holder) { return !holder.second.is_stopping; });
+    // What has crashed must not look as if it stopped on purpose.
+    if (health_.ended_at(id)) return {};
+    const auto running = std::ranges::find_if(instance.holders, [&](const auto& holder) {
+        return !holder.second.is_stopping &&
+               (owner == control::kUnknownOwner || holder.second.owner == owner);
+    });
     if (running != instance.holders.end()) running->second.is_stopping = true;
     instance.is_stopping = instance.holders.empty();
+    unstored_.insert(id);
     ++version_;
     finish(moment);
     return {};
@@ -282,7 +357,17 @@ void LocalServices::ran(Moment moment, const Health::Run& run,
 
 void LocalServices::process_ended(Moment moment, const std::string& id, std::string output) {
     if (is_frozen_ || !instances_.contains(id)) return;
-    health_.process_ended(moment.now, id, std::move(output));
+    Instance& instance = instances_.at(id);
+    if (instance.earlier.empty()) {
+        health_.process_ended(moment.now, id, std::move(output));
+    } else {
+        // If that one has ended too, this is called again.
+        instance.registration.process = instance.earlier.back();
+        instance.earlier.pop_back();
+        outbox_.push(Watch{id, instance.registration.process});
+    }
+    instance.is_stopping = false;
+    ++version_;
     unstored_.insert(id);
     finish(moment);
 }
@@ -311,9 +396,11 @@ void LocalServices::advance(Moment moment) {
     if (is_frozen_) return;
     health_.advance(moment.now);
     for (auto& [id, instance] : instances_) {
-        if (moment.now < instance.ask_to_end_at) continue;
-        instance.ask_to_end_at = kNever;
-        tell(instance, control::HoldNews::drain);
+        for (auto& [number, holder] : instance.holders) {
+            if (moment.now < holder.ask_to_end_at) continue;
+            holder.ask_to_end_at = kNever;
+            outbox_.push(Tell{number, control::HoldNews::drain});
+        }
     }
     finish(moment, moment.now >= retry_at_ ? Durability::flush : Durability::lazy);
 }
@@ -321,8 +408,10 @@ void LocalServices::advance(Moment moment) {
 Instant LocalServices::deadline() const {
     if (is_frozen_) return kNever;
     Instant earliest = std::min(health_.deadline(), retry_at_);
-    for (const auto& [id, instance] : instances_)
-        earliest = std::min(earliest, instance.ask_to_end_at);
+    for (const auto& [id, instance] : instances_) {
+        for (const auto& [number, holder] : instance.holders)
+            earliest = std::min(earliest, holder.ask_to_end_at);
+    }
     return earliest;
 }
 
@@ -361,6 +450,8 @@ LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durab
         if (const Registration* const registration = find(id)) {
             instance.registration = *registration;
             instance.checks = health_.memories_of(id);
+            // Only the end of a process is seen after a restart of the daemon.
+            instance.is_stopping = is_watched(*registration) && is_stopping(instances_.at(id));
         }
         store_.save(moment, id, instance, batch);
     }
@@ -376,21 +467,51 @@ const Registration* LocalServices::find(const std::string& id) const {
     return found == instances_.end() ? nullptr : &found->second.registration;
 }
 
-std::optional<Drain> LocalServices::drain_of(const std::string& id,
-                                             const Instance& instance) const {
-    if (const auto drain = drains_.find(id); drain != drains_.end()) return drain->second;
+std::vector<std::string> LocalServices::ids_of(const std::string& id) const {
+    std::vector<std::string> ids;
+    for (const auto& [each, instance] : instances_) {
+        const bool is_near = each.starts_with(id) || id.starts_with(each);
+        if (is_near && std::ranges::count(addresses_of(instance.registration), id) > 0)
+            ids.insert(each == id ? ids.begin() : ids.end(), each);
+    }
+    return ids;
+}
+
+bool LocalServices::is_living_program(const std::string& id) const {
+    const Registration* const registration = find(id);
+    return registration != nullptr && registration->is_program() && !health_.ended_at(id);
+}
+
+std::string LocalServices::id_for_program(const control::ServiceSpec& spec) const {
+    std::string id = spec.id.empty() ? spec.name : spec.id;
+    if (spec.port == 0) return id;
+    std::string second = fmt::format("{}-{}", id, spec.port);
+    const Registration* const before = find(second);
+    if (before != nullptr && before->is_program() && before->spec.port == spec.port) return second;
+    const std::uint64_t taken =
+        is_living_program(id) ? instances_.at(id).registration.spec.port : 0;
+    return taken != 0 && taken != spec.port ? second : id;
+}
+
+bool LocalServices::is_stopping(const Instance& instance) {
+    if (instance.holders.empty()) return instance.is_stopping;
+    return std::ranges::all_of(instance.holders,
+                               [](const auto& holder) { return holder.second.is_stopping; });
+}
+
+std::optional<Drain> LocalServices::drain_of(const Instance& instance) const {
+    if (!drains_.empty()) {
+        for (const std::string& id : addresses_of(instance.registration)) {
+            if (const auto drain = drains_.find(id); drain != drains_.end()) return drain->second;
+        }
+    }
     if (host_drain_) return host_drain_;
-    const bool is_stopping = instance.holders.empty()
-                                 ? instance.is_stopping
-                                 : std::ranges::all_of(instance.holders, [](const auto& holder) {
-                                       return holder.second.is_stopping;
-                                   });
-    if (is_stopping) return Drain{std::string(control::kStoppingReason)};
+    if (is_stopping(instance)) return Drain{std::string(control::kStoppingReason)};
     return std::nullopt;
 }
 
 Status LocalServices::status_of(const std::string& id, const Instance& instance) const {
-    return drain_of(id, instance) ? Status::maintenance : health_.status_of(id);
+    return drain_of(instance) ? Status::maintenance : health_.status_of(id);
 }
 
 Outcome<control::OwnService> LocalServices::view_of(Instant now, const std::string& id) const {
@@ -402,7 +523,7 @@ Outcome<control::OwnService> LocalServices::view_of(Instant now, const std::stri
     view.status = status_of(id, instance);
     view.origin = instance.registration.is_file ? "file" : "api";
     view.checks = health_.checks_of(now, id);
-    if (const auto drain = drain_of(id, instance)) {
+    if (const auto drain = drain_of(instance)) {
         view.maintenance = drain->reason;
         view.maintenance_at_ms = drain->at.unix_ms;
     }
@@ -416,18 +537,20 @@ std::vector<control::OwnService> LocalServices::list(Instant now) const {
     return views;
 }
 
-Entries LocalServices::entries(MemberId self, bool is_restarting) const {
+Entries LocalServices::entries(MemberId self) const {
     Entries entries;
-    if (instances_.empty()) return entries;
-    PublishedStatuses statuses;
-    statuses.is_restarting = is_restarting;
     for (const auto& [id, instance] : instances_) {
         entries.emplace_hint(entries.end(), EntryName{self, EntryKind::instance, id},
                              instance.published);
-        statuses.add(instance.registration.number, status_of(id, instance));
     }
-    entries.emplace(EntryName{self, EntryKind::statuses}, encode(statuses));
     return entries;
+}
+
+PublishedStatuses LocalServices::statuses() const {
+    PublishedStatuses statuses;
+    for (const auto& [id, instance] : instances_)
+        statuses.add(instance.registration.number, status_of(id, instance));
+    return statuses;
 }
 
 }  // namespace grapevine::service

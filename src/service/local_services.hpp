@@ -21,13 +21,17 @@ namespace grapevine::service {
 ///
 ///     state                     belongs to     stored  ends
 ///     taken out by an operator  the id         yes     when it is restored
-///     stopping                  one holder     no      with that holder
+///     stopping                  one holder     by pid  with that holder or process
 ///     health that is reported   one owner      yes     with its last holder, or at its TTL
-///     asked to end              one request    no      when it is delivered
+///     asked to end              one holder     no      when it is delivered
 ///     ended unexpectedly        the id         yes     at its return, removal or Health::kEndedMax
 ///
 /// A *holder* is a connection that an application keeps open. Of several owners that report, the
 /// newest counts. An instance is stopping when all its holders are.
+///
+/// A *program* is an instance that a process or a connection keeps alive. Two that live on
+/// different ports and want one id get ID and ID-PORT. Each answers to ID, and to ID with its own
+/// port; an operator's decision about either covers it.
 ///
 /// Instances of files and of the API are stored alike. A write that fails is repeated until the
 /// disk takes it. Rights are not checked here. A machine (protocol/machine.hpp).
@@ -52,10 +56,11 @@ public:
         HolderId holder = 0;
         control::HoldNews news = control::HoldNews::drain;
     };
-    /// For the log. Without a status: it has ended long ago, and was removed.
+    /// For the log. Without a status it was removed: it has ended, or a file needs its place.
     struct Judged {
         std::string id;
         std::optional<Status> status;
+        bool is_displaced = false;
     };
     using Action = std::variant<Store, Watch, Tell, Judged, Health::Run>;
 
@@ -65,7 +70,9 @@ public:
     // -- Commands. They are on the disk when the returned `Store` is. A refusal changes nothing. --
     /// `wanted.spec` is complete (control::completed); its number is chosen here.
     Outcome<StoreNumber> put(Moment moment, Registration wanted);
-    Outcome<StoreNumber> erase(Moment moment, const std::string& id);
+    /// See control::Services::erase.
+    Outcome<StoreNumber> erase(Moment moment, const std::string& id,
+                               control::ServiceOwner owner = control::kUnknownOwner);
     /// Removes the instances of files, except those with these ids.
     void keep_files(Moment moment, const std::set<std::string>& ids);
     /// See control::Services::maintain.
@@ -75,8 +82,9 @@ public:
     // -- Applications --
     Outcome<HolderId> hold(Moment moment, const std::string& id, control::ServiceOwner owner);
     void release(Moment moment, const std::string& id, HolderId holder);
-    /// The oldest holder that is not stopping yet begins to stop.
-    Outcome<void> stop(Moment moment, const std::string& id);
+    /// See control::Services::stop.
+    Outcome<void> stop(Moment moment, const std::string& id,
+                       control::ServiceOwner owner = control::kUnknownOwner);
     Outcome<void> report(Moment moment, const std::string& id, const control::HealthReport& report);
 
     // -- Evidence; see `Health` --
@@ -95,42 +103,50 @@ public:
 
     /// Null if this host has no such instance.
     [[nodiscard]] const Registration* find(const std::string& id) const;
+    /// Those that answer to this id; the one that has it is first.
+    [[nodiscard]] std::vector<std::string> ids_of(const std::string& id) const;
+    /// See control::Services::id_for_program.
+    [[nodiscard]] std::string id_for_program(const control::ServiceSpec& spec) const;
+    [[nodiscard]] bool is_living_program(const std::string& id) const;
     [[nodiscard]] Outcome<control::OwnService> view_of(Instant now, const std::string& id) const;
     [[nodiscard]] std::vector<control::OwnService> list(Instant now) const;
     [[nodiscard]] std::size_t size() const { return instances_.size(); }
     [[nodiscard]] const std::optional<Drain>& host_drain() const { return host_drain_; }
     [[nodiscard]] const Health& health() const { return health_; }
-    /// What host `self` must publish, apart from its description.
-    [[nodiscard]] Entries entries(MemberId self, bool is_restarting) const;
-    /// Rises whenever `entries` may have changed.
+    /// What host `self` must publish about each instance.
+    [[nodiscard]] Entries entries(MemberId self) const;
+    [[nodiscard]] PublishedStatuses statuses() const;
+    /// Rises whenever these two may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 
 private:
     struct Holder {
         control::ServiceOwner owner = control::kUnknownOwner;
         bool is_stopping = false;
+        Instant ask_to_end_at = kNever;
     };
     struct Instance {
         Registration registration;
         Bytes published{};
         std::map<HolderId, Holder> holders{};
-        /// It began to stop while nobody held it. That ends with the registration.
+        /// It began to stop while nobody held it. That ends with its registration or process.
         bool is_stopping = false;
         /// The last report of each owner that is known.
         std::map<control::ServiceOwner, control::HealthReport> reports{};
         std::map<std::string, Instant> report_stored_at{};  ///< By check.
-        Instant ask_to_end_at = kNever;
+        /// Registered it before the present process, and may outlive it. The newest is last.
+        std::vector<Process> earlier{};
     };
 
     [[nodiscard]] Outcome<Instance*> known(const std::string& id);
-    [[nodiscard]] Outcome<std::vector<std::string>> room_for(
-        const control::ServiceSpec& spec) const;
+    [[nodiscard]] Outcome<std::vector<std::string>> room_for(const Registration& wanted) const;
+    [[nodiscard]] Outcome<void> restore(const std::string& id);
     void add(Instant now, Registration registration, const std::vector<Health::Memory>& memories);
     void remove(const std::string& id);
     void tell(const Instance& instance, control::HoldNews news);
     void limit_drains();
-    [[nodiscard]] std::optional<Drain> drain_of(const std::string& id,
-                                                const Instance& instance) const;
+    [[nodiscard]] static bool is_stopping(const Instance& instance);
+    [[nodiscard]] std::optional<Drain> drain_of(const Instance& instance) const;
     [[nodiscard]] Status status_of(const std::string& id, const Instance& instance) const;
     /// Ends an input: passes on what the checks say, and stores what has changed.
     StoreNumber finish(Moment moment, storage::Durability durability = storage::Durability::lazy);

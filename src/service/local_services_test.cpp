@@ -129,6 +129,114 @@ TEST_F(LocalServicesTest, the_stored_bytes_of_format_1_stay_readable) {
     EXPECT_EQ(view().checks.at(0).status, Status::warning);
 }
 
+/// Programs of the name "web".
+struct ProgramsTest : LocalServicesTest {
+    /// Returns its id.
+    std::string start(std::uint64_t port, std::int64_t pid) {
+        Registration wanted = registration("web", {"process"});
+        wanted.spec.port = port;
+        wanted.spec.id = local->id_for_program(wanted.spec);
+        wanted.process = Process{pid, 7, "first"};
+        wanted.by = {1000, "token"};
+        EXPECT_TRUE(local->put(moment, wanted));
+        return wanted.spec.id;
+    }
+};
+
+TEST_F(ProgramsTest, only_a_living_one_on_another_port_keeps_the_id) {
+    EXPECT_EQ(start(81, 1), "web");
+    EXPECT_EQ(start(81, 1), "web");
+    EXPECT_EQ(start(82, 2), "web-82");
+    EXPECT_EQ(local->ids_of("web"), (std::vector<std::string>{"web", "web-82"}));
+    EXPECT_EQ(local->ids_of("web-81"), std::vector<std::string>{"web"});
+    local->process_ended(moment, "web", "");
+    EXPECT_EQ(start(82, 3), "web-82");
+    EXPECT_EQ(start(83, 4), "web");
+}
+
+TEST_F(ProgramsTest, a_drain_of_the_name_covers_a_later_one_and_no_other_id) {
+    start(81, 1);
+    put("web-80");
+    take_out("web");
+    start(82, 2);
+    restart();
+    EXPECT_EQ(view("web-82").status, Status::maintenance);
+    EXPECT_EQ(view("web-80").status, Status::passing);
+    EXPECT_EQ(local->maintain(moment, "web-82", std::nullopt).error().code,
+              Refusal::Code::conflict);
+    take_out("web-82");
+    ASSERT_TRUE(local->maintain(moment, "web", std::nullopt));
+    EXPECT_EQ(view("web-82").status, Status::passing);
+}
+
+TEST_F(ProgramsTest, a_stop_outlives_the_daemon_and_ends_with_its_process) {
+    start(81, 1);
+    ASSERT_TRUE(local->stop(moment, "web"));
+    restart();
+    EXPECT_EQ(status(), Status::maintenance);
+    EXPECT_EQ(local->find("web")->by, (control::Applicant{1000, "token"}));
+    local->process_ended(moment, "web", "");
+    ASSERT_TRUE(local->stop(moment, "web"));
+    EXPECT_EQ(status(), Status::critical);
+    start(81, 2);
+    restart();
+    EXPECT_EQ(status(), Status::passing);
+}
+
+TEST_F(ProgramsTest, an_instance_ends_with_the_last_process_that_is_remembered) {
+    for (std::size_t pid = 0; pid < kServiceProcessesMax + 2; ++pid)
+        start(81, static_cast<std::int64_t>(pid));
+    for (std::size_t count = 0; count < kServiceProcessesMax; ++count)
+        local->process_ended(moment, "web", "");
+    EXPECT_EQ(status(), Status::passing);
+    EXPECT_EQ(local->find("web")->process, (Process{1, 7, "first"}));
+    local->process_ended(moment, "web", "");
+    EXPECT_EQ(status(), Status::critical);
+}
+
+TEST_F(ProgramsTest, a_holder_stops_and_removes_only_itself) {
+    put("web", {"connection"});
+    const auto first = local->hold(moment, "web", 1).value();
+    ASSERT_TRUE(local->hold(moment, "web", 2));
+    ASSERT_TRUE(local->stop(moment, "web", 2));
+    ASSERT_TRUE(local->erase(moment, "web", 2));
+    EXPECT_EQ(status(), Status::passing);
+    local->release(moment, "web", first);
+    EXPECT_EQ(status(), Status::maintenance);
+    ASSERT_TRUE(local->erase(moment, "web", 2));
+    EXPECT_EQ(local->size(), 0U);
+}
+
+TEST_F(ProgramsTest, only_a_time_asks_to_end_and_only_those_that_ran_then) {
+    put("web", {"connection"});
+    const auto first = local->hold(moment, "web", 1).value();
+    ASSERT_TRUE(local->maintain(moment, "web", control::Maintenance{"repairs"}));
+    pass(1h);
+    EXPECT_TRUE(told.empty());
+    take_out("web", 1000);
+    ASSERT_TRUE(local->hold(moment, "web", 2));
+    pass(1s);
+    ASSERT_EQ(told.size(), 1U);
+    EXPECT_EQ(told[0].holder, first);
+}
+
+TEST_F(LocalServicesTest, a_reason_above_the_limit_changes_nothing) {
+    put("web");
+    const std::string reason(kDrainReasonBytesMax + 1, 'x');
+    EXPECT_FALSE(local->maintain(moment, "web", control::Maintenance{reason}));
+    EXPECT_EQ(status(), Status::passing);
+}
+
+TEST_F(LocalServicesTest, a_file_takes_the_place_of_the_newest_instance_of_the_api) {
+    for (std::size_t count = 0; count < kServicesMax; ++count) put(fmt::format("web{}", count));
+    Registration wanted = registration("file");
+    EXPECT_FALSE(local->put(moment, wanted));
+    wanted.is_file = true;
+    ASSERT_TRUE(local->put(moment, wanted));
+    EXPECT_EQ(local->size(), kServicesMax);
+    EXPECT_EQ(local->find(fmt::format("web{}", kServicesMax - 1)), nullptr);
+}
+
 TEST_F(LocalServicesTest, a_damaged_row_costs_only_itself_and_is_named) {
     put("db");
     put("web");

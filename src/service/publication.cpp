@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/core.h>
 
+#include "base/checksum.hpp"
 #include "base/fields.hpp"
 #include "base/reader.hpp"
 
@@ -50,6 +51,11 @@ void fields(auto& coder, Of<PublishedStatuses> auto& published) {
         coder.store(entry.second,
                     is_status(status) ? static_cast<Status>(status) : Status::critical);
     });
+    if (!coder.has_rest(published.reads.has_value())) return;
+    std::vector<std::uint32_t> reads = published.reads.value_or(std::vector<std::uint32_t>());
+    coder.long_list("services.reads", reads, kReadNamesMax,
+                    [&](auto& mark) { coder.fixed("services.read", mark); });
+    coder.store(published.reads, std::move(reads));
 }
 
 void fields(auto& coder, Of<HostDescription> auto& host) {
@@ -79,6 +85,10 @@ Status PublishedStatuses::status_of(std::uint32_t number) const {
         std::ranges::lower_bound(exceptions, number, {}, &std::pair<std::uint32_t, Status>::first);
     const bool is_exception = found != exceptions.end() && found->first == number;
     return is_exception ? found->second : Status::passing;
+}
+
+std::uint32_t read_mark(std::string_view name) {
+    return static_cast<std::uint32_t>(fnv1a(as_bytes(name)));
 }
 
 PublishedInstance publication_of(const control::ServiceSpec& spec, std::uint32_t number) {

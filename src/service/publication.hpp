@@ -20,7 +20,8 @@
 //
 //     .grapevine/s/MEMBER/ID     an instance: written when it is registered or changed, and signed
 //                                by the host (crypto/signed_bytes.hpp)
-//     .grapevine/s/MEMBER        the statuses of all its instances: one small entry
+//     .grapevine/s/MEMBER        the statuses of all its instances, and which services are read
+//                                there: one small entry
 //     .grapevine/s/MEMBER.       its name, addresses and labels, signed: for members that do not
 //                                know it, because it went before they started
 //
@@ -52,6 +53,8 @@ struct PublishedStatuses {
     /// Instances with this number or a higher one are not included yet.
     std::uint32_t next_number = 0;
     std::vector<std::pair<std::uint32_t, Status>> exceptions;  ///< By number.
+    /// The `read_mark` of each service that has readers on the host, sorted. 0.2.0 has none.
+    std::optional<std::vector<std::uint32_t>> reads{};
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 
     void add(std::uint32_t number, Status status);
@@ -65,6 +68,9 @@ struct HostDescription {
     control::Labels labels{};
     friend bool operator==(const HostDescription&, const HostDescription&) = default;
 };
+
+/// Stands for the name of a service, or for "*". If two have one mark, a host is asked in vain.
+[[nodiscard]] std::uint32_t read_mark(std::string_view name);
 
 [[nodiscard]] PublishedInstance publication_of(const control::ServiceSpec& spec,
                                                std::uint32_t number);

@@ -75,13 +75,20 @@ void Registry::advance(Moment moment) {
 }
 
 void Registry::feed_publisher() {
+    has_services_ = has_services_ || local_.size() > 0 || catalogue_.size() > 0;
     const Versions present{local_.version(), catalogue_.own_version(), follower_.is_loaded(),
-                           is_restarting_};
+                           is_restarting_, has_services_ ? std::optional(reads_) : std::nullopt};
     if (std::exchange(fed_, present) == present) return;
     const HostDescription* const description = catalogue_.own_description();
     if (!present.is_loaded || description == nullptr) return publisher_.see(std::nullopt);
-    Entries wanted = local_.entries(self_, is_restarting_);
+    Entries wanted = local_.entries(self_);
     if (!wanted.empty()) wanted[{self_, EntryKind::host}] = encode(*description);
+    if (has_services_) {
+        PublishedStatuses statuses = local_.statuses();
+        statuses.is_restarting = is_restarting_ && local_.size() > 0;
+        statuses.reads = reads_;
+        wanted[{self_, EntryKind::statuses}] = encode(statuses);
+    }
     publisher_.want(std::move(wanted), present.local);
     publisher_.see(catalogue_.own_entries());
 }

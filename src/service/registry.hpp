@@ -51,6 +51,8 @@ public:
     /// The services that files define; others of files are removed. Returns those that are refused.
     std::vector<std::pair<std::string, Refusal>> set_files(
         Moment moment, const std::vector<control::ServiceSpec>& specs);
+    /// The marks of the services that have readers on this host; see ReaderBook.
+    void set_reads(std::vector<std::uint32_t> marks) { reads_ = std::move(marks); }
     /// See control::Services::forget_host.
     bool forget_host(Instant now, const std::string& host);
 
@@ -80,6 +82,7 @@ private:
         std::uint64_t own_entries = 0;
         bool is_loaded = false;
         bool is_restarting = false;
+        std::optional<std::vector<std::uint32_t>> reads{};
         friend bool operator==(const Versions&, const Versions&) = default;
     };
 
@@ -95,6 +98,10 @@ private:
     Publisher publisher_;
     MemberId self_ = kNobody;
     bool is_restarting_ = false;
+    std::vector<std::uint32_t> reads_;
+    /// The overlay has had a service since the daemon started. Until then, nothing is published
+    /// about readers, so that an overlay without services does not pay for them.
+    bool has_services_ = false;
     /// The number of publications when the overlay started, until its view has settled.
     std::optional<std::uint64_t> published_at_start_;
     Versions fed_;

@@ -121,6 +121,12 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
         for (auto* instant : {&check.result_at, &check.expires_at, &check.remove_at})
             instants.field(coder, *instant);
     });
+    if (!instance.registration) return;
+    auto& by = instance.registration->by;
+    if (!coder.has_rest(by != control::Applicant() || instance.is_stopping)) return;
+    optional_field(coder, by.user, [&](auto& user) { coder.varint("service.user", user); });
+    text_field(coder, by.token);
+    coder.flag("service.is_stopping", instance.is_stopping);
 }
 
 void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& host) {
@@ -185,6 +191,12 @@ void take_old_rows(std::map<std::string, StoredInstance> old, StoredServices& st
 }
 
 }  // namespace
+
+bool Registration::is_program() const {
+    return std::ranges::any_of(spec.checks, [](const control::ServiceCheck& check) {
+        return check.type == "process" || check.type == "connection";
+    });
+}
 
 void ServiceStore::save(Moment moment, const std::string& id, const StoredInstance& instance,
                         storage::Batch& batch) const {

@@ -61,7 +61,11 @@ struct Registration {
     /// 0.2.0 has stored it too. That row stays while it is true, for those who go back to 0.2.0.
     bool has_old_row = false;
     std::optional<Process> process{};
+    control::Applicant by{};
     friend bool operator==(const Registration&, const Registration&) = default;
+
+    /// A process or a connection keeps it alive.
+    [[nodiscard]] bool is_program() const;
 };
 
 /// All that belongs to one id on this host.
@@ -70,6 +74,7 @@ struct StoredInstance {
     std::optional<Drain> drain{};
     /// After a reboot of the machine, only those of checks that have ended.
     std::vector<Health::Memory> checks{};
+    bool is_stopping = false;  ///< Its process is; never without one.
     friend bool operator==(const StoredInstance&, const StoredInstance&) = default;
 };
 

@@ -2,6 +2,7 @@
 
 #include "base/reader.hpp"
 #include "service/catalogue.hpp"
+#include "service/inquiry.hpp"
 
 // Whatever hosts publish of their services, in any order with whatever members say of these hosts:
 // the catalogue stays consistent.
@@ -39,7 +40,13 @@ void check(service::Catalogue& catalogue) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    Reader reader(ByteView(data, size));
+    // What other hosts ask about readers, and what they answer.
+    const ByteView bytes_in(data, size);
+    if (const auto inquiry = service::decode_inquiry(bytes_in))
+        expect(service::decode_inquiry(service::encode(*inquiry)) == *inquiry);
+    if (const auto readers = service::decode_readers(bytes_in))
+        expect(service::decode_readers(service::encode(*readers)) == *readers);
+    Reader reader(bytes_in);
     service::Catalogue catalogue(WallTime{1000});
     Instant moment{std::chrono::seconds(1)};
     while (const auto step = reader.integer<std::uint8_t>("step")) {

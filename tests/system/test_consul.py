@@ -138,7 +138,8 @@ class Services(Base):
         waiting = self.block("kv/a?dc=first")
         self.becomes(self.waiting, 1)
         self.one.ask("DELETE", "/v1/overlays/first")
-        self.assertIn(b"No path to datacenter", waiting.answer().body)
+        self.assertIn(waiting.answer().status, (500, 503))
+        self.get("kv/a?dc=first", status=500)
         self.assertEqual(self.get("catalog/datacenters"), ["second"])
 
 

@@ -253,6 +253,37 @@ def test_old_and_new_members_understand_each_other(release):
 
 
 @with_each_release
+def test_drains_and_programs_work_across_releases(release):
+    if release.commit == RELEASE_WITHOUT_SERVICES:
+        return
+    with mixture(release.program) as members:
+        old, new = members["old1"], members["new1"]
+        for member in (old, new):
+            member.ok("service", "register", "db", "--port", "80")
+        wait_for_instances(members, "db", ["old1", "new1"])
+        older = [("old1", "assumed"), ("old2", "assumed")]
+        wait_until(lambda: older == [
+            (each["host"], each["state"]) for each in
+            json.loads(new.ok("service", "drain", "db", "--json"))["readers"]
+            if each["kind"] == "daemon"], 20, "a drain names the older daemons, and only them")
+        answer = new.ask_overlay("POST", "/wipes", {"part": "state"})
+        check(answer.status == 409 and "old1" in answer.text,
+              "a wipe that would lose the services of an older daemon is refused", answer.text)
+        for member, program in ((old, BINARY), (new, release.program)):
+            with subprocess.Popen(
+                    [program, "service", "run", "web", "--port", "81", "--", "sleep", "600"],
+                    env=daemons.environment(GRAPEVINE_URL=f"unix:{member.state}/api.sock"),
+                    preexec_fn=daemons.end_with_parent) as runner:
+                try:
+                    wait_for_instances(members, "web", [member.name])
+                finally:
+                    runner.terminate()
+            wait_for_instances(members, "web", [])
+            check(runner.returncode == 128 + signal.SIGTERM,
+                  f"{member.name}: `service run` of the other release registers, stops and removes")
+
+
+@with_each_release
 def test_each_notices_the_death_of_the_other(release):
     def wait_for_death(members, victim):
         for name, member in members.items():

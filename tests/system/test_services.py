@@ -104,7 +104,7 @@ class Services(Hosts):
         self.two.http_bind = self.two.run_file["http"]
         self.two.stop()
         children = pathlib.Path(f"/proc/{service_run.pid}/task/{service_run.pid}/children")
-        os.kill(int(children.read_text()), signal.SIGKILL)
+        os.kill(int(children.read_text().split()[0]), signal.SIGKILL)
         # If it waited for the daemon, its process check would pass, and it would deregister later.
         self.two.start()
         self.assertEqual(service_run.wait(20), 128 + signal.SIGKILL)
@@ -136,7 +136,7 @@ class Services(Hosts):
         crashing = self.run_service(self.two, "web", "--id", "web-2", "--port", "81")
         self.everywhere("web", ["one/web", "two/web-2"])
         children = pathlib.Path(f"/proc/{crashing.pid}/task/{crashing.pid}/children").read_text()
-        os.kill(int(children), signal.SIGKILL)
+        os.kill(int(children.split()[0]), signal.SIGKILL)
         self.everywhere("web", ["one/web"])
         self.assertEqual(crashing.wait(20), 128 + signal.SIGKILL)
         web.terminate()

@@ -41,6 +41,7 @@ Outcome<Logins::Login> Logins::redeem(Instant now, std::string_view code) {
     login.entry.name = "page";
     login.entry.scopes = std::move(offered->rights.scopes);
     login.entry.overlays = std::move(offered->rights.overlays);
+    login.entry.services = std::move(offered->rights.services);
     Instant until = now + kLoginLife;
     const auto maker = std::ranges::find(logins_, offered->rights.giver, &Kept::id);
     if (maker != logins_.end()) until = std::min(until, maker->until);

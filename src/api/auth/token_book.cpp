@@ -7,6 +7,7 @@
 #include "api/limits.hpp"
 #include "api/text.hpp"
 #include "base/limits.hpp"
+#include "control/services.hpp"
 
 namespace grapevine::api {
 namespace {
@@ -56,6 +57,23 @@ Outcome<void> check_overlays(const std::vector<std::string>& overlays) {
     return {};
 }
 
+Outcome<void> check_services(const std::vector<std::string>& services,
+                             const std::vector<Scope>& scopes) {
+    if (!services.empty() && std::ranges::count(scopes, Scope::admin) > 0) {
+        return refuse(Refusal::Code::invalid, "an administrator can change every service",
+                      "give the scope publish in the place of admin", "services");
+    }
+    for (const std::string& pattern : services) {
+        control::ServiceSpec example{.id = "example", .name = pattern};
+        std::ranges::replace(example.name, '*', 'x');
+        if (const auto valid = control::completed(std::move(example)); !valid) {
+            return refuse(Refusal::Code::invalid, valid.error().message,
+                          "give names of services; a star stands for any letters", "services");
+        }
+    }
+    return {};
+}
+
 }  // namespace
 
 std::string_view to_string(Scope scope) {
@@ -93,7 +111,8 @@ TokenBook::TokenBook(Environment environment, std::vector<TokenEntry> entries)
 }
 
 Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scope> scopes,
-                                              std::vector<std::string> overlays) {
+                                              std::vector<std::string> overlays,
+                                              std::vector<std::string> services) {
     if (scopes.empty()) {
         return refuse(Refusal::Code::invalid, "no scope is given",
                       "give some of read, publish, admin", "scopes");
@@ -102,6 +121,7 @@ Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scop
     scopes.erase(std::ranges::unique(scopes).begin(), scopes.end());
     GV_TRY_VOID(check_token_name(name));
     GV_TRY_VOID(check_overlays(overlays));
+    GV_TRY_VOID(check_services(services, scopes));
     if (entries_.size() >= kTokensMax) {
         return refuse(Refusal::Code::over_limit,
                       fmt::format("there are {} tokens", entries_.size()),
@@ -115,6 +135,7 @@ Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scop
     created.entry.name = std::move(name);
     created.entry.scopes = std::move(scopes);
     created.entry.overlays = std::move(overlays);
+    created.entry.services = std::move(services);
     // Entries are in order of creation even if the clock of the host was set back.
     created.entry.created_at = environment_.wall_now();
     if (!entries_.empty()) {

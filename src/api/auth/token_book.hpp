@@ -31,6 +31,8 @@ struct TokenEntry {
     std::vector<Scope> scopes;
     std::vector<std::string> overlays;  ///< Names, or the single "*" for all.
     WallTime created_at;
+    /// Patterns of the names of the services that it may change; none: all.
+    std::vector<std::string> services{};
 
     [[nodiscard]] bool has_scope(Scope scope) const;
     [[nodiscard]] bool reaches(std::string_view overlay) const;
@@ -68,10 +70,11 @@ public:
     TokenBook(Environment environment, std::vector<TokenEntry> entries);
 
     /// Refuses: no scope, an empty, overlong or unprintable name, no overlay, "*" beside others,
-    /// `kTokensMax` entries, and what `save` refuses. The daemon makes the first one ("root": admin
-    /// on "*") when the book is empty.
+    /// services for an administrator, `kTokensMax` entries, and what `save` refuses. The daemon
+    /// makes the first one ("root": admin on "*") when the book is empty.
     [[nodiscard]] Outcome<Created> create(std::string name, std::vector<Scope> scopes,
-                                          std::vector<std::string> overlays);
+                                          std::vector<std::string> overlays,
+                                          std::vector<std::string> services = {});
 
     /// Refuses an unknown id. Also refuses the last token that is admin on all overlays, because
     /// without one no token can be created.

@@ -234,7 +234,7 @@ Outcome<void> report_first(control::Services& services, const OwnService& own,
 
 Attempt<void> put_service(const Call& call, ServiceSpec spec, control::Labels first_statuses = {}) {
     // Only `services` calls the function, so the reference is valid then.
-    call.services->put(std::move(spec), {.is_admin = call.is_admin},
+    call.services->put(std::move(spec), call.by,
                        [reply = call.reply, &services = *call.services,
                         statuses = std::move(first_statuses)](const Outcome<OwnService>& own) {
                            if (!own) return reply.refuse(own.error());
@@ -258,10 +258,12 @@ Attempt<void> register_service(const Call& call) {
 }
 
 Attempt<void> deregister_service(const Call& call) {
+    GV_TRY_VOID(call.services->permit(call.query.argument, call.by, control::ServiceAct::replace));
     // In Consul, maintenance ends with the registration. Only `services` calls the function.
     call.services->erase(
-        call.query.argument, [reply = call.reply, &services = *call.services,
-                              id = call.query.argument](const Outcome<void>& erased) {
+        call.query.argument, control::kUnknownOwner,
+        [reply = call.reply, &services = *call.services,
+         id = call.query.argument](const Outcome<void>& erased) {
             if (!erased) return reply(erased);
             services.maintain(id, std::nullopt, [reply](const Outcome<void>& restored) {
                 const bool had_none =
@@ -274,7 +276,7 @@ Attempt<void> deregister_service(const Call& call) {
 
 /// Of the service in the path, or without one of the whole host.
 Attempt<void> set_maintenance(const Call& call) {
-    if (call.query.argument.empty() && !call.is_admin) {
+    if (call.query.argument.empty() && !call.by.is_admin) {
         return fail(403,
                     "Permission denied: this concerns all services of the host; send a token with "
                     "the scope admin");
@@ -285,6 +287,7 @@ Attempt<void> set_maintenance(const Call& call) {
     std::optional<control::Maintenance> wanted;
     if (GV_TRY(call.query.truth("enable")))
         wanted = control::Maintenance{call.query.value("reason")};
+    GV_TRY_VOID(call.services->permit(call.query.argument, call.by, control::ServiceAct::touch));
     call.services->maintain(call.query.argument, std::move(wanted), call.reply);
     return {};
 }
@@ -327,8 +330,9 @@ Attempt<void> deregister_check(const Call& call) {
 Attempt<void> report(const Call& call, const CheckUpdate& update) {
     const FoundCheck found = GV_TRY(find_check(call));
     const control::ServiceStatus status = GV_TRY(control::check_result_of(update.status));
+    GV_TRY_VOID(call.services->permit(found.spec.id, call.by, control::ServiceAct::touch));
     GV_TRY_VOID(call.services->report(found.spec.id, {found.name, status, update.output}));
-    call.reply({});
+    call.services->when_stored([reply = call.reply] { reply({}); });
     return {};
 }
 

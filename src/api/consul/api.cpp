@@ -8,9 +8,11 @@
 
 #include "api/auth/access.hpp"
 #include "api/consul/call.hpp"
+#include "api/reading.hpp"
 #include "api/text.hpp"
 #include "base/random.hpp"
 #include "base/text.hpp"
+#include "control/service_readers.hpp"
 
 namespace grapevine::api::consul {
 namespace {
@@ -23,6 +25,7 @@ constexpr Duration kStartPatience = std::chrono::seconds(15);
 struct Sender {
     std::string token;
     bool is_on_this_host = false;
+    std::optional<std::string> reader{};
 };
 
 std::unexpected<Failure> denied(std::string_view cause, std::string_view cure) {
@@ -65,21 +68,20 @@ struct Api::State {
     struct Situation {
         std::string overlay;
         std::shared_ptr<control::Services> services;
-        bool is_admin = false;
+        control::Registrar by;
         std::uint64_t index = 0;
         bool must_wait = false;
     };
 
     // -- One request --
 
-    /// Whether the sender is an administrator.
-    [[nodiscard]] Attempt<bool> authorize(const Pending& pending,
-                                          const std::string& overlay) const {
+    [[nodiscard]] Attempt<control::Registrar> authorize(const Pending& pending,
+                                                        const std::string& overlay) const {
         const Scope scope = pending.query.is_read() ? Scope::read : Scope::publish;
         const Sender& sender = pending.sender;
         if (sender.token.empty()) {
             if (sender.is_on_this_host && std::ranges::count(options.anonymous, scope) > 0)
-                return false;
+                return control::Registrar();
             return denied(
                 fmt::format("this needs a token of Grapevine with the scope {}", to_string(scope)),
                 sender.is_on_this_host
@@ -92,7 +94,9 @@ struct Api::State {
             return denied("the token is not known here",
                           "use a token of this daemon, not one of Consul");
         if (token->has_scope(scope) && token->reaches(overlay))
-            return token->has_scope(Scope::admin);
+            return control::Registrar{.is_admin = token->has_scope(Scope::admin),
+                                      .applicant = {.token = token->id},
+                                      .names = token->services};
         return denied(
             fmt::format("the token does not have the scope {} on this overlay", to_string(scope)),
             "create one that has it");
@@ -102,7 +106,7 @@ struct Api::State {
         const Query& query = pending.query;
         Situation found;
         found.overlay = GV_TRY(options.overlay());
-        found.is_admin = GV_TRY(authorize(pending, found.overlay));
+        found.by = GV_TRY(authorize(pending, found.overlay));
         if (const std::string dc = to_lower(query.value("dc"));
             !dc.empty() && dc != found.overlay) {
             return fail(
@@ -123,8 +127,22 @@ struct Api::State {
         const bool is_known =
             query.route->follows != Follows::nothing && query.index == found.index;
         found.must_wait = now < pending.until && (is_known || !lookup.is_settled());
+        if (lookup.is_settled()) note_reader(pending, found, pending.until - now);
         if (found.must_wait || lookup.is_settled()) return found;
         return fail(503, "the overlay has not started yet; ask again, or see 'grapevine info'");
+    }
+
+    /// It has the present list already, or gets it now.
+    static void note_reader(const Pending& pending, const Situation& found, Duration waits) {
+        const Query& query = pending.query;
+        const Follows follows = query.route->follows;
+        if (!pending.sender.reader || (follows != Follows::service && follows != Follows::all))
+            return;
+        found.services->readers().note(
+            {query.index == 0 ? control::ReaderKind::poller : control::ReaderKind::query,
+             *pending.sender.reader,
+             follows == Follows::service ? std::string_view(query.argument) : "*", found.index,
+             found.must_wait ? waits : Duration()});
     }
 
     [[nodiscard]] std::uint64_t index_of(const Query& query,
@@ -151,6 +169,9 @@ struct Api::State {
         Pending pending;
         pending.query = GV_TRY(Query::read(request));
         pending.sender = GV_TRY(sender_of(request, pending.query, options));
+        const std::string& token = pending.sender.token;
+        pending.sender.reader =
+            reader_of(request, token.empty() ? nullptr : tokens.recognise(token));
         pending.exchange = exchange;
         // Clients that were answered together do not all return together.
         const Duration wait = pending.query.wait;
@@ -173,7 +194,7 @@ struct Api::State {
         const Reply reply = reply_to(exchanges, found.index);
         const auto handled =
             query.route->handler({query, body, control, found.overlay, found.services, keys,
-                                  found.is_admin, found.index, reply});
+                                  found.by, found.index, reply});
         if (!handled) reply.refuse(handled.error());
     }
 

@@ -101,7 +101,7 @@ struct Call {
     const std::string& overlay;
     std::shared_ptr<control::Services> services;
     std::shared_ptr<const KeyIndexes> keys;
-    bool is_admin = false;
+    const control::Registrar& by;
     std::uint64_t index = 0;  ///< Of the answer.
     Reply reply;
 };

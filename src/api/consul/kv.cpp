@@ -29,6 +29,7 @@ struct Errand : std::enable_shared_from_this<Errand> {
           overlay(call.overlay),
           query(call.query),
           keys(call.keys),
+          is_admin(call.by.is_admin),
           index(call.index),
           reply(call.reply) {}
 
@@ -63,6 +64,8 @@ struct Errand : std::enable_shared_from_this<Errand> {
             }
             if (entry.type != control::StateType::value || entry.key.starts_with(kOwnKeys))
                 continue;
+            if (!query.is_read() && !is_admin)
+                GV_TRY_VOID(control::check_open_to_applications(entry.key));
             if (!needs_values) std::string().swap(entry.value);
             bytes += entry.value.size();
             values.push_back(std::move(entry));
@@ -134,6 +137,7 @@ struct Errand : std::enable_shared_from_this<Errand> {
     std::string overlay;
     Query query;
     std::shared_ptr<const KeyIndexes> keys;
+    bool is_admin;
     std::uint64_t index;
     Reply reply;
     Values values;
@@ -157,6 +161,7 @@ Attempt<void> read_or_erase_keys(const Call& call) {
 
 Attempt<void> write_key(const Call& call) {
     GV_TRY_VOID(check_key(call.query));
+    if (!call.by.is_admin) GV_TRY_VOID(control::check_open_to_applications(call.query.argument));
     if (const std::string flags = call.query.value("flags"); !flags.empty() && flags != "0") {
         return unsupported("flags other than 0",
                            "the shared map stores only the value; put them into it");

@@ -7,6 +7,7 @@
 #include "api/json/decode.hpp"
 #include "api/json/encode.hpp"
 #include "api/limits.hpp"
+#include "api/reading.hpp"
 #include "api/routes.hpp"
 #include "api/service.hpp"
 #include "api/streams/event_stream.hpp"
@@ -273,6 +274,7 @@ void handle_events(Service& service, const CallPointer& call) {
     const std::string& overlay = call->path_value("overlay");
     auto log = service.control().log(overlay);
     if (!log) return call->refuse(no_overlay(overlay));
+    std::vector<std::string> names = follow->filter.services;
     Feed feed(log, std::move(follow->filter), follow->start, std::nullopt);
     if (want == Wanted::page) return reply_page(*call, std::move(feed));
 
@@ -282,6 +284,14 @@ void handle_events(Service& service, const CallPointer& call) {
                                                 call->caller.token_id(), std::move(feed),
                                                 call->start_events());
     service.add_stream(call->now, stream);
+    const auto renderer = renderer_of(call->request);
+    const auto who = renderer ? renderer : reader_of(*call);
+    if (who && !names.empty()) {
+        const auto kind = renderer ? control::ReaderKind::renderer : control::ReaderKind::stream;
+        // A gossiperl overlay has no services.
+        if (const auto services = service.control().services(overlay))
+            stream->attach((*services)->readers(), {kind, *who, std::move(names)});
+    }
     stream->start();
 }
 

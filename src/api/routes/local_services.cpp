@@ -1,4 +1,5 @@
 #include <fmt/core.h>
+#include <limits>
 
 #include "api/asking.hpp"
 #include "api/json/decode.hpp"
@@ -22,7 +23,7 @@ void add_fields(BodyFields& from, ServiceCheck& check) {
     from.add_optional("name", check.name, {"Unique in the service. Default: the type."});
     from.add_optional("target", check.target,
                       {"http: a path or URL. tcp: a port, or an address with a port; default: the "
-                       "port of the service."});
+                       "port of the service. process: its id; default: the caller."});
     from.add_optional("method", check.method, {.about = "http.", .default_json = R"("GET")"});
     from.add_optional("headers", check.headers, {.about = "http.", .max = kServiceTagsMax});
     from.add_optional("insecure", check.is_certificate_ignored, {"https: accept any certificate."});
@@ -83,11 +84,12 @@ struct MaintenanceBody {
 };
 void add_fields(BodyFields& from, MaintenanceBody& body) {
     from.name("MaintenanceBody");
-    from.add_optional("reason", body.wanted.reason);
+    from.add_optional("reason", body.wanted.reason, {.max = kDrainReasonBytesMax});
     from.add_optional("drain_ms", body.wanted.drain_ms,
-                      {.about = "After this time connected applications are asked to end.",
-                       .max = 24 * 3600 * 1000,
-                       .default_json = "0"});
+                      {.about = "After this time connected applications are asked to end. Only "
+                                "for an administrator, and for their own user over the Unix "
+                                "socket. Default: they are not asked.",
+                       .max = 24 * 3600 * 1000});
 }
 
 }  // namespace
@@ -161,6 +163,34 @@ boost::json::object held_schema(Schemas& /*schemas*/) {
     return {{"type", "object"}};
 }
 
+/// The instances that the path names, and the services of their overlay.
+struct Meant {
+    std::shared_ptr<control::Services> services;
+    std::vector<std::string> ids;  ///< At least one; see control::Services::ids_of.
+};
+
+/// Nothing if it has replied with a refusal.
+std::optional<Meant> meant_by(Service& service, const Call& call, control::ServiceAct act) {
+    auto services = services_of(service, call);
+    if (!services) return std::nullopt;
+    const std::string& id = call.path_value("service");
+    if (const auto permitted = services->permit(id, registrar_of(call), act); !permitted) {
+        call.refuse(permitted.error());
+        return std::nullopt;
+    }
+    std::vector<std::string> ids = services->ids_of(id);
+    return Meant{std::move(services), std::move(ids)};
+}
+
+void handle_add_program(Service& service, const CallPointer& call) {
+    auto spec = decode<ServiceSpec>(call->request.body);
+    if (!spec) return call->refuse(spec.error());
+    const auto services = services_of(service, *call);
+    if (!services) return;
+    spec->id = services->id_for_program(*spec);
+    services->put(*std::move(spec), registrar_of(*call), answer(call));
+}
+
 void handle_put_service(Service& service, const CallPointer& call) {
     auto spec = decode<ServiceSpec>(call->request.body);
     if (!spec) return call->refuse(spec.error());
@@ -176,9 +206,16 @@ void handle_put_service(Service& service, const CallPointer& call) {
     if (services) services->put(*std::move(spec), registrar_of(*call), answer(call));
 }
 
-void handle_erase_service(Service& service, const CallPointer& call) {
-    const auto services = services_of(service, *call);
-    if (services) services->erase(call->path_value("service"), answer(call));
+/// Calls `Services::erase` or `Services::stop`.
+template <auto Act>
+void handle_for_holder(Service& service, const CallPointer& call) {
+    const auto holder = call->query_number("holder");
+    if (!holder) return call->refuse(holder.error());
+    const auto meant = meant_by(service, *call, control::ServiceAct::replace);
+    if (!meant) return;
+    // A holder knows its id, and must not hit another program when its own is gone.
+    const std::string& id = *holder ? call->path_value("service") : meant->ids.front();
+    (*meant->services.*Act)(id, holder->value_or(control::kUnknownOwner), answer(call));
 }
 
 void handle_list_own(Service& service, const CallPointer& call) {
@@ -210,7 +247,7 @@ void handle_show_own(Service& service, const CallPointer& call) {
     if (!services) return;
     const std::string& id = call->path_value("service");
     const auto host = call->query_value("host");
-    if (!host) return answer(call)(services->find_own(id));
+    if (!host) return answer(call)(services->find_own(services->ids_of(id).front()));
     const ByteView payload = as_bytes(id);
     control::AskQuery ask{
         std::string(kServiceQuery), Bytes(payload.begin(), payload.end()), {"name=" + *host}};
@@ -225,33 +262,39 @@ void handle_show_own(Service& service, const CallPointer& call) {
 }
 
 void handle_check(Service& service, const CallPointer& call) {
-    const auto services = services_of(service, *call);
-    if (services) services->check_now(call->path_value("service"), answer(call));
+    const auto meant = meant_by(service, *call, control::ServiceAct::touch);
+    if (meant) meant->services->check_now(meant->ids.front(), answer(call));
 }
 
 void handle_report(Service& service, const CallPointer& call) {
     const std::string& text = call->request.body;
     const auto body = text.empty() ? ReportBody() : decode<ReportBody>(text);
     if (!body) return call->refuse(body.error());
-    const auto services = services_of(service, *call);
-    if (!services) return;
+    const auto meant = meant_by(service, *call, control::ServiceAct::touch);
+    if (!meant) return;
     const auto status = control::check_result_of(body->status);
     if (!status) return call->refuse(status.error());
-    answer(call)(
-        services->report(call->path_value("service"), {body->check, *status, body->output}));
+    std::optional<Outcome<OwnService>> first;
+    for (const std::string& id : meant->ids) {
+        auto reported = meant->services->report(id, {body->check, *status, body->output});
+        if (!first || (!*first && reported)) first = std::move(reported);
+    }
+    meant->services->when_stored([call, reported = *std::move(first)] { answer(call)(reported); });
 }
 
 void handle_hold(Service& service, const CallPointer& call) {
-    const auto services = services_of(service, *call);
-    if (!services) return;
+    const auto meant = meant_by(service, *call, control::ServiceAct::touch);
+    if (!meant) return;
     const std::string& id = call->path_value("service");
-    if (const auto known = services->find_own(id); !known) return call->refuse(known.error());
+    if (const auto known = meant->services->find_own(id); !known)
+        return call->refuse(known.error());
     if (const auto room = service.check_room_for_stream(); !room) return call->refuse(room.error());
     const auto stream = std::make_shared<HoldStream>(call->path_value("overlay"),
                                                      call->caller.token_id(), call->start_events());
     service.add_stream(call->now, stream);
-    stream->start([&](control::Services::TellHolder tell) {
-        return services->hold(id, control::kUnknownOwner, std::move(tell)).value_or(nullptr);
+    const control::ServiceOwner owner = service.new_owner();
+    stream->start(owner, [&](control::Services::TellHolder tell) {
+        return meant->services->hold(id, owner, std::move(tell)).value_or(nullptr);
     });
 }
 
@@ -263,8 +306,18 @@ void maintain(Service& service, const CallPointer& call, const std::string& id, 
         if (!body) return call->refuse(body.error());
         wanted = std::move(body->wanted);
     }
-    const auto services = services_of(service, *call);
-    if (services) services->maintain(id, std::move(wanted), answer(call));
+    if (id.empty()) {
+        const auto services = services_of(service, *call);
+        if (services) services->maintain(id, std::move(wanted), answer(call));
+        return;
+    }
+    using enum control::ServiceAct;
+    const bool is_stop = wanted && wanted->reason == control::kStoppingReason;
+    const auto act = is_stop ? replace : wanted && wanted->drain_ms ? ask_to_end : touch;
+    const auto meant = meant_by(service, *call, act);
+    if (!meant) return;
+    if (is_stop) return meant->services->stop(id, control::kUnknownOwner, answer(call));
+    meant->services->maintain(id, std::move(wanted), answer(call));
 }
 void handle_maintain(Service& service, const CallPointer& call) {
     maintain(service, call, call->path_value("service"), true);
@@ -282,7 +335,16 @@ void handle_end_host_maintenance(Service& service, const CallPointer& call) {
 }  // namespace
 
 Routes local_service_routes() {
+    constexpr std::uint64_t kHolderMax = std::numeric_limits<std::int64_t>::max();
     return {
+        Route("POST /v1/overlays/{overlay}/services", "addProgram", Access::publish,
+              handle_add_program)
+            .about("Register a program on this host",
+                   "As putService, and the name is required. If a living program on another port "
+                   "has the id, this one gets ID-PORT. Each of the two then answers to ID, and to "
+                   "ID with its own port.")
+            .takes<ServiceSpec>()
+            .answers<OwnService>(),
         Route("PUT /v1/overlays/{overlay}/services/{service}", "putService", Access::publish,
               handle_put_service)
             .about("Register an instance on this host",
@@ -291,8 +353,16 @@ Routes local_service_routes() {
             .takes<ServiceSpec>()
             .answers<OwnService>(),
         Route("DELETE /v1/overlays/{overlay}/services/{service}", "eraseService", Access::publish,
-              handle_erase_service)
-            .about("Deregister an instance of this host", "By its id."),
+              handle_for_holder<&control::Services::erase>)
+            .about("Deregister an instance of this host", "By its id.")
+            .number("holder", 1, kHolderMax,
+                    "Of the event `held`. The instance stays if another connection holds it."),
+        Route("PUT /v1/overlays/{overlay}/services/{service}/stopping", "stopService",
+              Access::publish, handle_for_holder<&control::Services::stop>)
+            .about("Say that an instance of this host is stopping",
+                   "It is out of all lists until its process or connection ends, or it is "
+                   "registered again. It stays in them while another connection holds it.")
+            .number("holder", 1, kHolderMax, "Of the event `held`. Default: the oldest."),
         Route("POST /v1/overlays/{overlay}/services/{service}/check", "checkService",
               Access::publish, handle_check)
             .about("Run the checks of an instance of this host now", "Answers with their results.")
@@ -308,15 +378,16 @@ Routes local_service_routes() {
             .never_ends()
             .about("Hold a connection for an instance of this host",
                    "For its check of type connection: it passes while a connection is open. "
-                   "Server-sent events: held, drain (end when you have finished) and ended "
+                   "Server-sent events: held (with its number as `holder`), drain (end when you "
+                   "have finished) and ended "
                    "(connect again).")
             .answers_as("text/event-stream", held_schema),
         Route("PUT /v1/overlays/{overlay}/services/{service}/maintenance", "maintainService",
               Access::publish, handle_maintain)
             .about("Take an instance of this host out of all lists",
                    "Until it is put back, also if it is deregistered and registered again. Its "
-                   "checks go on. Applications that hold a connection are asked to end after "
-                   "drain_ms.")
+                   "checks go on. To wait until its readers have let go, use "
+                   "confirmService.")
             .takes<MaintenanceBody>(Body::optional_json),
         Route("DELETE /v1/overlays/{overlay}/services/{service}/maintenance",
               "endServiceMaintenance", Access::publish, handle_end_maintenance)

@@ -11,6 +11,7 @@
 #include "api/text.hpp"
 #include "base/nearest.hpp"
 #include "base/size.hpp"
+#include "control/service_readers.hpp"
 
 // Services of an overlay: what runs where, and whether it works.
 namespace grapevine::api {
@@ -241,14 +242,22 @@ void handle_show_service(Service& service, const CallPointer& call) {
         if (after == services.lookup().index_of(name)) return false;
         return !count || choose_rows(filter, *services.find(name).list)[0].size() >= *count;
     };
+    const std::chrono::milliseconds timeout(wait->value_or(*after || *count ? kWaitDefaultMs : 0));
+    const auto note = [who = reader_of(*call), name, is_waiting = after->has_value()](
+                          control::Services& services, std::uint64_t index, Duration waits) {
+        const auto kind = is_waiting ? control::ReaderKind::query : control::ReaderKind::poller;
+        if (who) services.readers().note({kind, *who, name, index, waits});
+    };
+    const auto services = services_of(service, *call);
+    if (!services) return;
+    if (*after == services->lookup().index_of(name)) note(*services, **after, timeout);
     read_lists(service, call,
-               [&service, call, filter = *filter](const control::Services& services) {
-                   answer_view(service, call, filter, services.find(call->path_value("service")));
+               [&service, call, note, filter = *filter](control::Services& settled) {
+                   const control::ServiceView view = settled.find(call->path_value("service"));
+                   note(settled, view.list->index(), {});
+                   answer_view(service, call, filter, view);
                },
-               {.name = name,
-                .is_satisfied = is_satisfied,
-                .timeout = std::chrono::milliseconds(
-                    wait->value_or(*after || *count ? kWaitDefaultMs : 0))});
+               {.name = name, .is_satisfied = is_satisfied, .timeout = timeout});
 }
 
 void handle_list_services(Service& service, const CallPointer& call) {

@@ -222,7 +222,9 @@ void reply_entry(const Call& call, const control::StateEntryView& entry) {
 }
 
 /// What the daemon itself keeps in the map has commands of its own.
-Outcome<void> check_key(const std::string& key) {
+Outcome<void> check_key(const Call& call, const std::string& key) {
+    if (!call.caller.may(Scope::admin, call.path_value("overlay")))
+        GV_TRY_VOID(control::check_open_to_applications(key));
     if (!key.starts_with(kReserved)) return {};
     return refuse(Refusal::Code::invalid,
                   fmt::format("keys that begin with \"{}\" are the daemon's own", kReserved),
@@ -231,7 +233,7 @@ Outcome<void> check_key(const std::string& key) {
 
 /// What a PUT of `key` changes, from the body and the query.
 Outcome<StateChange> read_change(const Call& call) {
-    GV_TRY_VOID(check_key(call.path_value("key")));
+    GV_TRY_VOID(check_key(call, call.path_value("key")));
     const bool is_json = call.body_type() == "application/json";
     if (is_json && call.query_value("ttl_ms")) {
         return refuse(Refusal::Code::invalid, "a JSON body cannot be combined with this parameter",
@@ -273,7 +275,7 @@ void handle_load_state(Service& service, const CallPointer& call) {
     auto load = decode_state_load(call->request.body);
     if (!load) return call->refuse(load.error());
     for (const control::StateEntryView& entry : load->entries) {
-        if (const auto checked = check_key(entry.key); !checked)
+        if (const auto checked = check_key(*call, entry.key); !checked)
             return call->refuse(checked.error());
     }
     ask(service, call,
@@ -310,7 +312,7 @@ void handle_put_state(Service& service, const CallPointer& call) {
 
 void handle_erase_state(Service& service, const CallPointer& call) {
     const std::string& key = call->path_value("key");
-    if (const auto checked = check_key(key); !checked) return call->refuse(checked.error());
+    if (const auto checked = check_key(*call, key); !checked) return call->refuse(checked.error());
     ask(service, call,
         [key, version = call->query_value("version")](control::OverlayMap& map) -> Outcome<void> {
             return map.erase_state(key, GV_TRY(parse_version(version)));

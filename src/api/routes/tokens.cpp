@@ -61,6 +61,11 @@ void add_fields(BodyFields& from, TokenBody& body) {
                        .min = 1,
                        .max = kOverlaysMax,
                        .is_max_unstated = true});
+    from.add_optional("services", body.services,
+                      {.about = "It may register, remove and drain only services with these names. "
+                                "A star stands for any letters. Default: all.",
+                       .min = 1,
+                       .max = kTokenServicesMax});
     from.add_optional("name", body.name, {.about = "For people.", .max = kTokenNameBytesMax});
 }
 
@@ -78,6 +83,7 @@ void add_fields(AnswerFields& to, const TokenEntry& entry) {
     to.add("name", entry.name);
     to.add("scopes", names_of(entry.scopes));
     to.add("overlays", entry.overlays);
+    to.add_if(!entry.services.empty(), "services", entry.services);
     to.add("created_at_ms", entry.created_at.unix_ms);
 }
 
@@ -113,7 +119,8 @@ namespace {
 Outcome<Logins::Rights> rights_of(const Call& call) {
     Logins::Rights rights{{Scope::read, Scope::publish, Scope::admin}, {"*"}};
     if (call.caller.token) {
-        rights = {call.caller.token->scopes, call.caller.token->overlays, call.caller.token->id};
+        rights = {call.caller.token->scopes, call.caller.token->overlays, call.caller.token->id,
+                  call.caller.token->services};
     }
     if (call.request.body.empty()) return rights;
     const LoginWish wanted = GV_TRY(decode<LoginWish>(call.request.body));
@@ -165,8 +172,9 @@ void handle_list_tokens(Service& service, const CallPointer& call) {
 void handle_create_token(Service& service, const CallPointer& call) {
     auto body = decode<TokenBody>(call->request.body);
     if (!body) return call->refuse(body.error());
-    const auto created = service.tokens().create(std::move(body->name), std::move(body->scopes),
-                                                 std::move(body->overlays));
+    const auto created =
+        service.tokens().create(std::move(body->name), std::move(body->scopes),
+                                std::move(body->overlays), std::move(body->services));
     if (!created) return call->refuse(created.error());
     call->reply(encode(created->entry, created->token),
                 {{"location", "/v1/tokens/" + created->entry.id}});

@@ -50,12 +50,27 @@ SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control:
       part_(std::move(part)),
       wanted_(std::move(wanted)),
       wake_(session.waker()),
-      change_handle_(services_->on_change(wanted_.name, wake_)) {}
+      change_handle_(services_->on_change(
+          wanted_.name,
+          [weak = session.weak_from_this(), &lookup = services_->lookup(), wake = wake_] {
+              // The client must know that its copy is no longer kept up to date.
+              const auto open = weak.lock();
+              open&& lookup.obstacle() ? open->end("overlay_left") : wake();
+          })),
+      attachment_(
+          services_->readers().attach({control::ReaderKind::session, wanted_.who, {wanted_.name}},
+                                      [wake = wake_](const control::ListDemand&) { wake(); })) {}
 
 std::string SessionLookup::read(std::size_t /*bytes_max*/) {
     const control::ServiceLookup& lookup = services_->lookup();
     if (!lookup.is_settled()) return {};
-    if (sent_ && moved_.empty() && lookup.index_of(wanted_.name) == sent_->index()) return {};
+    const std::uint64_t index = lookup.index_of(wanted_.name);
+    if (std::exchange(confirmed_index_, index) != index)
+        services_->readers().has_list(attachment_.number, wanted_.name, index, {});
+    return sent_ && moved_.empty() && index == sent_->index() ? std::string() : read_difference();
+}
+
+std::string SessionLookup::read_difference() {
     const control::ServiceView view = services_->find(wanted_.name);
     InstancesItem item{part_, !sent_};
     const control::ServiceList::Difference whole{

@@ -12,6 +12,7 @@
 #include "api/json/schema.hpp"
 #include "api/sessions/session.hpp"
 #include "control/service_list.hpp"
+#include "control/service_readers.hpp"
 
 namespace grapevine::api {
 
@@ -26,6 +27,7 @@ public:
     struct Wanted {
         std::string name;
         std::vector<std::string> tags;  ///< An instance must have all of them.
+        std::string who{};              ///< As a reader of the service.
     };
 
     SessionLookup(control::Control& control, std::shared_ptr<control::Services> services,
@@ -41,6 +43,7 @@ private:
         std::optional<std::int64_t> rtt_us{};
     };
 
+    [[nodiscard]] std::string read_difference();
     [[nodiscard]] bool is_wanted(const control::ServiceRow& row) const;
     /// Counts the instances of each host, and asks for the distance of new ones.
     void count_hosts(const control::ServiceList::Difference& difference);
@@ -54,6 +57,8 @@ private:
     Wanted wanted_;
     std::function<void()> wake_;
     std::shared_ptr<void> change_handle_;
+    control::ServiceReaders::Attachment attachment_;
+    std::uint64_t confirmed_index_ = 0;
     std::shared_ptr<const control::ServiceList> sent_;
     std::map<std::string, Host> hosts_;  ///< By id.
     std::set<std::string> moved_;        ///< Of these, the ones with a new distance.

@@ -137,6 +137,8 @@ Outcome<void> put_lookup(Service& service, const Call& call) {
     auto wanted = GV_TRY(decode<SessionLookup::Wanted>(call.request.body));
     const auto session = GV_TRY(session_with_room(service, call));
     auto services = GV_TRY(service.control().services(session->overlay()));
+    if (const auto obstacle = services->lookup().obstacle()) return std::unexpected(*obstacle);
+    wanted.who = reader_of(call).value_or("");
     const std::string& name = call.path_value("part");
     session->put(name, std::make_shared<SessionLookup>(service.control(), std::move(services),
                                                        *session, name, std::move(wanted)));
@@ -172,6 +174,7 @@ Outcome<std::shared_ptr<RegistrationPart>> read_registration(Service& service, c
     if (spec.id.empty()) {
         spec.id = spec.port == 0 ? spec.name : fmt::format("{}-{}", spec.name, spec.port);
     }
+    if (!session->holds(spec.id)) spec.id = part->services->id_for_program(spec);
     spec.checks.push_back({.type = "connection"});
     spec.checks.push_back({.type = "ttl", .name = kApplicationCheck, .ttl_ms = kApplicationTtlMs});
     return part;
@@ -226,10 +229,10 @@ void handle_erase_part(Service& service, const CallPointer& call) {
     // Kept until the instance is erased, which would otherwise be critical for a moment.
     const auto part = (*session)->take_out(call->path_value("part"));
     const std::string instance(part ? part->held_instance() : "");
-    // A successor with the same id may have started already.
-    if (instance.empty() || service.is_held((*session)->overlay(), instance))
-        return call->reply({});
-    if (const auto services = services_of(service, *call)) services->erase(instance, answer(call));
+    // Another part may have the same id, and `erase` spares what a successor holds.
+    if (instance.empty() || (*session)->holds(instance)) return call->reply({});
+    if (const auto services = services_of(service, *call))
+        services->erase(instance, (*session)->number, answer(call));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "api/streams/event_stream.hpp"
 
+#include <boost/json.hpp>
 #include <cassert>
 #include <fmt/core.h>
 
@@ -31,6 +32,17 @@ void EventStream::start() {
     pump();
 }
 
+void EventStream::attach(control::ServiceReaders& readers, control::AttachedReader reader) {
+    attachment_ =
+        readers.attach(std::move(reader), [weak = weak_from_this(), this](const auto& demand) {
+            const auto self = weak.lock();
+            if (!self) return;
+            control::ListDemand& waiting = demands_[demand.name];
+            waiting = {demand.name, demand.index, demand.is_urgent || waiting.is_urgent};
+            pump();
+        });
+}
+
 void EventStream::advance() {
     if (!is_open()) return;
     if (control_.log(overlay()) != log_) {
@@ -50,6 +62,15 @@ bool EventStream::read_next_source(std::size_t room_bytes) {
     const auto items = feed_.read(kStreamReadItemsMax, room_bytes);
     for (const StreamItem& item : items) {
         write(fmt::format("id: {}\nevent: {}\ndata: {}\n\n", item.cursor, item.kind, item.json));
+    }
+    if (feed_.is_at_end()) {
+        for (const auto& [name, demand] : std::exchange(demands_, {})) {
+            const boost::json::object data{{"service", name},
+                                           {"reader", attachment_.number},
+                                           {"index", demand.index},
+                                           {"is_urgent", demand.is_urgent}};
+            write(fmt::format("event: confirm\ndata: {}\n\n", boost::json::serialize(data)));
+        }
     }
     return !items.empty();
 }

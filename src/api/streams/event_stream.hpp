@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -9,6 +10,7 @@
 #include "api/streams/buffered_stream.hpp"
 #include "api/streams/feed.hpp"
 #include "control/control.hpp"
+#include "control/service_readers.hpp"
 
 namespace grapevine::api {
 
@@ -30,6 +32,8 @@ public:
 
     /// Call once, after construction: registers the callbacks of the log and the sink.
     void start();
+    /// Counts it among the readers of services. A renderer gets the event `confirm`.
+    void attach(control::ServiceReaders& readers, control::AttachedReader reader);
 
     void advance() override;
     void end(std::string_view reason) override;
@@ -37,11 +41,15 @@ public:
 private:
     [[nodiscard]] std::size_t source_count() const override { return 1; }
     bool read_next_source(std::size_t room_bytes) override;
+    void on_closed() override { attachment_ = {}; }
 
     control::Control& control_;
     std::shared_ptr<control::Log> log_;
     Feed feed_;
     std::shared_ptr<void> append_handle_;
+    control::ServiceReaders::Attachment attachment_;
+    /// By name. Sent when the reader has all that the log had before.
+    std::map<std::string, control::ListDemand> demands_;
 };
 
 }  // namespace grapevine::api

@@ -9,7 +9,7 @@ namespace grapevine::api {
 HoldStream::HoldStream(std::string overlay, std::string token_id, std::shared_ptr<StreamSink> sink)
     : HttpStream(std::move(overlay), std::move(token_id), std::move(sink)) {}
 
-void HoldStream::start(const Hold& hold) {
+void HoldStream::start(control::ServiceOwner owner, const Hold& hold) {
     connect();
     held_ = hold([weak = weak_from_this(), this](control::HoldNews news) {
         const auto self = weak.lock();
@@ -17,7 +17,7 @@ void HoldStream::start(const Hold& hold) {
         if (news == control::HoldNews::removed) return end("service_removed");
         write("event: drain\ndata: {}\n\n");
     });
-    write("event: held\ndata: {}\n\n");
+    write(fmt::format("event: held\ndata: {{\"holder\":{}}}\n\n", owner));
 }
 
 /// The peer has gone if this cannot be written.

@@ -12,7 +12,7 @@ namespace grapevine::api {
 
 /// The connection that an application holds open for as long as it works: server-sent events.
 ///
-///     event: held       the service counts as passing now
+///     event: held       the service counts as passing now; `holder` names this connection
 ///     event: drain      an operator has taken the service out: end when you have finished
 ///     event: ended      service_removed; or another reason, then connect again
 ///
@@ -23,7 +23,7 @@ public:
 
     /// Once. `hold` connects the application; its result is kept until the connection ends.
     using Hold = std::function<std::shared_ptr<void>(control::Services::TellHolder tell)>;
-    void start(const Hold& hold);
+    void start(control::ServiceOwner owner, const Hold& hold);
 
     void advance() override;
     void end(std::string_view reason) override;

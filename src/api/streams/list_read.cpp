@@ -13,7 +13,7 @@ namespace {
 class ListRead final : public Stream {
 public:
     ListRead(CallPointer call, std::shared_ptr<control::Services> services,
-             std::function<void(const control::Services&)> answer, ListWait wait)
+             std::function<void(control::Services&)> answer, ListWait wait)
         : Stream(call->path_value("overlay"), call->caller.token_id()),
           call_(std::move(call)),
           services_(std::move(services)),
@@ -57,7 +57,7 @@ private:
 
     CallPointer call_;
     std::shared_ptr<control::Services> services_;
-    std::function<void(const control::Services&)> answer_;
+    std::function<void(control::Services&)> answer_;
     ListWait wait_;
     std::shared_ptr<void> handle_;
 };
@@ -65,7 +65,7 @@ private:
 }  // namespace
 
 void read_lists(Service& service, const CallPointer& call,
-                std::function<void(const control::Services&)> answer, ListWait wait) {
+                std::function<void(control::Services&)> answer, ListWait wait) {
     auto services = services_of(service, *call);
     if (!services) return;
     const auto read =

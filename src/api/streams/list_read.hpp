@@ -22,6 +22,6 @@ struct ListWait {
 /// Calls `answer` with the services of the overlay that the path names, now or later. Refuses the
 /// call if the lists cannot be trusted: the overlay was left, has failed, or does not start.
 void read_lists(Service& service, const CallPointer& call,
-                std::function<void(const control::Services&)> answer, ListWait wait = {});
+                std::function<void(control::Services&)> answer, ListWait wait = {});
 
 }  // namespace grapevine::api

@@ -129,7 +129,8 @@ void add_fields(AnswerFields& to, const EndedItem& item) {
     to.name("EndedItem", "The last item of a stream that the daemon ends.");
     to.add_constant("type", "ended");
     to.add("reason", item.reason,
-           {.one_of = {"overlay_removed", "token_deleted", "shutting_down", "not_reading"}});
+           {.one_of = {"overlay_removed", "overlay_left", "token_deleted", "shutting_down",
+                       "not_reading"}});
 }
 
 /// For the schema. `encode_page` puts complete items together.

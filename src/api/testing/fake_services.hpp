@@ -74,7 +74,8 @@ public:
         registrar = by;
         reply(own());
     }
-    void erase(const std::string&, Reply<void> reply) override { reply({}); }
+    void erase(const std::string&, control::ServiceOwner, Reply<void> reply) override { reply({}); }
+    void stop(const std::string&, control::ServiceOwner, Reply<void> reply) override { reply({}); }
     Outcome<control::OwnService> report(const std::string&,
                                         const control::HealthReport& said) override {
         reported = to_string(said.status);

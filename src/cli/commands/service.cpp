@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "cli/daemon_command.hpp"
+#include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
+#include "runtime/clock.hpp"
 
 // What runs where, and whether it works.
 namespace grapevine::cli {
@@ -25,16 +27,17 @@ ServiceOptions::ServiceOptions(Command* command)
       rise(command, "--rise N", "Good results until it passes.", Preset{2}, Range{1, 100}),
       fall(command, "--fall N", "Bad results until it is critical.", Preset{3}, Range{1, 100}) {}
 
-namespace {
-
-Attempt<std::int64_t> milliseconds_of(const std::string& text, const std::string& option) {
-    const auto duration = daemon::parse_duration_ms(text);
-    if (duration && *duration > 0) return *duration;
+Attempt<std::int64_t> delay_ms_of(const std::string& text, const std::string& option) {
+    if (const auto duration = daemon::parse_duration_ms(text)) return *duration;
     return fail(ExitCode::usage, fmt::format("{}: '{}' is not a duration", option, text),
                 "write it as 500ms, 2s or 1m");
 }
 
-}  // namespace
+Attempt<std::int64_t> milliseconds_of(const std::string& text, const std::string& option) {
+    const std::int64_t duration = GV_TRY(delay_ms_of(text, option));
+    if (duration > 0) return duration;
+    return fail(ExitCode::usage, fmt::format("{} is zero", option), "write it as 500ms, 2s or 1m");
+}
 
 Attempt<json::object> ServiceOptions::body(const std::string& name) const {
     json::object body{{"name", name}, {"port", *port}, {"weight", *weight}};
@@ -67,6 +70,40 @@ Attempt<json::object> ServiceOptions::body(const std::string& name) const {
     }
     body["checks"] = std::move(checks);
     return body;
+}
+
+Texts ServiceOptions::arguments() const {
+    Texts words;
+    const auto add = [&](const char* option, const std::string& value, const char* usual = "") {
+        if (value != usual) words.push_back(fmt::format("{}={}", option, value));
+    };
+    add("--id", *id);
+    add("--address", *address);
+    add("--port", std::to_string(*port), "0");
+    for (const std::string& tag : *tags) add("--tag", tag);
+    for (const std::string& entry : *metadata) add("--meta", entry);
+    add("--weight", std::to_string(*weight), "1");
+    for (const std::string& path : *http) add("--http", path.empty() ? "/" : path);
+    if (*has_tcp) words.emplace_back("--tcp");
+    add("--ttl", *ttl);
+    add("--interval", *interval, "2s");
+    add("--check-timeout", *timeout, "1s");
+    add("--rise", std::to_string(*rise), "2");
+    add("--fall", std::to_string(*fall), "3");
+    return words;
+}
+
+Attempt<void> prefer_socket(Remote& remote) {
+    const Attempt<bool> used = remote.use_socket();
+    if (!used) return std::unexpected(used.error());
+    return {};
+}
+
+Attempt<json::value> register_program(Remote& remote, const std::string& id, json::object body) {
+    body["id"] = id;
+    auto added = remote.send("POST", "/services", body);
+    if (added || !added.error().is_unknown_route()) return added;
+    return remote.send("PUT", service_path(id), body);
 }
 
 std::string service_path(const std::string& id) {
@@ -151,11 +188,18 @@ struct ServiceRegister : OverlayCommand {
 
     TextOption name{this, "name NAME", "Of the service: the same for all instances.", kRequired};
     ServiceOptions options{this};
+    NumberOption pid{this, "--pid PID", "Check: this process runs. Needs the daemon's Unix socket.",
+                     Range{1, INT32_MAX}};
 
     Attempt<void> run() override {
         const std::string& id = options.id->empty() ? *name : *options.id;
-        return print(GV_TRY(remote.send("PUT", service_path(id), GV_TRY(options.body(*name)))),
-                     local_page);
+        json::object body = GV_TRY(options.body(*name));
+        if (*pid == 0) return print(GV_TRY(remote.send("PUT", service_path(id), body)), local_page);
+        body["checks"].as_array().push_back(
+            json::object{{"type", "process"}, {"target", std::to_string(*pid)}});
+        // Without the socket, the daemon's refusal says what is needed.
+        GV_TRY_VOID(prefer_socket(remote));
+        return print(GV_TRY(register_program(remote, id, std::move(body))), local_page);
     }
 };
 
@@ -168,7 +212,16 @@ struct ServiceIdCommand : OverlayCommand {
 
 struct ServiceDeregister : ServiceIdCommand {
     using ServiceIdCommand::ServiceIdCommand;
-    Attempt<void> run() override { return remote.remove(service_path(*id)); }
+    Attempt<void> run() override {
+        GV_TRY_VOID(remote.remove(service_path(*id)));
+        // Each request removes one of the programs that answer to the id.
+        for (std::size_t count = 1; count < kServicesMax; ++count) {
+            auto removed = remote.remove(service_path(*id));
+            if (!removed && removed.error().code == ExitCode::not_found) break;
+            if (!removed) return removed;
+        }
+        return {};
+    }
 };
 
 struct ServiceCheckNow : ServiceIdCommand {
@@ -238,14 +291,22 @@ struct ServiceWait : OverlayCommand {
     TextOption name{this, "name NAME", "The name of a service.", kRequired};
     NumberOption count{this, "-n,--count N", "How many instances.", Preset{1}, Range{1, 20'000}};
     TextOption patience{this, "--for DURATION", "How long.", Preset{"1m"}};
+    Flag has_readers{this, "--readers", "Also until its readers have these instances."};
 
     Attempt<void> run() override {
         const std::int64_t wait_ms = GV_TRY(milliseconds_of(*patience, "--for"));
+        const runtime::SteadyClock clock;
+        const Instant end = clock.now() + std::chrono::milliseconds(wait_ms);
         connection.timeout_seconds += static_cast<double>(wait_ms) / 1000;
         const json::value answer =
             GV_TRY(remote.get(fmt::format("{}?want={}&wait_ms={}", service_path(*name), *count,
                                           std::min<std::int64_t>(wait_ms, 600'000))));
         const std::size_t found = items_at(answer, "instances").size();
+        if (found >= *count && *has_readers) {
+            GV_TRY_VOID(
+                check_confirmed(await_readers(connection, console, *name, ReaderWait::whole_list,
+                                              (end - clock.now()) / std::chrono::milliseconds(1))));
+        }
         if (found >= *count) return print(answer, instances_table);
         return fail(ExitCode::timed_out,
                     fmt::format("{} of {} instances of '{}' are available", found, *count, *name),
@@ -296,38 +357,6 @@ private:
     }
 };
 
-/// Of an instance, or of all on this host.
-struct ServiceMaintenance : OverlayCommand {
-    using OverlayCommand::OverlayCommand;
-
-    TextOption id{this, "id ID", "The id of an instance on this host. Default: all."};
-
-    [[nodiscard]] std::string path() const {
-        return (id->empty() ? std::string() : service_path(*id)) + "/maintenance";
-    }
-};
-
-struct ServiceDrain : ServiceMaintenance {
-    using ServiceMaintenance::ServiceMaintenance;
-
-    TextOption reason{this, "--reason TEXT", "For other operators."};
-    TextOption wait{this, "--wait DURATION",
-                    "How long requests may still arrive. Then connected applications are asked "
-                    "to end.",
-                    Preset{"10s"}};
-
-    Attempt<void> run() override {
-        const std::int64_t drain_ms = GV_TRY(milliseconds_of(*wait, "--wait"));
-        return print(GV_TRY(
-            remote.send("PUT", path(), json::object{{"reason", *reason}, {"drain_ms", drain_ms}})));
-    }
-};
-
-struct ServiceRestore : ServiceMaintenance {
-    using ServiceMaintenance::ServiceMaintenance;
-    Attempt<void> run() override { return remote.remove(path()); }
-};
-
 }  // namespace
 
 void add_service(Commands& commands) {
@@ -339,6 +368,7 @@ void add_service(Commands& commands) {
   grapevine service register web --id web-2 --port 8081 --tcp --tag blue
   grapevine service register job --ttl 1m          the job calls: grapevine service report job)");
     add_service_run(family);
+    add_service_unit(family);
     add_service_import(family);
     family.add<ServiceDeregister>("deregister", "Remove an instance of this host.", R"(Examples:
   grapevine service deregister web-2)");
@@ -352,7 +382,8 @@ void add_service(Commands& commands) {
   grapevine service watch web)");
     family.add<ServiceWait>("wait", "Wait until instances are available.", R"(Examples:
   grapevine service wait db && ./start
-  grapevine service wait web --count 3 --for 5m)");
+  grapevine service wait web --count 3 --for 5m
+  grapevine service wait web --count 2 --readers   between two hosts of a deploy)");
     family.add<ServiceCheckNow>("check", "Run the checks of an instance now.", R"(Examples:
   grapevine service check web
 
@@ -364,13 +395,7 @@ The exit code is 1 if it is not available.)");
     family.add<ServiceReportStatus>("report", "Report how an instance is.", R"(Examples:
   grapevine service report job
   grapevine service report job --status critical --output "no disk")");
-    family.add<ServiceDrain>("drain", "Take an instance, or this host, out of all lists.",
-                             R"(Examples:
-  grapevine service drain web --wait 30s --reason "new disk"
-  grapevine service drain                          all instances of this host)");
-    family.add<ServiceRestore>("restore", "Put an instance, or this host, back into the lists.",
-                               R"(Examples:
-  grapevine service restore web)");
+    add_service_drain(family);
 }
 
 }  // namespace grapevine::cli

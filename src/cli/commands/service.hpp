@@ -3,6 +3,7 @@
 #include <string>
 
 #include "cli/command.hpp"
+#include "cli/remote.hpp"
 
 namespace grapevine::cli {
 
@@ -12,6 +13,9 @@ struct ServiceOptions {
 
     /// The body of the request that registers it.
     [[nodiscard]] Attempt<json::object> body(const std::string& name) const;
+
+    /// The options that give this again, without those that have their default.
+    [[nodiscard]] Texts arguments() const;
 
     TextOption id;
     TextOption address;
@@ -31,6 +35,29 @@ struct ServiceOptions {
 /// "/services/ID"
 std::string service_path(const std::string& id);
 
+/// Of the value of this option; above zero.
+Attempt<std::int64_t> milliseconds_of(const std::string& text, const std::string& option);
+/// The same, and zero is allowed.
+Attempt<std::int64_t> delay_ms_of(const std::string& text, const std::string& option);
+
+/// Changes to the daemon's Unix socket if this user may, because the daemon knows the user there.
+Attempt<void> prefer_socket(Remote& remote);
+/// Registers an instance that lives as long as a process or a connection. The answer has its id.
+Attempt<json::value> register_program(Remote& remote, const std::string& id, json::object body);
+
+enum class ReaderWait : std::uint8_t { whole_list, drain };
+/// Waits until the readers of a service have its list, and returns them. For a drain, `name` can
+/// be the id of an instance.
+Attempt<json::value> await_readers(Connection connection, const Console& console,
+                                   const std::string& name, ReaderWait purpose,
+                                   std::int64_t wait_ms);
+/// Names the readers of such an answer that do not have the list.
+Attempt<void> check_confirmed(const Attempt<json::value>& tried);
+
+/// `grapevine service drain`, `restore`, `stop` and `readers`.
+void add_service_drain(Commands& family);
+/// `grapevine service unit`.
+void add_service_unit(Commands& family);
 /// `grapevine service run`.
 void add_service_run(Commands& family);
 /// `grapevine service import`.

@@ -8,7 +8,7 @@
 
 #include "cli/commands/service.hpp"
 #include "cli/daemon_command.hpp"
-#include "daemon/settings/config_values.hpp"
+#include "control/services.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/process/process.hpp"
 #include "runtime/process/process_watch.hpp"
@@ -20,6 +20,10 @@ namespace {
 constexpr std::chrono::milliseconds kRegisterPause(500);
 /// The daemon sends something every 15 seconds.
 constexpr Duration kHoldSilenceMax = std::chrono::seconds(40);
+/// For readers that no daemon knows of, such as those that got the address a long time ago.
+constexpr std::int64_t kDrainMinMs = 1000;
+/// A third of what systemd allows for a stop by default.
+constexpr std::int64_t kDrainMaxMs = 30'000;
 constexpr int kSignalBase = 128;  ///< As shells report the signal that ended a program.
 
 /// Not before Linux 5.3, and not in some containers.
@@ -36,9 +40,11 @@ public:
     Registration(const Connection& connection, const Console& console, std::string id,
                  json::object body, std::function<void()> drained)
         : remote_(connection, console),
-          id_(std::move(id)),
+          console_(console),
+          wanted_id_(id),
           body_(std::move(body)),
-          drained_(std::move(drained)) {}
+          drained_(std::move(drained)),
+          id_(std::move(id)) {}
 
     /// The first try, before the program starts: what the daemon refuses is a mistake of the user.
     Attempt<bool> begin() {
@@ -52,7 +58,6 @@ public:
     void start() {
         thread_ = std::jthread([this](const std::stop_token& stop) { keep(stop); });
     }
-    /// After the service was removed, which ends the connection.
     void end() {
         thread_.request_stop();
         if (thread_.joinable()) thread_.join();
@@ -60,41 +65,87 @@ public:
     /// The daemon has accepted the check of our process.
     [[nodiscard]] bool is_watched() const { return is_watched_; }
 
+    /// Takes it out of the lists, also those of a daemon that is started again.
+    Attempt<void> stop(Remote& remote) {
+        is_stopping_ = true;
+        if (holder_ != 0) {
+            GV_TRY(remote.send_bytes("PUT", path("/stopping")));
+        } else {
+            GV_TRY(remote.send("PUT", path("/maintenance"),
+                               json::object{{"reason", control::kStoppingReason}}));
+        }
+        return {};
+    }
+    /// Names our connection too, so that the request spares a successor with the same id.
+    [[nodiscard]] std::string path(std::string_view below = {}) const {
+        std::string made = service_path(id()) + std::string(below);
+        if (const std::int64_t holder = holder_; holder != 0)
+            add_query(made, "holder", std::to_string(holder));
+        return made;
+    }
+
 private:
+    [[nodiscard]] std::string id() const {
+        const std::scoped_lock lock(mutex_);
+        return id_;
+    }
+
+    Attempt<void> send(const json::object& body) {
+        const json::value own = GV_TRY(register_program(remote_, wanted_id_, body));
+        const std::string id = text_at(value_at(own, "service"), "id");
+        if (value_at(own, "maintenance_at_ms").is_number() && !std::exchange(has_warned_, true)) {
+            console_.err << fmt::format(
+                                "'{}' is drained, and is listed only after 'grapevine "
+                                "service restore': {}\n",
+                                safe_text(id), safe_text(text_at(own, "maintenance")))
+                         << std::flush;
+        }
+        const std::scoped_lock lock(mutex_);
+        id_ = id;
+        return {};
+    }
+
     Attempt<void> put() {
         // A daemon that restarts sees at once whether our process has ended, while it would wait
         // for our connection. It refuses this check if it cannot see us, as from a container.
         if (GV_TRY(remote_.use_socket()) && can_watch_processes()) {
             json::object watched = body_;
             watched["checks"].as_array().push_back(json::object{{"type", "process"}});
-            const auto sent = remote_.send("PUT", service_path(id_), watched);
-            if (sent) {
-                is_watched_ = true;
-                return {};
-            }
-            if (!sent.error().message.contains("which process"))
-                return std::unexpected(sent.error());
+            auto sent = send(watched);
+            if (sent) is_watched_ = true;
+            if (sent || !sent.error().message.contains("which process")) return sent;
         } else if (is_watched_ && !is_lost_) {
             return {};  // A daemon that is starting has not named its socket yet.
         }
-        GV_TRY_VOID(remote_.send("PUT", service_path(id_), body_));
+        GV_TRY_VOID(send(body_));
         is_watched_ = false;
         return {};
     }
 
     void keep(const std::stop_token& stop) {
+        runtime::interrupt_requests_at(stop);
         while (!stop.stop_requested()) {
-            std::string event;
+            EventLines lines;
             const auto on_line = [&](std::string_view line) {
-                if (line.starts_with("event: ")) event = line.substr(7);
-                if (line == "data: {}" && event == "drain") drained_();
-                return !stop.stop_requested() && event != "ended";
+                const auto event = lines.take(line);
+                if (event && event->kind == "drain") drained_();
+                if (event && event->kind == "held") take_hold(json_or_null(event->data));
+                return !event || event->kind != "ended";
             };
-            const auto held = remote_.stream(service_path(id_) + "/hold", kHoldSilenceMax, on_line);
+            const auto held =
+                remote_.stream(service_path(id()) + "/hold", kHoldSilenceMax, on_line);
+            holder_ = 0;
             is_lost_ = !held && held.error().code == ExitCode::not_found;
             pause(stop);
-            if (!stop.stop_requested()) (void)put();
+            // To register again would put an instance that is stopping back into the lists.
+            if (!stop.stop_requested() && !is_stopping_) (void)put();
         }
+    }
+
+    void take_hold(const json::value& held) {
+        holder_ = number_at(held, "holder");
+        // If this fails, the daemon has ended again, and the next connection repeats it.
+        if (is_stopping_) (void)stop(remote_);
     }
 
     static void pause(const std::stop_token& stop) {
@@ -104,11 +155,17 @@ private:
     }
 
     Remote remote_;
-    std::string id_;
+    const Console& console_;
+    std::string wanted_id_;
     json::object body_;
     std::function<void()> drained_;
+    mutable std::mutex mutex_;
+    std::string id_;                        ///< As the daemon has chosen it. Guarded by `mutex_`.
+    std::atomic<std::int64_t> holder_ = 0;  ///< 0: there is no connection, or an older daemon.
     std::atomic<bool> is_watched_ = false;
+    std::atomic<bool> is_stopping_ = false;
     bool is_lost_ = false;  ///< The daemon does not know the service.
+    bool has_warned_ = false;
     std::jthread thread_;
 };
 
@@ -146,30 +203,27 @@ struct ServiceRun : OverlayCommand {
                        kRequired};
     ServiceOptions options{this};
     TextOption drain{this, "--drain DURATION",
-                     "On SIGTERM: how long requests may still arrive before the program gets it.",
-                     Preset{"1s"}};
+                     "On SIGTERM: how long requests may still arrive before the program gets it. "
+                     "Default: until the readers of the service have let go, from 1s to 30s."};
 
     Attempt<void> run() override {
-        const auto drain_ms = daemon::parse_duration_ms(*drain);
-        if (!drain_ms) {
-            return fail(ExitCode::usage, fmt::format("--drain: '{}' is not a duration", *drain),
-                        "write it as 500ms, 2s or 1m");
-        }
-        id_ = options.id->empty() ? *name : *options.id;
+        const std::int64_t drain_ms =
+            drain->empty() ? kDrainMinMs : GV_TRY(delay_ms_of(*drain, "--drain"));
         json::object body = GV_TRY(options.body(*name));
         body["checks"].as_array().push_back(json::object{{"type", "connection"}});
         const PassedSignals signals;
-        Registration registration(connection, console, id_, body, [this] { is_drained_ = true; });
+        Registration registration(connection, console, options.id->empty() ? *name : *options.id,
+                                  body, [this] { is_drained_ = true; });
         if (!GV_TRY(registration.begin())) {
             console.err
                 << "the daemon does not answer yet: the service is registered when it does\n"
                 << std::flush;
         }
-        auto child = GV_TRY(attempt(runtime::ChildProcess::spawn(
-            {.arguments = *program, .group = runtime::ProcessOptions::Group::own})));
+        auto child = GV_TRY(
+            attempt(runtime::ChildProcess::spawn({.arguments = *program, .is_guarded = true})));
         registration.start();
         const runtime::ExitStatus status =
-            watch(child, signals, std::chrono::milliseconds(*drain_ms));
+            watch(child, signals, registration, std::chrono::milliseconds(drain_ms));
         deregister(registration);
         registration.end();
         exit_code = status.code.value_or(kSignalBase + status.signal_number.value_or(0));
@@ -181,44 +235,64 @@ private:
     /// service until it misses the connection, so wait for it. If it watches our process, end at
     /// once: it would list the service for as long as we wait.
     void deregister(const Registration& registration) {
+        // If this fails, so does the request below.
+        (void)prefer_socket(remote);
         constexpr Duration kPatience = std::chrono::seconds(3);
         const runtime::SteadyClock clock;
         const Instant end = clock.now() + kPatience;
         while (clock.now() < end) {
-            const auto removed = remote.remove(service_path(id_));
+            const auto removed = remote.remove(registration.path());
             if (removed || removed.error().code != ExitCode::unreachable) return;
             if (registration.is_watched()) return;
             std::this_thread::sleep_for(kRegisterPause);
         }
     }
 
+    /// Takes the service out, and waits for its readers unless the user has given a time. Without a
+    /// daemon that can ask them, only the time counts.
+    void let_go(const std::stop_token& stop, Registration& registration) {
+        runtime::interrupt_requests_at(stop);
+        Remote asked(connection, console);
+        Attempt<void> done = prefer_socket(asked);
+        if (done) done = registration.stop(asked);
+        if (done && drain->empty()) {
+            done = check_confirmed(
+                await_readers(connection, console, *name, ReaderWait::drain, kDrainMaxMs));
+        }
+        if (!done && !done.error().is_unknown_route() && !stop.stop_requested())
+            console.err << fmt::format("stopping anyway: {}\n", safe_text(done.error().message));
+        has_let_go_ = true;
+    }
+
     /// Passes signals on until the program has ended.
     runtime::ExitStatus watch(runtime::ChildProcess& child, const PassedSignals& signals,
-                              std::chrono::milliseconds drain_time) {
+                              Registration& registration, std::chrono::milliseconds drain_time) {
         constexpr std::chrono::milliseconds kLook(100);
         const runtime::SteadyClock clock;
         std::optional<Instant> ending_at;
+        std::jthread letting_go;
         for (;;) {
             const int number = signals.next(kLook);
             if (const auto status = child.wait_for(Duration::zero())) return *status;
+            if (number == SIGCHLD) runtime::reap_orphans();
             const bool is_end = number == SIGTERM || number == SIGINT;
             if (is_end && !ending_at) {
                 // Others stop sending requests first. A second signal does not wait.
                 ending_at = clock.now() + drain_time;
                 ending_signal_ = number;
-                (void)remote.send("PUT", service_path(id_) + "/maintenance",
-                                  json::object{{"reason", "it is being stopped"}});
+                letting_go =
+                    std::jthread([&](const std::stop_token& stop) { let_go(stop, registration); });
             } else if (number != 0 && number != SIGCHLD) {
                 child.signal(number);
             }
-            const bool is_due = ending_at && clock.now() >= *ending_at && ending_signal_ != 0;
-            if (is_due) child.signal(std::exchange(ending_signal_, 0));
+            const bool is_due = has_let_go_ && ending_at && clock.now() >= *ending_at;
+            if (is_due && ending_signal_ != 0) child.signal(std::exchange(ending_signal_, 0));
             if (is_drained_.exchange(false) && !ending_at) child.signal(SIGTERM);
         }
     }
 
-    std::string id_;
     int ending_signal_ = 0;
+    std::atomic<bool> has_let_go_ = false;
     std::atomic<bool> is_drained_ = false;
 };
 
@@ -230,7 +304,9 @@ void add_service_run(Commands& family) {
   grapevine service run web --port 8080 --http /health --drain 5s -- ./server
 
 The service is listed while the program runs, and gone everywhere within half a second after a
-crash. On SIGTERM it is taken out of all lists first. The exit code is that of the program.)");
+crash. On SIGTERM it is taken out of all lists first; a unit of systemd needs KillMode=mixed for
+that. If a program with this name runs on another port, this one gets the id NAME-PORT. The exit
+code is that of the program.)");
 }
 
 }  // namespace grapevine::cli

@@ -90,6 +90,8 @@ render::Timing read_timing(Settings& from, render::Timing timing) {
     if (timing.quiet_max < timing.quiet) from.refuse("quiet_max", "is below quiet", "raise it");
     timing.interval = from.duration("interval", timing.interval);
     timing.splay = from.duration("splay", timing.splay);
+    if (from.has("quiet")) timing.urgent_quiet = timing.quiet;
+    if (from.has("interval")) timing.urgent_interval = timing.interval;
     return timing;
 }
 

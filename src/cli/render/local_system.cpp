@@ -295,7 +295,8 @@ std::unique_ptr<Job> LocalSystem::ask(const render::Request& request) {
 
 std::unique_ptr<Job> LocalSystem::follow(const render::Request& request) {
     return std::make_unique<ThreadJob>(on_news_, [this, request](ThreadJob& job) -> JobResult {
-        const Connection named = GV_TRY(as_outcome(connection()));
+        Connection named = GV_TRY(as_outcome(connection()));
+        named.renderer = request.renderer;
         EventLines lines;
         const auto take = [&](std::string_view line) {
             const auto event = lines.take(line);

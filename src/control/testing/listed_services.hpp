@@ -4,13 +4,14 @@
 #include <fmt/core.h>
 #include <map>
 
+#include "control/service_readers.hpp"
 #include "control/services_lookup.hpp"
 
 namespace grapevine::control::testing {
 
 /// Hosts and instances as a test lists them, for the tests of those who read them. Host N is
 /// "host-N" at 10.0.0.N, and host 1 is ours. It refuses all changes.
-class ListedServices : public Services, public ServiceLookup {
+class ListedServices : public Services, public ServiceLookup, public ServiceReaders {
 public:
     ServiceHost& add_host(std::uint8_t number) {
         const std::string id = fmt::format("{:016x}", number);
@@ -89,7 +90,16 @@ public:
     std::vector<OwnService> list_own() const override { return {}; }
     Outcome<OwnService> find_own(const std::string&) const override { return refused(); }
     void put(ServiceSpec, const Registrar&, Reply<OwnService> reply) override { reply(refused()); }
-    void erase(const std::string&, Reply<void> reply) override { reply(refused()); }
+    std::vector<std::string> ids_of(const std::string& id) const override { return {id}; }
+    std::string id_for_program(const ServiceSpec& spec) const override {
+        return spec.id.empty() ? spec.name : spec.id;
+    }
+    Outcome<void> permit(const std::string&, const Registrar&, ServiceAct) const override {
+        return {};
+    }
+    void erase(const std::string&, ServiceOwner, Reply<void> reply) override { reply(refused()); }
+    void stop(const std::string&, ServiceOwner, Reply<void> reply) override { reply(refused()); }
+    void when_stored(std::function<void()> then) override { then(); }
     Outcome<OwnService> report(const std::string&, const HealthReport&) override {
         return refused();
     }
@@ -101,6 +111,18 @@ public:
         reply(refused());
     }
 
+    ServiceReaders& readers() override { return *this; }
+    Attachment attach(AttachedReader, std::function<void(const ListDemand&)> demand) override {
+        demand_list = std::move(demand);
+        return {7};
+    }
+    void has_list(Number, const std::string&, std::uint64_t, const std::string&) override {}
+    void note(const PassingReader&) override {}
+    void survey(ReaderQuestion question, Reply<ReadersView> reply) override {
+        reply(ReadersView{question.name, {{.who = "curl", .host = "host-1"}}});
+    }
+
+    std::function<void(const ListDemand&)> demand_list;  ///< Of the last attached reader.
     std::map<std::string, ServiceHost> all_hosts;
     std::vector<ServiceInstance> instances;
     ServiceIndexes present{1, 1, 1};

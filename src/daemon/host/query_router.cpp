@@ -11,7 +11,8 @@ namespace {
 
 void answer_about_service(const HostedOverlay& entry, const client::QueryDesk::Query& query) {
     if (entry.pump == nullptr || !entry.services) return;
-    auto service = entry.services->find_own(std::string(as_text(query.payload)));
+    const std::string id(as_text(query.payload));
+    auto service = entry.services->find_own(entry.services->ids_of(id).front());
     // An answer has 64 KiB.
     constexpr std::size_t kOutputBytes = 1024;
     constexpr std::size_t kPastOutputBytes = 128;
@@ -63,6 +64,8 @@ void QueryRouter::dispatch(const std::string& overlay, client::QueryDesk::Query 
     const HostedOverlay* const entry = overlays_.get(overlay);
     if (entry == nullptr) return;
     if (query.name == kServiceQuery) return answer_about_service(*entry, query);
+    if (query.name == kReadersQuery && entry->services)
+        return entry->services->readers().asked(query);
     entry->desk->asked(loop_.now(), std::move(query));
 }
 

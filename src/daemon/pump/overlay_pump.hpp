@@ -86,4 +86,9 @@ public:
                               Bytes payload);
 };
 
+/// All native overlays of a host are pumps.
+[[nodiscard]] inline OverlayPump& as_pump(control::Overlay& overlay) {
+    return static_cast<OverlayPump&>(overlay);  // NOLINT(*-static-cast-downcast)
+}
+
 }  // namespace grapevine::daemon

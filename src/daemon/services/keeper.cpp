@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/text.hpp"
-#include "daemon/services/rights.hpp"
 #include "daemon/services/saved_services.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -16,6 +15,16 @@
 namespace grapevine::daemon {
 
 using control::OwnService;
+
+namespace {
+
+/// The process that a check names in the place of the caller.
+std::optional<std::int64_t> named_process(const control::ServiceSpec& spec) {
+    const auto check = std::ranges::find(spec.checks, "process", &control::ServiceCheck::type);
+    return check == spec.checks.end() ? std::nullopt : parse_number<std::int32_t>(check->target);
+}
+
+}  // namespace
 
 Outcome<std::shared_ptr<ServiceKeeper>> ServiceKeeper::open(const Context& host,
                                                             const std::string& overlay,
@@ -108,14 +117,22 @@ Outcome<OwnService> ServiceKeeper::find_own(const std::string& id) const {
     return view;
 }
 
+std::vector<std::string> ServiceKeeper::ids_of(const std::string& id) const {
+    std::vector<std::string> ids = registry_.local().ids_of(id);
+    if (ids.empty()) ids.push_back(id);
+    return ids;
+}
+
 void ServiceKeeper::put(control::ServiceSpec spec, const control::Registrar& by,
                         Reply<OwnService> reply) {
     const std::string id = spec.id.empty() ? spec.name : spec.id;
     const auto storing = [&]() -> Outcome<StoreNumber> {
         service::Registration wanted{.spec = GV_TRY(control::completed(std::move(spec)))};
-        GV_TRY_VOID(check_rights(wanted.spec, by));
+        wanted.by = by.applicant;
+        GV_TRY_VOID(check_rights(registry_.local(), wanted.spec, by));
         if (by.process) {
-            const runtime::ProcessIdentity process = runtime::identify_process(*by.process);
+            const runtime::ProcessIdentity process =
+                runtime::identify_process(named_process(wanted.spec).value_or(*by.process));
             wanted.process = {.pid = process.pid, .started = process.started, .boot = process.boot};
         }
         return registry_.local().put(moment(), std::move(wanted));
@@ -129,20 +146,22 @@ void ServiceKeeper::put(control::ServiceSpec spec, const control::Registrar& by,
     drain();
 }
 
-void ServiceKeeper::erase(const std::string& id, Reply<void> reply) {
-    const auto storing = registry_.local().erase(moment(), id);
+void ServiceKeeper::erase(const std::string& id, control::ServiceOwner owner, Reply<void> reply) {
+    const auto storing = registry_.local().erase(moment(), id, owner);
     if (!storing) return reply(std::unexpected(with_hint(storing.error(), id)));
     commands_.push_back({*storing, registry_.local().version(), std::move(reply)});
     drain();
 }
 
+void ServiceKeeper::stop(const std::string& id, control::ServiceOwner owner, Reply<void> reply) {
+    const auto stopped = registry_.local().stop(moment(), id, owner);
+    if (!stopped) return reply(std::unexpected(with_hint(stopped.error(), id)));
+    drain();
+    when_stored([reply = std::move(reply)] { reply({}); });
+}
+
 void ServiceKeeper::maintain(const std::string& id, std::optional<control::Maintenance> wanted,
                              Reply<void> reply) {
-    if (!id.empty() && wanted && wanted->reason == control::kStoppingReason) {
-        const auto stopped = registry_.local().stop(moment(), id);
-        drain();
-        return reply(stopped);
-    }
     const auto storing = registry_.local().maintain(moment(), id, wanted);
     if (!storing) return reply(std::unexpected(with_hint(storing.error(), id)));
     commands_.push_back({*storing, 0, std::move(reply)});
@@ -157,6 +176,12 @@ Outcome<OwnService> ServiceKeeper::report(const std::string& id,
     return find_own(id);
 }
 
+void ServiceKeeper::when_stored(std::function<void()> then) {
+    if (!last_storing_) return then();
+    commands_.push_back(
+        {last_storing_, 0, [then = std::move(then)](const Outcome<void>&) { then(); }});
+}
+
 Outcome<std::shared_ptr<void>> ServiceKeeper::hold(const std::string& id,
                                                    control::ServiceOwner owner, TellHolder tell) {
     const auto holder = registry_.local().hold(moment(), id, owner);
@@ -166,11 +191,11 @@ Outcome<std::shared_ptr<void>> ServiceKeeper::hold(const std::string& id,
         registry_.local().release(moment(), id, holder);
         drain();
     });
-    const std::shared_ptr<TellHolder> handle(new TellHolder(std::move(tell)),
-                                             [release](TellHolder* ended) {
-                                                 const std::unique_ptr<TellHolder> owned(ended);
-                                                 release();
-                                             });
+    std::shared_ptr<TellHolder> handle(new TellHolder(std::move(tell)),
+                                       [release](TellHolder* ended) {
+                                           const std::unique_ptr<TellHolder> owned(ended);
+                                           release();
+                                       });
     holders_[*holder] = handle;
     drain();
     return handle;

@@ -15,6 +15,8 @@
 #include "control/services_lookup.hpp"
 #include "daemon/services/list_readers.hpp"
 #include "daemon/services/prober.hpp"
+#include "daemon/services/reader_desk.hpp"
+#include "daemon/services/rights.hpp"
 #include "daemon/store_gate.hpp"
 #include "runtime/process/process_watch.hpp"
 #include "service/registry.hpp"
@@ -32,6 +34,7 @@ public:
         control::Control& control;
         StoreGate& store;
         Prober& prober;
+        std::function<Duration()> reader_delay;
     };
 
     /// Reads what is stored. Refused if the disk cannot be read.
@@ -63,16 +66,27 @@ public:
         return readers_.add(name, std::move(wake));
     }
     [[nodiscard]] const control::ServiceLookup& lookup() const override { return *this; }
+    [[nodiscard]] ReaderDesk& readers() override { return desk_; }
     bool forget_host(const std::string& host) override;
     [[nodiscard]] std::vector<control::OwnService> list_own() const override {
         return registry_.local().list(host_.loop.now());
     }
     [[nodiscard]] Outcome<control::OwnService> find_own(const std::string& id) const override;
+    [[nodiscard]] std::vector<std::string> ids_of(const std::string& id) const override;
+    [[nodiscard]] std::string id_for_program(const control::ServiceSpec& spec) const override {
+        return registry_.local().id_for_program(spec);
+    }
+    [[nodiscard]] Outcome<void> permit(const std::string& id, const control::Registrar& by,
+                                       control::ServiceAct act) const override {
+        return check_rights(registry_.local(), id, by, act);
+    }
     void put(control::ServiceSpec spec, const control::Registrar& by,
              Reply<control::OwnService> reply) override;
-    void erase(const std::string& id, Reply<void> reply) override;
+    void erase(const std::string& id, control::ServiceOwner owner, Reply<void> reply) override;
+    void stop(const std::string& id, control::ServiceOwner owner, Reply<void> reply) override;
     Outcome<control::OwnService> report(const std::string& id,
                                         const control::HealthReport& report) override;
+    void when_stored(std::function<void()> then) override;
     [[nodiscard]] Outcome<std::shared_ptr<void>> hold(const std::string& id,
                                                       control::ServiceOwner owner,
                                                       TellHolder tell) override;
@@ -147,10 +161,13 @@ private:
     std::uint64_t woken_index_ = 0;  ///< Of the catalogue, when readers of any name were woken.
     std::map<std::string, runtime::ProcessWatch> watches_;
     std::map<service::LocalServices::HolderId, std::weak_ptr<TellHolder>> holders_;
+    std::optional<StoreNumber> last_storing_;  ///< Nothing: no write is under way.
     std::vector<Command> commands_;
     std::vector<Checking> checking_;
     std::uint64_t checks_ = 0;
     std::uint64_t checks_failed_ = 0;
+    ReaderDesk desk_{
+        {host_.loop, host_.control, overlay_, registry_, host_.reader_delay, [this] { drain(); }}};
     runtime::Timer timer_{host_.loop, [this] { drain(); }};
     Lifetime lifetime_;
 };

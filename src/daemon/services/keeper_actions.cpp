@@ -17,11 +17,6 @@ using service::Follower;
 using service::Health;
 using service::LocalServices;
 
-/// All overlays of a host are pumps.
-OverlayPump& as_pump(control::Overlay& overlay) {
-    return static_cast<OverlayPump&>(overlay);  // NOLINT(*-static-cast-downcast)
-}
-
 auto writing(service::EntryWrites entries) {
     return [entries = std::move(entries)](control::Overlay& overlay) {
         return as_pump(overlay).write_services(entries);
@@ -36,6 +31,7 @@ void ServiceKeeper::drain() {
     const std::uint64_t index = catalogue().indexes().all;
     if (std::exchange(woken_index_, index) != index) readers_.wake({});
     timer_.arm(registry_.deadline());
+    desk_.advance();
     answer_waiting();
 }
 
@@ -56,6 +52,11 @@ void ServiceKeeper::perform(service::Registry::Action action) {
                 if (const auto holder = found->second.lock()) (*holder)(tell.news);
             },
             [&](const LocalServices::Judged& judged) {
+                if (judged.is_displaced) {
+                    return runtime::log::error(
+                        "services", "overlay '{}': '{}' is removed, because a file needs its place",
+                        overlay_, judged.id);
+                }
                 runtime::log::info("services", "overlay '{}': '{}' {}", overlay_, judged.id,
                                    judged.status ? fmt::format("is {}", to_string(*judged.status))
                                                  : "has ended and is forgotten");
@@ -105,18 +106,20 @@ void ServiceKeeper::perform(service::Registry::Action action) {
 }
 
 void ServiceKeeper::store(const LocalServices::Store& store) {
+    last_storing_ = store.number;
     const auto stored =
         lifetime_.guard([this, number = store.number](const Outcome<void>& written) {
             registry_.local().stored(moment(), number, written.has_value());
-            Reply<void> refused;
+            if (last_storing_ == number) last_storing_.reset();
+            std::vector<Reply<void>> refused;
             std::erase_if(commands_, [&](Command& command) {
                 if (command.storing != number) return false;
                 command.storing.reset();
-                if (!written) refused = std::move(command.reply);
+                if (!written) refused.push_back(std::move(command.reply));
                 return !written;
             });
             drain();
-            if (refused) refused(written);
+            for (const Reply<void>& reply : refused) reply(written);
         });
     host_.store.write(store.batch, [&loop = host_.loop, stored](Outcome<void> written) {
         loop.post([stored, written = std::move(written)] { stored(written); });

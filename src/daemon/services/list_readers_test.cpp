@@ -12,8 +12,8 @@ TEST(ListReaders, each_is_woken_once_for_several_changes_and_others_get_a_turn_b
     ListReaders readers(loop);
     std::size_t woken = 0;
     std::vector<std::shared_ptr<void>> handles;
-    for (std::size_t count = 0; count < 3 * ListReaders::kWokenAtOnce + 1; ++count)
-        handles.push_back(readers.add("web", [&] { ++woken; }));
+    handles.resize(3 * ListReaders::kWokenAtOnce + 1);
+    for (auto& handle : handles) handle = readers.add("web", [&] { ++woken; });
     const auto other = readers.add("db", [] { ADD_FAILURE(); });
     readers.wake("web");
     readers.wake("web");

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 #include <utility>
 
+#include "control/member_filter.hpp"
 #include "daemon/pump/interfaces.hpp"
 #include "daemon/services/prober.hpp"
 #include "runtime/http/http_client.hpp"
@@ -54,9 +57,57 @@ std::unexpected<Refusal> forbidden(std::string field, std::string message, std::
         Refusal{Refusal::Code::forbidden, std::move(message), std::move(cure), std::move(field)});
 }
 
+Outcome<void> check_name(const std::string& name, const control::Registrar& by) {
+    const auto fits = [&](const std::string& pattern) {
+        return control::fits_pattern(name, pattern);
+    };
+    if (by.names.empty() || std::ranges::any_of(by.names, fits)) return {};
+    return forbidden(
+        "service",
+        fmt::format("this token may change only the services {}", fmt::join(by.names, ", ")),
+        fmt::format("use one that includes '{}'", name));
+}
+
+Outcome<void> check_act(const service::LocalServices& local, const service::Registration& held,
+                        const control::Registrar& by, control::ServiceAct act) {
+    GV_TRY_VOID(check_name(held.spec.name, by));
+    if (by.is_admin || act == control::ServiceAct::touch) return {};
+    const bool is_its_user = held.by.user && held.by.user == by.applicant.user;
+    if (act == control::ServiceAct::ask_to_end) {
+        if (is_its_user) return {};
+        return forbidden("drain_ms",
+                         "only an administrator, or its own user over the Unix socket, may ask a "
+                         "program to end",
+                         "leave the time (--wait) out: the instance is taken out, and goes on");
+    }
+    const bool is_its_token = !held.by.token.empty() && held.by.token == by.applicant.token;
+    const bool has_owner = held.by != control::Applicant() && local.is_living_program(held.spec.id);
+    if (!has_owner || is_its_user || is_its_token) return {};
+    return forbidden("service",
+                     fmt::format("a program of another user or token runs as '{}'", held.spec.id),
+                     "end that program, choose another id, or ask with the scope admin");
+}
+
 }  // namespace
 
-Outcome<void> check_rights(const ServiceSpec& spec, const control::Registrar& by) {
+Outcome<void> check_rights(const service::LocalServices& local, const std::string& id,
+                           const control::Registrar& by, control::ServiceAct act) {
+    const std::vector<std::string> ids = local.ids_of(id);
+    // Only the drain of an instance that is gone is left, and its name is not known.
+    if (ids.empty()) return check_name(id, by);
+    for (const std::string& each : ids) {
+        GV_TRY_VOID(check_act(local, *local.find(each), by, act));
+        // The others are meant only by a drain or a report.
+        if (act == control::ServiceAct::replace) break;
+    }
+    return {};
+}
+
+Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpec& spec,
+                           const control::Registrar& by) {
+    GV_TRY_VOID(check_name(spec.name, by));
+    if (const service::Registration* const held = local.find(spec.id))
+        GV_TRY_VOID(check_act(local, *held, by, control::ServiceAct::replace));
     if (has_check(spec, "script")) {
         return forbidden("checks", "programs are run for services of files only",
                          "define the service in a file of the folder services.d on the host");

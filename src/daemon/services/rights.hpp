@@ -1,13 +1,22 @@
 #pragma once
 
+#include <string>
+
 #include "base/error.hpp"
 #include "control/services.hpp"
+#include "service/local_services.hpp"
 
+// Who may do what to the services of this host; docs/guide/security.md has the table.
 namespace grapevine::daemon {
 
-/// Refuses the checks that this caller of an API may not ask for: programs, and other hosts than
-/// this one. `spec` is complete.
-[[nodiscard]] Outcome<void> check_rights(const control::ServiceSpec& spec,
+/// Whether `by` may register `spec`, which is complete. Checks run with the rights and in the
+/// network of the daemon, so an application may have only its own host checked, and no program run.
+[[nodiscard]] Outcome<void> check_rights(const service::LocalServices& local,
+                                         const control::ServiceSpec& spec,
                                          const control::Registrar& by);
+
+/// See control::Services::permit.
+[[nodiscard]] Outcome<void> check_rights(const service::LocalServices& local, const std::string& id,
+                                         const control::Registrar& by, control::ServiceAct act);
 
 }  // namespace grapevine::daemon

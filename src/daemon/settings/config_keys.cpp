@@ -91,6 +91,11 @@ const OwnKey kDaemonKeys[] = {
         "disk, before it ends with an error. Under systemd, or beside an overlay that runs, "
         "overlays wait without a limit.",
         {.default_text = "15s"}),
+    own("reader_delay", at<&Config::reader_delay_seconds>, KeyType::duration, {0, 100 * kSecond},
+        "How long a drain waits for readers that cannot confirm that they have let go: clients of "
+        "DNS, pollers and event streams on this host, and older daemons. Give the longest time for "
+        "which one of them keeps an answer, in whole seconds. It is at least dns.ttl.",
+        {.default_text = "2s", .change = kAtReload}),
     own("workers", at<&Config::workers>, KeyType::integer, {1, 64},
         "The number of threads for overlays. Each overlay uses one.", {.default_text = "1"}),
     own("labels", at<&Config::labels>, KeyType::labels, {},

@@ -82,6 +82,22 @@ private:
                  services_.report(host, id, status);
                  services_.move_program(host, id);
              }},
+            {"beside",
+             [this](HostIndex host) {
+                 const std::string id = any_id();
+                 const auto port = static_cast<std::uint16_t>(81 + random_.below(2));
+                 if (may_change(host, id) && may_change(host, fmt::format("{}-{}", id, port)))
+                     services_.start_beside(host, id, port);
+             }},
+            {"stop_or_kill_program",
+             [this](HostIndex host) {
+                 const std::vector<std::string> ids = services_.programs(host);
+                 if (ids.empty()) return;
+                 const std::string& id = ids[random_.below(ids.size())];
+                 if (!may_change(host, id)) return;
+                 random_.chance(0.7) ? services_.move_program(host, id)
+                                     : services_.kill_program(host, id);
+             }},
             {"erase",
              [this](HostIndex host) {
                  const std::string id = any_id();

@@ -52,6 +52,34 @@ std::string wipe_of_the_map(std::uint64_t seed) {
     return hosts.value_on(2, "key") == "nothing" ? hosts.settle(0s) : "a key has survived the wipe";
 }
 
+std::string wipe_during_an_absence(std::uint64_t seed) {
+    Served hosts(seed, {4});
+    hosts.stop(3);
+    hosts.world().run_for(1s);
+    if (!hosts.wipe(1, "state")) return "the wipe was refused";
+    hosts.world().run_for(40s);
+    hosts.start(3);
+    for (int step = 0; step < 4000; ++step) {
+        hosts.world().run_for(10ms);
+        const bool is_answering = hosts.daemon(3)->registry().follower().is_settled();
+        if (is_answering && hosts.listed(3).size() < 4) return "m3 has lost services for a moment";
+    }
+    return hosts.settle(0s);
+}
+
+std::string program_killed_in_a_slow_stop(std::uint64_t seed) {
+    Served hosts(seed, {2});
+    hosts.start_beside(0, "db", 81);
+    hosts.move_program(0, "db");
+    hosts.kill_program(0, "db");
+    hosts.start_beside(0, "db", 81);
+    hosts.start_beside(0, "db", 82);
+    hosts.drain(0, "db", true);
+    hosts.restart(0);
+    hosts.drain(0, "db", false);
+    return hosts.settle(3s);
+}
+
 std::string entry_removed_by_another(std::uint64_t seed) {
     Served hosts(seed, {3});
     const service::EntryName name{hosts.world().member_of(0), service::EntryKind::instance, "web"};
@@ -230,6 +258,8 @@ std::string ttl_ends_during_a_restart(std::uint64_t seed) {
 
 constexpr std::array kServiceScenarios = std::to_array<ServiceScenario>({
     {"wipe_of_the_map", wipe_of_the_map},
+    {"wipe_during_an_absence", wipe_during_an_absence},
+    {"program_killed_in_a_slow_stop", program_killed_in_a_slow_stop},
     {"entry_removed_by_another", entry_removed_by_another, Mutant::never_republish},
     {"death_during_a_pause", death_during_a_pause, Mutant::keep_old_members},
     {"restart_of_a_reader", restart_of_a_reader, Mutant::drop_early_statuses},

@@ -77,9 +77,9 @@ void ServiceWorld::start(HostIndex host) {
     machine.daemon->overlay_started();
     command(host, [&](LocalServices& local, service::Moment moment) {
         for (auto& [id, instance] : machine.truth.instances) {
-            if (instance.program == Program::stopping) instance.program = Program::none;
-            if (instance.program == Program::running)
-                instance.holder = local.hold(moment, id, control::kUnknownOwner).value_or(0);
+            std::erase_if(instance.processes, [](const Process& one) { return one.is_stopping; });
+            for (Process& process : instance.processes)
+                process.holder = local.hold(moment, id, process.owner).value_or(0);
         }
     });
 }
@@ -109,7 +109,7 @@ void ServiceWorld::kill(HostIndex host, Crash crash) {
     if (crash == Crash::disk_lost) machine.truth = {};
     for (auto& [id, instance] : machine.truth.instances) {
         instance.passes_until = {};
-        instance.program = Program::none;
+        instance.processes.clear();
     }
 }
 
@@ -151,6 +151,7 @@ void ServiceWorld::command(HostIndex host,
     if (daemon(host) == nullptr || daemon(host)->is_paused()) return;
     daemon(host)->input([&](service::Registry& registry, service::Moment moment) {
         call(registry.local(), moment);
+        check_states(host, registry.local(), moment.now);
     });
 }
 
@@ -160,7 +161,7 @@ void ServiceWorld::put(HostIndex host, const std::string& id, std::uint16_t port
         Instance& instance = machines_[host].truth.instances[id];
         instance.port = port;
         if (instance.check == check) return;
-        local.release(moment, id, instance.holder);
+        for (const Process& process : instance.processes) local.release(moment, id, process.holder);
         instance = {.port = port, .check = check};
     });
 }
@@ -188,8 +189,8 @@ void ServiceWorld::read_files(HostIndex host) {
         std::vector<control::ServiceSpec> specs;
         for (const auto& [id, port] : machine.files) {
             specs.push_back(spec_of(id, port, Check::none));
-            if (instances[id].program != Program::none)
-                registry.local().release(moment, id, instances[id].holder);
+            for (const Process& process : instances[id].processes)
+                registry.local().release(moment, id, process.holder);
             instances[id] = {.port = port, .is_file = true};
         }
         if (!registry.set_files(moment, specs).empty()) violation_ = "a file was refused";
@@ -222,19 +223,69 @@ void ServiceWorld::move_program(HostIndex host, const std::string& id) {
     if (found == instances.end() || found->second.check != Check::connection) return;
     Instance& instance = found->second;
     command(host, [&](LocalServices& local, service::Moment moment) {
-        if (instance.program == Program::none) {
-            instance.holder = local.hold(moment, id, control::kUnknownOwner).value_or(0);
-            instance.program = Program::running;
-        } else if (instance.program == Program::running && local.stop(moment, id)) {
-            instance.program = Program::stopping;
+        std::vector<Process>& all = instance.processes;
+        if (all.empty()) {
+            ++last_owner_;
+            all.push_back({last_owner_, local.hold(moment, id, last_owner_).value_or(0)});
+        } else if (!all.front().is_stopping && local.stop(moment, id, all.front().owner)) {
+            all.front().is_stopping = true;
         } else {
-            local.release(moment, id, instance.holder);
-            instance.program = Program::none;
+            local.release(moment, id, all.front().holder);
+            all.erase(all.begin());
         }
     });
 }
 
+void ServiceWorld::start_beside(HostIndex host, const std::string& id, std::uint16_t port) {
+    command(host, [&](LocalServices& local, service::Moment moment) {
+        const std::string given = local.id_for_program(spec_of(id, port, Check::connection));
+        if (!local.put(moment, {.spec = spec_of(given, port, Check::connection)})) return;
+        Instance& instance = machines_[host].truth.instances[given];
+        if (!instance.processes.empty() && instance.port != port)
+            violation_ = fmt::format("on m{} a program has replaced the living {}", host, given);
+        if (instance.check != Check::connection) instance = {.check = Check::connection};
+        instance.port = port;
+        instance.asked_id = id;
+        ++last_owner_;
+        instance.processes.push_back(
+            {last_owner_, local.hold(moment, given, last_owner_).value_or(0)});
+    });
+}
+
+void ServiceWorld::kill_program(HostIndex host, const std::string& id) {
+    command(host, [&](LocalServices& local, service::Moment moment) {
+        std::vector<Process>& all = machines_[host].truth.instances.at(id).processes;
+        if (all.empty()) return;
+        local.release(moment, id, all.back().holder);
+        all.pop_back();
+    });
+}
+
+std::vector<std::string> ServiceWorld::programs(HostIndex host) const {
+    std::vector<std::string> ids;
+    for (const auto& [id, instance] : machines_[host].truth.instances) {
+        if (instance.check == Check::connection) ids.push_back(id);
+    }
+    return ids;
+}
+
 // -- The checker --
+
+/// What must hold on the host of an instance after every command, however the network is.
+void ServiceWorld::check_states(HostIndex host, const LocalServices& local, Instant now) {
+    const Acknowledged& truth = machines_[host].truth;
+    for (const auto& [id, instance] : truth.instances) {
+        const auto own = local.view_of(now, id);
+        const bool is_listed = own && is_available(own->status);
+        const bool is_drained = truth.is_drained(id, instance);
+        if (violation_.empty() &&
+            (is_drained ? is_listed : instance.has_running_process() && !is_listed)) {
+            violation_ =
+                fmt::format("on m{}, {} is {} and {}", host, id, is_drained ? "drained" : "healthy",
+                            own ? to_string(own->status) : "missing");
+        }
+    }
+}
 
 std::set<std::string> ServiceWorld::listed(HostIndex host) const {
     std::set<std::string> list;
@@ -251,12 +302,11 @@ std::set<std::string> ServiceWorld::true_list() const {
     std::set<std::string> list;
     for (HostIndex host = 0; host < world_.size(); ++host) {
         const Acknowledged& truth = machines_[host].truth;
-        if (!is_member(host) || truth.drained.contains("")) continue;
+        if (!is_member(host)) continue;
         for (const auto& [id, instance] : truth.instances) {
-            const bool works = instance.check == Check::none ||
-                               instance.program == Program::running ||
+            const bool works = instance.check == Check::none || instance.has_running_process() ||
                                world_.now() < instance.passes_until;
-            if (!works || truth.drained.contains(id)) continue;
+            if (!works || truth.is_drained(id, instance)) continue;
             list.insert(fmt::format("m{}@{}/{}:{}", host,
                                     control::id_text(world_.member_of(host)).substr(0, 4), id,
                                     instance.port));

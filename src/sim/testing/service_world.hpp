@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -57,8 +58,14 @@ public:
     void report(HostIndex host, const std::string& id, service::Status status);
     /// An empty id means the whole host.
     void drain(HostIndex host, const std::string& id, bool is_drained);
-    /// The program of an instance with a connection starts, begins to stop, or ends: the next one.
+    /// The oldest process of an instance with a connection starts, begins to stop, or ends.
     void move_program(HostIndex host, const std::string& id);
+    /// A process asks for this id, beside those that run, and gets the one that the daemon chooses.
+    void start_beside(HostIndex host, const std::string& id, std::uint16_t port);
+    /// The newest process of the instance is killed, whether it is stopping or not.
+    void kill_program(HostIndex host, const std::string& id);
+    /// The instances with a connection.
+    [[nodiscard]] std::vector<std::string> programs(HostIndex host) const;
 
     // -- The checker --
     /// "NAME@MEMBER/ID:PORT" of each instance that the host lists as available.
@@ -70,19 +77,32 @@ public:
     [[nodiscard]] std::string settle(Duration limit);
 
 private:
-    enum class Program : std::uint8_t { none, running, stopping };
+    struct Process {
+        control::ServiceOwner owner = 0;
+        service::LocalServices::HolderId holder = 0;
+        bool is_stopping = false;
+    };
     struct Instance {
         std::uint16_t port = 0;
         Check check = Check::none;
         bool is_file = false;
         Moment passes_until{};  ///< By its last report.
-        Program program = Program::none;
-        service::LocalServices::HolderId holder = 0;
+        std::vector<Process> processes{};
+        std::string asked_id{};  ///< If it got another one.
+
+        [[nodiscard]] bool has_running_process() const {
+            return !std::ranges::all_of(processes, &Process::is_stopping);
+        }
     };
     /// What a disk must keep.
     struct Acknowledged {
         std::map<std::string, Instance> instances;
         std::set<std::string> drained;
+
+        [[nodiscard]] bool is_drained(const std::string& id, const Instance& instance) const {
+            return drained.contains("") || drained.contains(id) ||
+                   drained.contains(instance.asked_id);
+        }
     };
     struct Machine {
         std::unique_ptr<ServiceDaemon> daemon;
@@ -96,12 +116,14 @@ private:
 
     void command(HostIndex host,
                  const std::function<void(service::LocalServices&, service::Moment)>& call);
+    void check_states(HostIndex host, const service::LocalServices& local, Instant now);
     void read_files(HostIndex host);
     [[nodiscard]] std::set<std::string> true_list() const;
 
     crypto::Identity operator_ = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{7});
     World world_;
     std::vector<Machine> machines_;
+    control::ServiceOwner last_owner_ = 0;
     std::string violation_;
 };
 

@@ -58,10 +58,13 @@ void NamedQueries::query(std::uint64_t ticket, control::AskQuery wanted, control
     if (!filter) return take(std::unexpected(filter.error()));
     std::vector<MemberId> targets;
     std::vector<MemberId> excluded;
+    std::ranges::sort(wanted.members);
     overlay_.node().membership().for_each([&](const protocol::Member& member) {
         const bool is_there =
             member.status == wire::Status::alive || member.status == wire::Status::suspect;
-        if (!is_there) return;
+        const bool is_meant = wanted.members.empty() ||
+                              std::ranges::binary_search(wanted.members, member.record->member);
+        if (!is_there || !is_meant) return;
         (matches(*filter, *member.record) ? targets : excluded).push_back(member.record->member);
     });
     const Instant now = pump_.loop.now();
@@ -117,7 +120,8 @@ void NamedQueries::on_asked(overlay::Overlay::Asked asked) {
     auto query = protocol::decode_query(asked.body);
     // An invalid query gets no answer.
     if (!query) return;
-    if (is_built_in_query(query->name) && query->name != kServiceQuery) {
+    const bool is_about_services = query->name == kServiceQuery || query->name == kReadersQuery;
+    if (is_built_in_query(query->name) && !is_about_services) {
         const bool is_known =
             std::ranges::find(kBuiltInQueries, query->name) != kBuiltInQueries.end();
         return reply(asked.from, asked.number,

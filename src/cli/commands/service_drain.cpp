@@ -1,0 +1,244 @@
+#include <algorithm>
+#include <atomic>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <set>
+#include <thread>
+
+#include "cli/commands/service.hpp"
+#include "cli/daemon_command.hpp"
+#include "control/limits.hpp"
+#include "daemon/settings/config_values.hpp"
+#include "runtime/clock.hpp"
+
+// Taking instances out of the lists, and waiting for their readers.
+namespace grapevine::cli {
+
+Attempt<json::value> await_readers(Connection connection, const Console& console,
+                                   const std::string& name, ReaderWait purpose,
+                                   std::int64_t wait_ms) {
+    constexpr auto kRoundMs = static_cast<std::int64_t>(kReaderWaitMsMax);
+    connection.timeout_seconds += static_cast<double>(std::min(wait_ms, kRoundMs)) / 1000;
+    Remote remote(connection, console);
+    const auto is_behind = [](const json::value& each) {
+        return text_at(each, "state") == "behind";
+    };
+    for (;; wait_ms -= kRoundMs) {
+        json::value answer = GV_TRY(
+            remote.send("POST", service_path(name) + "/confirm",
+                        json::object{{"drain", purpose == ReaderWait::drain},
+                                     {"wait_ms", std::clamp<std::int64_t>(wait_ms, 1, kRoundMs)}}));
+        if (wait_ms <= kRoundMs || std::ranges::none_of(items_at(answer, "readers"), is_behind))
+            return answer;
+    }
+}
+
+Attempt<void> check_confirmed(const Attempt<json::value>& tried) {
+    if (!tried) return std::unexpected(tried.error());
+    const json::value& answer = *tried;
+    if (value_at(answer, "is_confirmed") == true) return {};
+    std::vector<std::string> names;
+    for (const json::value& reader : items_at(answer, "readers")) {
+        const std::string state = text_at(reader, "state");
+        if (state != "behind" && state != "refused") continue;
+        const std::string who = text_at(reader, "who");
+        names.push_back(fmt::format("{}{} on {} ({})", text_at(reader, "kind"),
+                                    who.empty() ? "" : " " + who, text_at(reader, "host"),
+                                    text_at(reader, "reason")));
+    }
+    return fail(ExitCode::timed_out,
+                fmt::format("not all readers of '{}' have its present list: {}",
+                            text_at(answer, "name"), fmt::join(names, "; ")),
+                "see 'grapevine info' on their hosts, or wait longer with --for");
+}
+
+namespace {
+
+std::string readers_table(const json::value& answer, const Paint& paint) {
+    const json::array& readers = items_at(answer, "readers");
+    if (readers.empty())
+        return fmt::format("'{}' has no readers\n", safe_text(text_at(answer, "name")));
+    const Show state = in_colours(
+        {{"confirmed", Style::good}, {"assumed", Style::warning}, {"reading", Style::dim}},
+        Style::bad);
+    return table_of(readers,
+                    {{"HOST", "/host"},
+                     {"KIND", "/kind"},
+                     {"WHO", "/who"},
+                     {"COUNT", "/count", kRight},
+                     {"STATE", "/state", {}, state},
+                     {"REMARK", "/reason"}},
+                    paint);
+}
+
+struct ServiceReaders : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption name{this, "name NAME", "The name of a service.", kRequired};
+
+    Attempt<void> run() override {
+        return print(GV_TRY(remote.get(service_path(*name) + "/readers")), readers_table);
+    }
+};
+
+struct ServiceStop : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption id{this, "id ID", "The id of an instance on this host.", kRequired};
+    TextOption patience{this, "--for DURATION", "How long to wait for its readers.", Preset{"30s"}};
+
+    Attempt<void> run() override {
+        const std::int64_t wait_ms = GV_TRY(milliseconds_of(*patience, "--for"));
+        GV_TRY(remote.send_bytes("PUT", service_path(*id) + "/stopping"));
+        const json::value answer =
+            GV_TRY(await_readers(connection, console, *id, ReaderWait::drain, wait_ms));
+        GV_TRY_VOID(print(answer, readers_table));
+        return check_confirmed(answer);
+    }
+};
+
+/// Of an instance, or of all on this host.
+struct ServiceMaintenance : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption id{this, "id ID",
+                  "The id of an instance on this host. Default: all, in all overlays."};
+
+    /// Calls `each` for every overlay that is meant, also after a failure. Returns the first one.
+    Attempt<void> for_overlays(const std::function<Attempt<void>(const Connection&)>& each) {
+        if (!id->empty() || !connection.overlay.empty()) return each(connection);
+        const json::value listed = GV_TRY(remote.get("/v1/overlays"));
+        std::optional<Attempt<void>> first;
+        for (const json::value& overlay : items_at(listed, "overlays")) {
+            if (text_at(overlay, "protocol") == "gossiperl") continue;
+            Connection named = connection;
+            named.overlay = text_at(overlay, "name");
+            if (Attempt<void> done = each(named); !first || *first) first = std::move(done);
+        }
+        // Without an overlay, the request itself says what is wrong.
+        return first ? *first : each(connection);
+    }
+
+    [[nodiscard]] std::string path() const {
+        return (id->empty() ? std::string() : service_path(*id)) + "/maintenance";
+    }
+};
+
+struct ServiceDrain : ServiceMaintenance {
+    using ServiceMaintenance::ServiceMaintenance;
+
+    TextOption reason{this, "--reason TEXT", "For other operators."};
+    TextOption patience{this, "--for DURATION", "How long to wait for the readers.", Preset{"30s"}};
+    TextOption wait{this, "--wait DURATION",
+                    "Do not wait for the readers. Connected applications are asked to end after "
+                    "this time.",
+                    Excludes{"--for"}};
+
+    Attempt<void> run() override {
+        const std::int64_t wait_ms = GV_TRY(milliseconds_of(*patience, "--for"));
+        json::object body{{"reason", *reason}};
+        if (!wait->empty()) body["drain_ms"] = GV_TRY(delay_ms_of(*wait, "--wait"));
+        GV_TRY_VOID(for_overlays([&](const Connection& named) -> Attempt<void> {
+            Remote asked(named, console);
+            // A user may ask their own programs to end.
+            if (!wait->empty()) GV_TRY_VOID(prefer_socket(asked));
+            GV_TRY(asked.send("PUT", path(), body));
+            return note_services(asked, named);
+        }));
+        if (!wait->empty()) return print(json::value());
+        return await_all(wait_ms);
+    }
+
+private:
+    struct Drained {
+        Connection connection;
+        std::string name;
+        Attempt<json::value> answer{};
+    };
+
+    Attempt<void> note_services(Remote& asked, const Connection& named) {
+        if (!id->empty()) {
+            drained_.push_back({named, *id});
+            return {};
+        }
+        const json::value own = GV_TRY(asked.get("/local-services"));
+        std::set<std::string> names;
+        for (const json::value& each : items_at(own, "services"))
+            names.insert(text_at(value_at(each, "service"), "name"));
+        for (const std::string& name : names) drained_.push_back({named, name});
+        return {};
+    }
+
+    /// Several at once, because each may wait for readers that cannot confirm.
+    Attempt<void> await_all(std::int64_t wait_ms) {
+        constexpr std::size_t kAtOnce = 16;  // Half of the queries that a daemon has open.
+        const runtime::SteadyClock clock;
+        const Instant end = clock.now() + std::chrono::milliseconds(wait_ms);
+        std::atomic<std::size_t> next = 0;
+        const auto work = [&] {
+            for (std::size_t at = next++; at < drained_.size(); at = next++) {
+                Drained& one = drained_[at];
+                // The last ones get the time that is needed to ask at all.
+                const auto left = std::max<Duration>(
+                    end - clock.now(), std::min<Duration>(std::chrono::seconds(5),
+                                                          std::chrono::milliseconds(wait_ms)));
+                one.answer = await_readers(one.connection, console, one.name, ReaderWait::drain,
+                                           left / std::chrono::milliseconds(1));
+            }
+        };
+        {
+            std::vector<std::jthread> threads(std::min(drained_.size(), kAtOnce));
+            for (std::jthread& thread : threads) thread = std::jthread(work);
+        }
+        Attempt<void> first;
+        for (const Drained& one : drained_) {
+            // An older daemon cannot ask; it has taken the instance out, as it always did.
+            if (!one.answer && one.answer.error().is_unknown_route()) continue;
+            if (one.answer && id->empty() && !*is_json)
+                console.out << fmt::format("{} in {}:\n", safe_text(one.name),
+                                           one.connection.overlay);
+            if (one.answer) GV_TRY_VOID(print(*one.answer, readers_table));
+            if (first) first = check_confirmed(one.answer);
+        }
+        if (!first) first.error().message += "; the drain holds until 'grapevine service restore'";
+        return first;
+    }
+
+    std::vector<Drained> drained_;
+};
+
+struct ServiceRestore : ServiceMaintenance {
+    using ServiceMaintenance::ServiceMaintenance;
+
+    Attempt<void> run() override {
+        return for_overlays(
+            [this](const Connection& named) { return Remote(named, console).remove(path()); });
+    }
+};
+
+}  // namespace
+
+void add_service_drain(Commands& family) {
+    family.add<ServiceDrain>("drain", "Take an instance, or this host, out of all lists.",
+                             R"(Examples:
+  grapevine service drain web --reason "new disk"
+  grapevine service drain web --wait 30s           and then ask its program to end
+  grapevine service drain                          all instances of this host
+
+It stays out until 'restore'. The command waits until the readers have let go. If one has not, it
+names that reader, and the exit code is 5.)");
+    family.add<ServiceRestore>("restore", "Put an instance, or this host, back into the lists.",
+                               R"(Examples:
+  grapevine service restore web)");
+    family.add<ServiceStop>("stop", "Say that an instance stops, and wait for its readers.",
+                            R"(Examples:
+  grapevine service stop web && kill "$PID"
+
+It is out of all lists until its process ends or it is registered again. No signal is sent.)");
+    family.add<ServiceReaders>("readers", "Show who uses a service.", R"(Examples:
+  grapevine service readers web
+
+Clients of DNS and pollers are shown for five minutes after their last request.)");
+}
+
+}  // namespace grapevine::cli

@@ -1,0 +1,151 @@
+#include <algorithm>
+#include <filesystem>
+#include <fmt/core.h>
+#include <ranges>
+#include <unistd.h>
+
+#include "cli/commands/service.hpp"
+#include "control/services.hpp"
+
+// Prints the lines that make a unit of systemd a service.
+namespace grapevine::cli {
+namespace {
+
+/// One word of a command line, as systemd.syntax(7) and systemd.service(5) read it.
+std::string unit_word(std::string_view text) {
+    const auto is_plain = [](char letter) {
+        return std::isalnum(static_cast<unsigned char>(letter)) != 0 ||
+               std::string_view("-_./:=,+@").contains(letter);
+    };
+    if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
+    std::string word = "\"";
+    for (const char letter : text) {
+        if (letter == '$' || letter == '%') word += letter;
+        if (letter == '"' || letter == '\\') word += '\\';
+        word += static_cast<unsigned char>(letter) < ' ' ? fmt::format("\\x{:02x}", int{letter})
+                                                         : std::string(1, letter);
+    }
+    return word + '"';
+}
+
+std::string unit_words(const Texts& words) {
+    std::string line;
+    for (const std::string& word : words) line += (line.empty() ? "" : " ") + unit_word(word);
+    return line;
+}
+
+struct ServiceUnit : Command {
+    using Command::Command;
+
+    TextOption name{this, "name NAME", "Of the service: the same for all instances.", kRequired};
+    ListOption program{this, "program PROGRAM",
+                       "The program and its arguments, behind --. None: print a drop-in."};
+    ServiceOptions options{this};
+    TextOption user{this, "--user USER", "With a program: who runs it. Default: root."};
+    TextOption overlay{this, "--overlay NAME", "Needed if the daemon is in several."};
+
+    Attempt<void> run() override {
+        const control::ServiceSpec spec = GV_TRY(checked_spec());
+        if (program->empty() && !user->empty()) {
+            return fail(ExitCode::usage, "a drop-in keeps the user of its unit",
+                        "leave --user out, or give the program behind --");
+        }
+        std::string text = "[Unit]\n";
+        if (!program->empty()) text += fmt::format("Description={}\n", spec.name);
+        text += "Wants=grapevine.service\nAfter=grapevine.service\n\n[Service]\n";
+        if (!program->empty()) text += GV_TRY(program_lines());
+        text += GV_TRY(registration_lines(spec));
+        if (!program->empty()) text += "\n[Install]\nWantedBy=multi-user.target\n";
+        console.out << text;
+        return {};
+    }
+
+private:
+    /// A mistake must show now, and not when the unit starts.
+    [[nodiscard]] Attempt<control::ServiceSpec> checked_spec() const {
+        const json::object body = GV_TRY(options.body(*name));
+        control::ServiceSpec spec{*options.id, *name, *options.address, *options.port,
+                                  *options.tags};
+        for (const json::value& check : body.at("checks").as_array())
+            spec.checks.push_back(
+                {.type = text_at(check, "type"), .target = text_at(check, "target")});
+        return attempt(control::completed(std::move(spec)), ExitCode::usage);
+    }
+
+    /// Systemd searches other folders than our PATH.
+    [[nodiscard]] Attempt<std::filesystem::path> found_program() const {
+        const std::string& named = program->front();
+        std::error_code error;
+        if (named.contains('/')) return std::filesystem::absolute(named, error).lexically_normal();
+        const std::string folders = console.variable("PATH");
+        for (const auto folder : std::views::split(folders, ':')) {
+            const auto path = std::filesystem::path(folder.begin(), folder.end()) / named;
+            if (path.is_absolute() && ::access(path.c_str(), X_OK) == 0) return path;
+        }
+        return fail(ExitCode::not_found, fmt::format("the program '{}' is not in PATH", named),
+                    "install it, or give its whole path");
+    }
+
+    [[nodiscard]] Attempt<std::string> program_lines() const {
+        Texts command = *program;
+        command.front() = GV_TRY(found_program()).string();
+        std::string lines = fmt::format("Type=exec\nExecStart={}\n", unit_words(command));
+        std::error_code error;
+        // These two settings take neither quotes nor escapes.
+        const std::string folder = std::filesystem::current_path(error).string();
+        const auto is_literal = [](const std::string& text) {
+            return text.find_first_of("%\\\n\r") == std::string::npos;
+        };
+        if (error || !is_literal(folder) || !is_literal(*user)) {
+            return fail(ExitCode::usage, "systemd cannot be given this folder or user",
+                        "use names without '%', '\\' and line breaks");
+        }
+        lines += fmt::format("WorkingDirectory=-{}\n", folder);
+        if (!user->empty()) lines += fmt::format("User={}\n", *user);
+        return lines + "Restart=on-failure\n";
+    }
+
+    [[nodiscard]] Attempt<std::string> registration_lines(const control::ServiceSpec& spec) const {
+        std::error_code error;
+        const std::string self = std::filesystem::read_symlink("/proc/self/exe", error).string();
+        if (error) {
+            return fail(ExitCode::failed,
+                        "cannot find the path of this program: " + error.message(), "mount /proc");
+        }
+        const auto command = [&](const char* verb, const std::string& subject, const Texts& more) {
+            Texts words{self, "service", verb, subject};
+            words.insert(words.end(), more.begin(), more.end());
+            if (!overlay->empty()) words.insert(words.end(), {"--overlay", *overlay});
+            return unit_words(words);
+        };
+        // With its port, it does not mean another version that runs beside it.
+        const std::string suffix = spec.port == 0 ? "" : fmt::format("-{}", spec.port);
+        const std::string own = spec.id.ends_with(suffix) ? spec.id : spec.id + suffix;
+        return fmt::format(
+            "# These commands run as root, whoever runs the program.\n"
+            "ExecStartPost=+{} --retry 30 --pid $MAINPID\n"
+            "# The program gets its signal when the readers of the service have let go.\n"
+            "ExecStop=-+{}\n"
+            "# After a failure the instance stays visible, as critical.\n"
+            "ExecStopPost=-+/bin/sh -c 'test \"$$SERVICE_RESULT\" != success || exec \"$$@\"' - "
+            "{}\n",
+            command("register", *name, options.arguments()), command("stop", own, {}),
+            command("deregister", own, {}));
+    }
+};
+
+}  // namespace
+
+void add_service_unit(Commands& family) {
+    family.add<ServiceUnit>("unit", "Print a unit of systemd that is a service, or a drop-in.",
+                            R"(Examples:
+  grapevine service unit web --port 8080 --http / --user www-data -- python3 -m http.server 8080
+  grapevine service unit db --port 5432 --tcp
+
+Save a unit as /etc/systemd/system/NAME.service, and a drop-in for an existing unit as
+/etc/systemd/system/UNIT.service.d/grapevine.conf. Then run 'systemctl daemon-reload'. The instance
+is listed while the main process runs and its checks pass. 'systemctl stop' and 'restart' first wait
+until its readers have let go. A program runs in the present folder.)");
+}
+
+}  // namespace grapevine::cli

@@ -1,0 +1,122 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/error.hpp"
+#include "base/time.hpp"
+
+// Who uses a service, and whether they have its present list.
+namespace grapevine::control {
+
+/// With this header, an event stream is that of a renderer. Its value names the templates.
+inline constexpr std::string_view kRendererHeader = "grapevine-renderer";
+
+/// The numbers of this and of `ReaderState` are sent to other daemons.
+enum class ReaderKind : std::uint8_t {
+    renderer,  ///< Confirms when it has reloaded.
+    session,   ///< Has a list when it was sent.
+    query,     ///< A waiting request; likewise.
+    stream,    ///< This and the following cannot confirm.
+    dns,
+    poller,
+    daemon,  ///< Of an older release, or silent: its readers are not known.
+};
+inline constexpr std::string_view kReaderKinds[] = {"renderer", "session", "query", "stream",
+                                                    "dns",      "poller",  "daemon"};
+
+/// From good to bad.
+enum class ReaderState : std::uint8_t {
+    reading,    ///< Nobody has asked for more.
+    confirmed,  ///< It has the list.
+    assumed,    ///< It cannot confirm, and has had its time.
+    behind,     ///< It does not have the list yet.
+    refused,    ///< It will not take the list.
+};
+inline constexpr std::string_view kReaderStates[] = {"reading", "confirmed", "assumed", "behind",
+                                                     "refused"};
+
+/// Readers that are alike.
+struct ReaderView {
+    ReaderKind kind = ReaderKind::poller;
+    std::string who{};
+    ReaderState state = ReaderState::reading;
+    std::string reason{};
+    std::uint64_t count = 1;
+    std::string host{};
+    friend bool operator==(const ReaderView&, const ReaderView&) = default;
+};
+
+struct ReadersView {
+    std::string name;
+    std::vector<ReaderView> readers{};
+
+    [[nodiscard]] bool is_confirmed() const {
+        return std::ranges::all_of(
+            readers, [](const ReaderView& each) { return each.state < ReaderState::behind; });
+    }
+};
+
+struct ReaderQuestion {
+    enum class Purpose : std::uint8_t {
+        list,     ///< Only name them.
+        confirm,  ///< Wait until they have the available instances that this daemon knows.
+        drain,    ///< The same for the instances of this host, and renderers do not wait.
+    };
+    std::string name;
+    Purpose purpose = Purpose::list;
+    Duration patience{};
+};
+
+/// Somebody waits until a reader has this list.
+struct ListDemand {
+    std::string name;
+    std::uint64_t index = 0;
+    bool is_urgent = false;
+};
+
+/// A reader with a connection.
+struct AttachedReader {
+    ReaderKind kind = ReaderKind::session;
+    std::string who{};
+    std::vector<std::string> names{};  ///< "*": all.
+};
+
+/// A reader that has asked once.
+struct PassingReader {
+    ReaderKind kind = ReaderKind::poller;
+    std::string_view who{};
+    std::string_view name{};  ///< "*": all.
+    std::uint64_t index = 0;  ///< Of the list that it has.
+    Duration waits{};         ///< For so long its request may stay open.
+};
+
+/// The readers of one overlay's services. Lives on the thread of the API.
+class ServiceReaders {
+public:
+    using Number = std::uint64_t;
+    struct Attachment {
+        Number number = 0;
+        std::shared_ptr<void> handle{};  ///< The reader is there until this is destroyed.
+    };
+
+    virtual ~ServiceReaders() = default;
+
+    /// `demand` is called after the log has the changes that the demand is about.
+    [[nodiscard]] virtual Attachment attach(AttachedReader reader,
+                                            std::function<void(const ListDemand&)> demand) = 0;
+    /// With a `refusal`, the reader keeps an older list for that reason.
+    virtual void has_list(Number reader, const std::string& name, std::uint64_t index,
+                          const std::string& refusal) = 0;
+    virtual void note(const PassingReader& reader) = 0;
+    /// Asks the hosts that have readers. Replies when all have confirmed, or the time is over.
+    virtual void survey(ReaderQuestion question,
+                        std::function<void(Outcome<ReadersView>)> reply) = 0;
+};
+
+}  // namespace grapevine::control

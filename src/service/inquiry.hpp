@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/error.hpp"
+#include "base/ids.hpp"
+#include "control/service_list.hpp"
+#include "control/service_readers.hpp"
+
+// The payload of the query kReadersQuery, and its answer. Later releases may add fields at the end.
+namespace grapevine::service {
+
+/// Asks a host about its readers of one service.
+///
+/// Indexes of lists mean nothing on another host, so the list is named by its fingerprint. The host
+/// first waits until its own list has that fingerprint, and then until its readers have its list.
+struct Inquiry {
+    std::string name;
+    control::ReaderQuestion::Purpose purpose = control::ReaderQuestion::Purpose::list;
+    MemberId host = kNobody;  ///< Whose instances count; kNobody: all.
+    std::uint64_t fingerprint = 0;
+    friend bool operator==(const Inquiry&, const Inquiry&) = default;
+};
+
+/// Of the available instances on `host`, or on all. Equal on daemons that agree about them.
+[[nodiscard]] std::uint64_t fingerprint_of(const control::ServiceList& list, MemberId host);
+
+[[nodiscard]] Bytes encode(const Inquiry& inquiry);
+Result<Inquiry> decode_inquiry(ByteView bytes);
+/// At most kReadersNamedMax, without their host.
+[[nodiscard]] Bytes encode(const std::vector<control::ReaderView>& readers);
+Result<std::vector<control::ReaderView>> decode_readers(ByteView bytes);
+
+}  // namespace grapevine::service

@@ -1,0 +1,213 @@
+#include "service/reader_book.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace grapevine::service {
+namespace {
+
+using control::ReaderKind;
+using control::ReaderState;
+using control::ReaderView;
+
+constexpr Duration kExpiryInterval = std::chrono::minutes(1);
+
+bool is_reading(const control::AttachedReader& reader, const std::string& name) {
+    return std::ranges::any_of(
+        reader.names, [&](const std::string& each) { return each == name || each == "*"; });
+}
+
+bool can_confirm(ReaderKind kind) {
+    return kind <= ReaderKind::query;
+}
+
+/// Equal ones are counted. The worst are first, so that the limit leaves out only others.
+std::vector<ReaderView> merged(std::vector<ReaderView> all) {
+    const auto key = [](const ReaderView& one) { return std::tie(one.state, one.kind, one.who); };
+    std::ranges::sort(all, std::ranges::greater(), key);
+    std::vector<ReaderView> rows;
+    for (ReaderView& one : all) {
+        if (!rows.empty() && key(rows.back()) == key(one)) {
+            ++rows.back().count;
+        } else if (rows.size() < kReadersNamedMax) {
+            rows.push_back(std::move(one));
+        }
+    }
+    return rows;
+}
+
+}  // namespace
+
+ReaderBook::Number ReaderBook::attach(Instant now, control::AttachedReader reader) {
+    reader.who.resize(std::min(reader.who.size(), kServiceTextBytesMax));
+    for (const std::string& name : reader.names) {
+        mark(now, name);
+        // It has returned.
+        passing_.erase({name, reader.kind, reader.who});
+    }
+    attached_.emplace(++last_reader_, Attached{std::move(reader)});
+    return last_reader_;
+}
+
+void ReaderBook::detach(Instant now, Number reader) {
+    const auto ended = attached_.extract(reader);
+    if (!ended || ended.mapped().reader.kind != ReaderKind::renderer) return;
+    const control::AttachedReader& gone = ended.mapped().reader;
+    // A renderer may open its next connection before the end of the last one is noticed.
+    const bool has_returned = std::ranges::any_of(attached_, [&](const auto& other) {
+        return other.second.reader.kind == gone.kind && other.second.reader.who == gone.who;
+    });
+    if (has_returned) return;
+    for (const std::string& name : gone.names) note(now, {gone.kind, gone.who, name});
+}
+
+void ReaderBook::has_list(Number reader, const std::string& name, std::uint64_t index,
+                          const std::string& refusal) {
+    const auto found = attached_.find(reader);
+    if (found == attached_.end() || !is_reading(found->second.reader, name)) return;
+    auto& lists = found->second.lists;
+    // Only a reader of all names can have so many. It is asked again if one still matters.
+    if (lists.size() >= kReadNamesMax && !lists.contains(name)) lists.clear();
+    Progress& progress = lists[name];
+    if (index >= progress.index) progress = {index, refusal.substr(0, kServiceValueBytesMax)};
+}
+
+void ReaderBook::note(Instant now, const control::PassingReader& reader) {
+    mark(now, reader.name);
+    const auto key_of = [&](std::string_view who) {
+        return std::tuple(reader.name, reader.kind, who.substr(0, kServiceTextBytesMax));
+    };
+    auto found = passing_.find(key_of(reader.who));
+    if (found == passing_.end()) {
+        // At the limit, one nameless poller of all services stands for the further readers.
+        const bool is_full = passing_.size() >= kPassingReadersMax;
+        const auto [name, kind, who] = key_of(reader.who);
+        found = is_full ? passing_.try_emplace({"*", ReaderKind::poller, ""}).first
+                        : passing_.try_emplace({std::string(name), kind, std::string(who)}).first;
+    }
+    Passing& passing = found->second;
+    passing.index = std::max(passing.index, reader.index);
+    passing.until = std::max(passing.until, now + reader.waits + kPassingLife);
+}
+
+void ReaderBook::mark(Instant now, std::string_view name) {
+    std::uint32_t wanted = read_mark(name);
+    if (marks_.size() >= kReadNamesMax && !marks_.contains(wanted)) wanted = read_mark("*");
+    if (marks_.insert_or_assign(wanted, now + kPassingLife).second) ++version_;
+    expire_at_ = std::min(expire_at_, now + kExpiryInterval);
+}
+
+void ReaderBook::expire(Instant now) {
+    std::erase_if(passing_, [&](const auto& entry) { return entry.second.until <= now; });
+    const auto keep = [&](std::string_view name) {
+        const auto found = marks_.find(read_mark(name));
+        if (found == marks_.end()) return mark(now, name);
+        found->second = std::max(found->second, now + kExpiryInterval);
+    };
+    for (const auto& [key, passing] : passing_) keep(std::get<0>(key));
+    for (const auto& [number, attached] : attached_) {
+        for (const std::string& name : attached.reader.names) keep(name);
+    }
+    if (std::erase_if(marks_, [&](const auto& entry) { return entry.second <= now; }) > 0)
+        ++version_;
+    expire_at_ = marks_.empty() ? kNever : now + kExpiryInterval;
+}
+
+std::vector<std::uint32_t> ReaderBook::marks() const {
+    if (marks_.contains(read_mark("*"))) return {read_mark("*")};
+    std::vector<std::uint32_t> all;
+    all.reserve(marks_.size());
+    for (const auto& [each, until] : marks_) all.push_back(each);
+    return all;
+}
+
+// -- Inquiries --
+
+void ReaderBook::inquire(MemberId from, std::uint64_t number, Inquiry inquiry, Instant until,
+                         Duration delay) {
+    if (open_.size() >= kInquiriesMax) {
+        return outbox_.push(Answer{
+            from,
+            number,
+            {{ReaderKind::daemon, "", ReaderState::behind, "too many drains wait for this host"}}});
+    }
+    open_.push_back({from, number, std::move(inquiry), until, delay});
+}
+
+void ReaderBook::compare(Instant now, Open& open) const {
+    const Inquiry& inquiry = open.inquiry;
+    const std::uint64_t index = catalogue_.index_of(inquiry.name);
+    if (std::exchange(open.compared, index) == index) return;
+    if (fingerprint_of(*catalogue_.find(inquiry.name), inquiry.host) != inquiry.fingerprint) return;
+    open.index = index;
+    open.assumed_at = now + open.delay;
+}
+
+void ReaderBook::demand(Open& open) {
+    const Inquiry& inquiry = open.inquiry;
+    const bool is_urgent = inquiry.purpose == control::ReaderQuestion::Purpose::drain;
+    for (const auto& [number, attached] : attached_) {
+        if (!can_confirm(attached.reader.kind) || !is_reading(attached.reader, inquiry.name))
+            continue;
+        if (open.demanded.insert(number).second)
+            outbox_.push(Demand{number, {inquiry.name, open.index, is_urgent}});
+    }
+}
+
+std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) const {
+    const std::string& name = open.inquiry.name;
+    std::vector<ReaderView> all;
+    const auto add = [&](ReaderKind kind, const std::string& who, const Progress& progress,
+                         bool is_waited_for) {
+        ReaderView& view = all.emplace_back(ReaderView{kind, who});
+        if (open.inquiry.purpose == control::ReaderQuestion::Purpose::list) return;
+        view.state = ReaderState::behind;
+        if (open.index == 0) {
+            view.reason = "its host has another list";
+        } else if (can_confirm(kind) && progress.index >= open.index) {
+            view.state = progress.refusal.empty() ? ReaderState::confirmed : ReaderState::refused;
+            view.reason = progress.refusal;
+        } else if (is_waited_for) {
+            view.reason = kind == ReaderKind::renderer ? "it has not reloaded; see its log"
+                                                       : "it does not read its connection";
+        } else {
+            if (now >= open.assumed_at) view.state = ReaderState::assumed;
+            view.reason = can_confirm(kind) ? "it is not connected" : "it cannot confirm";
+        }
+    };
+    for (const auto& [number, attached] : attached_) {
+        if (!is_reading(attached.reader, name)) continue;
+        const auto list = attached.lists.find(name);
+        add(attached.reader.kind, attached.reader.who,
+            list == attached.lists.end() ? Progress() : list->second,
+            can_confirm(attached.reader.kind));
+    }
+    for (const auto& [key, passing] : passing_) {
+        const auto& [read, kind, who] = key;
+        if (read == name || read == "*") add(kind, who, {passing.index}, false);
+    }
+    return merged(std::move(all));
+}
+
+void ReaderBook::advance(Instant now) {
+    if (now >= expire_at_) expire(now);
+    deadline_ = expire_at_;
+    for (auto open = open_.begin(); open != open_.end();) {
+        const bool is_waiting = open->inquiry.purpose != control::ReaderQuestion::Purpose::list;
+        if (is_waiting && open->index == 0) compare(now, *open);
+        if (open->index != 0) demand(*open);
+        std::vector<ReaderView> readers = readers_of(now, *open);
+        const bool is_behind =
+            std::ranges::count(readers, ReaderState::behind, &ReaderView::state) > 0;
+        if (!is_behind || now >= open->until) {
+            outbox_.push(Answer{open->from, open->number, std::move(readers)});
+            open = open_.erase(open);
+            continue;
+        }
+        deadline_ = std::min(deadline_, open->until);
+        if (open->assumed_at > now) deadline_ = std::min(deadline_, open->assumed_at);
+        ++open;
+    }
+}
+
+}  // namespace grapevine::service

@@ -1,0 +1,114 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <variant>
+#include <vector>
+
+#include "base/outbox.hpp"
+#include "service/catalogue.hpp"
+#include "service/inquiry.hpp"
+
+namespace grapevine::service {
+
+/// The readers of services on this host, and the inquiries of hosts that wait for them.
+///
+/// A reader with a connection says which list it has. One without is remembered for kPassingLife
+/// after its last request; so is a renderer whose connection has ended, because its files stay.
+/// Those that cannot confirm a list count as having it `delay` after this host had it.
+///
+/// A machine (protocol/machine.hpp), without randomness.
+class ReaderBook {
+public:
+    using Number = control::ServiceReaders::Number;
+    /// Longer than the usual intervals of pollers, and than the caches of resolvers.
+    static constexpr Duration kPassingLife = std::chrono::minutes(5);
+
+    /// Ask this reader to confirm a list.
+    struct Demand {
+        Number reader = 0;
+        control::ListDemand list;
+    };
+    struct Answer {
+        MemberId to;
+        std::uint64_t number = 0;
+        std::vector<control::ReaderView> readers;
+    };
+    using Action = std::variant<Demand, Answer>;
+
+    /// `catalogue` outlives it.
+    explicit ReaderBook(const Catalogue& catalogue) : catalogue_(catalogue) {}
+
+    Number attach(Instant now, control::AttachedReader reader);
+    void detach(Instant now, Number reader);
+    /// See control::ServiceReaders.
+    void has_list(Number reader, const std::string& name, std::uint64_t index,
+                  const std::string& refusal);
+    void note(Instant now, const control::PassingReader& reader);
+    /// It is answered when no reader is behind, at `until` at the latest.
+    void inquire(MemberId from, std::uint64_t number, Inquiry inquiry, Instant until,
+                 Duration delay);
+
+    /// Call it after the other inputs and changes of the catalogue, and at the deadline.
+    void advance(Instant now);
+    [[nodiscard]] Instant deadline() const { return deadline_; }
+    [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+
+    [[nodiscard]] bool has_inquiries() const { return !open_.empty(); }
+    /// The marks (see `read_mark`) of the names that were read within kPassingLife, sorted. They
+    /// outlive their readers, so that programs that come and go cause no writes to the map.
+    [[nodiscard]] std::vector<std::uint32_t> marks() const;
+    /// Rises whenever `marks` may have changed.
+    [[nodiscard]] std::uint64_t version() const { return version_; }
+
+private:
+    struct Progress {
+        std::uint64_t index = 0;
+        std::string refusal{};
+    };
+    struct Attached {
+        control::AttachedReader reader;
+        std::map<std::string, Progress> lists{};
+    };
+    struct Passing {
+        std::uint64_t index = 0;
+        Instant until{};
+    };
+    struct Open {
+        MemberId from;
+        std::uint64_t number = 0;
+        Inquiry inquiry;
+        Instant until{};
+        Duration delay{};
+        std::uint64_t compared = 0;  ///< The index of the last list that had another fingerprint.
+        std::uint64_t index = 0;     ///< Of the list that is wanted; 0: this host lacks it.
+        Instant assumed_at = kNever;
+        std::set<Number> demanded{};
+    };
+
+    void mark(Instant now, std::string_view name);
+    void expire(Instant now);
+    void compare(Instant now, Open& open) const;
+    void demand(Open& open);
+    [[nodiscard]] std::vector<control::ReaderView> readers_of(Instant now, const Open& open) const;
+
+    const Catalogue& catalogue_;
+    std::map<Number, Attached> attached_;
+    Number last_reader_ = 0;
+    /// By name, kind and who; at most kPassingReadersMax.
+    std::map<std::tuple<std::string, control::ReaderKind, std::string>, Passing, std::less<>>
+        passing_;
+    std::map<std::uint32_t, Instant> marks_;  ///< Until when; at most kReadNamesMax and "*".
+    std::uint64_t version_ = 0;
+    std::vector<Open> open_;  ///< At most kInquiriesMax.
+    Instant expire_at_ = kNever;
+    Instant deadline_ = kNever;
+    Outbox<Action> outbox_;
+};
+
+}  // namespace grapevine::service

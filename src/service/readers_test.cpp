@@ -1,0 +1,279 @@
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include "service/reader_book.hpp"
+#include "service/survey.hpp"
+
+namespace grapevine::service::readers_test {
+namespace {
+
+using namespace std::chrono_literals;
+using control::ReaderKind;
+using control::ReaderState;
+using control::ReaderView;
+using Purpose = control::ReaderQuestion::Purpose;
+
+constexpr MemberId kSelf{1};
+constexpr MemberId kOther{2};
+constexpr MemberId kThird{3};
+
+/// Three living hosts. This one and the second have an instance of "web".
+struct Hosts : testing::Test {
+    Catalogue catalogue{WallTime{1'000'000}};
+    Instant now{1s};
+    Stamp version{1};
+
+    Hosts() {
+        catalogue.set_self(kSelf);
+        catalogue.settle(now);
+        for (const MemberId id : {kSelf, kOther, kThird}) {
+            set_member(id, control::MemberStatus::alive);
+            if (id != kThird)
+                take({id, EntryKind::instance, "web"}, encode(PublishedInstance{1, "web"}));
+            publish(id, Status::passing);
+        }
+    }
+    void set_member(MemberId id, control::MemberStatus status) {
+        catalogue.take_member(now, {id, fmt::format("m{}", id.value()), status});
+    }
+    void take(EntryName name, const Bytes& content) {
+        catalogue.take_entry(now, {std::move(name), content, version = version.next()});
+    }
+    /// `read`: the one service that is read there; nothing: the daemon is older.
+    void publish(MemberId id, Status status, std::optional<std::string> read = "db") {
+        PublishedStatuses statuses;
+        statuses.add(1, status);
+        if (read) statuses.reads = {{read_mark(*read)}};
+        take({id, EntryKind::statuses}, encode(statuses));
+    }
+};
+
+struct ReaderBookTest : Hosts {
+    ReaderBook book{catalogue};
+    std::vector<ReaderBook::Demand> demands;
+    std::optional<std::vector<ReaderView>> answer;
+
+    /// The second host has no available instance any more, and waits for 30 seconds.
+    void inquire(Purpose purpose = Purpose::drain) {
+        answer.reset();
+        book.inquire(kOther, 1, {"web", purpose, kOther, 0}, now + 30s, 2s);
+        step();
+    }
+    void step() {
+        book.advance(now);
+        while (auto action = book.poll()) {
+            if (auto* const demand = std::get_if<ReaderBook::Demand>(&*action)) {
+                demands.push_back(*demand);
+            } else {
+                answer = std::get<ReaderBook::Answer>(*action).readers;
+            }
+        }
+    }
+    /// Only as far as the book asks to be woken.
+    Duration run_until_answered() {
+        const Instant begin = now;
+        for (step(); !answer; step()) now = book.deadline();
+        return now - begin;
+    }
+    [[nodiscard]] std::vector<ReaderView> rows() const {
+        return answer.value_or(std::vector<ReaderView>());
+    }
+    [[nodiscard]] ReaderState worst() const { return rows().at(0).state; }
+};
+
+TEST_F(ReaderBookTest, a_renderer_is_asked_only_when_its_host_has_the_list) {
+    const auto renderer = book.attach(now, {ReaderKind::renderer, "nginx", {"web"}});
+    book.attach(now, {ReaderKind::renderer, "other", {"db"}});
+    book.has_list(renderer, "web", catalogue.index_of("web"), "");
+    inquire();
+    EXPECT_TRUE(demands.empty());
+    publish(kOther, Status::maintenance);
+    step();
+    step();
+    ASSERT_EQ(demands.size(), 1U);
+    EXPECT_TRUE(demands[0].list.is_urgent);
+    EXPECT_FALSE(answer);
+    book.has_list(renderer, "web", demands[0].list.index, "");
+    step();
+    EXPECT_EQ(rows(),
+              (std::vector<ReaderView>{{ReaderKind::renderer, "nginx", ReaderState::confirmed}}));
+}
+
+TEST_F(ReaderBookTest, only_a_drain_is_urgent) {
+    book.attach(now, {ReaderKind::renderer, "nginx", {"*"}});
+    publish(kOther, Status::maintenance);
+    inquire(Purpose::confirm);
+    EXPECT_FALSE(demands.at(0).list.is_urgent);
+}
+
+TEST_F(ReaderBookTest, a_reader_that_does_not_confirm_is_named_when_the_time_is_over) {
+    book.attach(now, {ReaderKind::session, "app", {"web"}});
+    publish(kOther, Status::maintenance);
+    inquire();
+    EXPECT_EQ(run_until_answered(), 30s);
+    EXPECT_EQ(worst(), ReaderState::behind);
+}
+
+TEST_F(ReaderBookTest, a_refusal_is_not_waited_for) {
+    const auto renderer = book.attach(now, {ReaderKind::renderer, "nginx", {"web"}});
+    publish(kOther, Status::maintenance);
+    inquire();
+    book.has_list(renderer, "web", demands.at(0).list.index, "too few");
+    EXPECT_EQ(run_until_answered(), 0s);
+    EXPECT_EQ(worst(), ReaderState::refused);
+    EXPECT_EQ(rows().at(0).reason, "too few");
+}
+
+TEST_F(ReaderBookTest, the_delay_of_dns_begins_when_its_host_has_the_list) {
+    book.note(now, {.kind = ReaderKind::dns, .name = "web"});
+    inquire();
+    now += 5s;
+    publish(kOther, Status::maintenance);
+    EXPECT_EQ(run_until_answered(), 2s);
+    EXPECT_EQ(worst(), ReaderState::assumed);
+}
+
+TEST_F(ReaderBookTest, a_waiting_query_confirms_by_its_answer_and_a_poller_cannot) {
+    publish(kOther, Status::maintenance);
+    book.note(now, {ReaderKind::query, "app", "web", catalogue.index_of("web")});
+    inquire();
+    EXPECT_EQ(run_until_answered(), 0s);
+    book.note(now, {ReaderKind::poller, "app", "web", catalogue.index_of("web")});
+    inquire();
+    EXPECT_EQ(run_until_answered(), 2s);
+}
+
+TEST_F(ReaderBookTest, a_renderer_that_has_ended_stays_a_reader_until_it_returns) {
+    const control::AttachedReader nginx{ReaderKind::renderer, "nginx", {"web"}};
+    book.detach(now, book.attach(now, nginx));
+    book.detach(now, book.attach(now, {ReaderKind::session, "app", {"web"}}));
+    inquire(Purpose::list);
+    EXPECT_EQ(rows(), (std::vector<ReaderView>{{ReaderKind::renderer, "nginx"}}));
+    book.attach(now, nginx);
+    inquire(Purpose::list);
+    EXPECT_EQ(rows(), (std::vector<ReaderView>{{ReaderKind::renderer, "nginx"}}));
+}
+
+TEST_F(ReaderBookTest, a_name_is_published_while_it_has_a_reader_and_some_minutes_more) {
+    const auto session = book.attach(now, {ReaderKind::session, "app", {"web"}});
+    book.note(now, {.kind = ReaderKind::dns, .name = "db"});
+    for (const Instant end = now + 1h; now < end; now = book.deadline()) step();
+    EXPECT_EQ(book.marks(), std::vector{read_mark("web")});
+    const std::uint64_t before = book.version();
+    book.detach(now, session);
+    for (step(); book.deadline() != kNever; step()) now = book.deadline();
+    EXPECT_TRUE(book.marks().empty());
+    EXPECT_EQ(book.version(), before + 1);
+}
+
+TEST_F(ReaderBookTest, above_its_limits_it_still_waits_for_every_reader) {
+    for (std::size_t count = 0; count < kReadNamesMax; ++count)
+        book.note(now, {.name = std::to_string(count)});
+    EXPECT_EQ(book.marks().size(), kReadNamesMax);
+    book.note(now, {.name = "one-more"});
+    EXPECT_EQ(book.marks(), std::vector{read_mark("*")});
+    for (std::size_t count = kReadNamesMax + 1; count < kPassingReadersMax; ++count)
+        book.note(now, {.who = std::to_string(count), .name = "db"});
+    book.note(now, {.kind = ReaderKind::dns, .name = "web"});
+    inquire(Purpose::list);
+    EXPECT_EQ(rows(), (std::vector<ReaderView>{{ReaderKind::poller}}));
+}
+
+TEST_F(ReaderBookTest, of_too_many_readers_those_that_are_behind_are_named) {
+    publish(kOther, Status::maintenance);
+    for (std::size_t count = 0; count < kReadersNamedMax; ++count)
+        book.note(now,
+                  {ReaderKind::query, std::to_string(count), "web", catalogue.index_of("web")});
+    for (int count = 0; count < 3; ++count) book.attach(now, {ReaderKind::session, "app", {"web"}});
+    inquire();
+    run_until_answered();
+    EXPECT_EQ(rows().size(), kReadersNamedMax);
+    EXPECT_EQ(worst(), ReaderState::behind);
+    EXPECT_EQ(rows().at(0).count, 3U);
+    EXPECT_EQ(decode_readers(encode(rows())).value(), rows());
+}
+
+TEST_F(ReaderBookTest, an_inquiry_above_the_limit_is_not_confirmed) {
+    book.attach(now, {ReaderKind::session, "app", {"web"}});
+    for (std::size_t count = 0; count < kInquiriesMax; ++count)
+        book.inquire(kOther, count, {"web", Purpose::drain, kOther, 0}, now + 30s, 2s);
+    inquire();
+    EXPECT_EQ(rows().at(0).kind, ReaderKind::daemon);
+    EXPECT_EQ(worst(), ReaderState::behind);
+}
+
+TEST(Inquiry, is_read_as_it_was_written_and_not_when_it_is_cut) {
+    const Inquiry inquiry{"web", Purpose::drain, kOther, 77};
+    Bytes bytes = encode(inquiry);
+    EXPECT_EQ(decode_inquiry(bytes).value(), inquiry);
+    bytes.pop_back();
+    EXPECT_FALSE(decode_inquiry(bytes));
+}
+
+struct SurveyTest : Hosts {
+    Survey survey{now, catalogue, kSelf, {"web", Purpose::drain, 30s}, 2s};
+    Instant begun = now;
+
+    Survey::Ask asked() {
+        survey.advance(now);
+        return survey.poll().value_or(Survey::Ask());
+    }
+    control::ReadersView result() {
+        for (survey.advance(now); !survey.result(); survey.advance(now)) now = survey.deadline();
+        return survey.result().value_or(control::ReadersView());
+    }
+};
+
+TEST_F(SurveyTest, asks_only_the_living_hosts_with_readers) {
+    publish(kOther, Status::passing, "web");
+    set_member(MemberId{4}, control::MemberStatus::dead);
+    publish(MemberId{4}, Status::passing, "*");
+    EXPECT_EQ(asked().hosts, (std::vector{kSelf, kOther}));
+    survey.answered(now, kSelf, {});
+    survey.answered(now, kOther, {{ReaderKind::renderer, "nginx", ReaderState::confirmed}});
+    EXPECT_EQ(result().readers.at(0).host, "m2");
+    EXPECT_EQ(now - begun, Survey::kUnderWay);
+}
+
+TEST_F(SurveyTest, a_silent_host_is_named_and_a_dead_one_is_not_waited_for) {
+    for (const MemberId id : {kOther, kThird}) publish(id, Status::passing, "web");
+    asked();
+    survey.answered(now, kSelf, {});
+    set_member(kThird, control::MemberStatus::dead);
+    const control::ReadersView view = result();
+    EXPECT_FALSE(view.is_confirmed());
+    ASSERT_EQ(view.readers.size(), 1U);
+    EXPECT_EQ(view.readers[0].host, "m2");
+    EXPECT_EQ(now - begun, 30s);
+}
+
+TEST_F(SurveyTest, an_older_daemon_is_not_asked_and_gets_the_delay) {
+    publish(kThird, Status::passing, std::nullopt);
+    EXPECT_EQ(asked().hosts, std::vector{kSelf});
+    survey.answered(now, kSelf, {});
+    EXPECT_EQ(result().readers.at(0).state, ReaderState::assumed);
+    EXPECT_EQ(now - begun, 2s);
+}
+
+TEST_F(SurveyTest, begins_again_only_when_the_instances_of_this_host_change) {
+    const std::uint64_t first = asked().inquiry.fingerprint;
+    publish(kOther, Status::critical);
+    EXPECT_TRUE(asked().hosts.empty());
+    publish(kSelf, Status::maintenance);
+    const Survey::Ask again = asked();
+    EXPECT_EQ(again.hosts, std::vector{kSelf});
+    EXPECT_NE(again.inquiry.fingerprint, first);
+}
+
+TEST_F(SurveyTest, after_a_query_has_ended_only_the_missing_are_asked_again) {
+    publish(kOther, Status::passing, "web");
+    asked();
+    survey.answered(now, kSelf, {});
+    survey.ended(now);
+    EXPECT_TRUE(asked().hosts.empty());
+    now = survey.deadline();
+    EXPECT_EQ(asked().hosts, std::vector{kOther});
+}
+
+}  // namespace
+}  // namespace grapevine::service::readers_test

@@ -1,0 +1,321 @@
+"""Drains that wait for readers, programs beside each other, and rights, on real daemons.
+
+The tests mostly wait, so each runs in a process of its own, all at once.
+"""
+
+import collections
+import concurrent.futures
+import contextlib
+import json
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+
+from daemons import BINARY, OK, PATIENCE, SLOW_DEATHS, end_with_parent, environment, run, until
+from discovery import dig
+from harness import Failed, check, main, skip
+from test_lists import DNS_AND_CONSUL, Overlay, run_in_parallel
+
+TIMED_OUT = 5
+# Writes its process id, says when it gets SIGTERM, and ends when the file NAME.end exists.
+PROGRAM = """
+import os, pathlib, signal, sys, time
+base = pathlib.Path(sys.argv[1])
+def note(*_):
+    seen = base.with_name("list")
+    base.with_suffix(".term").write_text(seen.read_text() if seen.exists() else "")
+signal.signal(signal.SIGTERM, note)
+base.with_suffix(".pid").write_text(str(os.getpid()))
+while not base.with_suffix(".end").exists():
+    time.sleep(0.02)
+"""
+
+
+def expect(condition, claim):
+    check(until(condition), claim)
+
+
+def spawn(overlay, host, *arguments):
+    process = subprocess.Popen([BINARY, *map(str, arguments)], preexec_fn=end_with_parent,
+                               env=environment(GRAPEVINE_URL=f"unix:{host.state}/api.sock"))
+    overlay.callback(process.wait, PATIENCE)
+    overlay.callback(process.kill)
+    return process
+
+
+class Program:
+    """One under `service run`."""
+
+    def __init__(self, overlay, host, label, port):
+        self.base = overlay.folder / label
+        self.runner = spawn(overlay, host, "service", "run", "web", "--port", port, "--",
+                            sys.executable, "-c", PROGRAM, self.base)
+        if not until(self.base.with_suffix(".pid").exists):
+            raise Failed(f"the program {label} does not start")
+
+    def is_signalled(self):
+        return self.base.with_suffix(".term").exists()
+
+    def end(self):
+        self.base.with_suffix(".end").touch()
+        return self.runner.wait(PATIENCE)
+
+
+def renderer(overlay, host, settings=""):
+    """Keeps the ports of web in the file `list`, which only its reload command writes."""
+    (overlay.folder / "render.toml").write_text(
+        '[template.proxy]\ntarget = "staged"\nformat = "words"\nread.web = { service = "web" }\n'
+        'text = "{{#web}}{{port}} {{/web}}"\n'
+        'reload = ["sh", "-c", "cp staged next && mv next list"]\n' + settings)
+    process = spawn(overlay, host, "render", "--config", overlay.folder / "render.toml", "--state",
+                    overlay.folder / "renderer")
+    expect((overlay.folder / "list").exists, "the renderer has written its file")
+    return process
+
+
+def rendered(overlay):
+    return sorted(map(int, (overlay.folder / "list").read_text().split()))
+
+
+def readers(host, *arguments):
+    code, out, err = host.run("service", *arguments, "--json")
+    found = {(each["host"], each["kind"], each["state"]) for each in json.loads(out)["readers"]}
+    return code, found, err
+
+
+def await_renderer(host):
+    expect(lambda: ("two", "renderer", "reading") in readers(host, "readers", "web")[1],
+           "the renderer is listed")
+
+
+@contextlib.contextmanager
+def two_servers(**options):
+    with Overlay(**options) as overlay:
+        one, two = overlay.add("one"), overlay.add("two", *DNS_AND_CONSUL)
+        one.register("web", 81)
+        two.register("web", 82)
+        expect(lambda: two.ports("web") == one.ports("web") == [81, 82], "both are listed")
+        yield overlay, one, two
+
+
+def test_a_drain_ends_when_the_readers_on_other_hosts_have_let_go():
+    with two_servers() as (overlay, one, two):
+        renderer(overlay, two)
+        dig(two, "web.service.grapevine.internal")
+        expected = {("two", "renderer", "reading"), ("two", "dns", "reading")}
+        expect(lambda: expected <= readers(one, "readers", "web")[1], "the readers are listed")
+        code, found, err = readers(one, "drain", "web")
+        check((code, rendered(overlay)) == (OK, [82]), "the file has no drained instance", err)
+        check(found >= {("two", "renderer", "confirmed"), ("two", "dns", "assumed")},
+              "the readers are named", found)
+        one.ok("service", "restore", "web")
+        one.ok("service", "wait", "web", "--count", 2, "--readers")
+        check(rendered(overlay) == [81, 82], "`wait --readers` ends when the file has it again")
+
+
+def test_a_drain_names_who_has_not_let_go():
+    with two_servers() as (overlay, one, two):
+        process = renderer(overlay, two)
+        await_renderer(one)
+        process.send_signal(signal.SIGSTOP)
+        code, found, err = readers(one, "drain", "web", "--for", "3s")
+        check(code == TIMED_OUT and "on two" in err, "a stopped renderer fails the drain", err)
+        check(one.ports("web") == [82], "the instance is out all the same", found)
+        process.send_signal(signal.SIGCONT)
+        code, found, err = readers(two, "drain", "web", "--for", "10m")
+        check(("two", "renderer", "refused") in found and code == TIMED_OUT,
+              "a template that keeps its last instance is not waited for", err)
+
+
+def test_a_drain_does_not_wait_for_a_dead_host():
+    with two_servers(detection=SLOW_DEATHS) as (overlay, one, two):
+        renderer(overlay, two)
+        await_renderer(one)
+        two.kill()
+        code, found, err = readers(one, "drain", "web", "--for", "10m")
+        check(code == OK and all(host == "one" for host, _, _ in found),
+              "the drain ends with the death", err)
+
+
+def test_a_session_and_a_waiting_query_confirm():
+    with two_servers() as (overlay, one, two):
+        headers = {"authorization": f"Bearer {two.token}"}
+        session, query = two.connect(), two.connect()
+        session.request("POST", "/v1/overlays/demo/sessions", headers=headers)
+        stream = session.getresponse()
+        number = json.loads(stream.readline().removeprefix(b"data: "))["id"]
+        two.ask_overlay("PUT", f"/sessions/{number}/lookups/web", {"name": "web"})
+        index = two.get("/services/web")["index"]
+        query.request("GET", f"/v1/overlays/demo/services/web?after={index}", headers=headers)
+        expect(lambda: {("two", "session", "reading"), ("two", "query", "reading")}
+               <= readers(one, "readers", "web")[1], "both are listed")
+        found = readers(one, "drain", "web")[1]
+        check({("two", "session", "confirmed"), ("two", "query", "confirmed"),
+               ("two", "poller", "assumed")} <= found, "both confirm, and a poller cannot", found)
+        two.ok("leave")
+        check(b'"overlay_left"' in stream.read(), "the session ends when its daemon leaves")
+
+
+def test_a_program_gets_its_signal_after_the_reload_and_stays_out_over_a_restart():
+    with Overlay() as overlay:
+        one, two = overlay.add("one"), overlay.add("two")
+        two.register("web", 82)
+        program = Program(overlay, one, "old", 81)
+        expect(lambda: two.ports("web") == [81, 82], "both are listed")
+        renderer(overlay, two, 'quiet = "2s"\n')
+        await_renderer(one)
+        program.runner.terminate()
+        expect(program.is_signalled, "the program gets the signal")
+        expect(lambda: program.base.with_suffix(".term").read_text().split() == ["82"],
+               "by then the file did not have it")
+        one.restart()
+        check(one.local_services()["web"]["status"] == "maintenance",
+              "it is still stopping after a restart of its daemon")
+        program.runner.kill()
+        Program(overlay, one, "new", 81)
+        check(until(lambda: two.ports("web") == [81, 82]), "its successor is listed",
+              one.local_services())
+
+
+def test_two_versions_run_beside_each_other_and_their_name_means_both():
+    with Overlay() as overlay:
+        host = overlay.add("one")
+        old, new = Program(overlay, host, "old", 81), Program(overlay, host, "new", 82)
+        expect(lambda: host.ports("web") == [81, 82], "both are listed")
+        check(set(host.local_services()) == {"web", "web-82"}, "the second has its port in its id")
+        host.ok("service", "drain", "web")
+        check(host.ports("web") == [], "a drain of the name covers both")
+        code, _, err = host.run("service", "restore", "web-82")
+        check(code != OK and "restore web" in err, "it is restored only as a whole", err)
+        host.ok("service", "restore", "web")
+        host.ok("service", "drain", "web-81")
+        check(host.ports("web") == [82], "with its port, the name means the first alone")
+        host.ok("service", "restore", "web")
+        old.runner.terminate()
+        expect(old.is_signalled, "the old one gets its signal")
+        old.end()
+        check(host.ports("web") == [82] and not new.is_signalled(), "the new one goes on")
+        host.ok("service", "drain", "web", "--wait", "0s")
+        expect(new.is_signalled, "with a time, a drain asks it to end")
+
+
+def test_a_second_start_on_the_same_port_that_fails_leaves_the_first_listed():
+    with Overlay() as overlay:
+        host = overlay.add("one")
+        Program(overlay, host, "first", 81)
+        expect(lambda: host.ports("web") == [81], "the first is listed")
+        Program(overlay, host, "ends", 81).end()
+        check(host.ports("web") == [81], "it stays listed when a second one ends")
+        killed = Program(overlay, host, "killed", 81).runner
+        killed.kill()
+        killed.wait(PATIENCE)
+        host.register("marker", 1)
+        check(host.ports("web") == [81], "and when one is killed")
+
+
+def test_a_drain_of_the_host_covers_all_overlays():
+    with Overlay() as overlay:
+        host = overlay.add("one")
+        host.ok("overlay", "create", "other", "--bind", "127.0.0.1:0")
+
+        def statuses():
+            return [host.ask_overlay("GET", "/local-services/web", overlay=name).json["status"]
+                    for name in ("demo", "other")]
+
+        for name in ("demo", "other"):
+            host.register("web", 80, "--overlay", name)
+        host.ok("service", "drain")
+        check(statuses() == ["maintenance"] * 2, "both are out", statuses())
+        host.ok("service", "restore")
+        check(statuses() == ["passing"] * 2, "both are back", statuses())
+
+
+def test_a_token_changes_only_its_services_and_ends_no_program():
+    with Overlay() as overlay:
+        host = overlay.add("one")
+        program = Program(overlay, host, "program", 81)
+
+        def token(**body):
+            return host.ask("POST", "/v1/tokens", {"scopes": ["read", "publish"], **body})
+
+        wide, narrow = token().json["token"], token(services=["db-*"]).json["token"]
+        check(token(services=["a"] * 257).status == 422, "the list of names has a limit")
+        check(token(scopes=["admin"], services=["a"]).status == 400, "it is not for administrators")
+        code = host.ask("POST", "/v1/logins", token=narrow).json["code"]
+        page = host.ask("POST", "/v1/logins/redeem", {"code": code}).json["token"]
+
+        def expect_statuses(cases):
+            for who, method, path, body, status in cases:
+                answer = host.ask_overlay(method, path, body, token=who)
+                check(answer.status == status, f"{method} {path} gets {status}", answer.text)
+
+        expect_statuses([(page, "PUT", "/services/cache", {}, 403)])
+        host.restart()
+        expect_statuses([
+            (narrow, "PUT", "/services/db-main", {}, 200),
+            (narrow, "PUT", "/services/cache", {}, 403),
+            (narrow, "PUT", "/services/web", {"name": "db-main"}, 403),
+            (narrow, "PUT", "/services/web/maintenance", None, 403),
+            (wide, "PUT", "/services/web", {"port": 9}, 403),
+            (wide, "DELETE", "/services/web", None, 403),
+            (wide, "PUT", "/services/web/stopping", None, 403),
+            (wide, "PUT", "/services/web/maintenance", {"drain_ms": 0}, 403),
+            (wide, "PUT", "/services/web/maintenance", {"reason": "x" * 1025}, 422),
+            (wide, "PUT", "/services/web/maintenance", {"reason": "x" * 1024}, 204),
+            (wide, "POST", "/services/web/confirm", {"wait_ms": 120_001}, 400),
+            (wide, "DELETE", "/services/db-main", None, 204),
+            (wide, "PUT", "/state/render%2Fnumbers%2Fzk%2Fa", {"value": "1"}, 403),
+            (wide, "DELETE", "/state/render%2Fnumbers%2Fzk%2Fa", None, 403),
+            (host.token, "PUT", "/state/render%2Fnumbers%2Fzk%2Fa", {"value": "1"}, 200)])
+        check(not program.is_signalled(), "the program was not asked to end")
+
+
+def test_a_living_process_is_not_taken_for_ended_while_connections_close():
+    with Overlay() as overlay:
+        host = overlay.add("one")
+        body = json.dumps({"checks": [{"type": "process"}]})
+
+        def register(number):
+            with socket.socket(socket.AF_UNIX) as connection:
+                connection.connect(str(host.state / "api.sock"))
+                connection.sendall(
+                    f"PUT /v1/overlays/demo/services/web{number} HTTP/1.0\r\nHost: localhost\r\n"
+                    f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}"
+                    .encode())
+                connection.recv(1)
+            host.ask("GET", "/v1/health")
+
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(register, range(500)))
+        statuses = [own["status"] for own in host.local_services().values()]
+        check(statuses == ["passing"] * 500, "all pass", collections.Counter(statuses))
+
+
+def test_the_commands_of_a_unit_follow_a_process():
+    with Overlay() as overlay:
+        host = overlay.add("one")
+        process = subprocess.Popen(["sleep", "600"], preexec_fn=end_with_parent)
+        host.register("web", 81, "--pid", process.pid)
+        host.ok("service", "stop", "web-81")
+        check(host.ports("web") == [], "it is out while it stops")
+        process.kill()
+        process.wait()
+        expect(lambda: host.local_services()["web"]["status"] == "critical", "the stop has ended")
+        code, unit, err = run("service", "unit", "web", "--port", "81", "--tag", "a b", "--",
+                              "sh", "-c", 'echo "$HOME" 100%; true\n')
+        check(code == OK and '"echo \\"$$HOME\\" 100%%; true\\x0a"' in unit, "text stays text", err)
+        if not shutil.which("systemd-analyze"):
+            return skip("systemd accepts the unit", "systemd-analyze is not installed")
+        (overlay.folder / "web.service").write_text(unit)
+        verified = subprocess.run(["systemd-analyze", "verify", overlay.folder / "web.service"],
+                                  capture_output=True, text=True, check=False)
+        return check("web.service" not in verified.stderr, "systemd accepts the unit", verified)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) > 1:
+        main(globals())
+    elif not run_in_parallel([name for name in list(globals()) if name.startswith("test_")]):
+        sys.exit(1)
