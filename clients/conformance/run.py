@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 from browser import check_browser
-from languages import BINARY, CLIENTS, LANGUAGES, drivers_of, install
+from languages import BINARY, BUILT, CLIENTS, LANGUAGES, drivers_of, environment, install
 from scenario import ERRORS, Driver, play
 
 SCENARIOS = {path.stem: path for path in sorted(CLIENTS.glob("conformance/scenarios/*.txt"))}
@@ -25,6 +25,8 @@ def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, s
     try:
         if name == "browser":
             check_browser()
+        elif name == "fork":
+            subprocess.run([BUILT / "python/fork-test"], env=environment(), check=True)
         else:
             demo = CLIENTS.parent / "examples/chat/demo.py"
             subprocess.run(
@@ -48,7 +50,7 @@ def table_of(columns: list[str], results: dict[str, dict[str, str]]) -> str:
 
 
 def main() -> int:
-    everything = [*SCENARIOS, "chat", "browser"]
+    everything = [*SCENARIOS, "fork", "chat", "browser"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("languages", nargs="*", default=LANGUAGES)
     parser.add_argument("--only", nargs="+", choices=everything, help="these, and no linters")
@@ -61,6 +63,8 @@ def main() -> int:
         for name in arguments.only or everything:
             if name == "browser" and not ("typescript" in languages and shutil.which("chromium")):
                 print("LEFT OUT: browser, which needs typescript and chromium")
+                continue
+            if name == "fork" and "python" not in languages:
                 continue
             begun = time.monotonic()
             failures = results[name] = check(name, languages, drivers)

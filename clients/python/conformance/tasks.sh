@@ -24,7 +24,7 @@ task_lint() {
 
 # The suite runs on the wheel, the examples on what pip installs from a git URL.
 task_install() {
-    cp conformance/driver.py examples/chat.py "$OUT"
+    cp conformance/{driver,fork_test}.py examples/chat.py "$OUT"
     cd "$OUTSIDE" || exit
     mkdir clients
     cp -r "$LIBRARY" clients/python
@@ -35,12 +35,13 @@ task_install() {
     tool pip wheel "${offline[@]}" ./clients/python
     tool pip install "${offline[@]}" --target "$OUT/wheel" ./*.whl
     tool pip install "${offline[@]}" --target "$OUT" "git+file://$PWD#subdirectory=clients/python"
-    mv "$OUT/driver.py" "$OUT/wheel"
+    mv "$OUT"/{driver,fork_test}.py "$OUT/wheel"
     readme_block python 1 >"$OUT/hello.py"
     readme_block python 2 >"$OUT/hello_asyncio.py"
     program driver-python python3 "$OUT/wheel/driver.py"
     program driver-asyncio python3 "$OUT/wheel/driver.py" --asyncio
     program readme-python python3 "$OUT/hello.py"
     program readme-asyncio python3 "$OUT/hello_asyncio.py"
+    program fork-test python3 "$OUT/wheel/fork_test.py" --quiet
     program chat python3 "$OUT/chat.py"
 }

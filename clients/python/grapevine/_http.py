@@ -13,6 +13,7 @@ from typing import Any
 
 from ._discovery import Endpoint, Settings
 from ._errors import Closed, Refused, Unavailable
+from ._fork import check_for_fork, private_socket
 
 _IDLE_CONNECTIONS_MAX = 8
 _IDLE_SECONDS_MAX = 30  # The daemon closes a connection after 60.
@@ -30,6 +31,31 @@ def pauses() -> Iterator[float]:
         pause = min(2 * pause, 0.5)
 
 
+def _connect(family: int, address: Any, timeout: float) -> socket.socket:
+    made = private_socket(lambda: socket.socket(family))
+    try:
+        made.settimeout(timeout)
+        made.connect(address)
+    except BaseException:
+        made.close()
+        raise
+    return made
+
+
+def _connect_tcp(host: str, port: int, timeout: float) -> socket.socket:
+    """`socket.create_connection` would hide its socket from a fork until it is connected."""
+    failure = OSError(f"{host} has no address")
+    for family, _, _, _, address in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM):
+        try:
+            made = _connect(family, address, timeout)
+        except OSError as error:
+            failure = error
+        else:
+            made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            return made
+    raise failure
+
+
 class _Connection:
     def __init__(self, endpoint: Endpoint, ca: str, timeout: float) -> None:
         self.endpoint = endpoint
@@ -39,16 +65,23 @@ class _Connection:
         self.http = http.client.HTTPConnection("localhost")
         try:
             if url.scheme == "unix":
-                self.http.sock = socket.socket(socket.AF_UNIX)
-                self.http.sock.settimeout(timeout)
-                self.http.sock.connect(endpoint.url.removeprefix("unix:"))
+                path = endpoint.url.removeprefix("unix:")
+                self.http.sock = _connect(socket.AF_UNIX, path, timeout)
             elif url.scheme == "https":
                 trust = ssl.create_default_context(cafile=ca or None)
-                self.http = http.client.HTTPSConnection(url.netloc, timeout=timeout, context=trust)
-                self.http.connect()
+                self.http = http.client.HTTPSConnection(url.netloc, context=trust)
+                self.http.sock = _connect_tcp(self.http.host, self.http.port, timeout)
+                self.http.sock = private_socket(
+                    lambda: trust.wrap_socket(
+                        self.http.sock,
+                        server_hostname=self.http.host,
+                        do_handshake_on_connect=False,
+                    )
+                )
+                self.http.sock.do_handshake()
             else:
-                self.http = http.client.HTTPConnection(url.netloc, timeout=timeout)
-                self.http.connect()
+                self.http = http.client.HTTPConnection(url.netloc)
+                self.http.sock = _connect_tcp(self.http.host, self.http.port, timeout)
         except NETWORK_ERRORS as failure:
             self.http.close()
             raise Unavailable(f"cannot reach the daemon at {endpoint.url}: {failure}") from failure
@@ -155,7 +188,15 @@ class Http:
             while self._idle:
                 self._idle.pop().http.close()
 
+    def reset_after_fork(self) -> None:
+        was_closed, self.closed = self.closed.is_set(), threading.Event()
+        if was_closed:
+            self.closed.set()
+        self._idle = []
+        self._lock = threading.Lock()
+
     def _take(self) -> _Connection:
+        check_for_fork()
         with self._lock:
             if self.closed.is_set():
                 raise Closed("the client is closed")

@@ -8,6 +8,7 @@ import typing
 from collections.abc import Iterator
 
 from ._errors import Closed
+from ._fork import check_for_fork
 from ._session import Part, Session
 from ._values import Health, Instance, Json, read
 
@@ -26,6 +27,7 @@ class Registration(Part):
         """Sets its health until the next report. While it is critical it is in no list."""
         if status not in typing.get_args(Health):
             raise ValueError(f"'{status}' is no health; report passing, warning or critical")
+        check_for_fork()
         if self._error:
             raise self._error
         self._session.attach(self, {**self._wanted, "status": status, "output": output})
@@ -51,15 +53,17 @@ class Lookup(Part):
     """A copy of the available instances of a service. Pickers return None if it is empty."""
 
     _route = "lookups"
+    _continues_in_child = True
 
     def __init__(self, session: Session, wanted: Json) -> None:
         super().__init__(session, wanted)
         self._by_key: dict[str, Instance] = {}  # Replaced, never changed: readers need no lock.
         self._version = 0
+        self._is_inherited = False  # The copy is that of the parent at the time of a fork.
 
     @property
     def instances(self) -> list[Instance]:
-        return list(self._by_key.values())
+        return list(self._current().values())
 
     def random(self) -> Instance | None:
         """By their weights."""
@@ -73,7 +77,7 @@ class Lookup(Part):
 
     def owner(self, key: str) -> Instance | None:
         """The same as `grapevine owners KEY --service NAME`, in every language."""
-        found, wanted = self._by_key, _hash(key)
+        found, wanted = self._current(), _hash(key)
 
         def score(name: str) -> int:
             own, draws = _hash(name), min(found[name].weight, _OWNER_WEIGHT_MAX)
@@ -83,15 +87,34 @@ class Lookup(Part):
 
     def wait(self, count: int = 1, timeout: float | None = None) -> bool:
         """Waits for at least `count` instances. False after `timeout`."""
-        return self._wait(lambda: len(self._by_key) >= count, timeout)
+        return self._wait(lambda: self._has(count), timeout)
 
     def __iter__(self) -> Iterator[list[Instance]]:
         """The instances now, and after each change."""
         seen = 0
         with contextlib.suppress(Closed):
-            while self._wait(lambda: self._version != seen, None):
+            while self._wait(lambda: self._has_changed(seen), None):
                 seen = self._version
                 yield self.instances
+
+    def _has(self, count: int) -> bool:
+        return not self._is_inherited and len(self._by_key) >= count
+
+    def _has_changed(self, seen_version: int) -> bool:
+        return not self._is_inherited and self._version != seen_version
+
+    def _current(self) -> dict[str, Instance]:
+        """After a fork, waits for the child's own copy as `Client.lookup` does."""
+        check_for_fork()
+        if self._is_inherited and not self._error:
+            self._session.start()
+            if self._session.id:
+                self._wait(lambda: not self._is_inherited, self._session.http.timeout)
+        return self._by_key
+
+    def _reset_after_fork(self) -> None:
+        super()._reset_after_fork()
+        self._is_inherited = True
 
     def _take(self, item: Json) -> None:
         if item["type"] != "instances":
@@ -103,6 +126,7 @@ class Lookup(Part):
             found[f"{data['host_id']}/{data['id']}"] = read(Instance, data)
         self._by_key = dict(sorted(found.items()))
         self._version += 1
+        self._is_inherited = False
 
 
 def _distance(instance: Instance) -> float:

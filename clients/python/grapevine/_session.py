@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Self
 
 from ._errors import Closed, Error, Refused, Unavailable, log
+from ._fork import check_for_fork, watch_forks
 from ._http import NETWORK_ERRORS, Http, pauses
 from ._values import Json
 
@@ -21,6 +22,7 @@ class Part:
     """What a session carries. `_changed` guards the state of a part."""
 
     _route: str
+    _continues_in_child = False  # After a fork. Otherwise only the parent has it.
 
     def __init__(self, session: "Session", wanted: Json) -> None:
         self._session = session
@@ -50,6 +52,12 @@ class Part:
     def _take(self, item: Json) -> None:
         raise NotImplementedError
 
+    def _reset_after_fork(self) -> None:
+        self._changed = threading.Condition()
+        self._wakers = set()
+        if not self._continues_in_child:
+            self._end(Closed("it belongs to the process that made it, not to a child of a fork"))
+
     def _notify(self) -> None:
         self._changed.notify_all()
         while self._wakers:
@@ -61,6 +69,7 @@ class Part:
             self._notify()
 
     def _wait(self, is_done: Callable[[], object], timeout: float | None) -> bool:
+        self._session.resume()
         with self._changed:
             result = self._changed.wait_for(lambda: self._error or is_done(), timeout)
             if self._error:
@@ -71,19 +80,40 @@ class Part:
 class Session:
     def __init__(self, requests: Http) -> None:
         self.http = requests
-        self.id = ""  # Empty while there is no stream.
         self.numbers = itertools.count(1)
         self.has_waiting_parts = False  # Added while the daemon was away.
         self._parts: dict[str, Part] = {}
+        self._init_stream()
+        watch_forks(self)
+
+    def _init_stream(self) -> None:
+        self.id = ""  # Empty while there is no stream.
         self._changing = threading.RLock()  # Keeps the requests about parts in order.
         self._tried = threading.Event()
         self._ready = threading.Event()
         self._failure: Exception | None = None
         self._socket: socket.socket | None = None
-        self._thread = threading.Thread(target=self._run, name="grapevine", daemon=True)
+        self._started = threading.Lock()  # Acquired once, by the caller that starts the thread.
+
+    def reset_after_fork(self) -> None:
+        self.http.reset_after_fork()
+        self._init_stream()
+        for part in self._parts.values():
+            part._reset_after_fork()
+        self._parts = {name: part for name, part in self._parts.items() if not part._error}
+
+    def resume(self) -> None:
+        """Starts the thread if this process has none, and does not wait for the daemon."""
+        check_for_fork()
+        if self._started.acquire(blocking=False):
+            try:
+                threading.Thread(target=self._run, name="grapevine", daemon=True).start()
+            except RuntimeError:
+                self._started.release()
+                raise
 
     def add(self, part: Part) -> None:
-        self._start()
+        self.start()
         with self._changing:
             if self.http.closed.is_set():
                 raise Closed("the client is closed")
@@ -92,14 +122,15 @@ class Session:
             self.has_waiting_parts |= not self.id
 
     def wait_until_ready(self, timeout: float | None) -> None:
-        self._start()
-        if not self._ready.wait(timeout):
+        self.start()
+        if not self.http.closed.is_set() and not self._ready.wait(timeout):
             raise Unavailable(f"not connected: {self._failure}")
         if self.http.closed.is_set():
             raise Closed("the client is closed")
 
     def attach(self, part: Part, wanted: Json | None = None) -> None:
         """Puts the part if the daemon lacks it. Raises a refusal, which ends the part."""
+        check_for_fork()
         with self._changing:
             with part._changed:
                 if wanted:
@@ -119,6 +150,7 @@ class Session:
                 raise
 
     def remove(self, part: Part) -> None:
+        check_for_fork()
         part._end(Closed("it is closed"))
         with self._changing:
             if self._parts.pop(part._name, None) is None or not self.id:
@@ -129,6 +161,7 @@ class Session:
                 self._drop(error)  # That ends the part too.
 
     def close(self) -> None:
+        check_for_fork()
         with self._changing:
             for part in list(self._parts.values()):
                 self.remove(part)
@@ -137,10 +170,9 @@ class Session:
             self._ready.set()
         self.http.reset()
 
-    def _start(self) -> None:
-        with self._changing:
-            if self._thread.ident is None:
-                self._thread.start()
+    def start(self) -> None:
+        """Waits for the first attempt to open the stream."""
+        self.resume()
         self._tried.wait()
         failure = self._failure
         if isinstance(failure, Refused) and failure.status in (400, 401, 403):
@@ -149,9 +181,7 @@ class Session:
     def _drop(self, failure: Exception) -> None:
         with self._changing:
             self.id = ""
-            if self._socket:
-                with contextlib.suppress(OSError):  # It has ended already.
-                    self._socket.shutdown(socket.SHUT_RDWR)
+            self._shut_down()
             if self.http.closed.is_set():
                 return
             self._ready.clear()
@@ -159,12 +189,19 @@ class Session:
                 log.warning("grapevine: %s (trying again)", failure)
             self._failure = failure
 
+    def _shut_down(self) -> None:
+        if self._socket:
+            with contextlib.suppress(OSError):  # It has ended already.
+                self._socket.shutdown(socket.SHUT_RDWR)
+
     def _run(self) -> None:
         waits = pauses()
         while True:
             try:
                 self._socket, response = self.http.open_session()
-                with self._socket, response:
+                with self._socket, response, contextlib.ExitStack() as ending:
+                    # A fork during `close` would leave the stream open in the child.
+                    ending.callback(self._shut_down)
                     self._socket.settimeout(_SILENCE_SECONDS_MAX)
                     self._read(response)
             except (Error, KeyError, *NETWORK_ERRORS) as failure:

@@ -13,6 +13,7 @@ class Subscription(Part):
     """An iterator of items, which ends when it is closed."""
 
     _route = "subscriptions"
+    _continues_in_child = True
 
     def __init__(self, session: Session, wanted: Json) -> None:
         super().__init__(session, wanted)

@@ -36,6 +36,7 @@ class _Part(Generic[_Inner]):
         await self.close()
 
     async def _wait(self, is_done: Callable[[], object]) -> None:
+        self._inner._session.resume()  # It can replace the lock that is acquired below.
         changed = asyncio.Event()
         wake = functools.partial(asyncio.get_running_loop().call_soon_threadsafe, changed.set)
         try:
@@ -98,13 +99,13 @@ class Lookup(_Part[_services.Lookup]):
         return self._inner.instances
 
     async def wait(self, count: int = 1) -> None:
-        await self._wait(lambda: len(self.instances) >= count)
+        await self._wait(lambda: self._inner._has(count))
 
     async def __aiter__(self) -> AsyncIterator[list[Instance]]:
         seen = 0
         with contextlib.suppress(Closed):
             while True:
-                await self._wait(lambda: self._inner._version != seen)
+                await self._wait(lambda: self._inner._has_changed(seen))
                 seen = self._inner._version
                 yield self.instances
 
