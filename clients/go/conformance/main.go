@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/exec"
 	"sort"
 	"strconv"
 	"strings"
@@ -26,7 +27,7 @@ type line struct {
 	Prefix, Member, Output, Method, Path string
 	Size, Index, Count, Repeat, Amount   int
 	First, Last                          uint64
-	Add, Remove, Where, After            []string
+	Add, Remove, Where, After, Command   []string
 	Body                                 any
 
 	File     string        `json:"token_file"`
@@ -88,6 +89,11 @@ func obey(l line) (answer any, err error) {
 		group.Kill(l.Index)
 	case "group_close":
 		owner.end()
+	case "spawn":
+		child := exec.Command(l.Command[0], l.Command[1:]...)
+		if err = child.Start(); err == nil {
+			answer = child.Process.Pid
+		}
 	case "subscribe":
 		parts[l.Part], err = client.Subscribe(ctx, l.Filter)
 	case "register":

@@ -79,6 +79,9 @@ public final class Driver {
       }
       case "group_kill" -> group.kill(number("index"));
       case "group_close" -> group.close();
+      case "spawn" -> {
+        return new ProcessBuilder(texts("command")).start().pid();
+      }
       case "set_record" -> client.setRecord(line.text("key"), line.text("value"));
       case "delete_record" -> client.deleteRecord(line.text("key"));
       case "delete" -> client.delete(line.text("key"));

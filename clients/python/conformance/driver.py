@@ -3,6 +3,7 @@
 import asyncio
 import inspect
 import json
+import subprocess
 import sys
 from typing import Any
 
@@ -103,6 +104,8 @@ class Driver:
                 self.group.kill(**given)
             case "group_close":
                 self.group.close()
+            case "spawn":
+                return subprocess.Popen(given["command"], close_fds=False).pid
             case "members":
                 return [f"{each.name} {each.status}" for each in await done(self.client.members())]
             case "entries":

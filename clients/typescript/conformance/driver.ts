@@ -1,4 +1,5 @@
 // Obeys the lines of the conformance suite.
+import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { Client, Closed, Refused, Unavailable } from "grapevine-client";
 import type * as gv from "grapevine-client";
@@ -11,7 +12,7 @@ type Line = Required<gv.Options & gv.Filter & gv.Service> &
     "timeout_ms" | "ttl_ms" | "size" | "index" | "first" | "last" | "count" | "amount",
     number
   > &
-  Record<"add" | "remove" | "where" | "after", string[]> & {
+  Record<"add" | "remove" | "where" | "after" | "command", string[]> & {
     from_oldest: boolean;
     repeat?: number;
     body: unknown;
@@ -86,6 +87,7 @@ const commands: Record<string, (l: Line) => unknown> = {
   },
   group_kill: (l) => group.kill(l.index),
   group_close: () => group.close(),
+  spawn: (l) => spawn(l.command[0]!, l.command.slice(1)).pid,
   request: (l) => client.request(l.method, l.path, l.body),
   publish: (l) => client.publish(l.topic, payload(l), l.after),
   members: async () => (await client.members()).map((each) => `${each.name} ${each.status}`),
