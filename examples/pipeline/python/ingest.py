@@ -44,7 +44,11 @@ class Topics:
     def counts(self) -> list[tuple[bytes, int]]:
         end = time.monotonic() + PATIENCE_SECONDS / 2
         with self._reading:
-            for partition, last in self._consumer.end_offsets(self._results, 3000).items():
+            try:
+                ends = self._consumer.end_offsets(self._results, 3000)
+            except KeyError as missing:  # kafka-python raises this while brokers start or stop.
+                raise KafkaTimeoutError(f"no broker has named the end of {missing}") from None
+            for partition, last in ends.items():
                 while (self._consumer.position(partition, 1000) or 0) < last:
                     if time.monotonic() > end:
                         raise KafkaTimeoutError("not all counts are read yet")
