@@ -72,7 +72,9 @@ def main() -> None:
         brokers = [machine["number"] for machine in machines]
         if not brokers:
             return
-        if moves := misplaced(present, brokers):
+        # During a move Kafka lists the old copies with the new ones, which can look like the plan.
+        moving = admin.list_partition_reassignments()
+        if moves := misplaced(present, brokers) | plan(moving, brokers):
             if refused := set(admin.alter_partition_reassignments(moves).values()) - {None}:
                 raise Failure(f"Kafka refuses to move partitions: {refused}", "look at its log")
             print(f"spread {len(moves)} partitions over", ", ".join(m["name"] for m in machines))
