@@ -20,9 +20,10 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss, KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
-from overlay import Failure, grapevine, instances, run_main, wait_until
+from overlay import Failure, grapevine, run_main, wait_until
 
 PORT = 2181
+STAYING = "--label=leaving!=yes"
 ERRORS = (KazooException, KazooTimeoutError)
 SETTINGS = """\
 tickTime=1000
@@ -58,6 +59,23 @@ def is_serving(address: str) -> bool:
             return "Mode:" in connection.makefile().read()
     except OSError:
         return False
+
+
+def is_listening(address: str) -> bool:
+    try:
+        with socket.create_connection((address, PORT), 2):
+            return True
+    except OSError:
+        return False
+
+
+def living(*filters: str) -> dict[str, str]:
+    """The name of each ZooKeeper machine by its address, as the daemon knows them right now."""
+    # Handlers do not inherit GRAPEVINE_URL. They run in the folder of their machine.
+    members = json.loads(grapevine("members", "--json", "--label=role=zookeeper", *filters,
+                                   "--url=unix:daemon/api.sock"))["members"]
+    return {member["addresses"][0].partition(":")[0]: member["name"] for member in members
+            if member["status"] in ("alive", "suspect")}
 
 
 @contextlib.contextmanager
@@ -106,30 +124,49 @@ def prepare() -> None:
         wait_until(write_files, math.inf)
 
 
-def reconfigure() -> None:
-    listed = json.load(sys.stdin)["new"]["servers"]
-    wanted = {server["address"]: server["number"] for server in listed}
-    if not wait_until(lambda: all(map(is_serving, wanted)), 8):
-        raise Failure("a ZooKeeper has no leader", "start more than half of the ensemble")
-    if voters(wanted) == wanted:
-        return
+def change_members(address: str, wanted: Servers) -> None:
     # The answer is lost if the leader changes, so the result is read afterwards.
-    with connected(next(iter(wanted))) as client, contextlib.suppress(ConnectionLoss):
+    with connected(address) as client, contextlib.suppress(ConnectionLoss):
         client.reconfig(joining=None, leaving=None, new_members=",".join(lines_of(wanted)))
     if not wait_until(lambda: voters(wanted) == wanted, 8):
         raise Failure("ZooKeeper has not taken the new members", "look at its log")
-    print("reconfig: the ensemble is", ", ".join(server["host"] for server in listed))
+
+
+def reconfigure() -> None:
+    """A server gets a vote when it serves. It keeps it until it leaves, or is certainly down."""
+    listed = json.load(sys.stdin)["new"]["servers"]
+    wait_until(lambda: all(map(is_serving, living(STAYING))), 8)
+    # Machines may have started or begun to leave during that wait.
+    machines, staying = living(), living(STAYING)
+    if not staying:
+        return  # The whole ensemble stops, and needs its members for the next start.
+    serving = list(filter(is_serving, staying))
+    if not (present := voters(serving)):
+        raise Failure("ZooKeeper has no leader", "start more than half of the ensemble")
+    # The overlay reports the death of a daemon, which need not be that of its server.
+    unwatched = [address for address in present.keys() - machines if is_listening(address)]
+    wanted = {address: present[address] for address in present.keys() & {*staying, *unwatched}}
+    wanted |= {each["address"]: each["number"] for each in listed if each["address"] in serving}
+    if wanted != present:
+        change_members(serving[0], wanted)
+        print("reconfig: the ensemble is",
+              ", ".join(sorted(staying.get(address, address) for address in wanted)))
+    # No list changes when these servers start or end, but a handler that fails is run again.
+    if unwatched:
+        raise Failure(f"the ZooKeeper at {unwatched[0]} runs without its daemon",
+                      "restart or end that machine")
+    if late := [name for address, name in staying.items() if address not in wanted]:
+        raise Failure(f"{late[0]} does not serve yet", "if this lasts, look at its log")
 
 
 def leave() -> None:
+    """The server runs meanwhile: of two servers, one alone cannot remove the other."""
     own = os.environ["ADDRESS"]
 
     def is_free_to_go() -> bool:
-        others = {server["address"] for server in instances("zookeeper")} - {own}
+        others = living(STAYING).keys() - {own}
         return not others or own not in (voters(others) or [own])
 
-    # Out of the list, but still running: of two servers, one alone cannot remove the other.
-    grapevine("service", "drain", "zookeeper", "--reason", "it leaves the ensemble")
     if not wait_until(is_free_to_go, 30):
         raise Failure("the handler has not removed this server", "see 'grapevine info'")
 
