@@ -2,6 +2,7 @@
 
 import http.client
 import http.server
+import shutil
 import socket
 import subprocess
 import sys
@@ -94,7 +95,8 @@ class Examples(RenderTest):
         render = self.renderer("")
         nginx = ["nginx", "-p", str(render.folder), "-c", "nginx.conf", "-e", "stderr"]
         config = (EXAMPLES / "nginx/render.toml").read_text().replace("/etc/nginx/conf.d/", "")
-        config = config.replace('["nginx"', str(nginx)[:-1]) + QUICK
+        config = config.replace('["nginx"', str(nginx)[:-1]).replace("/run/", "") + QUICK
+        shutil.copy(EXAMPLES / "nginx/reload-nginx.sh", render.folder)
         render.write("render.toml", '[template.odd]\ntarget = "odd.conf"\nformat = "nginx"\n'
                      'read.k.keys = "od"\ntext = \'return 200 "{{k.d.value}}";\'')
         render.run("--once")
@@ -109,6 +111,14 @@ class Examples(RenderTest):
         self.ask("DELETE", "/services/first")
         render.wait(lambda: {self.get() for _ in range(4)} == {"second 7\n"})
         render.stop()
+        # When the reload returns, the old workers accept nothing more.
+        previous = "second"
+        for name in ("third", "fourth", "fifth"):
+            self.backend(name)
+            self.ask("DELETE", f"/services/{previous}")
+            render.run("--once")
+            self.assertEqual(self.get(), f"{name} 7\n")
+            previous = name
         good = render.read("web-upstream.conf")
         render.write("render.toml", config.replace("server {{", "sever {{"))
         self.assertIn('unknown directive "sever"', render.run("--once", code=1))
