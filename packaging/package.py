@@ -25,6 +25,8 @@ ARCHITECTURES = {"X86-64": "amd64", "AArch64": "arm64", "ARM": "armhf"}
 SYSTEM_LIBRARY = re.compile(r"(lib(c|m|gcc_s|ssl|crypto|sqlite3)|ld-linux.*)\.so\.\d")
 # Boost and libstdc++ are linked in too; their licences ask for no notice with a program.
 LINKED_IN = ("libcli11-dev", "libfmt-dev", "libre2-dev", "libthrift-dev", "libtomlplusplus-dev")
+# The folders of examples/ that the guides and tutorials name.
+EXAMPLES = ("haproxy", "nginx", "pipeline", "prometheus", "rumor")
 
 
 def output_of(*command: str | Path, **variables: str) -> str:
@@ -62,10 +64,7 @@ def read_build(folder: Path) -> Build:
     program = folder / "grapevine-portable"
     if not program.is_file():
         sys.exit(f"error: there is no {program}: ./dev package builds it")
-    elf = output_of("readelf", "--file-header", "--dynamic", "--version-info", program)
-    for library in re.findall(r"Shared library: \[(.*)\]", elf):
-        if not SYSTEM_LIBRARY.fullmatch(library):
-            sys.exit(f"error: the program needs {library}: link it in (GrapevineInstall.cmake)")
+    elf = output_of("readelf", "--file-header", "--version-info", program)
     machine = re.findall(r"Machine:.* (\S+)", elf)[0]
     if machine not in ARCHITECTURES:
         sys.exit(f"error: there is no package for {machine}: use cmake --install")
@@ -87,11 +86,26 @@ def notices() -> str:
     return "\n".join(f"==== {name} ====\n\n{file.read_text()}" for name, file in files.items())
 
 
+def install_examples(prefix: Path) -> None:
+    """Beside docs/, as in a checkout, so that the links of the documents work."""
+    examples = prefix / "share/doc/grapevine/examples"
+    for name in EXAMPLES:
+        shutil.copytree(CHECKOUT / "examples" / name, examples / name,
+                        ignore=shutil.ignore_patterns(".*", "build", "__pycache__"))
+    with (prefix / "share/grapevine/files").open("a") as installed:
+        for path in sorted(examples.rglob("*")):
+            # Not the modes of the checkout: the renderer refuses files that a group can change.
+            path.chmod(0o755 if path.stat().st_mode & 0o100 else 0o644)
+            if path.is_file():
+                print(path.relative_to(prefix), file=installed)
+
+
 def install(build: Build, root: Path, prefix: str) -> Path:
     output_of("cmake", "--install", build.folder, "--prefix", f"/{prefix}", DESTDIR=str(root))
     output_of(cached(build.folder, "CMAKE_OBJCOPY"), "--strip-all",
               build.folder / "grapevine-portable", root / prefix / "bin/grapevine")
     (root / prefix / "share/doc/grapevine/THIRD-PARTY").write_text(notices())
+    install_examples(root / prefix)
     return root / prefix
 
 
@@ -165,6 +179,10 @@ def make(folder: Path, output: Path) -> tuple[Path, Path]:
     """Returns the package and the tarball."""
     os.umask(0o022)
     build = read_build(folder)
+    elf = output_of("readelf", "--dynamic", folder / "grapevine-portable")
+    for library in re.findall(r"Shared library: \[(.*)\]", elf):
+        if not SYSTEM_LIBRARY.fullmatch(library):
+            sys.exit(f"error: the program needs {library}: link it in (GrapevineInstall.cmake)")
     output.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="gv-package-") as work:
         return (make_deb(build, Path(work, "deb"), output),

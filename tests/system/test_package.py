@@ -1,6 +1,7 @@
 """What the package and the tarball contain. tests/packaging/test_install.py installs them."""
 
 import gzip
+import os
 import re
 import sys
 import tempfile
@@ -10,7 +11,8 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).resolve().parents[2] / "packaging"))
 
 import package
-from daemons import BINARY, run
+from daemons import BINARY, Daemon, run
+from discovery import dig
 from harness import KEY
 from package import output_of
 
@@ -74,6 +76,28 @@ class Packages(unittest.TestCase):
         code, out, err = run("agent", "--check", "--config", file)
         self.assertEqual(code, 0, err)
         self.assertIn("prod", out)
+
+    def test_dns_and_consul_answer_when_their_tables_are_uncommented(self) -> None:
+        text = (self.unpacked / "share/grapevine/grapevine.toml").read_text()
+        tables = "".join(re.findall(r"^#\[(?:dns|consul)\]\n(?:#.*\n)+", text, re.M))
+        tables = re.sub(r"^#(?=\S)", "", tables, flags=re.M)
+        daemon = Daemon("--name", "one", "--overlay", "prod", "--bind", "127.0.0.1:0")
+        (daemon.folder / "grapevine.toml").write_text(re.sub(r":8[56]00", ":0", tables))
+        with daemon:
+            self.assertEqual(dig(daemon, "+short", "one.node.consul").strip(), "127.0.0.1")
+            self.assertIn('"one"', output_of("curl", "--silent", "--noproxy", "*",
+                                             f"{daemon.run_file['consul']}/v1/catalog/nodes"))
+
+    def test_the_examples_that_the_guides_name_are_installed(self) -> None:
+        for tree in (self.work / "usr", self.unpacked):
+            documents = tree / "share/doc/grapevine"
+            named = {path for folder in ("guide", "tutorial")
+                     for page in (documents / "docs" / folder).glob("*.md")
+                     for path in re.findall(r"examples/[\w/.-]*\w", page.read_text())
+                     if "/build" not in path}
+            self.assertIn("examples/nginx", named)
+            self.assertEqual([path for path in named if not (documents / path).exists()], [])
+            self.assertTrue(os.access(documents / "examples/nginx/reload-nginx.sh", os.X_OK))
 
     def test_changelog_and_container_files_name_this_version(self) -> None:
         version = output_of("dpkg-deb", "-f", self.deb, "Version")
