@@ -101,8 +101,13 @@ BEFORE = {
 NEEDS = {"docs/guide/maelstrom.md": "grapevine-maelstrom",
          "docs/tutorial/build-your-own.md": "example_rumor"}
 
-# From this heading on a page needs Java, and tests/pipeline runs it.
-JAVA_FROM = {"docs/tutorial/pipeline.md": "## 4. ZooKeeper", "docs/guide/pipeline.md": "## Run it"}
+# From this heading on, another test follows the page.
+ELSEWHERE_FROM = {
+    # They need Java: tests/pipeline.
+    "docs/tutorial/pipeline.md": "## 4. ZooKeeper", "docs/guide/pipeline.md": "## Run it",
+    # It needs systemd: tests/packaging/test_deploys.py.
+    "docs/tutorial/first-service.md": "## 1. Install the package",
+}
 
 
 def pages() -> list[str]:
@@ -119,8 +124,8 @@ def read(page: str, commands: Commands) -> tuple[list[str], set[Instead]]:
         return [], {entry for entry in INSTEAD if re.fullmatch(entry.page, page)}
     begun = time.monotonic()
     wrong = commands.wrong_spans(page, text)
-    if page in JAVA_FROM:
-        text = text[:text.index(JAVA_FROM[page])]
+    if page in ELSEWHERE_FROM:
+        text = text[:text.index(ELSEWHERE_FROM[page])]
     reader = Reader(page, text, BEFORE.get(page), INSTEAD)
     try:
         reader.read()
