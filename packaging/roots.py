@@ -36,8 +36,15 @@ def unpacked(architecture: str, packages: list[str], *options: str) -> Path:
                      f"--architectures={architecture}", f"--include={','.join(packages)}", *options)
 
 
-def bootable(suite: str, *more: str) -> Path:
-    """The essential packages, apt, systemd, and what our package depends on."""
+def bootable(suite: str, *more: str, installable: tuple[str, ...] = ()) -> Path:
+    """The essential packages, apt, systemd, and what our package depends on.
+
+    `apt install` finds the `installable` packages in its cache, so it needs no network.
+    """
+    cache = ("--skip=cleanup/apt/lists", "--skip=cleanup/apt/cache",
+             "--customize-hook=APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install -qq "
+             f"--download-only --install-recommends {' '.join(installable)}")
     # In a mount namespace, so that an interruption leaves nothing mounted below build/.
     return bootstrap(suite, "--variant=apt", "--mode=unshare",
-                     "--include=" + ",".join(("systemd", "libsqlite3-0", *more)))
+                     "--include=" + ",".join(("systemd", "libsqlite3-0", *more)),
+                     *(cache if installable else ()))

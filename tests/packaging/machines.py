@@ -1,8 +1,9 @@
-"""A fresh Debian, booted by its own systemd in a container without a network. It takes root."""
+"""A fresh Debian, booted by its own systemd in a container. It takes root."""
 
 import contextlib
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -35,11 +36,18 @@ class Machine:
         """The script succeeds and prints these words, now or soon."""
         until(lambda: self.attempt(script).stdout.split() == expected.split())
         shown = self.run(script)
-        check(shown.split() == expected.split(), claim, shown)
+        check(shown.split() == expected.split(), claim, shown,
+              self.attempt("echo; journalctl -n 30").stdout)
 
     def refuses(self, claim: str, script: str, reason: str) -> None:
         done = self.attempt(script)
         check(done.returncode != 0 and reason in done.stdout, claim, done.stdout)
+
+    def kill(self) -> None:
+        """Ends all its processes at once, as a power cut does."""
+        os.kill(int(self._init), signal.SIGKILL)
+        if not until(lambda: not Path(f"/proc/{self._init}").exists()):
+            raise Failed("the container does not end")
 
 
 @contextlib.contextmanager
@@ -55,6 +63,33 @@ def copy_of(template: Path, *files: Path) -> Iterator[Path]:
         yield root
 
 
+def copy_libraries(program: str, root: Path) -> None:
+    """For a program that is not the portable one: the machine that built it has its libraries."""
+    for library in output_of("ldd", program).split():
+        if library.startswith("/lib/") and not Path(f"{root}{library}").exists():
+            shutil.copy(library, f"{root}{library}")
+
+
+@contextlib.contextmanager
+def _cgroups(name: str) -> Iterator[list[Path]]:
+    """New cgroups below ours. Containers in the same one would stop each other's units."""
+    top, made = Path("/sys/fs/cgroup"), []
+    mounts = {"": top / "unified" if (top / "unified").exists() else top,
+              "name=systemd": top / "systemd"}
+    try:
+        for line in Path("/proc/self/cgroup").read_text().splitlines():
+            _, controllers, path = line.split(":", 2)
+            if controllers in mounts:
+                cgroup = Path(f"{mounts[controllers]}{path}", name)
+                cgroup.mkdir()
+                made.append(cgroup)
+        yield made
+    finally:
+        for cgroup in made:
+            for folder, _, _ in os.walk(cgroup, topdown=False):
+                os.rmdir(folder)
+
+
 def _init_of(container: int) -> str:
     with contextlib.suppress(OSError):
         for child in Path(f"/proc/{container}/task/{container}/children").read_text().split():
@@ -65,13 +100,17 @@ def _init_of(container: int) -> str:
 
 
 @contextlib.contextmanager
-def booted(root: Path) -> Iterator[Machine]:
-    console = root.with_name("console")
+def booted(root: Path, network: Path | None = None) -> Iterator[Machine]:
+    """In this network namespace, or without a network."""
+    console, name = root.with_name("console"), f"gv-{os.urandom(6).hex()}"
     # Without a systemd on this machine, nothing can give the container a unit.
     unit = [] if Path("/run/systemd/system").exists() else ["--keep-unit"]
-    with console.open("w") as log, subprocess.Popen(
-            ["setpriv", "--pdeathsig", "TERM", "systemd-nspawn", "--boot", "--private-network",
-             "--register=no", *unit, "--link-journal=no", f"--machine=gv-{os.getpid()}",
+    enter = 'for cgroup in $0; do echo $$ > "$cgroup/cgroup.procs"; done; exec "$@"'
+    with console.open("w") as log, _cgroups(name) as cgroups, subprocess.Popen(
+            ["sh", "-ec", enter, " ".join(map(str, cgroups)) if unit else "",
+             "setpriv", "--pdeathsig", "TERM", "systemd-nspawn", "--boot",
+             f"--network-namespace-path={network}" if network else "--private-network",
+             "--register=no", *unit, "--link-journal=no", f"--machine={name}",
              f"--directory={root}"],
             env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
             stdin=subprocess.DEVNULL, stdout=log, stderr=log) as container:

@@ -7,7 +7,7 @@ from pathlib import Path
 import package
 import roots
 from harness import BINARY, check, main, tell
-from machines import Machine, booted, copy_of
+from machines import Machine, booted, copy_libraries, copy_of
 from package import output_of
 
 BUILD = Path(BINARY).parent
@@ -133,10 +133,7 @@ def test_the_tarball() -> None:
 def test_cmake_install_with_another_prefix() -> None:
     with copy_of(roots.bootable(roots.own_suite())) as root, booted(root) as machine:
         output_of("cmake", "--install", BUILD, "--prefix", "/opt/gv", DESTDIR=str(root))
-        # A machine that has built the program has its libraries.
-        for library in output_of("ldd", BINARY).split():
-            if library.startswith("/lib/") and not Path(f"{root}{library}").exists():
-                output_of("cp", library, f"{root}{library}")
+        copy_libraries(BINARY, root)
         machine.run("ln -s /opt/gv/bin/grapevine /usr/local/bin")
         check_first_use(machine, "/opt/gv/share/grapevine/setup.sh")
         machine.run("""rm /usr/local/bin/grapevine /etc/grapevine/render.d/*

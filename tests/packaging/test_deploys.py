@@ -1,0 +1,270 @@
+"""The first tutorial on three hosts with systemd, then deploys under load: `./dev test deploys`.
+
+The tests share the hosts that the tutorial has set up, and each leaves the service running.
+"""
+
+import collections
+import contextlib
+import functools
+import json
+import re
+import shutil
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import package
+import roots
+from daemons import until
+from harness import BINARY, check, main, tell
+from hosts import Network
+from machines import Machine, booted, copy_libraries, copy_of
+from package import CHECKOUT, output_of
+from pages import Example, read_examples
+
+PAGE = "docs/tutorial/first-service.md"
+HOSTS = ("alpha", "beta", "gamma")
+INSTALLABLE = ("gunicorn", "bind9-dnsutils", "nginx", "curl", "haproxy", "socat", "procps")
+DEPLOYS = 20
+REQUESTS_PER_SECOND = 200
+# Gunicorn's worker runs this at its exit. Its port stays open meanwhile, and nobody answers.
+SLOW_STOP = "import atexit, time; atexit.register(time.sleep, {seconds})"
+DROP_INS = "/etc/systemd/system/web.service.d"
+RESOURCES = contextlib.ExitStack()
+
+
+def package_of_the_program(work: Path) -> Path:
+    """The package with BINARY as its program. CMake only configures, for its install rules."""
+    folder = work / "build"
+    output_of("cmake", "-S", CHECKOUT, "-B", folder, "-G", "Ninja", "-DGRAPEVINE_TESTS=OFF",
+              "-DGRAPEVINE_WEB=OFF")
+    for name in ("grapevine", "grapevine-portable"):
+        shutil.copy(BINARY, folder / name)
+    return package.make_deb(package.read_build(folder), work / "deb", work)
+
+
+class Site:
+    """The hosts of the tutorial, and a reader who follows it."""
+
+    def __init__(self) -> None:
+        self.examples = read_examples(PAGE, (CHECKOUT / PAGE).read_text())
+        self.machines: dict[str, Machine] = {}
+        self.version = 2  # At the end of the tutorial.
+        self._invitation = ""
+        self._network = RESOURCES.enter_context(Network())
+        self._roots: dict[str, Path] = {}
+        work = RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-"))
+        deb = package_of_the_program(Path(work))
+        template = roots.bootable(roots.own_suite(), installable=INSTALLABLE)
+        for name in HOSTS:
+            root = self._roots[name] = RESOURCES.enter_context(copy_of(template, deb))
+            copy_libraries(BINARY, root)
+            (root / "etc/hostname").write_text(f"{name}\n")
+            (root / "etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
+            self._boot(name)
+
+    def in_network_of(self, name: str) -> list[str]:
+        return ["nsenter", f"--net={self._namespace(name)}"]
+
+    def _namespace(self, name: str) -> Path:
+        return Path(f"/proc/{self._network.host(name).first_process}/ns/net")
+
+    def _boot(self, name: str) -> None:
+        self.machines[name] = RESOURCES.enter_context(
+            booted(self._roots[name], self._namespace(name)))
+
+    def _paste(self, example: Example) -> str:
+        """On the hosts that the last sentence before it names. Returns the last one's output."""
+        sentence = re.split(r"\.\s", example.said)[-1]
+        names = HOSTS if "every host" in sentence else re.findall("|".join(HOSTS), sentence)
+        for name in names:
+            script = re.sub(r"gv1\.\w+\.\.\.", self._invitation, example.text)
+            shown = self.machines[name].run(f"cd /srv\n{script}")
+        if invitation := re.search(r"gv1\.[\w-]+", shown):
+            self._invitation = invitation[0]
+        return shown
+
+    def follow_tutorial(self) -> None:
+        for example, following in zip(self.examples, [*self.examples[1:], None]):
+            if example.kind != "sh":
+                continue
+            said = " ".join(example.said.split())
+            if "Cut the power of beta" in said:
+                # First the cable, or the kernel would tell the others that the ports are closed.
+                output_of(*self.in_network_of("beta"), "ip", "link", "set", "lan", "down")
+                self.machines["beta"].kill()
+            if "Switch beta on again" in said:
+                output_of(*self.in_network_of("beta"), "ip", "link", "set", "lan", "up")
+                self._boot("beta")
+            expected = following.text if following and following.kind == "output" else ""
+            # The reader looks again only where the page says that it takes time.
+            if re.search("A moment later|Within a few seconds", said):
+                until(lambda: ends_with(self.machines["gamma"].attempt(example.text).stdout,
+                                        expected))
+            shown = self._paste(example)
+            check(ends_with(shown, expected), f"{example.place}: {example.section}", shown)
+
+    def deploy(self, stop_seconds: int = 0) -> None:
+        """The tutorial's script, for the next version, which will need so long to stop."""
+        script, = (example.text for example in self.examples if "restart web" in example.text)
+        assert "sleep" not in script
+        script = script.replace("version 1/version 2",
+                                f"version {self.version}/version {self.version + 1}")
+        self.version += 1
+        for name in ("alpha", "beta"):
+            program = self.machines[name].root / "srv/web.py"
+            lines = [line for line in program.read_text().splitlines() if "atexit" not in line]
+            program.write_text("\n".join([*lines, SLOW_STOP.format(seconds=stop_seconds), ""]))
+            self.machines[name].run(script)
+
+
+def ends_with(shown: str, expected: str) -> bool:
+    """Whether the last lines are the expected ones, in any order."""
+    lines = expected.splitlines()
+    return not lines or sorted(shown.splitlines()[-len(lines):]) == sorted(lines)
+
+
+@functools.cache
+def site() -> Site:
+    made = Site()
+    made.follow_tutorial()
+    return made
+
+
+@contextlib.contextmanager
+def load() -> Iterator[collections.Counter[str]]:
+    """Requests to the proxy on gamma. The outcomes are counted when the `with` has ended."""
+    outcomes: collections.Counter[str] = collections.Counter()
+    with subprocess.Popen([*site().in_network_of("gamma"), sys.executable,
+                           Path(__file__).with_name("load.py"), str(REQUESTS_PER_SECOND)],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client:
+        assert client.stdout
+        client.stdout.readline()
+        yield outcomes
+        outcomes.update(json.loads(client.communicate()[0]))
+
+
+def failures(outcomes: collections.Counter[str]) -> dict[str, int]:
+    return {outcome: count for outcome, count in outcomes.items()
+            if not outcome.startswith("version ")}
+
+
+@contextlib.contextmanager
+def unit_changed(setting: str) -> Iterator[None]:
+    servers = [site().machines[name] for name in ("alpha", "beta")]
+    for server in servers:
+        server.run(f"""mkdir -p {DROP_INS}; printf '[Service]\n{setting}\n' > {DROP_INS}/test.conf
+            systemctl daemon-reload""")
+    yield
+    for server in servers:
+        server.run(f"rm {DROP_INS}/test.conf; systemctl daemon-reload")
+
+
+def check_deploys(proxy: str) -> None:
+    """Every fourth version needs 3 s to stop."""
+    first, seconds = site().version, []
+    with load() as outcomes:
+        for number in range(DEPLOYS):
+            begun = time.monotonic()
+            site().deploy(stop_seconds=3 if number % 4 == 0 else 0)
+            seconds.append(time.monotonic() - begun)
+    tell(f"{outcomes.total()} requests in {sum(seconds):.0f} s; a deploy of both hosts takes "
+         f"{statistics.median(seconds):.1f} s in the median, and at most {max(seconds):.1f} s")
+    check(not failures(outcomes), f"no request fails in {DEPLOYS} deploys behind {proxy}",
+          failures(outcomes), site().machines["gamma"].run("journalctl -n 50"))
+    check(outcomes.total() >= 0.99 * REQUESTS_PER_SECOND * sum(seconds), "the load has its rate")
+    silent = {f"version {version} on {name}" for version in range(first, site().version)
+              for name in ("alpha", "beta")} - set(outcomes)
+    check(not silent, "each version has answered on each host", silent)
+
+
+def check_requests_fail_without_the_drain(proxy: str) -> None:
+    site().deploy(stop_seconds=3)
+    with unit_changed("ExecStop="), load() as outcomes:
+        site().deploy()
+    check(failures(outcomes), f"without ExecStop, requests fail behind {proxy}", outcomes)
+    tell(f"{failures(outcomes)} of {outcomes.total()}")
+
+
+def test_the_tutorial() -> None:
+    site()
+
+
+def test_deploys_behind_nginx() -> None:
+    gamma = site().machines["gamma"]
+    gamma.run(": > /var/log/nginx/error.log")
+    check_deploys("nginx")
+    errors = gamma.run("sed -n /upstream/p /var/log/nginx/error.log")
+    check(not errors, "nginx has repeated no request", errors)
+    check_requests_fail_without_the_drain("nginx")
+
+
+def test_a_program_that_systemd_kills_returns_to_the_lists() -> None:
+    site().deploy(stop_seconds=3600)
+    # Long enough for ExecStop on a busy machine, and below the 30 s after which Gunicorn kills.
+    with unit_changed("TimeoutStopSec=15"), load() as outcomes:
+        site().deploy()
+    for name in ("alpha", "beta"):
+        site().machines[name].shows(f"systemd has killed the program on {name}",
+                                    "journalctl -u web | grep -c 'stop-sigterm.* timed out'", "1")
+    check(not failures(outcomes), "no request fails", failures(outcomes))
+    site().machines["gamma"].shows(
+        "both hosts answer again", "curl -s localhost localhost | sort",
+        f"version {site().version} on alpha version {site().version} on beta")
+
+
+def test_deploys_behind_haproxy() -> None:
+    gamma = site().machines["gamma"]
+    gamma.run("""systemctl disable --now grapevine-render nginx
+        apt install -y haproxy socat procps  # The reload of its unit needs kill.
+        rm /etc/grapevine/render.d/*
+        cp /usr/share/doc/grapevine/examples/haproxy/* /etc/grapevine/render.d
+        sed -i s,/etc/nginx/conf.d,/etc/haproxy, /etc/systemd/system/grapevine-render.service.d/*
+        systemctl daemon-reload; systemctl start grapevine-render""")
+    gamma.shows("HAProxy serves both hosts", "curl -s localhost localhost | sort | cut -d' ' -f4",
+                "alpha beta")
+    ask = "echo 'show {}' | socat - /run/haproxy/admin.sock".format
+    worker = gamma.run(f"{ask('info')} | grep ^Pid:")
+    check_deploys("HAProxy")
+    gamma.shows("HAProxy was not reloaded", f"{ask('info')} | grep ^Pid:", worker)
+    gamma.shows("and has repeated no request",  # The columns wretr and wredis.
+                f"{ask('stat')} | grep ^web,BACKEND | cut -d, -f16,17", "0,0")
+    check_requests_fail_without_the_drain("HAProxy")
+
+
+def test_a_drop_in_for_a_unit_with_its_own_user() -> None:
+    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+    alpha.run("""cd /etc/systemd/system; mkdir shop.service.d
+        printf '%s\n' [Service] User=nobody ProtectSystem=strict NoNewPrivileges=yes \
+            'ExecStart=gunicorn --worker-tmp-dir /dev/shm --chdir /srv --bind :8081 web:app' \
+            > shop.service
+        grapevine service unit shop --port 8081 --http / > shop.service.d/grapevine.conf
+        systemctl daemon-reload; systemctl start shop""")
+    listed = "dig @127.0.0.1 -p 8600 +short shop.service.grapevine.internal SRV"
+    gamma.shows("it is listed", listed, "1 1 8081 alpha.node.grapevine.internal.")
+    alpha.shows("it runs as its own user",
+                "stat -c %U /proc/$(systemctl show --value -p MainPID shop)", "nobody")
+    alpha.run("systemctl stop shop")
+    check(not gamma.run(listed), "it is not listed when its stop returns")
+    alpha.shows("the stop has succeeded", "systemctl show --value -p Result shop", "success")
+
+
+def test_a_reload_fails_for_a_bad_service_file() -> None:
+    alpha, file = site().machines["alpha"], "/etc/grapevine/services.d/db.toml"
+    alpha.run(f"""printf 'name = "db"\nport = 5432\n' > {file}; systemctl reload grapevine""")
+    site().machines["gamma"].run("grapevine service wait db")
+    alpha.refuses("the reload fails", f"sed -i s/port/prot/ {file}; systemctl reload grapevine",
+                  "failed")
+    alpha.shows("the journal names the file",
+                "journalctl -u grapevine | grep -q 'db.toml.*prot' && echo yes", "yes")
+    alpha.shows("the daemon runs on", "systemctl is-active grapevine", "active")
+    alpha.run(f"rm {file}; systemctl reload grapevine")
+
+
+if __name__ == "__main__":
+    with RESOURCES:
+        main(globals())
