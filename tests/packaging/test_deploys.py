@@ -61,7 +61,8 @@ class Site:
         deb = package_of_the_program(Path(work))
         template = roots.bootable(roots.own_suite(), installable=INSTALLABLE)
         for name in HOSTS:
-            root = self._roots[name] = RESOURCES.enter_context(copy_of(template, deb))
+            root = self._roots[name] = RESOURCES.enter_context(copy_of(template))
+            shutil.copy(deb, root / "root")
             copy_libraries(BINARY, root)
             (root / "etc/hostname").write_text(f"{name}\n")
             (root / "etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
@@ -83,7 +84,7 @@ class Site:
         names = HOSTS if "every host" in sentence else re.findall("|".join(HOSTS), sentence)
         for name in names:
             script = re.sub(r"gv1\.\w+\.\.\.", self._invitation, example.text)
-            shown = self.machines[name].run(f"cd /srv\n{script}")
+            shown = self.machines[name].run(f"cd\n{script}")
         if invitation := re.search(r"gv1\.[\w-]+", shown):
             self._invitation = invitation[0]
         return shown
@@ -166,6 +167,12 @@ def unit_changed(setting: str) -> Iterator[None]:
 
 def check_deploys(proxy: str) -> None:
     """Every fourth version needs 3 s to stop."""
+    gamma = site().machines["gamma"]
+    # The daemon remembers the tutorial's DNS question, and each stop would wait a fixed time for
+    # that client. This delay would hide a renderer that confirms too early.
+    gamma.run("systemctl restart grapevine")
+    gamma.shows("the renderer is the only reader",
+                "grapevine service readers web | awk 'NR > 1 {print $2}'", "renderer")
     first, seconds = site().version, []
     with load() as outcomes:
         for number in range(DEPLOYS):
@@ -175,7 +182,7 @@ def check_deploys(proxy: str) -> None:
     tell(f"{outcomes.total()} requests in {sum(seconds):.0f} s; a deploy of both hosts takes "
          f"{statistics.median(seconds):.1f} s in the median, and at most {max(seconds):.1f} s")
     check(not failures(outcomes), f"no request fails in {DEPLOYS} deploys behind {proxy}",
-          failures(outcomes), site().machines["gamma"].run("journalctl -n 50"))
+          failures(outcomes), gamma.run("journalctl -n 50"))
     check(outcomes.total() >= 0.99 * REQUESTS_PER_SECOND * sum(seconds), "the load has its rate")
     silent = {f"version {version} on {name}" for version in range(first, site().version)
               for name in ("alpha", "beta")} - set(outcomes)
