@@ -201,6 +201,35 @@ def test_the_tutorial() -> None:
     site()
 
 
+def test_a_drop_in_for_a_unit_with_its_own_user() -> None:
+    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+    alpha.run("""cd /etc/systemd/system; mkdir shop.service.d
+        printf '%s\n' [Service] User=nobody ProtectSystem=strict NoNewPrivileges=yes \
+            'ExecStart=gunicorn --worker-tmp-dir /dev/shm --chdir /srv --bind :8081 web:app' \
+            > shop.service
+        grapevine service unit shop --port 8081 --http / > shop.service.d/grapevine.conf
+        systemctl daemon-reload; systemctl start shop""")
+    listed = "dig @127.0.0.1 -p 8600 +short shop.service.grapevine.internal SRV"
+    gamma.shows("it is listed", listed, "1 1 8081 alpha.node.grapevine.internal.")
+    alpha.shows("it runs as its own user",
+                "stat -c %U /proc/$(systemctl show --value -p MainPID shop)", "nobody")
+    alpha.run("systemctl stop shop")
+    check(not gamma.run(listed), "it is not listed when its stop returns")
+    alpha.shows("the stop has succeeded", "systemctl show --value -p Result shop", "success")
+
+
+def test_a_reload_fails_for_a_bad_service_file() -> None:
+    alpha, file = site().machines["alpha"], "/etc/grapevine/services.d/db.toml"
+    alpha.run(f"""printf 'name = "db"\nport = 5432\n' > {file}; systemctl reload grapevine""")
+    site().machines["gamma"].run("grapevine service wait db")
+    alpha.refuses("the reload fails", f"sed -i s/port/prot/ {file}; systemctl reload grapevine",
+                  "failed")
+    alpha.shows("the journal names the file",
+                "journalctl -u grapevine | grep -q 'db.toml.*prot' && echo yes", "yes")
+    alpha.shows("the daemon runs on", "systemctl is-active grapevine", "active")
+    alpha.run(f"rm {file}; systemctl reload grapevine")
+
+
 def test_deploys_behind_nginx() -> None:
     gamma = site().machines["gamma"]
     gamma.run(": > /var/log/nginx/error.log")
@@ -241,35 +270,6 @@ def test_deploys_behind_haproxy() -> None:
     gamma.shows("and has repeated no request",  # The columns wretr and wredis.
                 f"{ask('stat')} | grep ^web,BACKEND | cut -d, -f16,17", "0,0")
     check_requests_fail_without_the_drain("HAProxy")
-
-
-def test_a_drop_in_for_a_unit_with_its_own_user() -> None:
-    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
-    alpha.run("""cd /etc/systemd/system; mkdir shop.service.d
-        printf '%s\n' [Service] User=nobody ProtectSystem=strict NoNewPrivileges=yes \
-            'ExecStart=gunicorn --worker-tmp-dir /dev/shm --chdir /srv --bind :8081 web:app' \
-            > shop.service
-        grapevine service unit shop --port 8081 --http / > shop.service.d/grapevine.conf
-        systemctl daemon-reload; systemctl start shop""")
-    listed = "dig @127.0.0.1 -p 8600 +short shop.service.grapevine.internal SRV"
-    gamma.shows("it is listed", listed, "1 1 8081 alpha.node.grapevine.internal.")
-    alpha.shows("it runs as its own user",
-                "stat -c %U /proc/$(systemctl show --value -p MainPID shop)", "nobody")
-    alpha.run("systemctl stop shop")
-    check(not gamma.run(listed), "it is not listed when its stop returns")
-    alpha.shows("the stop has succeeded", "systemctl show --value -p Result shop", "success")
-
-
-def test_a_reload_fails_for_a_bad_service_file() -> None:
-    alpha, file = site().machines["alpha"], "/etc/grapevine/services.d/db.toml"
-    alpha.run(f"""printf 'name = "db"\nport = 5432\n' > {file}; systemctl reload grapevine""")
-    site().machines["gamma"].run("grapevine service wait db")
-    alpha.refuses("the reload fails", f"sed -i s/port/prot/ {file}; systemctl reload grapevine",
-                  "failed")
-    alpha.shows("the journal names the file",
-                "journalctl -u grapevine | grep -q 'db.toml.*prot' && echo yes", "yes")
-    alpha.shows("the daemon runs on", "systemctl is-active grapevine", "active")
-    alpha.run(f"rm {file}; systemctl reload grapevine")
 
 
 if __name__ == "__main__":
