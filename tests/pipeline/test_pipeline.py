@@ -5,6 +5,7 @@ Each test has hosts of its own (system/hosts.py), without a way to the internet.
 """
 
 import contextlib
+import itertools
 import os
 import pathlib
 import re
@@ -14,6 +15,7 @@ import sys
 import threading
 import time
 import unittest
+from collections.abc import Collection
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
@@ -38,6 +40,7 @@ class Run(unittest.TestCase):
         self.shell("true")
         self.before = self.traces()
         self.memory_mib = 0
+        self.ensembles_checked = 1
         self.begun = time.monotonic()
         self.first.begin(RUN)
         self.addCleanup(self.keep_logs)
@@ -66,10 +69,43 @@ class Run(unittest.TestCase):
         wait_until(lambda: re.search(pattern, self.first.shown()), 30)
         self.assertRegex(self.first.shown(), pattern)
 
-    def settle(self, size: str) -> str:
-        """And then lines must flow, and all must be counted once."""
+    def logs(self, role: str) -> str:
+        return "".join(log.read_text() for log in self.root.glob(f"tmp/*/{role}-*/log"))
+
+    def ensembles(self) -> list[set[int]]:
+        """All that there ever were, in order: ZooKeeper keeps a file for each version."""
+        versions = {int(file.suffix[1:], 16): set(map(int, re.findall(r"127.0.0.1(\d):2888", text)))
+                    for file in self.root.glob("tmp/*/*/zoo.cfg.dynamic.[0-9a-f]*[0-9a-f]")
+                    if (text := file.read_text())}
+        return [versions[version] for version in sorted(versions)]
+
+    def check_ensembles(self, down: Collection[int] = ()) -> None:
+        """Since the last call, no ZooKeeper has lost its vote but those that were taken down."""
+        ensembles = self.ensembles()
+        self.assertGreaterEqual(len(ensembles), self.ensembles_checked)
+        for old, new in itertools.pairwise(ensembles[self.ensembles_checked - 1:]):
+            self.assertLessEqual(old - new, set(down), ensembles)
+        self.ensembles_checked = len(ensembles)
+
+    def wait(self, size: str, down: Collection[int] = ()) -> str:
         table = self.shell(f"{RUN} wait")
         self.assertIn(f"settled: {size}", table)
+        self.check_ensembles(down)
+        # So the files are complete enough to show the present ensemble.
+        listed = re.findall(r"^zookeeper-(\d)", table, re.M)
+        self.assertEqual(self.ensembles()[-1], set(map(int, listed)))
+        return table
+
+    def end(self, how: str, *machines: str) -> None:
+        shown = self.first.shown_bytes
+        self.shell(f"{RUN} {how} {' '.join(machines)}")
+        for machine in machines:
+            self.assertTrue(wait_until(lambda: f"{machine} is off" in self.first.shown(shown),
+                                       PATIENCE), machine)
+
+    def settle(self, size: str, down: Collection[int] = ()) -> str:
+        """And then lines must flow, and all must be counted once."""
+        table = self.wait(size, down)
         before = int(self.shell(f"{RUN} check").split()[0])
         self.assertTrue(wait_until(lambda: int(self.shell(f"{RUN} check").split()[0]) > before, 60))
         print(f"{time.monotonic() - self.begun:4.0f} s {size}: {self.second.shown().strip()}",
@@ -94,7 +130,7 @@ class Run(unittest.TestCase):
         self.shell(f"{RUN} add zookeeper zookeeper kafka kafka samza")
         self.settle("3/3/2/1")
         self.shell(f"{RUN} kill zookeeper-1 kafka-1 samza-1")
-        self.assertRegex(self.settle("2/2/1/1"),
+        self.assertRegex(self.settle("2/2/1/1", down=[1]),
                          r"samza-2 .* working +zookeeper-2 zookeeper-3 kafka-2 kafka-3\n")
         print(f"at most {self.memory_mib} MiB")
         self.assertIn(self.memory_mib, range(500, MEMORY_MIB_MAX))
@@ -132,13 +168,100 @@ class Run(unittest.TestCase):
         self.shell(f"{RUN} add zookeeper kafka ingest")
         self.settle("2/2/1/2")
         self.shell(f"{RUN} stop zookeeper-1 kafka-1 ingest-2")
-        self.settle("1/1/1/1")
+        self.settle("1/1/1/1", down=[1])
         self.shell(f"{RUN} start zookeeper-1 kafka-1")
         self.settle("2/2/1/1")
         self.assertIn("2 fig", self.shell(f"curl {INGEST}/counts").splitlines())
         self.first.press_ctrl_c()
         self.assertEqual(self.first.exit_code(PATIENCE), 0)
         self.assertEqual(self.traces(), self.before)
+
+    def test_it_stops_and_starts_again_and_counts_each_line_once(self) -> None:
+        zookeepers = ["zookeeper-1", "zookeeper-2", "zookeeper-3"]
+        others = ["ingest-1", "samza-1", "kafka-1", "kafka-2"]
+
+        def start(*machines: str) -> None:
+            self.shell(f"{RUN} start {' '.join(machines)}")
+
+        def start_all() -> None:
+            self.check_ensembles(down=[1, 2, 3])
+            start(*others, *zookeepers)
+            self.settle("3/2/1/1")
+
+        self.shell(f"{RUN} add zookeeper zookeeper kafka")
+        self.settle("3/2/1/1")
+
+        # One after the other, so only the last ZooKeeper is left to vote.
+        for machine in others + zookeepers:
+            self.end("stop", machine)
+        self.assertEqual(self.ensembles()[-1], {3})
+        self.check_ensembles(down=[1, 2])
+        # The broker that stopped first returns first. It is not in sync, so a move to it waits.
+        shown = self.first.shown_bytes
+        start("kafka-1", *zookeepers)
+        self.assertTrue(wait_until(
+            lambda: re.search(r"over kafka-1(, because|\n)", self.first.shown(shown)), PATIENCE))
+        start("kafka-2", "samza-1", "ingest-1")
+        self.settle("3/2/1/1")
+
+        # Without ZooKeeper the brokers cannot end, and are killed.
+        killed = self.logs("kafka").count("has not ended in time")
+        self.end("stop", *zookeepers)
+        self.end("stop", *others)
+        self.assertGreater(self.logs("kafka").count("has not ended in time"), killed)
+        start_all()
+
+        # A power failure, after which one ZooKeeper has an outdated ensemble.
+        self.end("kill", "zookeeper-1")
+        self.assertTrue(wait_until(lambda: self.ensembles()[-1] == {2, 3}, PATIENCE))
+        self.end("kill", *zookeepers[1:], *others)
+        start_all()
+        print("the ensembles:", *self.ensembles())
+
+    def signal(self, name: str, machine: str, *command: str) -> None:
+        """To the process of this machine whose command line begins so."""
+        found = []
+        for process in self.root.glob("proc/[0-9]*"):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                words = (process / "cmdline").read_text().split("\0")
+                if tuple(words[:len(command)]) == command:
+                    found += [process.name] * ((process / "cwd").readlink().name == machine)
+        self.assertEqual(len(found), 1, command)
+        self.shell(f"kill -{name} {found[0]}")
+
+    def test_a_zookeeper_keeps_its_vote_until_its_machine_leaves_or_it_is_down(self) -> None:
+        self.end("kill", "kafka-1", "samza-1", "ingest-1")
+        self.shell(f"{RUN} add zookeeper zookeeper")
+        self.wait("3/0/0/0")
+
+        # The second is drained, and the third is between two starts. The vote of the fourth shows
+        # that the handler has run since.
+        second = "--url unix:$(echo /tmp/*/zookeeper-2/daemon/api.sock)"
+        self.shell(f"grapevine service drain zookeeper --wait 1h {second}")
+        self.signal("STOP", "zookeeper-3", "grapevine", "render")
+        self.signal("KILL", "zookeeper-3", "java")
+        self.shell(f"{RUN} add zookeeper")
+        self.assertTrue(wait_until(lambda: 4 in self.ensembles()[-1], PATIENCE))
+        self.check_ensembles()
+        self.signal("CONT", "zookeeper-3", "grapevine", "render")
+
+        # A drain outlasts a restart of the machine, and must not keep the server from voting.
+        self.end("stop", "zookeeper-2")
+        self.assertEqual(self.ensembles()[-1], {1, 3, 4})
+        self.check_ensembles(down=[2])
+        self.shell(f"{RUN} start zookeeper-2")
+        self.assertTrue(wait_until(lambda: 2 in self.ensembles()[-1], PATIENCE))
+        self.shell(f"grapevine service restore zookeeper {second}")
+        self.wait("4/0/0/0")
+
+        # The overlay declares the first one dead, although only its daemon is away.
+        self.signal("STOP", "zookeeper-1", "grapevine", "agent")
+        self.assertTrue(wait_until(lambda: 1 not in self.ensembles()[-1] or
+                                   "127.0.0.11 runs without" in self.logs("zookeeper"), PATIENCE))
+        self.check_ensembles()
+        self.end("kill", "zookeeper-1")
+        self.wait("3/0/0/0", down=[1])
+        print("the ensembles:", *self.ensembles())
 
 
 class Pages(unittest.TestCase):
