@@ -17,6 +17,10 @@ class Relay(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", 0), _Connection)
         self.port = port
         self.counts = {"streams": 0, "open_streams": 0, "open_others": 0, "too_early": 0}
+        self.counts["confirms"] = 0
+        self.is_old = False  # Makes the route `confirm` unknown, as it is to an older daemon.
+        self.may_confirm = threading.Event()  # While it is clear, that request is delayed.
+        self.may_confirm.set()
         self.cut_after = b""  # Once: ends the connection after these bytes of the daemon.
         self.is_busy = False  # Once: answers a publish with 429.
         self.busy_until = 0.0
@@ -57,6 +61,11 @@ class _Connection(socketserver.BaseRequestHandler):
                 relay.is_busy, relay.busy_until = False, time.monotonic() + 0.9
                 self.request.sendall(_BUSY)
                 return
+        if b"/confirm HTTP" in data:
+            relay.counts["confirms"] += 1
+            relay.may_confirm.wait()
+            if relay.is_old:
+                data = data.replace(b"/confirm HTTP", b"/unknown HTTP")
         daemon.sendall(data)
 
     def _answer(self, data: bytes) -> bool:

@@ -5,6 +5,7 @@ import json
 import re
 import string
 import subprocess
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -46,10 +47,15 @@ class Driver:
         self.values: dict[str, str] = {}
 
     def obey(self, verb: str, given: dict[str, Any]) -> Any:
-        if verb != "crash":
-            return self.program.obey(verb, **given)
-        self.program.kill()
-        self.program = Program(self._path, **given)
+        if verb == "crash":
+            self.program.kill()
+            self.program = Program(self._path, **given)
+            return None
+        earliest = time.monotonic() + given.pop("at_least_ms", 0) / 1000
+        answer = self.program.obey(verb, **given)
+        if (early := earliest - time.monotonic()) > 0:
+            raise Failure(f"the answer {answer} came {early:.3f} s too early")
+        return answer
 
 
 def play(path: Path, drivers: list[Driver]) -> dict[str, str]:

@@ -62,7 +62,7 @@ class World(contextlib.ExitStack):
 
     def kill(self, name: str, how: str = "KILL") -> None:
         """STOP looks like the death of the host."""
-        del self._runs[name]
+        self._runs.pop(name, None)
         self._daemons[name].process.send_signal(signal.Signals[f"SIG{how}"])
         if how != "STOP":
             self._daemons[name].process.wait(PATIENCE_SECONDS)
@@ -73,6 +73,9 @@ class World(contextlib.ExitStack):
 
     def token(self, on: str) -> str:
         return (self.root / on / "token").read_text().strip()
+
+    def port(self, on: str) -> int:
+        return int(self._runs[on]["http"].rpartition(":")[2])
 
     def publish(self, on: str, topic: str, payload: str) -> None:
         self.http(on, "events", "POST", {"topic": topic, "payload": payload})
@@ -113,8 +116,7 @@ class World(contextlib.ExitStack):
 
     def relay(self, name: str, to: str) -> str:
         """Starts a proxy before a daemon, and returns its URL."""
-        port = int(self._runs[to]["http"].rpartition(":")[2])
-        relay = self._relays[name] = self.enter_context(Relay(port))
+        relay = self._relays[name] = self.enter_context(Relay(self.port(to)))
         self.callback(relay.shutdown)
         return f"http://127.0.0.1:{relay.server_address[1]}"
 
@@ -123,6 +125,9 @@ class World(contextlib.ExitStack):
 
     def busy(self, relay: str) -> None:
         self._relays[relay].is_busy = True
+
+    def old(self, relay: str) -> None:
+        self._relays[relay].is_old = True
 
     def counts(self, relay: str) -> dict[str, int]:
         return self._relays[relay].counts

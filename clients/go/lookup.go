@@ -5,7 +5,11 @@ import (
 	"hash/fnv"
 	"hash/maphash"
 	"math"
+	"net"
+	"net/url"
 	"sort"
+	"strconv"
+	"strings"
 )
 
 const ownerWeightMax = 100
@@ -18,6 +22,20 @@ type Instance struct {
 	HostID      string `json:"host_id"`
 	Labels      map[string]string
 	RTTMicros   *int64 `json:"rtt_us"` // Nil: unknown.
+}
+
+// Endpoint is such as 10.0.0.7:80 or [fd00::7]:80. Without a port it is the address.
+func (i Instance) Endpoint() string {
+	if i.Port == 0 {
+		return i.Address
+	}
+	return net.JoinHostPort(i.Address, strconv.Itoa(i.Port))
+}
+
+// URL is such as http://[fd00::7]:80, without a path.
+func (i Instance) URL() *url.URL {
+	host := net.JoinHostPort(i.Address, strconv.Itoa(i.Port))
+	return &url.URL{Scheme: "http", Host: strings.TrimSuffix(host, ":0")}
 }
 
 func (i *Instance) key() string { return i.HostID + "/" + i.ID }

@@ -26,6 +26,7 @@ type Service struct {
 	Metadata map[string]string `json:"metadata,omitempty"`
 	Weight   int               `json:"weight,omitempty"`
 	Status   Health            `json:"status,omitempty"`
+	Checks   []Check           `json:"checks,omitempty"` // Empty in an Instance.
 }
 
 // Registration is an instance that is listed until it is closed, or this process ends.
@@ -60,12 +61,12 @@ func (r *Registration) Report(status Health, output string) error {
 	return r.session.attach(&r.part)
 }
 
-// WaitForDrain returns nil when an operator drains or deregisters the instance.
+// WaitForDrain returns nil when an operator asks the instance to end, or deregisters it.
 func (r *Registration) WaitForDrain(ctx context.Context) error {
 	return r.wait(ctx, func() bool { return r.isAskedToEnd })
 }
 
-// Drain leaves all lists, then waits for the requests that are on their way.
+// Drain leaves all lists, then waits for a fixed time. See also DrainReaders.
 func (r *Registration) Drain(ctx context.Context, wait time.Duration) error {
 	r.Close()
 	return sleep(ctx, wait)

@@ -98,10 +98,11 @@ func (s *session) attach(p *part) error {
 	return s.put(p)
 }
 
-func (s *session) remove(p *part) {
+func (s *session) remove(p *part) (hasStream bool) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	s.delete(p)
+	return s.id != ""
 }
 
 func (s *session) close() {

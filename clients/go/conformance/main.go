@@ -34,6 +34,15 @@ type line struct {
 	Oldest   bool          `json:"from_oldest"`
 	Patience time.Duration `json:"timeout_ms"`
 	TTL      time.Duration `json:"ttl_ms"`
+	Wait     time.Duration `json:"wait_ms"`
+
+	GivenChecks []struct {
+		gv.Check
+		GivenInterval    time.Duration `json:"interval_ms"`
+		GivenTimeout     time.Duration `json:"timeout_ms"`
+		GivenTTL         time.Duration `json:"ttl_ms"`
+		GivenRemoveAfter time.Duration `json:"remove_after_ms"`
+	} `json:"checks"`
 }
 
 // test stands for *testing.T.
@@ -97,6 +106,12 @@ func obey(l line) (answer any, err error) {
 	case "subscribe":
 		parts[l.Part], err = client.Subscribe(ctx, l.Filter)
 	case "register":
+		for _, each := range l.GivenChecks {
+			const ms = time.Millisecond
+			each.Interval, each.Timeout = each.GivenInterval*ms, each.GivenTimeout*ms
+			each.TTL, each.RemoveAfter = each.GivenTTL*ms, each.GivenRemoveAfter*ms
+			l.Checks = append(l.Checks, each.Check)
+		}
 		parts[l.Part], err = client.Register(ctx, l.Service)
 	case "lookup":
 		parts[l.Part], err = client.Lookup(ctx, l.Name, l.Tags...)
@@ -176,7 +191,27 @@ func onPart(l line) (any, error) {
 	case "wait_for_drain":
 		return nil, registration.WaitForDrain(ctx)
 	case "drain":
-		return nil, registration.Drain(ctx, 10*time.Millisecond)
+		return nil, registration.Drain(ctx, l.Wait*time.Millisecond)
+	case "drain_readers":
+		if l.Timeout == 0 {
+			l.Timeout = 30 * time.Second
+		}
+		result, err := registration.DrainReaders(ctx, l.Timeout)
+		var behind []string
+		for _, each := range result.Behind() {
+			behind = append(behind, each.Host)
+		}
+		return map[string]any{
+			"is_confirmed": result.IsConfirmed,
+			"readers":      distinct(result.Readers),
+			"behind":       distinct(behind),
+		}, err
+	case "endpoints":
+		var all []string
+		for _, each := range lookup.Instances() {
+			all = append(all, each.ID+" "+each.Endpoint()+" "+each.URL().String())
+		}
+		return distinct(all), nil
 	case "wait":
 		return nil, lookup.Wait(ctx, l.Count)
 	case "instances":
@@ -284,6 +319,8 @@ func describe(value any) string {
 		return "key " + v.Key + " " + orNone(v.Entry)
 	case gv.ServiceChange:
 		return "service " + v.Kind + " " + describe(v.Instance)
+	case gv.Reader:
+		return fmt.Sprint(v.Host, " ", v.Kind, " ", v.Count, " ", v.State)
 	case gv.Member:
 		return v.Name + " " + v.Status
 	case gv.Answer:

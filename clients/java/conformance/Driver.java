@@ -1,7 +1,9 @@
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import grapevine.Check;
 import grapevine.Client;
+import grapevine.DrainResult;
 import grapevine.Entry;
 import grapevine.Filter;
 import grapevine.GrapevineException.Closed;
@@ -91,7 +93,7 @@ public final class Driver {
       case "serve" -> parts.put(name, client.serve(line.text("name"), Driver::echo));
       case "close" -> parts.get(name).close();
       case "report" -> ((Registration) parts.get(name)).report(health(), line.text("output"));
-      case "drain" -> ((Registration) parts.get(name)).drain(Duration.ofMillis(10));
+      case "drain" -> ((Registration) parts.get(name)).drain(duration("wait_ms"));
       default -> {
         return name.isEmpty() ? request() : onPart(parts.get(name));
       }
@@ -130,6 +132,8 @@ public final class Driver {
       case "tally" -> tally((Subscription) part, number("first"), number("last"), number("size"));
       case "cursor" -> ((Subscription) part).cursor();
       case "wait_for_drain" -> ((Registration) part).awaitDrain();
+      case "drain_readers" -> drainReaders((Registration) part);
+      case "endpoints" -> distinct(((Lookup) part).instances().stream().map(Driver::endpoint));
       case "wait" -> ((Lookup) part).await(number("count"), LONG);
       case "instances" -> distinct(((Lookup) part).instances().stream());
       case "random" -> distinct(Stream.generate(((Lookup) part)::random).limit(500));
@@ -141,6 +145,29 @@ public final class Driver {
               .toList();
       default -> throw new IllegalStateException(line.text("do"));
     };
+  }
+
+  private Object drainReaders(Registration registration) {
+    DrainResult result =
+        number("timeout_ms") == 0
+            ? registration.drain()
+            : registration.drainReaders(duration("timeout_ms"));
+    var readers =
+        result.readers().stream()
+            .map(r -> r.host() + " " + r.kind() + " " + r.count() + " " + r.state());
+    var behind = result.behind().stream().map(DrainResult.Reader::host);
+    return Map.of(
+        "is_confirmed",
+        result.isConfirmed(),
+        "readers",
+        distinct(readers),
+        "behind",
+        distinct(behind));
+  }
+
+  /** The scenarios write a zone id as RFC 6874 does, and java.net.URI does not. */
+  private static String endpoint(Instance one) {
+    return one.id() + " " + one.endpoint() + " " + one.url().toString().replace("%", "%25");
   }
 
   private static List<String> tally(Subscription subscription, long next, long last, int size) {
@@ -218,7 +245,39 @@ public final class Driver {
     if (more.metadata != null) service.metadata(more.metadata);
     if (more.weight != null) service.weight(more.weight);
     if (more.status != null) service.status(health());
+    service.checks(line.each("checks").map(Driver::check).toArray(Check[]::new));
     return service.tags(texts("tags"));
+  }
+
+  private static Check check(Json given) {
+    record More(
+        Map<String, String> headers,
+        Integer rise,
+        Integer fall,
+        Long intervalMs,
+        Long timeoutMs,
+        Long removeAfterMs,
+        String name,
+        String method) {}
+    More more = given.as(More.class);
+    String target = given.text("target");
+    Check check =
+        switch (given.text("type")) {
+          case "http" -> Check.http(target);
+          case "tcp" -> target.isEmpty() ? Check.tcp() : Check.tcp(target);
+          case "ttl" -> Check.ttl(Duration.ofMillis(given.number("ttl_ms")));
+          default -> Check.process();
+        };
+    if (more.name != null) check.name(more.name);
+    if (more.method != null) check.method(more.method);
+    if (more.headers != null) check.headers(more.headers);
+    if (given.is("insecure")) check.insecure();
+    if (more.rise != null) check.rise(more.rise);
+    if (more.fall != null) check.fall(more.fall);
+    if (more.intervalMs != null) check.interval(Duration.ofMillis(more.intervalMs));
+    if (more.timeoutMs != null) check.timeout(Duration.ofMillis(more.timeoutMs));
+    if (more.removeAfterMs != null) check.removeAfter(Duration.ofMillis(more.removeAfterMs));
+    return check;
   }
 
   private Health health() {

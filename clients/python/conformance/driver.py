@@ -19,6 +19,13 @@ async def done(result: Any) -> Any:
     return await result if inspect.isawaitable(result) else result
 
 
+def in_seconds(given: dict[str, Any]) -> dict[str, Any]:
+    return {
+        key.removesuffix("_ms"): value / 1000 if key.endswith("_ms") else value
+        for key, value in given.items()
+    }
+
+
 def describe(value: object) -> str:
     match value:
         case bytes():
@@ -41,6 +48,8 @@ def describe(value: object) -> str:
             return f"service {kind} {describe(instance)}"
         case grapevine.Instance():
             return f"{value.id}@{value.host}:{value.port}"
+        case grapevine.Reader():
+            return f"{value.host} {value.kind} {value.count} {value.state}"
         case grapevine.Entry(type="set", elements=elements):
             return ",".join(elements or [])
         case grapevine.Entry():
@@ -83,8 +92,9 @@ class Driver:
     parts: dict[str, Any] = {}
 
     async def obey(self, do: str, **given: Any) -> Any:
-        for key in {"timeout_ms", "ttl_ms"} & set(given):
-            given[key.removesuffix("_ms")] = given.pop(key) / 1000
+        given = in_seconds(given)
+        if "checks" in given:
+            given["checks"] = [grapevine.Check(**in_seconds(each)) for each in given["checks"]]
         if "payload" in given:
             given["payload"] = given["payload"].encode("latin-1") * given.pop("repeat", 1)
         if "part" in given:
@@ -136,7 +146,16 @@ class Driver:
             case "cursor":
                 return part.cursor
             case "drain":
-                await done(part.drain(0.01))
+                await done(part.drain(given["wait"]))
+            case "drain_readers":
+                result = await done(part.drain(**given))
+                return {
+                    "is_confirmed": result.is_confirmed,
+                    "readers": sorted(map(describe, result.readers)),
+                    "behind": sorted({each.host for each in result.behind}),
+                }
+            case "endpoints":
+                return sorted(f"{each.id} {each.endpoint} {each.url}" for each in part.instances)
             case "instances":
                 return sorted(map(describe, part.instances))
             case "random" | "nearest":

@@ -153,6 +153,7 @@ class ForkTest(unittest.TestCase):
         def work() -> None:
             self.assertRaises(grapevine.Closed, registration.report, "critical")
             self.assertRaises(grapevine.Closed, registration.wait_for_drain)
+            self.assertRaises(grapevine.Closed, registration.drain)
             registration.close()
             self.client.close()
 

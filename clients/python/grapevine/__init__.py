@@ -7,6 +7,8 @@ from ._services import Lookup, Registration
 from ._subscription import Subscription
 from ._values import (
     Answer,
+    Check,
+    DrainResult,
     Entry,
     Event,
     Gap,
@@ -19,14 +21,17 @@ from ._values import (
     Missed,
     Query,
     QueryResult,
+    Reader,
     RecordChange,
     ServiceChange,
 )
 
 __all__ = [
     "Answer",
+    "Check",
     "Client",
     "Closed",
+    "DrainResult",
     "Entry",
     "Error",
     "Event",
@@ -42,6 +47,7 @@ __all__ = [
     "Missed",
     "Query",
     "QueryResult",
+    "Reader",
     "RecordChange",
     "Refused",
     "Registration",

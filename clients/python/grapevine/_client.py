@@ -14,6 +14,7 @@ from ._session import Session
 from ._subscription import Subscription
 from ._values import (
     Answer,
+    Check,
     Entry,
     Health,
     Json,
@@ -21,6 +22,7 @@ from ._values import (
     Query,
     QueryResult,
     bytes_at,
+    check_body,
     read,
     read_entry,
     read_record,
@@ -113,6 +115,7 @@ class Client:
         metadata: Mapping[str, str] | None = None,
         weight: int = 1,
         status: Health = "passing",
+        checks: Sequence[Check] = (),
     ) -> Registration:
         """Lists an instance while this process runs. Its id is NAME-PORT unless given."""
         wanted = {
@@ -124,6 +127,7 @@ class Client:
             "metadata": dict(metadata or {}),
             "weight": weight,
             "status": status,
+            "checks": [check_body(each) for each in checks],
         }
         self._session.add(registration := Registration(self._session, wanted))
         return registration

@@ -7,13 +7,16 @@ import time
 import typing
 from collections.abc import Iterator
 
-from ._errors import Closed
+from ._errors import Closed, Error, Unavailable, log
 from ._fork import check_for_fork
+from ._http import escape
 from ._session import Part, Session
-from ._values import Health, Instance, Json, read
+from ._values import DrainResult, Health, Instance, Json, read, read_drain_result
 
 _MASK = (1 << 64) - 1
 _OWNER_WEIGHT_MAX = 100
+_CONFIRM_SECONDS_MAX = 120  # The daemon refuses a longer wait.
+_UNCONFIRMED_SECONDS = 1  # Lookups learn of a change within half of this.
 
 
 class Registration(Part):
@@ -33,13 +36,39 @@ class Registration(Part):
         self._session.attach(self, {**self._wanted, "status": status, "output": output})
 
     def wait_for_drain(self, timeout: float | None = None) -> bool:
-        """Waits until an operator drains or deregisters the instance. False after `timeout`."""
+        """Waits until an operator asks it to end, or deregisters it. False after `timeout`."""
         return self._wait(lambda: self._is_asked_to_end, timeout)
 
-    def drain(self, seconds: float = 1) -> None:
-        """Leaves all lists, then waits for the requests that are on their way."""
+    def drain(self, seconds: float | None = None, *, timeout: float = 30) -> DrainResult:
+        """Leaves all lists, then waits until the readers of the service have the new list.
+
+        It waits at most `timeout` seconds, or 120 if that is less. If the daemon cannot confirm,
+        it logs the reason and waits one second. With `seconds` it waits that long and asks nobody.
+        """
+        has_left = self._leave()
+        if seconds is not None:
+            time.sleep(seconds)
+            return DrainResult(False, [])
+        try:
+            if not has_left:
+                raise Unavailable("there is no connection to the daemon")
+            timeout = min(timeout, _CONFIRM_SECONDS_MAX)
+            path = f"services/{escape(self._wanted['name'])}/confirm"
+            body = {"drain": True, "wait_ms": math.ceil(timeout * 1000)}
+            return read_drain_result(self._session.http.request_once("POST", path, body, timeout))
+        except Error as error:
+            log.warning("grapevine: the drain cannot be confirmed: %s", error)
+            time.sleep(_UNCONFIRMED_SECONDS)
+            return DrainResult(False, [])
+
+    def _leave(self) -> bool:
+        """False without a stream: a daemon that has restarted may still list the instance."""
+        check_for_fork()
+        if self._is_inherited and self._error:
+            raise self._error
+        session_id = self._session.id
         self.close()
-        time.sleep(seconds)
+        return bool(session_id) and self._session.id == session_id
 
     def _body(self) -> Json | None:
         return None if self._is_removed else self._wanted
@@ -59,7 +88,6 @@ class Lookup(Part):
         super().__init__(session, wanted)
         self._by_key: dict[str, Instance] = {}  # Replaced, never changed: readers need no lock.
         self._version = 0
-        self._is_inherited = False  # The copy is that of the parent at the time of a fork.
 
     @property
     def instances(self) -> list[Instance]:
@@ -111,10 +139,6 @@ class Lookup(Part):
             if self._session.id:
                 self._wait(lambda: not self._is_inherited, self._session.http.timeout)
         return self._by_key
-
-    def _reset_after_fork(self) -> None:
-        super()._reset_after_fork()
-        self._is_inherited = True
 
     def _take(self, item: Json) -> None:
         if item["type"] != "instances":

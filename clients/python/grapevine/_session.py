@@ -29,6 +29,7 @@ class Part:
         self._wanted = wanted
         self._name = str(next(session.numbers))
         self._attached_to = ""  # The id of the session in which the daemon has it.
+        self._is_inherited = False  # Its state is that of the parent at the time of a fork.
         self._error: Error | None = None
         self._changed = threading.Condition()
         self._wakers: set[Callable[[], object]] = set()  # Of asyncio tasks that wait.
@@ -55,6 +56,7 @@ class Part:
     def _reset_after_fork(self) -> None:
         self._changed = threading.Condition()
         self._wakers = set()
+        self._is_inherited = True
         if not self._continues_in_child:
             self._end(Closed("it belongs to the process that made it, not to a child of a fork"))
 

@@ -2,7 +2,9 @@
 
 import base64
 import dataclasses
-from dataclasses import dataclass
+import math
+from collections.abc import Mapping
+from dataclasses import KW_ONLY, dataclass
 from typing import Any, Literal, TypeVar
 
 Json = dict[str, Any]
@@ -44,6 +46,68 @@ class Instance:
     host_id: str
     labels: dict[str, str]
     rtt_us: int | None
+
+    @property
+    def endpoint(self) -> str:
+        """Such as 10.0.0.7:80 or [fd00::7]:80. Without a port it is the address."""
+        return self._authority() if self.port else self.address
+
+    @property
+    def url(self) -> str:
+        """Such as http://[fd00::7]:80, without a path. A zone id is escaped as in RFC 6874."""
+        return "http://" + self._authority().replace("%", "%25")
+
+    def _authority(self) -> str:
+        host = f"[{self.address}]" if ":" in self.address else self.address
+        return f"{host}:{self.port}" if self.port else host
+
+
+@dataclass(frozen=True)
+class Check:
+    """A test that the daemon repeats. Times are seconds; None selects the daemon's default.
+
+    The target of http is a path or a URL. That of tcp is a port, or an address with a port.
+    Without one, the daemon uses the port of the instance.
+    """
+
+    type: Literal["http", "tcp", "ttl", "process"]
+    target: str | None = None
+    _: KW_ONLY
+    name: str | None = None
+    method: str | None = None
+    headers: Mapping[str, str] | None = None
+    insecure: bool | None = None  # Accept any certificate.
+    interval: float | None = None
+    timeout: float | None = None
+    ttl: float | None = None  # The longest time between two reports.
+    rise: int | None = None  # Good results in a row until it passes.
+    fall: int | None = None  # Bad results in a row until it is critical.
+    remove_after: float | None = None  # Deregister when it has been critical for this time.
+
+
+@dataclass(frozen=True)
+class Reader:
+    """Programs on one host that use a service."""
+
+    host: str
+    kind: str
+    who: str
+    count: int
+    state: str  # confirmed, assumed, behind or refused
+    reason: str
+
+
+@dataclass(frozen=True)
+class DrainResult:
+    """If the daemon was not asked or gave no answer, it is not confirmed and has no readers."""
+
+    is_confirmed: bool
+    readers: list[Reader]
+
+    @property
+    def behind(self) -> list[Reader]:
+        """The readers that may still send requests to the instance."""
+        return [each for each in self.readers if each.state not in ("confirmed", "assumed")]
 
 
 @dataclass(frozen=True)
@@ -151,6 +215,18 @@ def read(kind: type[T], data: Json, **given: object) -> T:
     described: Any = kind
     found = {field.name: data.get(field.name) for field in dataclasses.fields(described)}
     return kind(**{**found, **given})
+
+
+def check_body(check: Check) -> Json:
+    body = {key: value for key, value in vars(check).items() if value is not None}
+    for key in {"interval", "timeout", "ttl", "remove_after"} & set(body):
+        body[f"{key}_ms"] = math.ceil(body.pop(key) * 1000)
+    return {**body, "headers": dict(check.headers or {})}
+
+
+def read_drain_result(data: Json) -> DrainResult:
+    readers = [read(Reader, {"who": "", "reason": "", **each}) for each in data["readers"]]
+    return DrainResult(data["is_confirmed"], readers)
 
 
 def read_entry(data: Json) -> Entry:

@@ -13,7 +13,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
 from . import _client, _queries, _services, _session, _subscription
 from ._errors import Closed
-from ._values import Health, Instance, Item, Query
+from ._values import DrainResult, Health, Instance, Item, Query
 
 __all__ = ["Client", "Handler", "Lookup", "Registration", "Subscription"]
 
@@ -82,9 +82,12 @@ class Registration(_Part[_services.Registration]):
     async def wait_for_drain(self) -> None:
         await self._wait(lambda: self._inner._is_asked_to_end)
 
-    async def drain(self, seconds: float = 1) -> None:
-        await self.close()
+    async def drain(self, seconds: float | None = None, *, timeout: float = 30) -> DrainResult:
+        if seconds is None:
+            return await asyncio.to_thread(self._inner.drain, timeout=timeout)
+        result = await asyncio.to_thread(self._inner.drain, 0)
         await asyncio.sleep(seconds)
+        return result
 
 
 class Lookup(_Part[_services.Lookup]):

@@ -5,7 +5,9 @@ import { Client, Closed, Refused, Unavailable } from "grapevine-client";
 import type * as gv from "grapevine-client";
 import { Group } from "grapevine-client/testing";
 
-type Line = Required<gv.Options & gv.Filter & gv.Service> &
+type GivenCheck = gv.Check &
+  Record<"interval_ms" | "timeout_ms" | "ttl_ms" | "remove_after_ms", number>;
+type Line = Required<gv.Options & gv.Filter & Omit<gv.Service, "checks">> &
   Record<"do" | "part" | "token_file" | "topic" | "payload" | "key" | "value" | "prefix", string> &
   Record<"member" | "output" | "method" | "path", string> &
   Record<
@@ -15,6 +17,8 @@ type Line = Required<gv.Options & gv.Filter & gv.Service> &
   Record<"add" | "remove" | "where" | "after" | "command", string[]> & {
     from_oldest: boolean;
     repeat?: number;
+    wait_ms: number;
+    checks?: GivenCheck[];
     body: unknown;
   };
 
@@ -115,11 +119,36 @@ const commands: Record<string, (l: Line) => unknown> = {
   cursor: (l) => subscription(l).cursor,
   async register(l) {
     const { name, id, port, tags, metadata, weight, status } = l;
-    keep(l, await client.register({ name, id, port, tags, metadata, weight, status }));
+    const checks = l.checks?.map(
+      ({ interval_ms, timeout_ms, ttl_ms, remove_after_ms, ...rest }) => ({
+        ...rest,
+        intervalMs: interval_ms,
+        timeoutMs: timeout_ms,
+        ttlMs: ttl_ms,
+        removeAfterMs: remove_after_ms,
+      }),
+    );
+    keep(l, await client.register({ name, id, port, tags, metadata, weight, status, checks }));
   },
   report: (l) => registration(l).report(l.status, l.output),
   wait_for_drain: (l) => registration(l).waitForDrain(),
-  drain: (l) => registration(l).drain(10),
+  drain: (l) => registration(l).drain(l.wait_ms),
+  async drain_readers(l) {
+    const { is_confirmed, readers, behind } = await registration(l).drain({
+      timeoutMs: l.timeout_ms,
+    });
+    return {
+      is_confirmed,
+      readers: readers
+        .map((each) => `${each.host} ${each.kind} ${each.count} ${each.state}`)
+        .sort(),
+      behind: [...new Set(behind.map(({ host }) => host))].sort(),
+    };
+  },
+  endpoints: (l) =>
+    lookup(l)
+      .instances.map((each) => `${each.id} ${each.endpoint} ${each.url}`)
+      .sort(),
   lookup: async (l) => keep(l, await client.lookup(l.name, l.tags)),
   wait: (l) => lookup(l).wait(l.count),
   instances: (l) => lookup(l).instances.map(instance).sort(),

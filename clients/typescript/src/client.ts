@@ -61,7 +61,7 @@ export class Client {
 
   /** Lists an instance while this process runs. */
   register(service: Service): Promise<Registration> {
-    return this.#session.add(new Registration(this.#session, "registrations", { ...service }));
+    return this.#session.add(new Registration(this.#session, service));
   }
 
   /** Keeps a copy of the available instances that have all these tags. */

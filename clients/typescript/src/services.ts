@@ -1,14 +1,24 @@
-import { Part } from "./session.js";
-import type { Health, Instance } from "./values.js";
+import { toError, Unavailable } from "./errors.js";
+import { Part, type Session } from "./session.js";
+import type { DrainResult, Health, Instance, Service } from "./values.js";
 import { sleep } from "./waiting.js";
-import { encoder, type WireItem } from "./wire.js";
+import { checkBody, encoder, readInstance, type WireItem } from "./wire.js";
 
 const OWNER_WEIGHT_MAX = 100;
+const CONFIRM_MS_MAX = 120_000; // The daemon refuses a longer wait.
+const UNCONFIRMED_MS = 1000; // Lookups learn of a change within half of this.
 
 /** An instance that is listed until it is closed, or this process ends. */
 export class Registration extends Part {
   #isAskedToEnd = false;
   #isRemoved = false;
+  readonly #serviceName: string;
+
+  /** @internal */
+  constructor(session: Session, service: Service) {
+    super(session, "registrations", { ...service, checks: service.checks?.map(checkBody) });
+    this.#serviceName = service.name;
+  }
 
   /** Sets its health until the next report. While it is critical it is in no list. */
   async report(status: Health, output = ""): Promise<void> {
@@ -21,15 +31,42 @@ export class Registration extends Part {
     await this.session.attach(this);
   }
 
-  /** True when an operator drains or deregisters the instance; false when it is closed. */
+  /** True when an operator asks the instance to end, or deregisters it; false when it is closed. */
   waitForDrain(): Promise<boolean> {
     return this.until(() => this.#isAskedToEnd);
   }
 
-  /** Leaves all lists, then waits for the requests that are on their way. */
-  async drain(ms = 1000): Promise<void> {
+  /**
+   * Leaves all lists, then waits until the readers of the service have the new list: at most for
+   * `timeoutMs`, which is 30 seconds by default and two minutes at most. If the daemon cannot
+   * confirm, it passes the reason to `onError` and waits one second.
+   *
+   * With a number it waits so many milliseconds and asks nobody.
+   */
+  async drain(wait: number | { timeoutMs?: number } = {}): Promise<DrainResult> {
+    const sessionId = this.session.id;
     await this.close();
-    await sleep(ms);
+    if (typeof wait === "number") return unconfirmedAfter(wait);
+    try {
+      // Without a stream, a daemon that has restarted may still list the instance.
+      if (!sessionId || this.session.id !== sessionId) {
+        throw new Unavailable("there is no connection to the daemon");
+      }
+      return await this.#confirm(Math.ceil(Math.min(wait.timeoutMs ?? 30_000, CONFIRM_MS_MAX)));
+    } catch (cause) {
+      const message = `the drain cannot be confirmed: ${toError(cause).message}`;
+      this.session.onError(new Error(message, { cause }));
+      return unconfirmedAfter(UNCONFIRMED_MS);
+    }
+  }
+
+  async #confirm(waitMs: number): Promise<DrainResult> {
+    const path = `services/${encodeURIComponent(this.#serviceName)}/confirm`;
+    const { is_confirmed, readers } = await this.session.http.requestOnce<
+      Omit<DrainResult, "behind">
+    >("POST", path, { drain: true, wait_ms: waitMs }, waitMs);
+    const behind = readers.filter(({ state }) => state !== "confirmed" && state !== "assumed");
+    return { is_confirmed, readers, behind };
   }
 
   /** @internal */
@@ -100,10 +137,17 @@ export class Lookup extends Part implements AsyncIterable<Instance[]> {
     if (item.type !== "instances") return;
     if (item.is_whole) this.#byKey.clear();
     for (const key of item.removed) this.#byKey.delete(key);
-    for (const each of item.changed) this.#byKey.set(`${each.host_id}/${each.id}`, each);
+    for (const each of item.changed) {
+      this.#byKey.set(`${each.host_id}/${each.id}`, readInstance(each));
+    }
     this.#byKey = new Map([...this.#byKey].sort(([one], [other]) => (one < other ? -1 : 1)));
     this.version++;
   }
+}
+
+async function unconfirmedAfter(ms: number): Promise<DrainResult> {
+  await sleep(ms);
+  return { is_confirmed: false, readers: [], behind: [] };
 }
 
 function byWeight(instances: Instance[]): Instance | undefined {

@@ -45,9 +45,54 @@ export interface Service {
   metadata?: Record<string, string>;
   weight?: number;
   status?: Health;
+  checks?: Check[];
 }
 
-export interface Instance extends Required<Omit<Service, "status">> {
+/** A test that the daemon repeats. What is left out has the daemon's default. */
+export interface Check {
+  type: "http" | "tcp" | "ttl" | "process";
+  /** http: a path or a URL. tcp: a port, or an address with a port. Default: its own port. */
+  target?: string;
+  name?: string;
+  method?: string;
+  headers?: Record<string, string>;
+  /** Accept any certificate. */
+  insecure?: boolean;
+  intervalMs?: number;
+  timeoutMs?: number;
+  /** The longest time between two reports. */
+  ttlMs?: number;
+  /** Good results in a row until it passes. */
+  rise?: number;
+  /** Bad results in a row until it is critical. */
+  fall?: number;
+  /** Deregister when it has been critical for this time. */
+  removeAfterMs?: number;
+}
+
+/** Programs on one host that use a service. */
+export interface Reader {
+  host: string;
+  kind: string;
+  who?: string;
+  count: number;
+  state: "confirmed" | "assumed" | "behind" | "refused";
+  reason?: string;
+}
+
+/** If the daemon was not asked or gave no answer, it is not confirmed and has no readers. */
+export interface DrainResult {
+  is_confirmed: boolean;
+  readers: Reader[];
+  /** The readers that may still send requests to the instance. */
+  behind: Reader[];
+}
+
+export interface Instance extends Required<Omit<Service, "status" | "checks">> {
+  /** Such as 10.0.0.7:80 or [fd00::7]:80. Without a port it is the address. */
+  endpoint: string;
+  /** Such as http://[fd00::7]:80, without a path. A zone id is escaped as in RFC 6874. */
+  url: string;
   status: string;
   is_available: boolean;
   host: string;

@@ -1,18 +1,20 @@
 // The daemon's JSON, where it differs from what applications get.
-import type { Data, Entry, Event, Instance, Item, Payload } from "./values.js";
+import type { Check, Data, Entry, Event, Instance, Item, Payload } from "./values.js";
 
 export type WirePayload = { payload?: string; payload_base64?: string };
 export type WireValue = { key: string; value?: string | null; value_base64?: string };
 export type WireEntry = Omit<Entry, "value"> & WireValue;
+export type WireInstance = Omit<Instance, "endpoint" | "url">;
 export type WireQuery = WirePayload & { id: string; name: string; from: { name: string } };
 export type WireItem = { subscription?: string; cursor?: string } & (
-  | Extract<Item, { type: "gap" | "missed" | "member" | "service" }>
+  | Extract<Item, { type: "gap" | "missed" | "member" }>
+  | { type: "service"; kind: "changed" | "removed"; instance: WireInstance }
   | (Omit<Event, keyof Payload> & WirePayload)
   | { type: "record"; member: string; changes: WireValue[] }
   | { type: "state"; key: string; entry: WireEntry | null }
   | { type: "state_reload" | "ended"; reason: string }
   | { type: "session"; id: string }
-  | { type: "instances"; is_whole: boolean; changed: Instance[]; removed: string[] }
+  | { type: "instances"; is_whole: boolean; changed: WireInstance[]; removed: string[] }
   | { type: "query"; query: WireQuery }
   | { type: "position" | "paused" | "drain" | "removed" }
 );
@@ -45,6 +47,23 @@ export function readEntry(entry: WireEntry): Entry {
   return { ...entry, value: value?.payload, text: value?.text };
 }
 
+export function readInstance(instance: WireInstance): Instance {
+  const { address, port } = instance;
+  const authority = (address.includes(":") ? `[${address}]` : address) + (port ? `:${port}` : "");
+  const url = `http://${authority.replaceAll("%", "%25")}`;
+  return { ...instance, endpoint: port ? authority : address, url };
+}
+
+export function checkBody({ intervalMs, timeoutMs, ttlMs, removeAfterMs, ...rest }: Check): object {
+  return {
+    ...rest,
+    interval_ms: intervalMs,
+    timeout_ms: timeoutMs,
+    ttl_ms: ttlMs,
+    remove_after_ms: removeAfterMs,
+  };
+}
+
 export function readRecord<T>(items: WireValue[], deleted: T): Record<string, string | T> {
   return Object.fromEntries(items.map((item) => [item.key, readValue(item)?.text ?? deleted]));
 }
@@ -56,8 +75,9 @@ export function readItem(item: WireItem): Item | undefined {
     case "gap":
     case "missed":
     case "member":
-    case "service":
       return item;
+    case "service":
+      return { ...item, instance: readInstance(item.instance) };
     case "state_reload":
       return { type: "missed", reason: item.reason };
     case "record":

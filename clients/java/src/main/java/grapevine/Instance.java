@@ -1,5 +1,6 @@
 package grapevine;
 
+import java.net.URI;
 import java.util.List;
 import java.util.Map;
 
@@ -17,4 +18,24 @@ public record Instance(
     String host,
     String hostId,
     Map<String, String> labels,
-    Long rttUs) {}
+    Long rttUs) {
+  /** Such as 10.0.0.7:80 or [fd00::7]:80. Without a port it is the address. */
+  public String endpoint() {
+    return port == 0 ? address : authority();
+  }
+
+  /**
+   * Such as http://[fd00::7]:80, without a path. A zone id is not escaped, because Java would read
+   * the escape as part of the interface's name.
+   *
+   * @throws IllegalArgumentException if {@link URI} rejects the address, as it does a zone id with
+   *     a hyphen
+   */
+  public URI url() {
+    return URI.create("http://" + authority());
+  }
+
+  private String authority() {
+    return (address.contains(":") ? "[" + address + "]" : address) + (port == 0 ? "" : ":" + port);
+  }
+}

@@ -3,6 +3,7 @@ package grapevine;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Describes an instance to register. */
 public final class Service {
@@ -39,6 +40,10 @@ public final class Service {
 
   public Service status(Health status) {
     return with("status", status.text());
+  }
+
+  public Service checks(Check... checks) {
+    return with("checks", Stream.of(checks).map(each -> Map.copyOf(each.fields)).toList());
   }
 
   private Service with(String key, Object value) {

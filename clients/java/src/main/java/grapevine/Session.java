@@ -82,6 +82,12 @@ final class Session {
     }
   }
 
+  /** False without a stream: a daemon that has restarted may still have the part's instance. */
+  synchronized boolean removeAtDaemon(Part part) {
+    remove(part);
+    return !id.isEmpty();
+  }
+
   synchronized void close() {
     parts.values().forEach(this::remove);
     http.isClosed = true;
