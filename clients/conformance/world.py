@@ -139,6 +139,48 @@ class World(contextlib.ExitStack):
         self.callback(program.kill)
         return [program.read(), program.process.wait(PATIENCE_SECONDS)]
 
+    def readme_server(self, driver: str) -> None:
+        """The server of the README must be listed, and must serve until its drain has ended."""
+        # All servers have the same name, so each gets its own daemon.
+        with World() as world:
+            world.start("a")
+            server = Program(
+                next(BUILT.glob(f"*/server-{driver}")),
+                GRAPEVINE_URL=world.relay("r", "a"),
+                GRAPEVINE_TOKEN=world.token("a"),
+                XDG_RUNTIME_DIR=str(world.root),
+            )
+            world.callback(server.kill)
+            try:
+                world._stop_server(server, world._relays["r"])
+            except (Failure, OSError, subprocess.TimeoutExpired) as failure:
+                raise Failure(f"{failure}\n{server.errors()}") from failure
+
+    def _stop_server(self, server: Program, relay: Relay) -> None:
+        expect(lambda: self.http("a", "services/web"), {"instances": [{"status": "passing"}]})
+        port = self.http("a", "services/web")["instances"][0]["port"]
+
+        def is_greeted() -> bool:
+            connection = HTTPConnection("127.0.0.1", port, timeout=PATIENCE_SECONDS)
+            with contextlib.closing(connection):
+                connection.request("GET", "/")
+                return b"hello" in connection.getresponse().read()
+
+        expect(is_greeted, True, 0)
+        relay.may_confirm.clear()
+        self.callback(relay.may_confirm.set)
+        server.process.terminate()
+        expect(lambda: relay.counts, {"confirms": 1})
+        expect(lambda: self.http("a", "services/web"), {"instances": []})
+        expect(is_greeted, True, 0)
+        relay.may_confirm.set()
+        # Uvicorn and Java report the signal even after an orderly end.
+        code = server.process.wait(PATIENCE_SECONDS)
+        if code not in (0, -signal.SIGTERM, 128 + signal.SIGTERM):
+            raise Failure(f"the server has ended with {code}")
+        if "cannot be confirmed" in server.errors():
+            raise Failure("the daemon has not confirmed the drain")
+
     def _connect(self, on: str) -> "contextlib.closing[HTTPConnection]":
         return contextlib.closing(HTTPConnection(self._runs[on]["http"], timeout=PATIENCE_SECONDS))
 

@@ -20,10 +20,12 @@ task_install() {
     cd "$OUTSIDE" || exit
     cp -r "$LIBRARY/conformance" driver-go
     cp -r "$LIBRARY/examples/chat" chat
-    mkdir readme-go
+    mkdir readme-go server
     readme_block go 1 >readme-go/main.go
+    readme_block go 2 >server/main.go
     go mod init application
     go mod edit -replace "grapevine.example/grapevine=$LIBRARY"
     go mod tidy
     go build -o "$OUT/" ./...
+    program server-go "$OUT/server" -listen 127.0.0.1:0
 }

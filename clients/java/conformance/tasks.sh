@@ -33,9 +33,11 @@ task_install() {
     maven install
     cp examples/Chat.java conformance
     readme_block java 1 >conformance/Hello.java
+    readme_block java 2 >conformance/Server.java
     maven --file conformance "$PLUGINS:maven-compiler-plugin:3.13.0:compile"
     cp -r target/*.jar conformance/target/classes "$OUT"
     program driver-java java -cp "$OUT/*:$OUT/classes" Driver
     program readme-java java -cp "$OUT/*:$OUT/classes" Hello
+    program server-java java "$QUICK" -Dhost=127.0.0.1 -Dport=0 -cp "$OUT/*:$OUT/classes" Server
     program chat java -cp "$OUT/*:$OUT/classes" Chat
 }

@@ -38,6 +38,15 @@ task_install() {
     mv "$OUT"/{driver,fork_test}.py "$OUT/wheel"
     readme_block python 1 >"$OUT/hello.py"
     readme_block python 2 >"$OUT/hello_asyncio.py"
+    mkdir "$OUT/gunicorn_app"
+    readme_block python 3 >"$OUT/gunicorn_app/app.py"
+    readme_block python 4 >"$OUT/gunicorn_app/gunicorn.conf.py"
+    readme_block python 5 >"$OUT/fastapi_app.py"
+    # Gunicorn makes a control socket in XDG_RUNTIME_DIR, which the suite sets.
+    local python=(env "PYTHONPATH=$OUT:$TOOLS" HOST=127.0.0.1 PORT=0 python3)
+    program server-python env -C "$OUT/gunicorn_app" "${python[@]}" -m gunicorn \
+        --preload --workers 2 --bind 127.0.0.1:0 app:app
+    program server-asyncio "${python[@]}" "$OUT/fastapi_app.py"
     program driver-python python3 "$OUT/wheel/driver.py"
     program driver-asyncio python3 "$OUT/wheel/driver.py" --asyncio
     program readme-python python3 "$OUT/hello.py"

@@ -21,11 +21,14 @@ task_install() {
     echo '{"type": "module"}' >package.json
     npm install --offline ./*.tgz
     readme_block ts 1 >hello.ts
+    readme_block ts 2 >server.ts
+    ln -s "$LIBRARY"/node_modules/{express,@types} node_modules
     # Checks the declarations of the package too.
-    "$LIBRARY/node_modules/.bin/tsc" --strict --skipDefaultLibCheck --module nodenext hello.ts
+    "$LIBRARY/node_modules/.bin/tsc" --strict --skipDefaultLibCheck --module nodenext ./*.ts
     cp -r . "$LIBRARY"/dist/{conformance/driver,examples/chat}.js "$OUT"
     cp "$LIBRARY/conformance/page.html" "$OUT/node_modules/grapevine-client"
     program driver-typescript node "$OUT/driver.js"
     program readme-typescript node "$OUT/hello.js"
+    program server-typescript env HOST=127.0.0.1 PORT=0 node "$OUT/server.js"
     program chat node "$OUT/chat.js"
 }
