@@ -7,6 +7,8 @@ import collections
 import concurrent.futures
 import contextlib
 import json
+import resource
+import selectors
 import shutil
 import signal
 import socket
@@ -127,6 +129,21 @@ def test_a_drain_names_who_has_not_let_go():
         code, found, err = readers(two, "drain", "web", "--for", "10m")
         check(("two", "renderer", "refused") in found and code == TIMED_OUT,
               "a template that keeps its last instance is not waited for", err)
+
+
+def test_the_request_above_the_limit_of_those_that_wait_is_refused():
+    with Overlay() as overlay, selectors.DefaultSelector() as selector:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
+        host = overlay.add("one", "--reader-delay", "100s")
+        host.register("web", 81)
+        host.get("/services/web")
+        for _ in range(1024 + 1):
+            connection = overlay.enter_context(contextlib.closing(host.connect()))
+            connection.request("POST", "/v1/overlays/demo/services/web/confirm",
+                               headers={"authorization": f"Bearer {host.token}"})
+            selector.register(connection.sock, selectors.EVENT_READ, connection)
+        answered = [key.data.getresponse().status for key, _ in selector.select(PATIENCE)]
+        check(answered == [429], "one is refused, and the others wait", answered)
 
 
 def test_a_drain_does_not_wait_for_a_dead_host():
