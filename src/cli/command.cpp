@@ -35,6 +35,12 @@ void Option<T>::apply(Required) {
 }
 
 template <typename T>
+void Option<T>::apply(NotEmpty) {
+    option_.check(
+        [](const std::string& value) { return std::string(value.empty() ? "is empty" : ""); });
+}
+
+template <typename T>
 void Option<T>::apply(const Range& range) {
     // Whole numbers are also shown as such.
     if constexpr (std::same_as<T, double> || std::same_as<T, std::optional<double>>) {

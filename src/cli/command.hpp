@@ -70,6 +70,8 @@ struct Range {
 struct Choices : Texts {
     using Texts::Texts;
 };
+/// An empty value is a mistake, such as a variable that is not set, and does not mean "none".
+struct NotEmpty {};
 /// Another option, declared before, that cannot be given together with this one.
 struct Excludes {
     std::string option;
@@ -97,6 +99,7 @@ public:
 private:
     CLI::Option& declare(const Command& command, const std::string& usage, const std::string& help);
     void apply(Required);
+    void apply(NotEmpty);
     void apply(const Range& range);
     void apply(const Choices& choices);
     void apply(const Excludes& excludes);

@@ -87,6 +87,8 @@ Failure failure_of(unsigned status, std::string_view body, std::string_view toke
         failure.message =
             fmt::format("the daemon answered {} {}", status, runtime::reason_phrase(status));
     }
+    if (failure.is_unknown_route())
+        failure.cure = "the daemon may be older than this command: upgrade and restart it";
     // Only the client knows which file holds the token; the daemon does not.
     if (status == 401 && !token_hint.empty()) failure.cure = token_hint;
     return failure;

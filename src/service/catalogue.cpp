@@ -292,7 +292,9 @@ std::vector<MemberId> Catalogue::remembered_as(std::string_view name) const {
 
 bool Catalogue::has_unknown_hosts() const {
     return std::ranges::any_of(hosts_, [](const auto& entry) {
-        return !entry.second.status && !entry.second.instances.empty();
+        const Host& host = entry.second;
+        const bool has_readers = host.statuses.reads && !host.statuses.reads->empty();
+        return !host.status && (has_readers || !host.instances.empty());
     });
 }
 

@@ -141,10 +141,12 @@ public:
         std::string name;
         bool is_older = false;  ///< It does not say what is read there.
     };
-    /// The members that are alive or suspect and may have readers of this service.
+    /// The hosts that are up and may have readers of this service.
     [[nodiscard]] std::vector<Reading> hosts_reading(const std::string& name) const;
-    /// Alive or suspect.
-    [[nodiscard]] bool has_member(MemberId id) const;
+    /// Alive or suspect, or its daemon restarts.
+    [[nodiscard]] bool is_up(MemberId id) const;
+    /// The marks of readers that the map has of our own host.
+    [[nodiscard]] std::vector<std::uint32_t> own_reads() const;
 
     // -- See control::ServiceLookup --
     [[nodiscard]] control::ServiceIndexes indexes() const {
@@ -155,7 +157,7 @@ public:
     [[nodiscard]] std::optional<control::ServiceHost> host(MemberId id) const;
     [[nodiscard]] std::optional<control::ServiceHost> host_named(std::string_view name) const;
     [[nodiscard]] std::vector<control::ServiceInstance> find_on(MemberId id, Instant now) const;
-    /// Some instances belong to hosts of which we do not know whether they are there.
+    /// Some instances or readers belong to hosts of which we do not know whether they are there.
     [[nodiscard]] bool has_unknown_hosts() const;
 
 private:

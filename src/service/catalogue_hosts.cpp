@@ -144,9 +144,15 @@ std::optional<control::ServiceHost> Catalogue::host_named(std::string_view name)
     return std::nullopt;
 }
 
-bool Catalogue::has_member(MemberId id) const {
+bool Catalogue::is_up(MemberId id) const {
     const auto found = hosts_.find(id);
-    return found != hosts_.end() && found->second.face.status == control::MemberStatus::alive;
+    return found != hosts_.end() && found->second.face.is_up;
+}
+
+std::vector<std::uint32_t> Catalogue::own_reads() const {
+    const auto own = hosts_.find(self_);
+    if (own == hosts_.end()) return {};
+    return own->second.statuses.reads.value_or(std::vector<std::uint32_t>());
 }
 
 std::vector<Catalogue::Reading> Catalogue::hosts_reading(const std::string& name) const {
@@ -157,7 +163,7 @@ std::vector<Catalogue::Reading> Catalogue::hosts_reading(const std::string& name
     const std::array marks{read_mark(name), read_mark("*")};
     for (const auto& [id, each] : hosts_) {
         const auto& reads = each.statuses.reads;
-        if (!has_member(id) || (reads && std::ranges::find_first_of(*reads, marks) == reads->end()))
+        if (!is_up(id) || (reads && std::ranges::find_first_of(*reads, marks) == reads->end()))
             continue;
         found.push_back({id, host_names_.unique_name(id, each.face.description.name), !reads});
     }

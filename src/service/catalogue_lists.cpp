@@ -27,7 +27,7 @@ std::string_view reason_of(Status status) {
         case Status::flapping:
             return "it changed too often, and must work for a while first";
         case Status::maintenance:
-            return "an operator has taken it out";
+            return "it is drained, or it is stopping";
     }
     return {};
 }

@@ -100,6 +100,8 @@ public:
     bool reported(Instant now, const std::string& service, const std::string& check, Result result);
     /// The application that made the last report of this check has ended.
     void withdraw(Instant now, const std::string& service, const std::string& check);
+    /// It has ended after it said so: its changes so far are no sign of flapping.
+    void forget_changes(const std::string& service) { services_.at(service).changes.clear(); }
     /// Runs all checks of a service at the next `advance`.
     void run_now(Instant now, const std::string& service);
 

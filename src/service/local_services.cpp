@@ -243,8 +243,10 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
             if (wanted && wanted->drain_ms)
                 holder.ask_to_end_at = moment.now + std::chrono::milliseconds(*wanted->drain_ms);
         }
-        if (!id.empty() && std::exchange(instance.registration.has_old_row, false))
-            unstored_.insert(each);
+        if (id.empty()) continue;
+        if (std::exchange(instance.registration.has_old_row, false)) unstored_.insert(each);
+        // A stop that no connection owns may have been given up.
+        if (!wanted && std::exchange(instance.is_stopping, false)) unstored_.insert(each);
     }
     unstored_.insert(id);
     ++version_;
@@ -283,6 +285,7 @@ void LocalServices::release(Moment moment, const std::string& id, HolderId holde
     if (instance.holders.empty()) {
         instance.reports.clear();
         health_.disconnected(moment.now, id);
+        if (released.mapped().is_stopping) health_.forget_changes(id);
         unstored_.insert(id);
     } else if (is_owner_gone && instance.reports.contains(owner)) {
         const bool was_newest = instance.reports.rbegin()->first == owner;
@@ -300,6 +303,14 @@ void LocalServices::release(Moment moment, const std::string& id, HolderId holde
 Outcome<void> LocalServices::stop(Moment moment, const std::string& id,
                                   control::ServiceOwner owner) {
     Instance& instance = *GV_TRY(known(id));
+    if (!instance.registration.is_program()) {
+        return refuse(
+            Refusal::Code::conflict,
+            fmt::format(
+                "the daemon does not watch a process of '{}', so it would not see the stop end",
+                id),
+            "use 'grapevine service drain', and 'restore' afterwards", "service");
+    }
     // What has crashed must not look as if it stopped on purpose.
     if (health_.ended_at(id)) return {};
     const auto running = std::ranges::find_if(instance.holders, [&](const auto& holder) {
@@ -360,6 +371,7 @@ void LocalServices::process_ended(Moment moment, const std::string& id, std::str
     Instance& instance = instances_.at(id);
     if (instance.earlier.empty()) {
         health_.process_ended(moment.now, id, std::move(output));
+        if (is_stopping(instance)) health_.forget_changes(id);
     } else {
         // If that one has ended too, this is called again.
         instance.registration.process = instance.earlier.back();

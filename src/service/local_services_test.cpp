@@ -183,6 +183,24 @@ TEST_F(ProgramsTest, a_stop_outlives_the_daemon_and_ends_with_its_process) {
     EXPECT_EQ(status(), Status::passing);
 }
 
+TEST_F(ProgramsTest, programs_that_are_killed_while_they_stop_are_not_flapping) {
+    for (std::int64_t pid = 1; pid < 20; ++pid) {
+        start(81, pid);
+        EXPECT_EQ(status(), Status::passing);
+        ASSERT_TRUE(local->stop(moment, "web"));
+        local->process_ended(moment, "web", "");
+    }
+}
+
+TEST_F(ProgramsTest, a_stop_needs_something_that_ends_it) {
+    put("web");
+    EXPECT_EQ(local->stop(moment, "web").error().code, Refusal::Code::conflict);
+    start(81, 1);
+    ASSERT_TRUE(local->stop(moment, "web"));
+    ASSERT_TRUE(local->maintain(moment, "web", std::nullopt));
+    EXPECT_EQ(status(), Status::passing);
+}
+
 TEST_F(ProgramsTest, an_instance_ends_with_the_last_process_that_is_remembered) {
     for (std::size_t pid = 0; pid < kServiceProcessesMax + 2; ++pid)
         start(81, static_cast<std::int64_t>(pid));

@@ -38,6 +38,21 @@ std::vector<ReaderView> merged(std::vector<ReaderView> all) {
 
 }  // namespace
 
+void ReaderBook::start(Instant now, std::vector<std::uint32_t> marks) {
+    for (const std::uint32_t each : marks) keep_mark(now, each);
+    earlier_marks_ = std::move(marks);
+    returned_at_ = now + kReturnTime;
+}
+
+bool ReaderBook::awaits_readers(Instant now, const std::string& name) const {
+    if (returned_at_ == kNever) return true;
+    return now < returned_at_ && std::ranges::any_of(
+                                     earlier_marks_,
+                                     [&](std::uint32_t each) {
+                                         return each == read_mark(name) || each == read_mark("*");
+                                     });
+}
+
 ReaderBook::Number ReaderBook::attach(Instant now, control::AttachedReader reader) {
     reader.who.resize(std::min(reader.who.size(), kServiceTextBytesMax));
     for (const std::string& name : reader.names) {
@@ -91,9 +106,12 @@ void ReaderBook::note(Instant now, const control::PassingReader& reader) {
 }
 
 void ReaderBook::mark(Instant now, std::string_view name) {
-    std::uint32_t wanted = read_mark(name);
-    if (marks_.size() >= kReadNamesMax && !marks_.contains(wanted)) wanted = read_mark("*");
-    if (marks_.insert_or_assign(wanted, now + kPassingLife).second) ++version_;
+    keep_mark(now, read_mark(name));
+}
+
+void ReaderBook::keep_mark(Instant now, std::uint32_t mark) {
+    if (marks_.size() >= kReadNamesMax && !marks_.contains(mark)) mark = read_mark("*");
+    if (marks_.insert_or_assign(mark, now + kPassingLife).second) ++version_;
     expire_at_ = std::min(expire_at_, now + kExpiryInterval);
 }
 
@@ -156,18 +174,24 @@ void ReaderBook::demand(Open& open) {
 
 std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) const {
     const std::string& name = open.inquiry.name;
+    const bool is_listing = open.inquiry.purpose == control::ReaderQuestion::Purpose::list;
     std::vector<ReaderView> all;
+    if (!is_listing && awaits_readers(now, name))
+        all.push_back({ReaderKind::daemon, "", ReaderState::behind, "it has just started"});
     const auto add = [&](ReaderKind kind, const std::string& who, const Progress& progress,
-                         bool is_waited_for) {
+                         bool is_connected) {
         ReaderView& view = all.emplace_back(ReaderView{kind, who});
-        if (open.inquiry.purpose == control::ReaderQuestion::Purpose::list) return;
+        const bool is_missing = kind == ReaderKind::renderer && !is_connected;
+        if (is_missing) view.reason = "it is not connected";
+        if (is_listing) return;
         view.state = ReaderState::behind;
+        if (is_missing) return;
         if (open.index == 0) {
             view.reason = "its host has another list";
         } else if (can_confirm(kind) && progress.index >= open.index) {
             view.state = progress.refusal.empty() ? ReaderState::confirmed : ReaderState::refused;
             view.reason = progress.refusal;
-        } else if (is_waited_for) {
+        } else if (is_connected && can_confirm(kind)) {
             view.reason = kind == ReaderKind::renderer ? "it has not reloaded; see its log"
                                                        : "it does not read its connection";
         } else {
@@ -179,8 +203,7 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
         if (!is_reading(attached.reader, name)) continue;
         const auto list = attached.lists.find(name);
         add(attached.reader.kind, attached.reader.who,
-            list == attached.lists.end() ? Progress() : list->second,
-            can_confirm(attached.reader.kind));
+            list == attached.lists.end() ? Progress() : list->second, true);
     }
     for (const auto& [key, passing] : passing_) {
         const auto& [read, kind, who] = key;
@@ -205,7 +228,9 @@ void ReaderBook::advance(Instant now) {
             continue;
         }
         deadline_ = std::min(deadline_, open->until);
-        if (open->assumed_at > now) deadline_ = std::min(deadline_, open->assumed_at);
+        for (const Instant at : {open->assumed_at, returned_at_}) {
+            if (at > now) deadline_ = std::min(deadline_, at);
+        }
         ++open;
     }
 }

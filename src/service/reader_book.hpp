@@ -19,7 +19,8 @@ namespace grapevine::service {
 /// The readers of services on this host, and the inquiries of hosts that wait for them.
 ///
 /// A reader with a connection says which list it has. One without is remembered for kPassingLife
-/// after its last request; so is a renderer whose connection has ended, because its files stay.
+/// after its last request. So is a renderer whose connection has ended: its files stay as they are,
+/// so it is behind until it returns.
 /// Those that cannot confirm a list count as having it `delay` after this host had it.
 ///
 /// A machine (protocol/machine.hpp), without randomness.
@@ -28,6 +29,8 @@ public:
     using Number = control::ServiceReaders::Number;
     /// Longer than the usual intervals of pollers, and than the caches of resolvers.
     static constexpr Duration kPassingLife = std::chrono::minutes(5);
+    /// After a start of the daemon. Renderers and libraries try to connect at least every second.
+    static constexpr Duration kReturnTime = std::chrono::seconds(3);
 
     /// Ask this reader to confirm a list.
     struct Demand {
@@ -44,6 +47,9 @@ public:
     /// `catalogue` outlives it.
     explicit ReaderBook(const Catalogue& catalogue) : catalogue_(catalogue) {}
 
+    /// `marks`: those of before the daemon started. Until this call nobody can be confirmed, and
+    /// for kReturnTime after it nobody who reads one of these.
+    void start(Instant now, std::vector<std::uint32_t> marks);
     Number attach(Instant now, control::AttachedReader reader);
     void detach(Instant now, Number reader);
     /// See control::ServiceReaders.
@@ -92,6 +98,8 @@ private:
     };
 
     void mark(Instant now, std::string_view name);
+    void keep_mark(Instant now, std::uint32_t mark);
+    [[nodiscard]] bool awaits_readers(Instant now, const std::string& name) const;
     void expire(Instant now);
     void compare(Instant now, Open& open) const;
     void demand(Open& open);
@@ -105,7 +113,9 @@ private:
         passing_;
     std::map<std::uint32_t, Instant> marks_;  ///< Until when; at most kReadNamesMax and "*".
     std::uint64_t version_ = 0;
-    std::vector<Open> open_;  ///< At most kInquiriesMax.
+    std::vector<std::uint32_t> earlier_marks_;
+    Instant returned_at_ = kNever;  ///< When the readers of these have connected again.
+    std::vector<Open> open_;        ///< At most kInquiriesMax.
     Instant expire_at_ = kNever;
     Instant deadline_ = kNever;
     Outbox<Action> outbox_;

@@ -53,6 +53,8 @@ struct ReaderBookTest : Hosts {
     std::vector<ReaderBook::Demand> demands;
     std::optional<std::vector<ReaderView>> answer;
 
+    ReaderBookTest() { book.start(now, {}); }
+
     /// The second host has no available instance any more, and waits for 30 seconds.
     void inquire(Purpose purpose = Purpose::drain) {
         answer.reset();
@@ -148,10 +150,23 @@ TEST_F(ReaderBookTest, a_renderer_that_has_ended_stays_a_reader_until_it_returns
     book.detach(now, book.attach(now, nginx));
     book.detach(now, book.attach(now, {ReaderKind::session, "app", {"web"}}));
     inquire(Purpose::list);
-    EXPECT_EQ(rows(), (std::vector<ReaderView>{{ReaderKind::renderer, "nginx"}}));
+    ASSERT_EQ(rows().size(), 1U);
+    EXPECT_EQ(rows().at(0).reason, "it is not connected");
+    publish(kOther, Status::maintenance);
+    inquire();
+    EXPECT_EQ(run_until_answered(), 30s);
+    EXPECT_EQ(worst(), ReaderState::behind);
     book.attach(now, nginx);
     inquire(Purpose::list);
     EXPECT_EQ(rows(), (std::vector<ReaderView>{{ReaderKind::renderer, "nginx"}}));
+}
+
+TEST_F(ReaderBookTest, after_a_start_the_earlier_readers_have_time_to_return) {
+    book.start(now, {read_mark("web")});
+    EXPECT_EQ(book.marks(), std::vector{read_mark("web")});
+    inquire();
+    EXPECT_EQ(run_until_answered(), ReaderBook::kReturnTime);
+    EXPECT_TRUE(rows().empty());
 }
 
 TEST_F(ReaderBookTest, a_name_is_published_while_it_has_a_reader_and_some_minutes_more) {

@@ -76,8 +76,9 @@ void Registry::advance(Moment moment) {
 
 void Registry::feed_publisher() {
     has_services_ = has_services_ || local_.size() > 0 || catalogue_.size() > 0;
+    if (!reads_ && follower_.is_loaded()) reads_ = catalogue_.own_reads();
     const Versions present{local_.version(), catalogue_.own_version(), follower_.is_loaded(),
-                           is_restarting_, has_services_ ? std::optional(reads_) : std::nullopt};
+                           is_restarting_, has_services_ ? reads_ : std::nullopt};
     if (std::exchange(fed_, present) == present) return;
     const HostDescription* const description = catalogue_.own_description();
     if (!present.is_loaded || description == nullptr) return publisher_.see(std::nullopt);
@@ -85,8 +86,9 @@ void Registry::feed_publisher() {
     if (!wanted.empty()) wanted[{self_, EntryKind::host}] = encode(*description);
     if (has_services_) {
         PublishedStatuses statuses = local_.statuses();
-        statuses.is_restarting = is_restarting_ && local_.size() > 0;
         statuses.reads = reads_;
+        statuses.is_restarting =
+            is_restarting_ && (local_.size() > 0 || (reads_ && !reads_->empty()));
         wanted[{self_, EntryKind::statuses}] = encode(statuses);
     }
     publisher_.want(std::move(wanted), present.local);

@@ -51,7 +51,8 @@ public:
     /// The services that files define; others of files are removed. Returns those that are refused.
     std::vector<std::pair<std::string, Refusal>> set_files(
         Moment moment, const std::vector<control::ServiceSpec>& specs);
-    /// The marks of the services that have readers on this host; see ReaderBook.
+    /// The marks of the services that have readers on this host; see ReaderBook. Until the first
+    /// call, those of the last run stay.
     void set_reads(std::vector<std::uint32_t> marks) { reads_ = std::move(marks); }
     /// See control::Services::forget_host.
     bool forget_host(Instant now, const std::string& host);
@@ -98,7 +99,7 @@ private:
     Publisher publisher_;
     MemberId self_ = kNobody;
     bool is_restarting_ = false;
-    std::vector<std::uint32_t> reads_;
+    std::optional<std::vector<std::uint32_t>> reads_;
     /// The overlay has had a service since the daemon started. Until then, nothing is published
     /// about readers, so that an overlay without services does not pay for them.
     bool has_services_ = false;

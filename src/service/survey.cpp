@@ -49,7 +49,7 @@ void Survey::advance(Instant now) {
             is_listing() ? 0 : fingerprint_of(*catalogue_.find(inquiry_.name), inquiry_.host);
         if (std::exchange(inquiry_.fingerprint, present) != present || is_first) begin(now);
     }
-    std::erase_if(hosts_, [&](const auto& entry) { return !catalogue_.has_member(entry.first); });
+    std::erase_if(hosts_, [&](const auto& entry) { return !catalogue_.is_up(entry.first); });
     std::vector<MemberId> awaited;
     Instant done_at = arrived_at_;
     for (const auto& [id, host] : hosts_) {

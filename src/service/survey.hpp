@@ -12,7 +12,7 @@
 
 namespace grapevine::service {
 
-/// Asks the living hosts that have readers of a service, until those have the list of this host.
+/// Asks the hosts that are up and have readers of a service, until those have our list.
 /// It begins again when that list changes, because no reader would get the old one any more.
 ///
 /// A machine (protocol/machine.hpp), without randomness.

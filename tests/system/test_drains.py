@@ -17,7 +17,7 @@ import sys
 
 from daemons import BINARY, OK, PATIENCE, SLOW_DEATHS, end_with_parent, environment, run, until
 from discovery import dig
-from harness import Failed, check, main, skip
+from harness import Failed, all_see, check, main, skip
 from test_lists import DNS_AND_CONSUL, Overlay, run_in_parallel
 
 TIMED_OUT = 5
@@ -131,6 +131,34 @@ def test_a_drain_names_who_has_not_let_go():
               "a template that keeps its last instance is not waited for", err)
 
 
+def test_a_drain_waits_over_restarts_of_both_daemons():
+    with two_servers() as (overlay, one, two):
+        process = renderer(overlay, two)
+        await_renderer(one)
+        process.send_signal(signal.SIGSTOP)
+        drain = spawn(overlay, one, "service", "drain", "web", "--for", "10m")
+        expect(lambda: two.ports("web") == [82], "the drain has begun")
+        one.restart()
+        all_see(overlay.hosts)
+        two.stop()
+        process.send_signal(signal.SIGCONT)
+        two.start()
+        check((drain.wait(PATIENCE), rendered(overlay)) == (OK, [82]), "it ends after the reload")
+
+
+def test_a_drain_that_is_undone_or_names_nothing_fails():
+    with two_servers() as (overlay, one, two):
+        check(one.run("service", "drain", "")[0] == 2, "an empty id does not mean the whole host")
+        process = renderer(overlay, two)
+        await_renderer(one)
+        process.send_signal(signal.SIGSTOP)
+        drain = spawn(overlay, one, "service", "drain", "web", "--for", "10m")
+        expect(lambda: two.ports("web") == [82], "the drain has begun")
+        one.ok("service", "restore", "web")
+        process.send_signal(signal.SIGCONT)
+        check(drain.wait(PATIENCE) == 1, "it fails, because the instance is listed")
+
+
 def test_the_request_above_the_limit_of_those_that_wait_is_refused():
     with Overlay() as overlay, selectors.DefaultSelector() as selector:
         resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
@@ -183,10 +211,12 @@ def test_a_program_gets_its_signal_after_the_reload_and_stays_out_over_a_restart
         expect(lambda: two.ports("web") == [81, 82], "both are listed")
         renderer(overlay, two, 'quiet = "2s"\n')
         await_renderer(one)
+        one.ask("POST", "/v1/overlays", {"name": "second", "bind": "127.0.0.1:0"})
         program.runner.terminate()
         expect(program.is_signalled, "the program gets the signal")
         expect(lambda: program.base.with_suffix(".term").read_text().split() == ["82"],
                "by then the file did not have it")
+        one.ask("DELETE", "/v1/overlays/second")
         one.restart()
         check(one.local_services()["web"]["status"] == "maintenance",
               "it is still stopping after a restart of its daemon")
@@ -235,7 +265,7 @@ def test_a_second_start_on_the_same_port_that_fails_leaves_the_first_listed():
 def test_a_drain_of_the_host_covers_all_overlays():
     with Overlay() as overlay:
         host = overlay.add("one")
-        host.ok("overlay", "create", "other", "--bind", "127.0.0.1:0")
+        host.ask("POST", "/v1/overlays", {"name": "other", "bind": "127.0.0.1:0"})
 
         def statuses():
             return [host.ask_overlay("GET", "/local-services/web", overlay=name).json["status"]
@@ -320,7 +350,7 @@ def test_the_commands_of_a_unit_follow_a_process():
         process.kill()
         process.wait()
         expect(lambda: host.local_services()["web"]["status"] == "critical", "the stop has ended")
-        code, unit, err = run("service", "unit", "web", "--port", "81", "--tag", "a b", "--",
+        code, unit, err = run("service", "unit", "web", "--port", "81", "-o", "demo", "--",
                               "sh", "-c", 'echo "$HOME" 100%; true\n')
         check(code == OK and '"echo \\"$$HOME\\" 100%%; true\\x0a"' in unit, "text stays text", err)
         if not shutil.which("systemd-analyze"):

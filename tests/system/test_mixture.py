@@ -266,7 +266,9 @@ def test_drains_and_programs_work_across_releases(release):
             (each["host"], each["state"]) for each in
             json.loads(new.ok("service", "drain", "db", "--json"))["readers"]
             if each["kind"] == "daemon"], 20, "a drain names the older daemons, and only them")
-        answer = new.ask_overlay("POST", "/wipes", {"part": "state"})
+        code, _, err = old.run("service", "drain", "db")
+        check(code == 0 and "after 10 s" in err, "an older daemon gets the time it expects", err)
+        answer = new.ask_overlay("POST", "/wipes", {"part": "state", "operator": "A" * 43})
         check(answer.status == 409 and "old1" in answer.text,
               "a wipe that would lose the services of an older daemon is refused", answer.text)
         for member, program in ((old, BINARY), (new, release.program)):

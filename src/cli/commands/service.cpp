@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "cli/daemon_command.hpp"
 #include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
@@ -214,7 +215,8 @@ struct ServiceDeregister : ServiceIdCommand {
     using ServiceIdCommand::ServiceIdCommand;
     Attempt<void> run() override {
         GV_TRY_VOID(remote.remove(service_path(*id)));
-        // Each request removes one of the programs that answer to the id.
+        // Each request removes one of the programs that answer to the id. With a port it means one.
+        if (parse_number<std::uint16_t>(id->substr(id->rfind('-') + 1))) return {};
         for (std::size_t count = 1; count < kServicesMax; ++count) {
             auto removed = remote.remove(service_path(*id));
             if (!removed && removed.error().code == ExitCode::not_found) break;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <stop_token>
 #include <string>
 
 #include "cli/command.hpp"
@@ -50,7 +51,7 @@ enum class ReaderWait : std::uint8_t { whole_list, drain };
 /// be the id of an instance.
 Attempt<json::value> await_readers(Connection connection, const Console& console,
                                    const std::string& name, ReaderWait purpose,
-                                   std::int64_t wait_ms);
+                                   std::int64_t wait_ms, const std::stop_token& stop = {});
 /// Names the readers of such an answer that do not have the list.
 Attempt<void> check_confirmed(const Attempt<json::value>& tried);
 

@@ -8,6 +8,7 @@
 #include "cli/commands/service.hpp"
 #include "cli/daemon_command.hpp"
 #include "control/limits.hpp"
+#include "control/services.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "runtime/clock.hpp"
 
@@ -16,20 +17,39 @@ namespace grapevine::cli {
 
 Attempt<json::value> await_readers(Connection connection, const Console& console,
                                    const std::string& name, ReaderWait purpose,
-                                   std::int64_t wait_ms) {
+                                   std::int64_t wait_ms, const std::stop_token& stop) {
     constexpr auto kRoundMs = static_cast<std::int64_t>(kReaderWaitMsMax);
     connection.timeout_seconds += static_cast<double>(std::min(wait_ms, kRoundMs)) / 1000;
     Remote remote(connection, console);
     const auto is_behind = [](const json::value& each) {
         return text_at(each, "state") == "behind";
     };
-    for (;; wait_ms -= kRoundMs) {
-        json::value answer = GV_TRY(
+    const runtime::SteadyClock clock;
+    const Instant end = clock.now() + std::chrono::milliseconds(wait_ms);
+    std::optional<Instant> lost_at;
+    for (;;) {
+        const std::int64_t left_ms = (end - clock.now()) / std::chrono::milliseconds(1);
+        auto answer =
             remote.send("POST", service_path(name) + "/confirm",
                         json::object{{"drain", purpose == ReaderWait::drain},
-                                     {"wait_ms", std::clamp<std::int64_t>(wait_ms, 1, kRoundMs)}}));
-        if (wait_ms <= kRoundMs || std::ranges::none_of(items_at(answer, "readers"), is_behind))
+                                     {"wait_ms", std::clamp<std::int64_t>(left_ms, 1, kRoundMs)}});
+        if (answer) {
+            if (left_ms <= kRoundMs ||
+                std::ranges::none_of(items_at(*answer, "readers"), is_behind))
+                return answer;
+            lost_at.reset();
+            continue;
+        }
+        // A daemon that is restarted is back within seconds.
+        constexpr Duration kRestartMax = std::chrono::seconds(10);
+        const Failure& failure = answer.error();
+        const bool is_away =
+            failure.code == ExitCode::unreachable || failure.problem.ends_with(":unavailable");
+        lost_at = lost_at.value_or(clock.now());
+        if (!is_away || stop.stop_requested() ||
+            clock.now() >= std::min(end, *lost_at + kRestartMax))
             return answer;
+        std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }
 }
 
@@ -84,7 +104,7 @@ struct ServiceReaders : OverlayCommand {
 struct ServiceStop : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
-    TextOption id{this, "id ID", "The id of an instance on this host.", kRequired};
+    TextOption id{this, "id ID", "The id of an instance on this host.", kRequired, NotEmpty{}};
     TextOption patience{this, "--for DURATION", "How long to wait for its readers.", Preset{"30s"}};
 
     Attempt<void> run() override {
@@ -102,7 +122,7 @@ struct ServiceMaintenance : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
     TextOption id{this, "id ID",
-                  "The id of an instance on this host. Default: all, in all overlays."};
+                  "The id of an instance on this host. Default: all, in all overlays.", NotEmpty{}};
 
     /// Calls `each` for every overlay that is meant, also after a failure. Returns the first one.
     Attempt<void> for_overlays(const std::function<Attempt<void>(const Connection&)>& each) {
@@ -117,6 +137,15 @@ struct ServiceMaintenance : OverlayCommand {
         }
         // Without an overlay, the request itself says what is wrong.
         return first ? *first : each(connection);
+    }
+
+    /// Those that are meant, as they are now. None if they are gone, or the token may not read.
+    [[nodiscard]] json::array instances(const Connection& named) const {
+        const auto found =
+            Remote(named, console)
+                .get(id->empty() ? "/local-services" : "/local-services/" + percent_encoded(*id));
+        if (!found) return {};
+        return id->empty() ? items_at(*found, "services") : json::array(1, *found);
     }
 
     [[nodiscard]] std::string path() const {
@@ -142,11 +171,27 @@ struct ServiceDrain : ServiceMaintenance {
             Remote asked(named, console);
             // A user may ask their own programs to end.
             if (!wait->empty()) GV_TRY_VOID(prefer_socket(asked));
-            GV_TRY(asked.send("PUT", path(), body));
+            json::object sent = body;
+            if (wait->empty() && is_older(asked)) {
+                console.err << "this daemon is older than 0.3.0: it cannot wait for readers, and "
+                               "asks connected programs to end after 10 s\n";
+                sent["drain_ms"] = 10'000;
+            }
+            GV_TRY(asked.send("PUT", path(), sent));
             return note_services(asked, named);
         }));
         if (!wait->empty()) return print(json::value());
-        return await_all(wait_ms);
+        GV_TRY_VOID(await_all(wait_ms));
+        return for_overlays([this](const Connection& named) -> Attempt<void> {
+            for (const json::value& own : instances(named)) {
+                if (text_at(own, "status") == "maintenance") continue;
+                return fail(ExitCode::failed,
+                            fmt::format("somebody has restored '{}' meanwhile",
+                                        text_at(value_at(own, "service"), "id")),
+                            "drain it again");
+            }
+            return {};
+        });
     }
 
 private:
@@ -155,6 +200,13 @@ private:
         std::string name;
         Attempt<json::value> answer{};
     };
+
+    /// Without a time, such a daemon would ask programs to end at once.
+    static bool is_older(Remote& asked) {
+        const auto tried =
+            asked.send("POST", "/services/none/confirm", json::object{{"wait_ms", 1}});
+        return !tried && tried.error().is_unknown_route();
+    }
 
     Attempt<void> note_services(Remote& asked, const Connection& named) {
         if (!id->empty()) {
@@ -211,8 +263,22 @@ struct ServiceRestore : ServiceMaintenance {
     using ServiceMaintenance::ServiceMaintenance;
 
     Attempt<void> run() override {
-        return for_overlays(
-            [this](const Connection& named) { return Remote(named, console).remove(path()); });
+        return for_overlays([this](const Connection& named) -> Attempt<void> {
+            GV_TRY_VOID(Remote(named, console).remove(path()));
+            for (const json::value& own : instances(named)) {
+                if (text_at(own, "status") != "maintenance") continue;
+                const std::string other = safe_text(text_at(value_at(own, "service"), "id"));
+                const std::string why = text_at(own, "maintenance");
+                const std::string by_itself =
+                    "it is drained by itself; run: grapevine service restore " + other;
+                const std::string cause =
+                    why == control::kStoppingReason ? why
+                    : id->empty()                   ? by_itself
+                                  : "the whole host is drained; run: grapevine service restore";
+                console.err << fmt::format("'{}' stays out: {}\n", other, cause);
+            }
+            return {};
+        });
     }
 };
 

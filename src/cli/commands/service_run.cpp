@@ -76,6 +76,12 @@ public:
         }
         return {};
     }
+    /// `connection` with the overlay of the registration: the daemon may have another one by now.
+    [[nodiscard]] Connection in_its_overlay(Connection connection) const {
+        const std::scoped_lock lock(mutex_);
+        if (!overlay_.empty()) connection.overlay = overlay_;
+        return connection;
+    }
     /// Names our connection too, so that the request spares a successor with the same id.
     [[nodiscard]] std::string path(std::string_view below = {}) const {
         std::string made = service_path(id()) + std::string(below);
@@ -94,14 +100,16 @@ private:
         const json::value own = GV_TRY(register_program(remote_, wanted_id_, body));
         const std::string id = text_at(value_at(own, "service"), "id");
         if (value_at(own, "maintenance_at_ms").is_number() && !std::exchange(has_warned_, true)) {
-            console_.err << fmt::format(
-                                "'{}' is drained, and is listed only after 'grapevine "
-                                "service restore': {}\n",
-                                safe_text(id), safe_text(text_at(own, "maintenance")))
-                         << std::flush;
+            console_.err
+                << fmt::format(
+                       "'{}' is drained, so it is not listed until 'grapevine service restore'\n",
+                       safe_text(id))
+                << std::flush;
         }
+        std::string overlay = GV_TRY(remote_.overlay());
         const std::scoped_lock lock(mutex_);
         id_ = id;
+        overlay_ = std::move(overlay);
         return {};
     }
 
@@ -138,8 +146,16 @@ private:
             is_lost_ = !held && held.error().code == ExitCode::not_found;
             pause(stop);
             // To register again would put an instance that is stopping back into the lists.
-            if (!stop.stop_requested() && !is_stopping_) (void)put();
+            if (!stop.stop_requested() && !is_stopping_) put_again();
         }
+    }
+
+    void put_again() {
+        const auto registered = put();
+        // A daemon that is away has its own log; one that refuses us does not say so there.
+        const std::string refusal =
+            registered || registered.error().problem.empty() ? "" : describe(registered.error());
+        if (std::exchange(last_refusal_, refusal) != refusal) console_.err << refusal << std::flush;
     }
 
     void take_hold(const json::value& held) {
@@ -161,11 +177,13 @@ private:
     std::function<void()> drained_;
     mutable std::mutex mutex_;
     std::string id_;                        ///< As the daemon has chosen it. Guarded by `mutex_`.
+    std::string overlay_;                   ///< Likewise.
     std::atomic<std::int64_t> holder_ = 0;  ///< 0: there is no connection, or an older daemon.
     std::atomic<bool> is_watched_ = false;
     std::atomic<bool> is_stopping_ = false;
     bool is_lost_ = false;  ///< The daemon does not know the service.
     bool has_warned_ = false;
+    std::string last_refusal_;
     std::jthread thread_;
 };
 
@@ -235,13 +253,15 @@ private:
     /// service until it misses the connection, so wait for it. If it watches our process, end at
     /// once: it would list the service for as long as we wait.
     void deregister(const Registration& registration) {
+        const Connection named = registration.in_its_overlay(connection);
+        Remote asked(named, console);
         // If this fails, so does the request below.
-        (void)prefer_socket(remote);
+        (void)prefer_socket(asked);
         constexpr Duration kPatience = std::chrono::seconds(3);
         const runtime::SteadyClock clock;
         const Instant end = clock.now() + kPatience;
         while (clock.now() < end) {
-            const auto removed = remote.remove(registration.path());
+            const auto removed = asked.remove(registration.path());
             if (removed || removed.error().code != ExitCode::unreachable) return;
             if (registration.is_watched()) return;
             std::this_thread::sleep_for(kRegisterPause);
@@ -252,12 +272,13 @@ private:
     /// daemon that can ask them, only the time counts.
     void let_go(const std::stop_token& stop, Registration& registration) {
         runtime::interrupt_requests_at(stop);
-        Remote asked(connection, console);
+        const Connection named = registration.in_its_overlay(connection);
+        Remote asked(named, console);
         Attempt<void> done = prefer_socket(asked);
         if (done) done = registration.stop(asked);
         if (done && drain->empty()) {
             done = check_confirmed(
-                await_readers(connection, console, *name, ReaderWait::drain, kDrainMaxMs));
+                await_readers(named, console, *name, ReaderWait::drain, kDrainMaxMs, stop));
         }
         if (!done && !done.error().is_unknown_route() && !stop.stop_requested())
             console.err << fmt::format("stopping anyway: {}\n", safe_text(done.error().message));

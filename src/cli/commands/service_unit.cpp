@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/commands/service.hpp"
+#include "cli/daemon_command.hpp"
 #include "control/services.hpp"
 
 // Prints the lines that make a unit of systemd a service.
@@ -34,15 +35,14 @@ std::string unit_words(const Texts& words) {
     return line;
 }
 
-struct ServiceUnit : Command {
-    using Command::Command;
+struct ServiceUnit : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
 
     TextOption name{this, "name NAME", "Of the service: the same for all instances.", kRequired};
     ListOption program{this, "program PROGRAM",
                        "The program and its arguments, behind --. None: print a drop-in."};
     ServiceOptions options{this};
     TextOption user{this, "--user USER", "With a program: who runs it. Default: root."};
-    TextOption overlay{this, "--overlay NAME", "Needed if the daemon is in several."};
 
     Attempt<void> run() override {
         const control::ServiceSpec spec = GV_TRY(checked_spec());
@@ -50,6 +50,12 @@ struct ServiceUnit : Command {
             return fail(ExitCode::usage, "a drop-in keeps the user of its unit",
                         "leave --user out, or give the program behind --");
         }
+        // The unit must go on working when the daemon joins a second overlay. Without a daemon, as
+        // in the build of an image, it names none.
+        const auto overlay = remote.overlay();
+        if (!overlay && overlay.error().code == ExitCode::usage)
+            return std::unexpected(overlay.error());
+        overlay_ = overlay.value_or("");
         std::string text = "[Unit]\n";
         if (!program->empty()) text += fmt::format("Description={}\n", spec.name);
         text += "Wants=grapevine.service\nAfter=grapevine.service\n\n[Service]\n";
@@ -115,7 +121,7 @@ private:
         const auto command = [&](const char* verb, const std::string& subject, const Texts& more) {
             Texts words{self, "service", verb, subject};
             words.insert(words.end(), more.begin(), more.end());
-            if (!overlay->empty()) words.insert(words.end(), {"--overlay", *overlay});
+            if (!overlay_.empty()) words.insert(words.end(), {"--overlay", overlay_});
             return unit_words(words);
         };
         // With its port, it does not mean another version that runs beside it.
@@ -132,6 +138,8 @@ private:
             command("register", *name, options.arguments()), command("stop", own, {}),
             command("deregister", own, {}));
     }
+
+    std::string overlay_;
 };
 
 }  // namespace

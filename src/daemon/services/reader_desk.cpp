@@ -154,8 +154,8 @@ std::optional<Outcome<control::ReadersView>> ReaderDesk::step(Running& running) 
 // -- Time --
 
 void ReaderDesk::advance_soon() {
-    const bool is_needed =
-        book_.has_inquiries() || !surveys_.empty() || book_.version() != published_version_;
+    const bool has_news = has_started_ && book_.version() != published_version_;
+    const bool is_needed = book_.has_inquiries() || !surveys_.empty() || has_news;
     if (!is_needed || std::exchange(is_posted_, true)) return;
     context_.loop.post(lifetime_.guard([this] {
         is_posted_ = false;
@@ -165,8 +165,10 @@ void ReaderDesk::advance_soon() {
 
 void ReaderDesk::advance() {
     const Instant now = context_.loop.now();
+    if (context_.registry.follower().is_loaded() && !std::exchange(has_started_, true))
+        book_.start(now, context_.registry.catalogue().own_reads());
     book_.advance(now);
-    if (std::exchange(published_version_, book_.version()) != book_.version()) {
+    if (has_started_ && std::exchange(published_version_, book_.version()) != book_.version()) {
         context_.registry.set_reads(book_.marks());
         context_.loop.post(lifetime_.guard(context_.drain));
     }

@@ -73,6 +73,7 @@ private:
     std::uint64_t published_version_ = 0;  ///< Of the book.
     std::map<Number, std::function<void(const control::ListDemand&)>> demands_;
     std::list<Running> surveys_;  ///< At most kSurveysMax.
+    bool has_started_ = false;
     bool is_posted_ = false;
     runtime::Timer timer_{context_.loop, [this] { context_.drain(); }};
     Lifetime lifetime_;

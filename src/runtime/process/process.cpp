@@ -314,8 +314,16 @@ Outcome<ChildProcess> ChildProcess::spawn(ProcessOptions options) {
     // Exec closes the other end of the report without data. Data means that exec failed.
     if (const int error_number = read_report(report.value()); error_number != 0) {
         child.wait();
-        return std::unexpected(system_refusal(
-            fmt::format("cannot start {}", options.arguments.front()), error_number));
+        const std::string& program = options.arguments.front();
+        Refusal refusal = system_refusal(fmt::format("cannot start {}", program), error_number);
+        std::error_code ignored;
+        if (error_number == ENOENT && program.contains('/') &&
+            std::filesystem::exists(options.folder / program, ignored)) {
+            refusal.cure =
+                "the file exists, but not the interpreter in its first line; look for line ends of "
+                "Windows";
+        }
+        return std::unexpected(std::move(refusal));
     }
     child.output_ = std::move(output.ours);
     return child;

@@ -276,6 +276,8 @@ void ServiceWorld::check_states(HostIndex host, const LocalServices& local, Inst
     const Acknowledged& truth = machines_[host].truth;
     for (const auto& [id, instance] : truth.instances) {
         const auto own = local.view_of(now, id);
+        // After many crashes that is intended; `why_not_true` sees that it ends.
+        if (own && own->status == service::Status::flapping) continue;
         const bool is_listed = own && is_available(own->status);
         const bool is_drained = truth.is_drained(id, instance);
         if (violation_.empty() &&
