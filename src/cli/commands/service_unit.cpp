@@ -85,7 +85,7 @@ private:
         if (named.contains('/')) return std::filesystem::absolute(named, error).lexically_normal();
         const std::string folders = console.variable("PATH");
         for (const auto folder : std::views::split(folders, ':')) {
-            const auto path = std::filesystem::path(folder.begin(), folder.end()) / named;
+            auto path = std::filesystem::path(folder.begin(), folder.end()) / named;
             if (path.is_absolute() && ::access(path.c_str(), X_OK) == 0) return path;
         }
         return fail(ExitCode::not_found, fmt::format("the program '{}' is not in PATH", named),
