@@ -171,11 +171,15 @@ class Host(Agent):
     def request(self, method, path, body=None):
         """Repeats a request while the overlay is unavailable, as after a step of the clock."""
         deadline = time.monotonic() + PATIENCE
+        is_repeated = False
         while (answer := self.ask_overlay(method, path, body)).status == 503:
             if time.monotonic() > deadline:
                 break
+            is_repeated = True
             time.sleep(RETRY_SECONDS)
-        if answer.status >= 300:
+        # The first try can have removed it here, and failed only to publish that at once.
+        is_gone = is_repeated and method == "DELETE" and answer.status == 404
+        if answer.status >= 300 and not is_gone:
             raise Failed(f"{self.name}: {method} {path}: {answer.text}")
         return answer
 
