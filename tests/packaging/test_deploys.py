@@ -170,7 +170,10 @@ def check_deploys(proxy: str) -> None:
     gamma = site().machines["gamma"]
     # The daemon remembers the tutorial's DNS question, and each stop would wait a fixed time for
     # that client. This delay would hide a renderer that confirms too early.
-    gamma.run("systemctl restart grapevine")
+    gamma.run("systemctl stop grapevine-render; systemctl restart grapevine grapevine-render")
+    gamma.shows("the renderer has a settled view",
+                "journalctl _PID=$(systemctl show --value -p MainPID grapevine-render) | "
+                "grep -c 'view has settled'", "1")
     gamma.shows("the renderer is the only reader",
                 "grapevine service readers web | awk 'NR > 1 {print $2}'", "renderer")
     first, seconds = site().version, []
@@ -270,6 +273,18 @@ def test_deploys_behind_haproxy() -> None:
     gamma.shows("and has repeated no request",  # The columns wretr and wredis.
                 f"{ask('stat')} | grep ^web,BACKEND | cut -d, -f16,17", "0,0")
     check_requests_fail_without_the_drain("HAProxy")
+
+
+def test_a_stop_waits_for_a_renderer_whose_daemon_has_just_restarted() -> None:
+    """The renderer then writes nothing for some seconds, until its view has settled."""
+    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+    for _ in range(3):  # The stop races with the renderer's reconnection.
+        gamma.run("systemctl restart grapevine")
+        gamma.shows("the renderer is a reader again",
+                    "grapevine service readers web | grep -c renderer", "1")
+        said = alpha.run("grapevine service stop web")
+        check(re.search(r"renderer .* confirmed", said), "the renderer has confirmed", said)
+        alpha.run("systemctl restart web; grapevine service wait web --count 2 --readers")
 
 
 if __name__ == "__main__":
