@@ -364,6 +364,15 @@ void Node::handle_push(Instant now, MemberId from, const wire::RumorPush& push) 
                     if (!is_competent(accusation)) {
                         ++counters_.accusations_ignored;
                         pass_on(from, accusation);
+                        // Its own zone can hold it dead on the votes of a third one, which a new
+                        // member there took over. Then nobody else will judge it, so we ask it.
+                        if (accusation.status == wire::Status::dead &&
+                            zones_.is_same_zone(from, accusation.member)) {
+                            zones_.inquire(now, accusation.member);
+                            if (zones_.is_unanswered(accusation.member))
+                                membership_.declared(now, accusation.member, accusation.incarnation,
+                                                     accusation.votes);
+                        }
                         return false;
                     }
                     return membership_.handle_accusation(now, from, accusation);

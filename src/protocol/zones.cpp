@@ -215,8 +215,10 @@ void Zones::heard(Instant now, MemberId member) {
     if (!is_on_) return;
     const Seat* seat = seat_of(member);
     if (seat != nullptr) zones_.at(seat->zone).heard = now;
-    if (const auto inquiry = inquiries_.find(member); inquiry != inquiries_.end())
-        inquiry->second = 0;
+    const auto inquiry = inquiries_.find(member);
+    if (inquiry == inquiries_.end()) return;
+    inquiry->second = 0;
+    if (seat == nullptr || seat->standing != Standing::suspect) inquiries_.erase(inquiry);
 }
 
 void Zones::handle(Instant now, MemberId from, const ProbeMessage& message) {
@@ -302,8 +304,7 @@ void Zones::judge(Instant now, Zone& zone, const std::string&) {
 
 void Zones::inquire(Instant now, MemberId member) {
     const Seat* seat = seat_of(member);
-    const bool is_wanted = seat != nullptr && seat->standing == Standing::suspect &&
-                           seat->zone != own_zone_ && is_speaking();
+    const bool is_wanted = seat != nullptr && seat->zone != own_zone_ && is_speaking();
     if (!is_wanted || inquiries_.size() == kInquiriesMax || GV_MUTANT(no_outside_vote)) return;
     inquiries_.try_emplace(member, 0);
     if (next_inquiry_ == kNever) next_inquiry_ = now;
@@ -335,7 +336,12 @@ void Zones::refresh_inquiries(Instant now) {
 }
 
 void Zones::advance_inquiries(Instant now) {
-    next_inquiry_ = now + interval_ / 4;
+    // One that is no suspect is pinged only while its zone keeps saying that it is dead.
+    std::erase_if(inquiries_, [&](const auto& inquiry) {
+        return seats_.at(inquiry.first).standing != Standing::suspect &&
+               inquiry.second > 8 * kInquiryPings;
+    });
+    next_inquiry_ = inquiries_.empty() ? kNever : now + interval_ / 4;
     for (auto& [member, pings] : inquiries_) {
         if (pings > 0 && pings % kInquiryPings == 0) outbox_.push(Unanswered{member});
         ++pings;
