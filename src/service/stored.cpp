@@ -29,9 +29,10 @@ struct Written {
 struct Instants {
     void field(auto& coder, Of<Instant> auto& instant) const {
         bool is_set = instant != kNever;
-        coder.flag("stored.has_time", is_set);
+        // Before the flag is read: a reader's `instant` is still kNever, too far to subtract from.
         Duration distance =
             is_set ? std::clamp(instant - written_at, -kAgeMax, kAgeMax) : Duration();
+        coder.flag("stored.has_time", is_set);
         if (is_set) coder.fixed("stored.time", distance);
         coder.store(instant,
                     is_set ? written_at + std::clamp(distance, -kAgeMax, kAgeMax) : kNever);
