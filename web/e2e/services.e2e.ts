@@ -93,7 +93,7 @@ test("an operator drains an instance and restores it", async () => {
   await page.getByRole("button", { name: "Drain web-1 …" }).click();
   await page.getByLabel("Reason").fill("new disk");
   await page.getByRole("button", { name: "Drain", exact: true }).click();
-  await page.getByText("Not available: an operator has taken it out.").waitFor();
+  await page.getByText("Not available: it is drained, or it is stopping.").waitFor();
   await page.getByText("Reason of the operator: new disk").waitFor();
   await page.getByText("0 of 1").waitFor();
   await page.getByRole("button", { name: "Restore web-1" }).click();
@@ -127,7 +127,7 @@ test("the texts of users are shown as text", async () => {
   await seen.page.getByRole("article", { name: kOddText }).getByText(kOddText).waitFor();
   await seen.page.getByRole("button", { name: `Drain ${kOddText} …` }).click();
   await seen.page.getByRole("button", { name: "Drain", exact: true }).click();
-  await seen.page.getByText("an operator has taken it out").waitFor();
+  await seen.page.getByText("it is drained, or it is stopping").waitFor();
   expect(await seen.page.locator("main img, main b").count()).toBe(0);
   await closeClean(seen);
 });
