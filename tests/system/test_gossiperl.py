@@ -147,6 +147,13 @@ def test_what_only_native_overlays_can_is_refused_with_the_cure():
         check(agent.process.poll() is None, "the daemon lives")
 
 
+def await_earlier_writes(agent):
+    """Old clients are answered before the disk is written. A new token is not, and writes are in
+    order."""
+    answer = agent.ask("POST", "/v1/tokens", {"scopes": ["read"]})
+    check(answer.status == 201, "the daemon has written all that came before", answer.text)
+
+
 def test_subscriptions_survive_the_death_of_the_daemon():
     agent = Agent(*old_overlay(free_port(), redelivery_retry_every="1s"), overlay="old").start()
     try:
@@ -154,6 +161,7 @@ def test_subscriptions_survive_the_death_of_the_daemon():
         # Two seconds between digests: less than what would tell it that the daemon was away.
         with Client(daemon, SYMMETRIC, "scala-like", keepalive=2) as client:
             check(client.attach() and client.subscribe("news", "member_in"), "attached, subscribed")
+            await_earlier_writes(agent)
             agent.kill()
             agent.start()
             with Client(daemon, SYMMETRIC, "newcomer") as newcomer:
@@ -163,6 +171,7 @@ def test_subscriptions_survive_the_death_of_the_daemon():
                 newcomer.exit()
             client.exit()
         wait_until(lambda: not [m for m in agent.members() if m != "n1"], PATIENCE, "both are gone")
+        await_earlier_writes(agent)
         agent.kill()
         agent.start()
         check(list(agent.members()) == ["n1"], "and leave nothing behind", agent.members())
