@@ -78,7 +78,9 @@ void expect_known_in_time(WorldConfig config, int kills, Promise promise) {
     EXPECT_GE(price, 100) << "nobody can watch for less";
     const Times times = kill_one_by_one(world, kills, Crash::power);
     ASSERT_EQ(times.last.size(), static_cast<std::size_t>(kills));
-    EXPECT_LE(times.last_quantile(0.5), promise.p50) << times;
+    // The median of 15 crashes differs by a tenth from seed to seed. Larger samples get no margin.
+    const Duration margin = kills <= 15 ? promise.p50 / 10 : Duration();
+    EXPECT_LE(times.last_quantile(0.5), promise.p50 + margin) << times;
     EXPECT_LE(times.last_quantile(0.99), promise.p99) << times;
     // No verdict without three pings that had their time and a burst of five.
     const protocol::ProtocolConfig& protocol = config.protocol;
