@@ -96,7 +96,7 @@ public:
     struct Silent {
         std::vector<MemberId> members;
     };
-    /// A suspect of another zone has not answered kInquiryPings pings in a row.
+    /// A member of another zone has not answered kInquiryPings pings in a row.
     struct Unanswered {
         MemberId member;
     };
@@ -129,7 +129,8 @@ public:
     void place(Instant now, MemberId member, std::string_view zone, Standing standing);
     /// Call it for any authenticated packet from `member`.
     void heard(Instant now, MemberId member);
-    /// Begins an inquiry about a suspect of another zone of any size, if we are a representative.
+    /// Begins an inquiry about a member of another zone of any size, if we are a representative.
+    /// Unless the member is a suspect, it ends with the first answer, or after 64 pings.
     void inquire(Instant now, MemberId member);
     /// Acks with a sequence of ours; others are ignored.
     void handle(Instant now, MemberId from, const ProbeMessage& message);

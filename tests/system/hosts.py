@@ -15,6 +15,7 @@ import signal
 import subprocess
 import tempfile
 import time
+from typing import Any
 from collections.abc import Callable
 
 from daemons import BINARY
@@ -218,7 +219,7 @@ def wait_until(condition: Callable[[], object], patience: float) -> bool:
     return True
 
 
-def _enter(host: Host, *command: str, **more: str) -> str:
+def _enter(host: Host, *command: str, **more: Any) -> str:
     done = subprocess.run(["nsenter", f"--net=/proc/{host.first_process}/ns/net", *command],
                           text=True, capture_output=True, check=True, **more)
     return done.stdout
