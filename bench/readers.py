@@ -225,20 +225,23 @@ class Readers:
         self._consul: list[RequestReader] = []
         self._sessions: list[SessionReader] = []
         token = daemon.token
-        for number in range(count):
+        for _ in range(count):
             session = SessionReader(daemon.run_file["http"], token)
-            native, consul = (RequestReader(daemon.run_file[name], token, is_sample=number == 0)
-                              for name in ("http", "consul"))
-            for reader in (session, native, consul):
-                stack.enter_context(reader.socket)
-                self._selector.register(reader.socket, selectors.EVENT_READ, reader)
+            self._watch(stack, session)
             self._sessions.append(session)
-            self._native.append(native)
-            self._consul.append(consul)
             self._pending.add(session)
             call(daemon, "PUT", f"/sessions/{session.id}/lookups/all", {"name": SERVICE})
             self._run_until(lambda: len(self._pending) < SESSIONS_AT_ONCE, "the first lists")
         self.wait_for_answers()
+        # Only now, because the daemon closes a connection that sends no request for a while.
+        for number in range(count):
+            for readers, name in ((self._native, "http"), (self._consul, "consul")):
+                readers.append(RequestReader(daemon.run_file[name], token, is_sample=number == 0))
+                self._watch(stack, readers[-1])
+
+    def _watch(self, stack: contextlib.ExitStack, reader: Reader) -> None:
+        stack.enter_context(reader.socket)
+        self._selector.register(reader.socket, selectors.EVENT_READ, reader)
 
     def prepare(self, instance: str) -> None:
         """Returns when all readers wait for the failure of this instance, and the daemon idles."""
