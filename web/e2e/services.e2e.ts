@@ -139,7 +139,7 @@ test("the death of a host is the end of its services", async () => {
   beta.kill();
   await seen.page.getByText("1 of 2").waitFor();
   await seen.page.getByText("Not available: its host is dead.").waitFor();
-  await expect.poll(() => seen.page.getByText("unavailable").count()).toBe(1);
+  await seen.page.getByRole("listitem").filter({ hasText: "web-2" }).getByText("critical").waitFor();
   await closeClean(seen);
 });
 
