@@ -51,6 +51,17 @@ Attempt<void> write_text(const std::string& file, const std::string& text) {
     return attempt(runtime::write_file_atomic(file, as_bytes(text), kReadableByAll));
 }
 
+std::string Console::as_output(std::string_view value) const {
+    if (!is_out_terminal) return std::string(value);
+    std::string shown;
+    while (!value.empty()) {
+        const std::size_t end = std::min(value.find_first_of("\n\t"), value.size());
+        shown.append(safe_text(value.substr(0, end))).append(value.substr(end, 1));
+        value.remove_prefix(std::min(end + 1, value.size()));
+    }
+    return shown;
+}
+
 Console console_of_process() {
     return Console{.out = std::cout,
                    .err = std::cerr,

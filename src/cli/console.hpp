@@ -26,6 +26,9 @@ struct Console {
         const auto found = environment.find(name);
         return found == environment.end() ? std::string() : found->second;
     }
+    /// A value that is the whole output. Files and pipes get its bytes; a terminal gets no control
+    /// characters but line feeds and tabs.
+    [[nodiscard]] std::string as_output(std::string_view value) const;
     /// In colour only on a terminal, and not if NO_COLOR is set (https://no-color.org).
     [[nodiscard]] Paint out_paint() const { return Paint(is_out_terminal && wants_colour()); }
     [[nodiscard]] Paint err_paint() const { return Paint(is_err_terminal && wants_colour()); }

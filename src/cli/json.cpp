@@ -5,6 +5,8 @@
 #include <fmt/core.h>
 #include <utility>
 
+#include "base/text/controls.hpp"
+
 namespace grapevine::cli {
 
 namespace {
@@ -76,7 +78,11 @@ std::string names_of(const json::array& members) {
 std::string pretty(const json::value& value) {
     std::string text;
     write_pretty(value, "\n", text);
-    return text + "\n";
+    return json_line(text);
+}
+
+std::string json_line(std::string_view serialized) {
+    return with_visible_controls(serialized) + "\n";
 }
 
 std::string show_text(const json::value& cell, const Paint& /*paint*/) {

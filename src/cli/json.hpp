@@ -32,6 +32,9 @@ std::string names_of(const json::array& members);
 /// For people: indented by two blanks, with a line feed at the end.
 std::string pretty(const json::value& value);
 
+/// JSON with a line feed behind it, safe to print.
+std::string json_line(std::string_view serialized);
+
 /// Makes the text of a cell. Those below are safe to print.
 using Show = std::function<std::string(const json::value& cell, const Paint& paint)>;
 std::string show_text(const json::value& cell, const Paint& paint);

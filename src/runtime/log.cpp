@@ -8,6 +8,7 @@
 #include <mutex>
 #include <unistd.h>
 
+#include "base/text/controls.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/process/line_queue.hpp"
 #include "runtime/text.hpp"
@@ -114,7 +115,7 @@ void write(Level level, std::string_view area, std::string_view message) {
     if (!is_enabled(level)) return;
     Output& out = output();
     const std::scoped_lock lock(out.mutex);
-    std::string line = line_of(out.format, level, area, message);
+    std::string line = with_visible_controls(line_of(out.format, level, area, message));
     if (out.sink) return out.sink(line);
     line += '\n';
     standard_error().push(std::move(line));

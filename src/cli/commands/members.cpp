@@ -114,8 +114,8 @@ private:
         for (const json::value& member : items_at(answer, "members")) {
             put(member);
             if (!*is_json) continue;
-            console.out << json::serialize(json::object{{"kind", "present"}, {"member", member}})
-                        << "\n";
+            console.out << json_line(
+                json::serialize(json::object{{"kind", "present"}, {"member", member}}));
         }
         if (!*is_json) draw();
         console.out << std::flush;
@@ -132,7 +132,7 @@ private:
         std::ranges::copy_if(changed, std::back_inserter(wanted),
                              [this](const json::value& member) { return passes(member); });
         if (*is_json) {
-            if (!wanted.empty()) console.out << event.data << "\n";
+            if (!wanted.empty()) console.out << json_line(event.data);
             return;
         }
         const std::string kind = text_at(item, "kind");

@@ -99,7 +99,7 @@ struct Query : OverlayCommand {
             }
             if (event->kind == "end") end = item;
             const auto text = end.is_null() ? answer_line : end_text;
-            console.out << (*is_json ? event->data + "\n" : text(item, console.out_paint()))
+            console.out << (*is_json ? json_line(event->data) : text(item, console.out_paint()))
                         << std::flush;
             return end.is_null() && console.out;
         };

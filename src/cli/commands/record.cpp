@@ -6,10 +6,6 @@ namespace grapevine::cli {
 
 namespace {
 
-std::string item_value_line(const json::value& item, const Paint& /*paint*/) {
-    return bytes_at(item, "value") + "\n";
-}
-
 std::string record_table(const json::value& record, const Paint& paint) {
     const Show value = [](const json::value& item, const Paint&) {
         return safe_text(bytes_at(item, "value"));
@@ -50,16 +46,22 @@ struct RecordGet : RecordCommand {
     Attempt<void> run() override {
         if (member->empty()) {
             const json::value item = GV_TRY(remote.get(path()));
-            return print(item, item_value_line);
+            return print_value(item);
         }
         const json::value record = GV_TRY(remote.get(path_of_record(*member)));
         const json::array& items = items_at(record, "items");
         const auto* const item = std::ranges::find(
             items, *key, [](const json::value& each) { return text_at(each, "key"); });
-        if (item != items.end()) return print(*item, item_value_line);
+        if (item != items.end()) return print_value(*item);
         return fail(ExitCode::not_found,
                     fmt::format("the record of {} has no key '{}'", *member, *key),
                     "see: grapevine record list --member " + *member);
+    }
+
+    Attempt<void> print_value(const json::value& item) {
+        return print(item, [&](const json::value& found, auto&) {
+            return console.as_output(bytes_at(found, "value")) + "\n";
+        });
     }
 };
 

@@ -333,7 +333,7 @@ struct ServiceWatch : OverlayCommand {
                 },
             .take =
                 [this](const ServerEvent& event) {
-                    console.out << (*is_json ? event.data + "\n" : line_of(event));
+                    console.out << (*is_json ? json_line(event.data) : line_of(event));
                     return true;
                 },
         }));

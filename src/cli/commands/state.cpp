@@ -53,8 +53,9 @@ struct StateGet : StateCommand {
     using StateCommand::StateCommand;
 
     Attempt<void> run() override {
-        return print(GV_TRY(remote.get(path())),
-                     [](const json::value& entry, auto&) { return entry_text(entry) + "\n"; });
+        return print(GV_TRY(remote.get(path())), [&](const json::value& entry, auto&) {
+            return console.as_output(entry_text(entry)) + "\n";
+        });
     }
 };
 
@@ -177,7 +178,7 @@ private:
     /// A large set takes several lines, each of which is complete in itself.
     Attempt<void> print_entry(json::value entry) {
         if (number_at(entry, "element_count") <= std::ssize(items_at(entry, "elements"))) {
-            console.out << json::serialize(entry) << "\n";
+            console.out << json_line(json::serialize(entry));
             return {};
         }
         std::string last;
@@ -189,7 +190,7 @@ private:
             }
             last = text_of(items_at(entry, "elements").back());
             entry.as_object()["element_count"] = count;
-            console.out << json::serialize(entry) << "\n";
+            console.out << json_line(json::serialize(entry));
             std::string path = "/state/" + percent_encoded(text_at(entry, "key"));
             add_query(path, "elements_after", last);
             auto rest = remote.get(path);
@@ -215,7 +216,7 @@ struct StateWatch : StatePrefixCommand {
                 },
             .take =
                 [this](const ServerEvent& event) {
-                    console.out << (*is_json ? event.data + "\n" : line_of_change(event));
+                    console.out << (*is_json ? json_line(event.data) : line_of_change(event));
                     return true;
                 },
         }));

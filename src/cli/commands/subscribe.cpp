@@ -58,7 +58,7 @@ struct Subscribe : OverlayCommand {
             return events;
         };
         const auto take = [&](const ServerEvent& event) {
-            console.out << (*is_json ? event.data + "\n" : line_of(event, console.out_paint()));
+            console.out << (*is_json ? json_line(event.data) : line_of(event, console.out_paint()));
             if (event.kind == "event") ++received;
             return *count == 0 || received < *count;
         };

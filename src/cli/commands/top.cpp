@@ -44,7 +44,7 @@ private:
 
     void show() {
         if (*is_json) {
-            console.out << json::serialize(view_.to_json()) << "\n" << std::flush;
+            console.out << json_line(json::serialize(view_.to_json())) << std::flush;
         } else if (console.is_out_terminal) {
             in_place_.show(console.out,
                            view_.render(console.out_paint(), terminal_rows(kStandardOutput)));

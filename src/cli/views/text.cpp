@@ -6,22 +6,21 @@
 #include <ctime>
 #include <fmt/chrono.h>
 
+#include "base/text/controls.hpp"
+
 namespace grapevine::cli {
 
 std::string safe_text(std::string_view text) {
     std::string result;
-    for (std::size_t index = 0; index < text.size(); ++index) {
-        const auto byte = static_cast<unsigned char>(text[index]);
-        // U+0080 to U+009F are control characters too: some terminals obey them.
-        const bool is_c1 = byte == 0xc2 && index + 1 < text.size() &&
-                           static_cast<unsigned char>(text[index + 1]) < 0xa0;
-        if (byte < 0x20 || byte == 0x7f || is_c1) {
+    for (const char letter : text) {
+        const auto byte = static_cast<unsigned char>(letter);
+        if (byte < 0x20 || byte == 0x7f) {
             result += fmt::format("\\x{:02x}", byte);
         } else {
-            result += text[index];
+            result += letter;
         }
     }
-    return result;
+    return with_visible_controls(result);
 }
 
 Duration duration_of(double seconds) {

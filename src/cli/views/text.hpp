@@ -11,7 +11,7 @@
 namespace grapevine::cli {
 
 /// Text of other members, made safe for a terminal: control characters, also line feeds, become
-/// \xNN. UTF-8 stays.
+/// \xNN or \uXXXX. Other UTF-8 stays.
 std::string safe_text(std::string_view text);
 
 Duration duration_of(double seconds);

@@ -11,8 +11,7 @@ TEST(SafeText, control_characters_cannot_reach_the_terminal) {
     EXPECT_EQ(safe_text("a\x1b[2Jb\n\x7f"), "a\\x1b[2Jb\\x0a\\x7f");
     EXPECT_EQ(safe_text("\xc2\x9b"
                         "31m"),
-              "\\xc2\x9b"
-              "31m");
+              "\\u009b31m");
     EXPECT_EQ(safe_text("grün"), "grün");
 }
 
