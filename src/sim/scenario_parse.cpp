@@ -10,6 +10,7 @@
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
 #include "base/text.hpp"
+#include "base/text/toml_text.hpp"
 #include "sim/scenario.hpp"
 
 namespace grapevine::sim {
@@ -280,6 +281,10 @@ Outcome<Scenario> parse_table(std::string_view origin, const toml::table& table)
 }  // namespace
 
 Outcome<Scenario> parse_scenario(std::string_view toml, std::string_view origin) {
+    if (const auto fault = overlong_toml_key(toml)) {
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("{}:{}: {}", origin, fault->line, fault->message), "shorten it");
+    }
     try {
         return parse_table(origin, toml::parse(toml));
     } catch (const toml::parse_error& error) {
