@@ -70,7 +70,15 @@ class Table:
             time.sleep(0.5)
 
 
-def blink(table: Table, led: Path) -> None:
+def is_led_inverted() -> bool:
+    """The green LED of a Raspberry Pi 5 is on at the brightness 0."""
+    try:
+        return Path("/proc/device-tree/model").read_bytes().startswith(b"Raspberry Pi 5 ")
+    except FileNotFoundError:
+        return False
+
+
+def blink(table: Table, led: Path, is_inverted: bool) -> None:
     try:
         with led.open("wb", buffering=0) as file:
             while True:
@@ -79,7 +87,7 @@ def blink(table: Table, led: Path) -> None:
                     table.alarm.clear()
                     pattern = ALARM
                 for brightness, seconds in pattern:
-                    file.write(b"%d\n" % brightness)
+                    file.write(b"%d\n" % (1 - brightness if is_inverted else brightness))
                     if table.alarm.wait(seconds):
                         break
     except OSError as failure:
@@ -113,12 +121,16 @@ def serve(table: Table, port: int) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--led", type=Path, required=True, help="the LED's file `brightness`")
+    parser.add_argument("--inverted", action=argparse.BooleanOptionalAction,
+                        default=is_led_inverted(),
+                        help="the LED is on at the brightness 0, as that of a Raspberry Pi 5")
     parser.add_argument("--socket", default="/run/grapevine/api.sock", help="the daemon's socket")
     parser.add_argument("--port", type=int, default=80, help="of the page")
     arguments = parser.parse_args()
     table = Table(arguments.socket)
     threading.Thread(target=table.follow, daemon=True).start()
-    threading.Thread(target=blink, args=(table, arguments.led), daemon=True).start()
+    threading.Thread(target=blink, args=(table, arguments.led, arguments.inverted),
+                     daemon=True).start()
     serve(table, arguments.port)
 
 
