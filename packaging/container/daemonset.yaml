@@ -27,6 +27,9 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # Also on nodes with taints, such as the control plane: their pods need a daemon too.
+      tolerations:
+        - operator: Exists
       initContainers:
         # Kubernetes creates a hostPath for root, and does not apply fsGroup to it.
         - name: own-state
