@@ -43,6 +43,9 @@ grapevine_prefer_archives(THRIFT)
 # Its shared library has another name in each release of Debian, so the package needs the archive.
 grapevine_prefer_archives(RE2)
 pkg_check_modules(TOMLPLUSPLUS REQUIRED IMPORTED_TARGET tomlplusplus)
+pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
+# Linked in, so that the package gets no further dependency.
+grapevine_prefer_archives(YAML)
 find_package(Threads REQUIRED)
 enable_testing()
 if(GRAPEVINE_TESTS OR GRAPEVINE_MUTANTS)
@@ -63,7 +66,8 @@ grapevine_page()
 # The modules, highest first: these take longest to compile, and no core should be idle at the end.
 # tools/check_layers.py checks which module may include which.
 grapevine_module(cli UNOPTIMIZED LINKS gv_daemon gv_sim gv_render)
-grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json)
+grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS
+                 PkgConfig::YAML)
 grapevine_module(daemon FUZZED UNOPTIMIZED LINKS gv_overlay gv_api gv_client gv_runtime gv_sql
                  gv_dns gv_service gv_sim PkgConfig::TOMLPLUSPLUS)
 # For the programs only, so that no C++ waits for npm.

@@ -10,9 +10,10 @@
 namespace grapevine::control {
 
 /// Only these, so that no client can imitate a condition of the daemon.
-inline constexpr std::array<std::string_view, 9> kReportedConditions = {
-    "template_held", "template_failing", "handler_held",   "handler_failing",    "program_failing",
-    "turn_blocked",  "render_loop",      "render_waiting", "render_file_failing"};
+inline constexpr std::array<std::string_view, 10> kReportedConditions = {
+    "template_held",       "template_failing",   "handler_held", "handler_failing",
+    "program_failing",     "turn_blocked",       "render_loop",  "render_waiting",
+    "render_file_failing", "template_incomplete"};
 
 /// A report that is not repeated ends after this time.
 inline constexpr Duration kReportLifetime = std::chrono::seconds(30);

@@ -81,7 +81,10 @@ private:
         if (std::exchange(last_done_, done) != done) waits_since_ = context_.moment.now;
         if (!is_ours(waits_since_)) return;
         const json::array changes = differences(spec_.reads, handled_, present_);
-        if (spec_.is_serf) return run(serf_member_commands(spec_, context_.view.self(), changes));
+        if (spec_.is_serf) {
+            return run(serf_member_commands(spec_, context_.view.self(),
+                                            items_at(present_, "members"), changes));
+        }
         run({command_for(is_start_owed_ ? "start" : "change",
                          {{"old", handled_}, {"new", present_}, {"changes", changes}})});
     }

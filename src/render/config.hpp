@@ -27,7 +27,8 @@ struct Selection {
     std::size_t minimum = 0;
     std::size_t maximum = SIZE_MAX;
     std::size_t slots = 0;
-    std::string numbers;  ///< The series from which the hosts get stable numbers.
+    std::string numbers;      ///< The series from which the hosts get stable numbers.
+    bool is_grouped = false;  ///< One entry for each service, with its `instances`.
 };
 using Selections = std::vector<Selection>;
 
@@ -73,6 +74,8 @@ struct TemplateSpec {
     std::optional<std::uint32_t> user_id;
     std::optional<std::uint32_t> group_id;
     Texts check;
+    /// The table `env`: those of the chosen variables that are set. Absent if none is chosen.
+    std::optional<json::object> environment;
 };
 
 /// Files that change together. A template without a group is a group of its own.

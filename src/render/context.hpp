@@ -18,6 +18,8 @@ struct Options {
     bool is_once = false;
     /// If set, it gets each file that would change, and nothing is written or run.
     std::function<void(const Target&, const std::optional<File>& before, const File& after)> show;
+    /// If set, it gets what the condition `template_incomplete` would say.
+    std::function<void(const Refusal&)> show_omission{};
     Program* program = nullptr;  ///< Of --exec.
     /// Why files of the configuration are not used as they are, by their names.
     std::map<std::string, Refusal> bad_files{};

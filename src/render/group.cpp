@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "render/formats/block.hpp"
 #include "render/limits.hpp"
 #include "render/model.hpp"
 #include "render/mutant.hpp"
@@ -18,9 +19,10 @@ Selections all_reads(const GroupSpec& group) {
     return reads;
 }
 
-Outcome<std::string> in_file(const std::string& path, Outcome<std::string> text) {
-    if (!text) text.error().message = fmt::format("{}: {}", path, text.error().message);
-    return text;
+template <typename Value>
+Outcome<Value> in_file(const std::string& path, Outcome<Value> made) {
+    if (!made) made.error().message = fmt::format("{}: {}", path, made.error().message);
+    return made;
 }
 
 }  // namespace
@@ -67,21 +69,43 @@ void Group::note(const Change& change) {
     causes_.note(change);
 }
 
+Outcome<std::string> Group::text_of(const TemplateSpec& spec, const Frame& frame) {
+    const View& view = context_.view;
+    Faults left_out = omissions_.refused(view);
+    // Each round leaves out at least one more instance.
+    for (;;) {
+        json::object slots = table_at(slots_, spec.target.path);
+        auto lists = lists_of(context_, spec.reads, slots, left_out);
+        if (!lists && lists.error().code == Refusal::Code::conflict) {
+            // If the list is too short only without these, their fault is the cause to name.
+            const auto first = std::ranges::find_if(left_out, [&](const auto& fault) {
+                return selects_instance(spec.reads, view.find(Kind::service, fault.first));
+            });
+            is_held_ = first == left_out.end() || !lists_of(context_, spec.reads, slots);
+            if (!is_held_) return std::unexpected(first->second);
+        }
+        Faults faults;
+        auto text = spec.text.render(model_of(spec, GV_TRY(std::move(lists)), view), spec.format,
+                                     frame, faults);
+        if (text && !slots.empty()) planned_slots_[spec.target.path] = std::move(slots);
+        if (text) omissions_.add(view, spec.reads, left_out);
+        if (faults.empty()) return in_file(spec.source, std::move(text));
+        for (auto& [id, why] : faults)
+            why.message = fmt::format("{}: {}", spec.source, why.message);
+        left_out.merge(faults);
+    }
+}
+
 Outcome<Replacement> Group::plan_file(const TemplateSpec& spec) {
     const Target& target = spec.target;
-    json::object slots = table_at(slots_, target.path);
-    auto lists = lists_of(context_, spec.reads, slots);
-    is_held_ = !lists && lists.error().code == Refusal::Code::conflict;
-    json::object model = GV_TRY(std::move(lists));
-    if (!slots.empty()) planned_slots_[target.path] = std::move(slots);
-    model["self"] = context_.view.self();
-    std::string text =
-        GV_TRY(in_file(spec.source, spec.text.render(std::move(model), spec.format)));
-
     Replacement replacement{&spec};
     if (!target.path.empty()) replacement.before = GV_TRY(context_.system.read(target.path));
     File& file = replacement.after;
     if (replacement.before && !GV_NAIVE(forget_attributes)) file = *replacement.before;
+    Frame frame;
+    if (!target.block.empty())
+        frame = GV_TRY(in_file(target.path, frame_of(file.content, target.block)));
+    std::string text = GV_TRY(text_of(spec, frame));
     if (!target.block.empty()) {
         text = GV_TRY(in_file(target.path, with_block(file.content, target.block, text)));
     }
@@ -95,6 +119,7 @@ Outcome<Replacement> Group::plan_file(const TemplateSpec& spec) {
 Outcome<std::vector<Replacement>> Group::plan() {
     is_held_ = false;
     planned_slots_.clear();
+    omissions_.begin_plan();
     if (!context_.options.show) GV_TRY_VOID(installer_.restore());
     std::vector<Replacement> replacements;
     for (const TemplateSpec& each : spec_.templates) {
@@ -117,6 +142,7 @@ void Group::show(const std::vector<Replacement>& replacements) {
 void Group::attempt() {
     const Instant now = context_.moment.now;
     pace_.clear();
+    is_repeated_ = false;
     auto planned = plan();
     if (!planned && planned.error().code == Refusal::Code::busy) {
         return pace_.look_at(now + kModelRetry);
@@ -130,6 +156,15 @@ void Group::attempt() {
     for (const Replacement& each : *planned) written_.push_back(each.spec->target.path);
     installer_.begin(*std::move(planned));
     ++context_.installing;
+}
+
+void Group::end_installation(const Outcome<void>& installed) {
+    const Instant now = context_.moment.now;
+    is_repeated_ = !installed && omissions_.blame(context_.view, reads_, installed.error(), now);
+    if (is_repeated_) return;
+    if (installed) report_success();
+    pace_.note_run(now);
+    finish(installed);
 }
 
 void Group::report_success() {
@@ -151,6 +186,13 @@ void Group::report_success() {
                               action, cause_);
 }
 
+void Group::report_omissions() {
+    const std::optional<Refusal> summary = omissions_.summary();
+    if (!summary) return context_.reports.clear("template_incomplete", spec_.name);
+    if (context_.options.show_omission) return context_.options.show_omission(*summary);
+    context_.reports.raise("template_incomplete", spec_.name, *summary);
+}
+
 void Group::finish(Outcome<void> outcome) {
     if (outcome && slots_.get_object() != planned_slots_ && !context_.options.show) {
         outcome = context_.system.save(fmt::format("slots.{}", spec_.name), planned_slots_);
@@ -160,6 +202,7 @@ void Group::finish(Outcome<void> outcome) {
     if (outcome || is_held_) reports.clear("template_failing", spec_.name);
     if (!is_held_) reports.clear("template_held", spec_.name);
     if (outcome) {
+        report_omissions();
         pace_.note_success();
         pace_.note_done();
         causes_.forget_taken();
@@ -175,10 +218,11 @@ void Group::finish(Outcome<void> outcome) {
 
 void Group::advance() {
     Moment& moment = context_.moment;
+    if (!is_busy() && omissions_.is_retry_due(moment)) pace_.look_at(moment.now);
     const auto is_due = [&] {
         const bool is_over = context_.options.is_once && outcome_;
         return !is_busy() && !is_over && context_.may_begin &&
-               moment.has_come(pace_.due(context_.view.self_id())) &&
+               (is_repeated_ || moment.has_come(pace_.due(context_.view.self_id()))) &&
                std::max(context_.installing, context_.attempts) < kGroupsAtOnceMax;
     };
     if (is_due() && (!turn_ || !turn_->is_waiting() || turn_->take())) {
@@ -188,9 +232,7 @@ void Group::advance() {
     }
     if (const auto installed = is_busy() ? installer_.advance() : std::nullopt) {
         --context_.installing;
-        if (*installed) report_success();
-        pace_.note_run(moment.now);
-        finish(*installed);
+        end_installation(*installed);
         moment.wake_at(moment.now);
     }
     if (turn_) turn_->advance();

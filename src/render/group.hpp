@@ -3,6 +3,7 @@
 #include "render/causes.hpp"
 #include "render/feed.hpp"
 #include "render/installer.hpp"
+#include "render/omissions.hpp"
 #include "render/turn.hpp"
 
 namespace grapevine::render {
@@ -31,9 +32,12 @@ public:
 private:
     void attempt();
     Outcome<std::vector<Replacement>> plan();
+    Outcome<std::string> text_of(const TemplateSpec& spec, const Frame& frame);
     Outcome<Replacement> plan_file(const TemplateSpec& spec);
     void show(const std::vector<Replacement>& replacements);
+    void end_installation(const Outcome<void>& installed);
     void report_success();
+    void report_omissions();
     void finish(Outcome<void> outcome);
     [[nodiscard]] bool lacks_a_file() const;
 
@@ -46,6 +50,8 @@ private:
     json::value slots_;  ///< By target, as in the files.
     json::object planned_slots_;
     bool is_held_ = false;  ///< A list is too short or too long.
+    Omissions omissions_;
+    bool is_repeated_ = false;  ///< The attempt goes on without the names that a command refused.
     Causes causes_;
     std::string cause_;  ///< Of the present attempt.
     Texts written_;      ///< Its files.

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include "base/bytes.hpp"
+#include "render/formats/block.hpp"
 #include "render/mutant.hpp"
 #include "render/program.hpp"
 

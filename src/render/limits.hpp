@@ -22,6 +22,12 @@ inline constexpr std::size_t kSettingEntriesMax = 32;
 /// Sections within sections of a template.
 /// At the limit: refused.
 inline constexpr std::size_t kSectionDepthMax = 16;
+/// Expansions within expansions of a file of the format shell.
+/// At the limit: from there on, only plain words are accepted.
+inline constexpr std::size_t kShellDepthMax = 32;
+/// Lists and tables within each other in a rendered JSON file.
+/// At the limit: the old file stays, with a condition.
+inline constexpr std::size_t kJsonResultDepthMax = 128;
 /// Bytes of a rendered file.
 /// At the limit: the old file stays, with a condition.
 inline constexpr std::size_t kRenderedBytesMax = std::size_t{16} * 1024 * 1024;
@@ -41,7 +47,7 @@ inline constexpr std::size_t kGroupsAtOnceMax = 16;
 /// next run.
 /// At the limit: one run in 5 seconds, with a condition.
 inline constexpr std::size_t kLoopRunsMax = 20;
-/// Members, instances and keys that are named as the cause of one run.
+/// Members, instances and keys that are named as the cause of one run, or as left out.
 /// At the limit: the text ends with "and more".
 inline constexpr std::size_t kCausesMax = 6;
 /// Events in one run of a handler.

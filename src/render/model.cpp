@@ -102,21 +102,46 @@ json::array in_slots(const Selection& read, json::array list, json::value& saved
     return slots;
 }
 
-Outcome<json::array> list_of(Context& context, const Selection& read) {
+json::array by_service(json::array list) {
+    std::map<std::string, json::array> services;
+    for (json::value& row : list) {
+        json::array& instances = services[string_at(row, "name")];
+        instances.push_back(std::move(row));
+    }
+    json::array groups;
+    for (auto& [name, instances] : services)
+        groups.push_back(json::object{{"name", name}, {"instances", std::move(instances)}});
+    return groups;
+}
+
+/// Applies the settings that change the form of a list.
+json::array arranged(const Selection& read, json::array list, json::object& slots) {
+    if (read.slots > 0) return in_slots(read, std::move(list), slots[read.name]);
+    return read.is_grouped ? by_service(std::move(list)) : list;
+}
+
+Outcome<json::array> list_of(Context& context, const Selection& read, const Faults& left_out) {
     std::string prefix = read.subject;
     if (read.kind == Kind::service) prefix = prefix == "*" ? std::string() : prefix + '/';
     json::array list;
+    std::size_t minimum = read.minimum;
     for (const json::value* row : context.view.rows(read.kind, prefix)) {
-        if (selects(read, *row)) list.push_back(*row);
+        if (!selects(read, *row)) continue;
+        if (read.kind == Kind::service && left_out.contains(id_of(read.kind, *row))) {
+            // If no instance fits, the template is more likely at fault than all of them.
+            minimum = std::max<std::size_t>(minimum, 1);
+        } else {
+            list.push_back(*row);
+        }
     }
     if (!read.numbers.empty()) GV_TRY_VOID(add_numbers(context, read, list));
-    const bool is_short = list.size() < read.minimum && !GV_NAIVE(render_empty_lists);
+    const bool is_short = list.size() < minimum && !GV_NAIVE(render_empty_lists);
     if (is_short || list.size() > read.maximum) {
         const std::string_view bound = is_short ? "minimum" : "maximum";
         return refuse(
             Refusal::Code::conflict,
             fmt::format("the list '{}' has {} entries, and its {} is {}", read.name, list.size(),
-                        bound, is_short ? read.minimum : read.maximum),
+                        bound, is_short ? minimum : read.maximum),
             fmt::format("look at what it selects; if this is right, change its {}", bound));
     }
     for (json::value& row : list) {
@@ -152,14 +177,46 @@ bool concerns_list(const Change& change, const Selection& read) {
 
 }  // namespace
 
-Outcome<json::object> lists_of(Context& context, const Selections& reads, json::object& slots) {
+Outcome<json::object> lists_of(Context& context, const Selections& reads, json::object& slots,
+                               const Faults& left_out) {
     json::object lists;
-    for (const Selection& read : reads) {
-        json::array list = GV_TRY(list_of(context, read));
-        if (read.slots > 0) list = in_slots(read, std::move(list), slots[read.name]);
-        lists[read.name] = std::move(list);
-    }
+    for (const Selection& read : reads)
+        lists[read.name] = arranged(read, GV_TRY(list_of(context, read, left_out)), slots);
     return lists;
+}
+
+json::value model_of(const TemplateSpec& spec, json::object lists, const View& view) {
+    lists["self"] = view.self();
+    if (spec.environment) lists["env"] = *spec.environment;
+    return lists;
+}
+
+Outcome<void> check_tags(const TemplateSpec& spec) {
+    // The view makes the rows, so that the sample cannot miss a field.
+    View view;
+    view.put_member(json_or_null(R"({"id": "a", "is_self": true, "addresses": ["192.0.2.1:1"]})"));
+    view.put_instance(json_or_null(R"({"is_available": true, "is_own": true, "tags": ["a"]})"));
+    view.put_key(json_or_null(R"({"key": "a", "elements": ["a"]})"));
+    json::object lists;
+    json::object slots;
+    for (const Selection& read : spec.reads) {
+        json::object row = view.rows(read.kind).front()->get_object();
+        row["name"] = "a";
+        if (read.kind == Kind::service) row["has_tag"].emplace_object();
+        if (!read.numbers.empty()) row["number"] = 1;
+        if (!read.records.empty()) row["record"].emplace_object();
+        json::array list;
+        list.push_back(std::move(row));
+        lists[read.name] = arranged(read, std::move(list), slots);
+    }
+    json::value sample = model_of(spec, std::move(lists), view);
+    if (spec.environment) sample.get_object()["env"].emplace_object();
+    return spec.text.check_names(sample);
+}
+
+bool selects_instance(const Selections& reads, const json::value& row) {
+    return std::ranges::any_of(
+        reads, [&](const auto& read) { return read.kind == Kind::service && selects(read, row); });
 }
 
 bool concerns(const Change& change, const Selections& reads) {

@@ -1,6 +1,8 @@
 #include "render/serf.hpp"
 
 #include <fmt/core.h>
+#include <map>
+#include <set>
 
 namespace grapevine::render {
 namespace {
@@ -54,21 +56,45 @@ std::string_view serf_event_of(const json::value& before, const json::value& aft
     return after.is_null() ? "member-reap" : "";
 }
 
+/// The members that the script knows as alive and that stay so, by name.
+std::map<std::string, const json::value*> staying_members(const json::array& members,
+                                                          const json::array& changes) {
+    std::set<std::string> joining;
+    for (const json::value& change : changes) {
+        if (value_at(value_at(change, "old"), "is_alive") != true)
+            joining.insert(string_at(value_at(change, "new"), "id"));
+    }
+    std::map<std::string, const json::value*> staying;
+    for (const json::value& member : members) {
+        if (value_at(member, "is_alive") == true && !joining.contains(string_at(member, "id")))
+            staying.emplace(string_at(member, "name"), &member);
+    }
+    return staying;
+}
+
 }  // namespace
 
 std::list<Command> serf_member_commands(const HandlerSpec& spec, const json::value& self,
-                                        const json::array& changes) {
+                                        const json::array& members, const json::array& changes) {
+    const auto staying = staying_members(members, changes);
+    std::map<std::string_view, std::string> lines;
+    for (const json::value& change : changes) {
+        const json::value& before = value_at(change, "old");
+        const json::value& after = value_at(change, "new");
+        const json::value& member = after.is_null() ? before : after;
+        const auto heir = staying.find(string_at(member, "name"));
+        if (value_at(after, "is_alive") == true || heir == staying.end()) {
+            lines[serf_event_of(before, after)] += serf_line(member);
+        } else if (value_at(before, "is_alive") == true &&
+                   value_at(before, "address") != value_at(*heir->second, "address")) {
+            // The script may have kept the address of the member that is gone.
+            lines["member-join"] += serf_line(*heir->second);
+        }
+    }
     std::list<Command> commands;
     for (const std::string_view event : kSerfMemberEvents) {
-        if (!has(spec.serf_events, event)) continue;
-        std::string lines;
-        for (const json::value& change : changes) {
-            const json::value& before = value_at(change, "old");
-            const json::value& after = value_at(change, "new");
-            if (serf_event_of(before, after) != event) continue;
-            lines += serf_line(after.is_null() ? before : after);
-        }
-        if (!lines.empty()) commands.push_back(serf_command(spec, self, event, lines));
+        if (has(spec.serf_events, event) && lines.contains(event))
+            commands.push_back(serf_command(spec, self, event, lines.at(event)));
     }
     return commands;
 }

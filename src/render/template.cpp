@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <fmt/core.h>
+#include <set>
 #include <span>
 
 #include "base/nearest.hpp"
 #include "base/text.hpp"
 #include "render/limits.hpp"
+#include "render/view.hpp"
 
 namespace grapevine::render {
 namespace {
@@ -49,6 +51,11 @@ const json::value* descend(const json::value& from, std::string_view path, json:
     return nullptr;
 }
 
+bool is_instance(const json::value& value) {
+    return value.is_object() && value.get_object().contains("endpoint") &&
+           value_at(value, "is_available").is_bool();
+}
+
 bool is_true(const json::value* value) {
     if (value == nullptr || value->is_null()) return false;
     if (value->is_bool()) return value->get_bool();
@@ -57,6 +64,17 @@ bool is_true(const json::value* value) {
 }
 
 }  // namespace
+
+std::unexpected<Refusal> Template::refuse_unknown(const Part& part, std::string_view word,
+                                                  const std::vector<std::string_view>& known) {
+    return refuse_line(part.line, fmt::format("'{}' is not known here", word),
+                       nearest_cure(word, known));
+}
+
+std::unexpected<Refusal> Template::refuse_structure(const Part& part) {
+    return refuse_line(part.line, fmt::format("'{}' is a list or a table", part.text),
+                       "use it as a section, or name one of its fields");
+}
 
 class Template::Parser {
 public:
@@ -169,14 +187,14 @@ private:
 
 class Template::Writer {
 public:
-    Writer(const json::value& model, Format format) : format_(format), scopes_{{&model}} {}
+    Writer(const json::value& model, Format format, Draft& draft)
+        : format_(format), draft_(draft), scopes_{{&model}} {}
 
     Outcome<void> write(std::span<const Part> parts) {
         for (std::size_t index = 0; index < parts.size(); index += 1 + parts[index].inner) {
             const Part& part = parts[index];
             if (part.kind == Part::Kind::text) {
-                text += part.text;
-                quotes_.pass(part.text);
+                draft_.add_text(part.text);
             } else if (part.kind == Part::Kind::value || part.kind == Part::Kind::raw) {
                 GV_TRY_VOID(write_value(part));
             } else {
@@ -187,73 +205,78 @@ public:
         return {};
     }
 
-    std::string text;
-
 private:
     struct Scope {
         const json::value* value;
         const json::array* list = nullptr;  ///< Of which `value` is an item.
+        std::string_view instance{};        ///< That `value` is, or is a part of.
+    };
+    struct Found {
+        const json::value* value;  ///< Null if only the first word exists, as in an optional label.
+        Scope scope;
     };
 
     Outcome<void> count_step(const Part& part) {
-        if (++steps_ <= kRenderStepsMax && text.size() <= kRenderedBytesMax) return {};
+        if (++steps_ <= kRenderStepsMax && draft_.size() <= kRenderedBytesMax) return {};
         return refuse_line(part.line,
                            fmt::format("the file needs more than {} bytes or {} steps",
                                        kRenderedBytesMax, kRenderStepsMax),
                            "select fewer items, or nest fewer lists");
     }
 
-    /// The first word of a name must exist. Null if the rest does not, such as an optional label.
-    Outcome<const json::value*> find(const Part& part, json::value& made) const {
+    Outcome<Found> find(const Part& part, json::value& made) const {
         const std::string_view name = part.text;
-        if (name == ".") return scopes_.back().value;
+        if (name == ".") return Found{scopes_.back().value, scopes_.back()};
         const std::string_view word = name.substr(0, name.find('.'));
         for (auto scope = scopes_.rbegin(); scope != scopes_.rend(); ++scope) {
             if (const json::array* list = scope->list;
                 list && (name == "first" || name == "last")) {
-                return &(made = scope->value == (name == "first" ? &list->front() : &list->back()));
+                made = scope->value == (name == "first" ? &list->front() : &list->back());
+                return Found{&made, *scope};
             }
             const json::object* table = scope->value->if_object();
-            if (table && table->contains(word)) return descend(*scope->value, name, made);
+            if (table && table->contains(word))
+                return Found{descend(*scope->value, name, made), *scope};
         }
         std::vector<std::string_view> known;
         for (const Scope& scope : scopes_) {
             if (!scope.value->is_object()) continue;
             for (const auto& entry : scope.value->get_object()) known.push_back(entry.key());
         }
-        return refuse_line(part.line, fmt::format("'{}' is not known here", word),
-                           nearest_cure(word, known));
+        return refuse_unknown(part, word, known);
+    }
+
+    /// A proxy refuses the whole file for one server with the port 0.
+    [[nodiscard]] bool lacks_port(const Part& part, const json::value& row) const {
+        return (format_ == Format::nginx || format_ == Format::haproxy) && is_instance(row) &&
+               (part.text == "endpoint" || part.text == "port") && number_at(row, "port") == 0;
     }
 
     Outcome<void> write_value(const Part& part) {
         json::value made;
-        const json::value* value = GV_TRY(find(part, made));
+        const auto [value, scope] = GV_TRY(find(part, made));
+        const Draft::Tag tag{part.line, part.text, scope.instance};
         const bool is_raw = part.kind == Part::Kind::raw;
         if (value == nullptr || value->is_null()) {
-            return refuse_line(part.line, fmt::format("'{}' has no value", part.text),
-                               "set it; if it is optional, put a section of that name around it");
+            draft_.add_fault(tag, fmt::format("'{}' has no value", part.text),
+                             "set it; if it is optional, put a section of that name around it");
+            return {};
         }
-        if (value->is_structured() && !is_raw) {
-            return refuse_line(part.line, fmt::format("'{}' is a list or a table", part.text),
-                               "use it as a section, or name one of its fields");
+        if (value->is_structured() && !is_raw) return refuse_structure(part);
+        std::string plain = value->is_string() ? std::string(value->get_string()) : to_json(*value);
+        if (is_raw) {
+            draft_.add_text(plain);
+        } else if (lacks_port(part, *scope.value)) {
+            draft_.add_fault(tag, "the instance has no port", "register it with one");
+        } else {
+            draft_.add_value(tag, std::move(plain));
         }
-        const std::string plain =
-            value->is_string() ? std::string(value->get_string()) : to_json(*value);
-        const auto safe = is_raw ? Outcome<std::string>(plain) : escaped(plain, format_, quotes_);
-        if (!safe) {
-            return refuse_line(part.line,
-                               fmt::format("the value of '{}' {}: {:.60}", part.text,
-                                           safe.error().message, to_json(*value)),
-                               safe.error().cure);
-        }
-        text += *safe;
-        if (!is_raw) quotes_.pass(*safe);
         return {};
     }
 
     Outcome<void> write_section(const Part& part, std::span<const Part> inner) {
         json::value made;
-        const json::value* value = GV_TRY(find(part, made));
+        const auto [value, scope] = GV_TRY(find(part, made));
         const bool is_inverted = part.kind == Part::Kind::inverted;
         if (is_true(value) == is_inverted) return {};
         if (is_inverted || value->is_bool()) return write(inner);
@@ -261,7 +284,9 @@ private:
         for (const auto& item :
              list ? std::span(list->data(), list->size()) : std::span(value, 1)) {
             GV_TRY_VOID(count_step(part));
-            scopes_.push_back({&item, list});
+            scopes_.push_back({&item, list, scope.instance});
+            if (is_instance(item))
+                scopes_.back().instance = *instances_.insert(id_of(Kind::service, item)).first;
             GV_TRY_VOID(write(inner));
             scopes_.pop_back();
         }
@@ -269,9 +294,93 @@ private:
     }
 
     Format format_;
+    Draft& draft_;
     std::vector<Scope> scopes_;
-    Quotes quotes_;
+    std::set<std::string> instances_;  ///< What the scopes and the draft refer to.
     std::size_t steps_ = 0;
+};
+
+/// Follows all sections once, through a sample that has one entry in each list.
+class Template::Checker {
+public:
+    explicit Checker(const json::value& sample) : scopes_{&sample} {}
+
+    Outcome<void> check(std::span<const Part> parts) {
+        for (std::size_t index = 0; index < parts.size(); index += 1 + parts[index].inner) {
+            const Part& part = parts[index];
+            if (part.kind == Part::Kind::text) continue;
+            const json::value* const found = GV_TRY(find(part));
+            if (part.kind == Part::Kind::value && found != nullptr && found->is_structured())
+                return refuse_structure(part);
+            const bool is_scope =
+                part.kind == Part::Kind::section && (found == nullptr || !found->is_bool());
+            const bool is_list = is_scope && found != nullptr && found->is_array();
+            if (is_scope) scopes_.push_back(is_list ? &found->get_array().front() : found);
+            lists_ += is_list ? 1 : 0;
+            GV_TRY_VOID(check(parts.subspan(index + 1, part.inner)));
+            lists_ -= is_list ? 1 : 0;
+            if (is_scope) scopes_.pop_back();
+        }
+        return {};
+    }
+
+private:
+    /// Null: only the real model can tell what it is.
+    Outcome<const json::value*> find(const Part& part) {
+        const std::string_view name = part.text;
+        if (name == ".") return scopes_.back();
+        if (lists_ > 0 && (name == "first" || name == "last")) return &kFlag;
+        const std::string_view word = name.substr(0, name.find('.'));
+        std::vector<std::string_view> known;
+        for (auto scope = scopes_.rbegin(); scope != scopes_.rend(); ++scope) {
+            if (*scope == nullptr || has_free_keys(**scope)) return nullptr;
+            if (!(*scope)->is_object()) continue;
+            if ((*scope)->get_object().contains(word)) return descend(part, **scope, name);
+            for (const auto& entry : (*scope)->get_object()) known.push_back(entry.key());
+        }
+        return refuse_unknown(part, word, known);
+    }
+
+    Outcome<const json::value*> descend(const Part& part, const json::value& from,
+                                        std::string_view path) {
+        if (path == "*" && from.is_object()) return has_free_keys(from) ? &kPairs : nullptr;
+        if (has_free_keys(from) || (path == "count" && from.is_array())) return &kText;
+        if (from.is_array()) return descend_by_name(part, from.get_array().front(), path);
+        const std::size_t dot = path.find('.');
+        const std::string_view word = path.substr(0, dot);
+        if (!from.is_object()) {
+            return refuse_line(part.line, fmt::format("'{}' is not known here", part.text),
+                               fmt::format("remove '.{}': a value has no fields", path));
+        }
+        if (const json::value* const found = from.get_object().if_contains(word))
+            return dot == kNowhere ? found : descend(part, *found, path.substr(dot + 1));
+        std::vector<std::string_view> known;
+        for (const auto& entry : from.get_object()) known.push_back(entry.key());
+        return refuse_unknown(part, word, known);
+    }
+
+    /// `path` begins with the name of an entry, which can have dots itself.
+    Outcome<const json::value*> descend_by_name(const Part& part, const json::value& entry,
+                                                std::string_view path) {
+        if (part.kind != Part::Kind::value) return nullptr;
+        Outcome<const json::value*> found = &entry;
+        for (auto dot = path.find('.'); dot != kNowhere; dot = path.find('.', dot + 1)) {
+            found = descend(part, entry, path.substr(dot + 1));
+            if (found) break;
+        }
+        return found;
+    }
+
+    static bool has_free_keys(const json::value& table) {
+        return table.is_object() && table.get_object().empty();
+    }
+
+    inline static const json::value kFlag = true;
+    inline static const json::value kText = "";
+    inline static const json::value kPairs = json_or_null(R"([{"key": "", "value": ""}])");
+
+    std::vector<const json::value*> scopes_;
+    std::size_t lists_ = 0;
 };
 
 Outcome<Template> Template::parse(std::string_view source) {
@@ -286,52 +395,16 @@ Outcome<Template> Template::parse(std::string_view source) {
     return parsed;
 }
 
-Outcome<std::string> Template::render(const json::value& model, Format format) const {
-    Writer writer(model, format);
+Outcome<std::string> Template::render(const json::value& model, Format format, Frame frame,
+                                      Faults& faults) const {
+    Draft draft(format, std::move(frame), faults);
+    Writer writer(model, format, draft);
     GV_TRY_VOID(writer.write(parts_));
-    return std::move(writer.text);
+    return draft.finish();
 }
 
-// -- Blocks --
-
-namespace {
-
-std::string marker(std::string_view word, std::string_view name) {
-    return fmt::format("# {} grapevine {} #", word, name);
-}
-
-/// The part of `file` that is the block, with its markers; without one, the empty end of `file`.
-Outcome<std::string_view> find_block(std::string_view file, std::string_view name) {
-    const std::size_t begin = file.find(marker("BEGIN", name));
-    const std::size_t end = file.find(marker("END", name));
-    if (begin == kNowhere && end == kNowhere) return file.substr(file.size());
-    if (end == kNowhere || begin > end) {
-        return refuse(Refusal::Code::invalid, "a marker of the block is missing",
-                      fmt::format("put the block between the lines '{}' and '{}'",
-                                  marker("BEGIN", name), marker("END", name)));
-    }
-    return file.substr(begin, std::min(file.find('\n', end), file.size()) + 1 - begin);
-}
-
-}  // namespace
-
-Outcome<std::string> with_block_of(std::string_view file, std::string_view name,
-                                   std::string_view earlier) {
-    const std::string_view block = GV_TRY(find_block(earlier, name));
-    const std::string_view place = GV_TRY(find_block(file, name));
-    std::string text(file.begin(), place.begin());
-    if (place.empty() && !block.empty() && !text.empty() && !text.ends_with('\n')) text += '\n';
-    return text.append(block).append(place.end(), file.end());
-}
-
-Outcome<std::string> with_block(std::string_view file, std::string_view name, std::string text) {
-    if (text.contains(marker("END", name))) {
-        return refuse(Refusal::Code::invalid, "the block contains its own end marker",
-                      "correct the value that has it");
-    }
-    if (!text.empty() && !text.ends_with('\n')) text += '\n';
-    return with_block_of(
-        file, name, fmt::format("{}\n{}{}\n", marker("BEGIN", name), text, marker("END", name)));
+Outcome<void> Template::check_names(const json::value& sample) const {
+    return Checker(sample).check(parts_);
 }
 
 }  // namespace grapevine::render

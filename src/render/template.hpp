@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "render/escape.hpp"
+#include "render/formats/draft.hpp"
 #include "render/values.hpp"
 
 namespace grapevine::render {
@@ -20,8 +20,14 @@ public:
     /// Drops a byte order mark, and reads CRLF as LF.
     static Outcome<Template> parse(std::string_view source);
 
-    /// At most kRenderStepsMax steps and kRenderedBytesMax bytes.
-    [[nodiscard]] Outcome<std::string> render(const json::value& model, Format format) const;
+    /// At most kRenderStepsMax steps and kRenderedBytesMax bytes. After a refusal, `faults` has the
+    /// instances that caused it, if any did.
+    [[nodiscard]] Outcome<std::string> render(const json::value& model, Format format, Frame frame,
+                                              Faults& faults) const;
+
+    /// Refuses a name that no model like `sample` has, also in sections that are never written. In
+    /// the sample each list has one entry, and a table whose keys users choose is empty.
+    [[nodiscard]] Outcome<void> check_names(const json::value& sample) const;
 
 private:
     struct Part {
@@ -33,16 +39,13 @@ private:
     };
     class Parser;
     class Writer;
+    class Checker;
+
+    static std::unexpected<Refusal> refuse_unknown(const Part& part, std::string_view word,
+                                                   const std::vector<std::string_view>& known);
+    static std::unexpected<Refusal> refuse_structure(const Part& part);
 
     std::vector<Part> parts_;
 };
-
-/// `file` with `text` between the two marker lines of the block `name`. They are appended if the
-/// file does not have them. Refuses a file with only one marker, and a text that has one.
-Outcome<std::string> with_block(std::string_view file, std::string_view name, std::string text);
-
-/// `file` with the block `name` as it is in `earlier`, or without it if `earlier` has none.
-Outcome<std::string> with_block_of(std::string_view file, std::string_view name,
-                                   std::string_view earlier);
 
 }  // namespace grapevine::render

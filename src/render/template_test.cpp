@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.hpp"
+#include "render/formats/block.hpp"
 #include "render/limits.hpp"
 
 namespace grapevine::render::template_test {
@@ -17,7 +18,8 @@ std::string made(std::string_view source, Format format = Format::text,
                  const json::value& model = kModel) {
     const auto parsed = Template::parse(source);
     if (!parsed) return describe(parsed.error());
-    const auto text = parsed->render(model, format);
+    Faults faults;
+    const auto text = parsed->render(model, format, {}, faults);
     return text ? *text : describe(text.error());
 }
 
@@ -47,7 +49,7 @@ TEST(Template, mistakes_are_errors_with_their_line) {
 TEST(Template, escapes_for_each_format) {
     EXPECT_EQ(made(R"("{{odd}}")", Format::shell), R"("a \"\$b\\")");
     EXPECT_EQ(made(R"("{{odd}}")", Format::haproxy), R"("a \"\$b\\")");
-    EXPECT_EQ(made(R"("{{two}}{{u}}")", Format::toml), "\"a\\u000abü😀\"");
+    EXPECT_EQ(made(R"(k="{{two}}{{u}}")", Format::toml), "k=\"a\\u000abü😀\"");
     EXPECT_EQ(made("{{odd}}{{u}}", Format::properties), "a\\ \"$b\\\\\\u00fc\\ud83d\\ude00");
     EXPECT_TRUE(made(R"("{{odd}}")", Format::nginx).contains("no escape"));
     EXPECT_TRUE(made(R"("{{odd}}")", Format::words).contains("plain word"));
@@ -85,8 +87,9 @@ TEST(Template, any_text_is_rendered_or_refused_with_a_line) {
         std::string source;
         while (random.below(10) != 0) source += pieces[random.below(pieces.size())];
         const auto parsed = Template::parse(source);
-        const auto text =
-            parsed ? parsed->render(kModel, Format::json) : std::unexpected(parsed.error());
+        Faults faults;
+        const auto text = parsed ? parsed->render(kModel, Format::json, {}, faults)
+                                 : std::unexpected(parsed.error());
         ASSERT_TRUE(text || text.error().message.starts_with("line ")) << source;
     }
 }

@@ -155,7 +155,7 @@ struct Host : System {
     std::unique_ptr<Job> run(const Command& command) override {
         runs.push_back({command, overlay.now, text(), json_or_null(command.input)});
         if (succeeds(command)) return job(command_time, output);
-        return job(command_time, refuse(Refusal::Code::invalid, "it failed", ""));
+        return job(command_time, refuse(Refusal::Code::invalid, failure, ""));
     }
     std::unique_ptr<Job> post(const std::string&, const Command& command) override {
         return run(command);
@@ -251,6 +251,7 @@ struct Host : System {
     Texts announced;
     json::array confirmed;
     std::string output;  ///< Of each command.
+    std::string failure = "it failed";
     std::string log;
     std::function<bool(const Command&)> succeeds = [](const Command&) { return true; };
     Duration command_time = 10ms;

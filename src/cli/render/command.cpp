@@ -4,6 +4,7 @@
 #include "daemon/settings/config.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "render/limits.hpp"
+#include "render/model.hpp"
 #include "render/program.hpp"
 #include "runtime/files/files.hpp"
 #include "runtime/files/foreign_files.hpp"
@@ -43,7 +44,7 @@ struct Render : OverlayCommand {
                       "configuration. The folder render.d beside it is read too."};
     TextOption state{this, "--state FOLDER",
                      "For old files and positions; else the daemon's default with '-render'."};
-    Flag is_check{this, "--check", "Only check the configuration; needs no daemon."};
+    Flag is_check{this, "--check", "Only check the configuration and the tags; needs no daemon."};
     Flag is_dry{this, "--dry-run", "Show what would change in the files.", Excludes{"--check"}};
     Flag is_once{this, "--once", "Write the files, run their commands, and end.",
                  Excludes{"--check"}, Excludes{"--dry-run"}};
@@ -59,6 +60,7 @@ struct Render : OverlayCommand {
     Flag is_watching{this, "-w,--watch", "With FILE or --dry-run: print again at each change."};
     ListOption services{this, "--service NAME", "With FILE: a list NAME of available instances."};
     ListOption prefixes{this, "--keys PREFIX", "With FILE: a list 'keys' from the shared map."};
+    ListOption variables{this, "--env NAME", "With FILE: this environment variable, as env.NAME."};
     TextOption format{this, "--format FORMAT", "With FILE: how values are escaped; else text.",
                       Choices(render::kFormatNames.begin(), render::kFormatNames.end())};
 
@@ -73,7 +75,7 @@ struct Render : OverlayCommand {
         const fs::path folder = daemon::absolute_path(
             state->empty() ? daemon::default_state_folder(sources) + "-render" : *state, "");
         const RenderFiles read = GV_TRY(attempt(read_render_config(file)));
-        const std::vector<Refusal> problems = daemon::refusals_of(read.problems);
+        std::vector<Refusal> problems = daemon::refusals_of(read.problems);
         // Only the files of the folder are left out. An error in the main file starts nothing.
         if (std::ranges::count(read.problems, file.string(), &daemon::FileProblem::path) > 0)
             return fail_with(problems);
@@ -84,6 +86,14 @@ struct Render : OverlayCommand {
             if (ran) return fail_with(problems);
             for (const Refusal& problem : problems) console.err << describe(to_failure(problem));
             return ran;
+        }
+        for (const render::GroupSpec& group : read.config.groups) {
+            for (const render::TemplateSpec& spec : group.templates) {
+                auto checked = render::check_tags(spec);
+                if (checked) continue;
+                checked.error().message.insert(0, spec.source + ": ");
+                problems.push_back(checked.error());
+            }
         }
         GV_TRY_VOID(fail_with(problems));
         console.out << "the configuration is valid\n";
@@ -101,9 +111,10 @@ private:
             return wrong("no program is named", "write --exec -- PROGRAM ARGUMENT ...");
         }
         if (!is_printing()) {
-            const bool has_lists = !services->empty() || !prefixes->empty() || !format->empty();
+            const bool has_lists =
+                !services->empty() || !prefixes->empty() || !format->empty() || !variables->empty();
             if (!has_lists && !*is_json && (!*is_watching || *is_dry)) return {};
-            return wrong("--service, --keys, --format, --json and --watch are for printing",
+            return wrong("--service, --keys, --env, --format, --json and --watch are for printing",
                          "name a template: grapevine render FILE");
         }
         if (words->size() + *is_json > 1 || prefixes->size() > 1) {
@@ -127,7 +138,9 @@ private:
             return fail(ExitCode::failed, "the template is too long",
                         fmt::format("give at most {} bytes", render::kSourceBytesMax));
         }
+        GV_TRY_VOID(attempt(check_not_empty(spec.source, text)));
         spec.text = GV_TRY(attempt(render::Template::parse(text)));
+        spec.environment = environment_of(*variables);
         if (!format->empty()) {
             spec.format =
                 static_cast<render::Format>(daemon::index_of(render::kFormatNames, *format));
@@ -158,13 +171,18 @@ private:
                 const auto printed = print_difference(console.out, target.path, before, after);
                 if (!printed) driver->fail(printed.error());
             } else {
-                console.out << (*is_json ? pretty(json_or_null(after.content)) : after.content);
+                console.out << (*is_json ? pretty(json_or_null(after.content))
+                                         : console.as_output(after.content));
             }
             if (console.out.flush()) return;
             driver->fail({.message = "cannot write the output", .cure = "check where it goes"});
         };
-        driver.emplace(connection, console, folder,
-                       render::Options{.is_once = !*is_watching, .show = print_file}, fs::path());
+        const auto warn = [&](const Refusal& why) {
+            console.err << fmt::format("warning: {}\n", safe_text(describe(why)));
+        };
+        const render::Options options{
+            .is_once = !*is_watching, .show = print_file, .show_omission = warn};
+        driver.emplace(connection, console, folder, options, fs::path());
         return attempt(driver->run(std::move(read)), ExitCode::failed);
     }
 

@@ -1,6 +1,7 @@
 #include "cli/render/config_files.hpp"
 
 #include <cassert>
+#include <cstdlib>
 #include <fmt/core.h>
 #include <list>
 #include <set>
@@ -9,6 +10,7 @@
 #include "base/nearest.hpp"
 #include "base/query_names.hpp"
 #include "base/text.hpp"
+#include "base/text/toml_text.hpp"
 #include "cli/render/settings.hpp"
 #include "client/topic_pattern.hpp"
 #include "control/services.hpp"
@@ -25,15 +27,29 @@ using namespace std::chrono_literals;
 using render::HandlerSpec;
 using render::Kind;
 
-Outcome<std::string> read_trusted(const std::string& path) {
-    std::string content = GV_TRY(daemon::read_drop_in_file(path, render::kSourceBytesMax));
+Outcome<void> check_trusted(const std::string& path) {
     struct stat file{};
     if (::stat(path.c_str(), &file) == 0 && (file.st_uid == 0 || file.st_uid == ::geteuid()) &&
         (file.st_mode & (S_IWGRP | S_IWOTH)) == 0) {
-        return content;
+        return {};
     }
     return refuse(Refusal::Code::invalid, fmt::format("other users can change {}", path),
                   fmt::format("chown {0} {1} && chmod go-w {1}", ::geteuid(), path));
+}
+
+Outcome<std::string> read_trusted(const std::string& path) {
+    std::string content = GV_TRY(daemon::read_drop_in_file(path, render::kSourceBytesMax));
+    GV_TRY_VOID(check_trusted(path));
+    return content;
+}
+
+/// Whoever can write to the folder can remove its files, or link those of root into it.
+Outcome<std::string> read_from_folder(const std::string& path) {
+    if (auto trusted = check_trusted(fs::path(path).parent_path()); !trusted) {
+        trusted.error().message = fmt::format("{} is not read: {}", path, trusted.error().message);
+        return std::unexpected(trusted.error());
+    }
+    return read_trusted(path);
 }
 
 void check_service_name(Settings& from, std::string_view key, const std::string& name) {
@@ -60,7 +76,7 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
     } else {
         read.kind = from.has("keys") ? Kind::keys : Kind::members;
         read.subject = prefix;
-        from.forbid({"tags"}, "is only for services");
+        from.forbid({"tags", "group_by"}, "is only for services");
     }
     if (read.kind == Kind::keys) {
         from.forbid({"status", "hosts", "records", "numbers"}, "is not for keys");
@@ -76,6 +92,10 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
     if (hosts) read.hosts = *hosts;
     read.records = from.texts("records");
     read.numbers = from.name("numbers");
+    static constexpr std::string_view kGroupings[] = {"service"};
+    from.choice("group_by", kGroupings);
+    read.is_grouped = from.has("group_by");
+    if (read.is_grouped) from.forbid({"slots"}, "does not work with group_by");
     read.slots = from.number("slots", 0);
     read.minimum = from.number("minimum", minimum);
     read.maximum = from.number("maximum", read.maximum);
@@ -143,6 +163,7 @@ void read_rights(Settings& from, render::TemplateSpec& spec) {
 
 Outcome<std::string> read_source(RenderFile& file, const std::string& path) {
     if (!file.templates.contains(path)) file.templates.emplace(path, GV_TRY(read_trusted(path)));
+    GV_TRY_VOID(check_not_empty(path, file.templates.at(path)));
     return file.templates.at(path);
 }
 
@@ -173,7 +194,10 @@ render::TemplateSpec read_template(Settings& from, RenderFile& file) {
     read_rights(from, spec);
     for (Settings& read : from.tables("read", render::kSettingEntriesMax)) {
         spec.reads.push_back(read_selection(read, 1));
+        if (read.title() == "env" && from.has("env"))
+            read.refuse("", "this name is taken by the key env", "choose another");
     }
+    spec.environment = environment_of(from.texts("env"));
     return spec;
 }
 
@@ -240,7 +264,7 @@ std::vector<HandlerSpec> read_handlers(Settings& from) {
         from.forbid({"user"}, "is only for commands");
     }
     for (Settings& read : from.tables("read", render::kSettingEntriesMax)) {
-        read.forbid({"slots"}, "is only for templates");
+        read.forbid({"slots", "group_by"}, "is only for templates");
         spec.reads.push_back(read_selection(read, 0));
     }
     spec.topics = from.texts("events");
@@ -289,6 +313,11 @@ public:
 
 private:
     Outcome<void> add_file(const std::string& path, const std::string& text) {
+        if (const auto fault = overlong_toml_key(text)) {
+            return refuse(Refusal::Code::invalid,
+                          fmt::format("{}:{}: {}", path, fault->line, fault->message), "shorten it",
+                          path);
+        }
         try {
             files_.push_back(toml::parse(text, path));
         } catch (const toml::parse_error& error) {
@@ -399,7 +428,7 @@ RenderFiles read_good_files(const std::vector<std::string>& paths, const std::st
         preferred.insert(path);
     };
     for (const std::string& path : paths) {
-        const auto text = read_trusted(path);
+        const auto text = path == main_file ? read_trusted(path) : read_from_folder(path);
         if (!text) {
             reject(path, text.error());
             continue;
@@ -427,9 +456,26 @@ RenderFiles read_good_files(const std::vector<std::string>& paths, const std::st
 
 }  // namespace
 
+Outcome<void> check_not_empty(const std::string& path, std::string_view text) {
+    if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+    if (!trim(text, kBlanksAndLineEnds).empty()) return {};
+    return refuse(Refusal::Code::invalid, fmt::format("the template {} is empty", path),
+                  "write it again; for an empty target, give text = \"\" instead of a source");
+}
+
+std::optional<boost::json::object> environment_of(const render::Texts& names) {
+    if (names.empty()) return std::nullopt;
+    boost::json::object variables;
+    for (const std::string& name : std::set(names.begin(), names.end())) {
+        if (const char* const value = std::getenv(name.c_str())) variables[name] = value;
+    }
+    return variables;
+}
+
 Outcome<RenderFiles> read_render_config(const fs::path& file, const FilesByPath& previous) {
     const fs::path folder = fs::path(file).replace_extension(".d");
     daemon::DropInFolder listed = GV_TRY(daemon::list_drop_in_folder(folder));
+    const bool is_folder_empty = listed.exists && listed.toml_files.empty();
     std::error_code error;
     if (fs::exists(file, error) || error) listed.toml_files.push_back(file);
     if (listed.toml_files.empty() && !listed.exists) {
@@ -438,6 +484,8 @@ Outcome<RenderFiles> read_render_config(const fs::path& file, const FilesByPath&
                       "write one, or name another with --config");
     }
     RenderFiles read = read_good_files(listed.toml_files, file, previous);
+    if (const auto trusted = check_trusted(folder); is_folder_empty && !trusted)
+        read.problems.push_back({folder, trusted.error()});
     const std::set<std::string> named = files_named_by(read.config);
     for (const std::string& path : listed.other_files) {
         // Templates and scripts belong here too, and may have any other ending.

@@ -32,4 +32,10 @@ struct RenderFiles {
 Outcome<RenderFiles> read_render_config(const std::filesystem::path& file,
                                         const std::map<std::string, RenderFile>& previous = {});
 
+/// A file that was cut off while it was saved must not empty its target.
+Outcome<void> check_not_empty(const std::string& path, std::string_view text);
+
+/// For `TemplateSpec::environment`.
+std::optional<boost::json::object> environment_of(const render::Texts& names);
+
 }  // namespace grapevine::cli
