@@ -5,6 +5,7 @@
 #include <ranges>
 #include <set>
 
+#include "base/endpoint.hpp"
 #include "base/nearest.hpp"
 #include "base/text.hpp"
 #include "control/services_lookup.hpp"
@@ -68,18 +69,64 @@ Outcome<void> check_name(const std::string& name) {
                   "name");
 }
 
-/// An IP address or the name of a host.
-Outcome<void> check_address(const std::string& address) {
-    GV_TRY_VOID(check_text("address", address, kServiceTextBytesMax));
-    const bool is_right = std::ranges::all_of(address, [](char letter) {
-        return is_letter_or_digit(letter) || letter == '-' || letter == '_' || letter == '.' ||
-               letter == ':' || letter == '%';
-    });
-    if (is_right) return {};
-    return refuse(Refusal::Code::invalid,
-                  fmt::format("\"{}\" is neither an IP address nor a host name", address),
-                  "give an address without port, such as 10.0.0.7, or leave it out for the host's",
-                  "address");
+bool is_digits(std::string_view text) {
+    return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
+/// Of a host name or an interface. Container platforms use '_', which RFC 1123 does not have.
+bool is_name_letter(char letter) {
+    return is_letter_or_digit(letter) || letter == '-' || letter == '_' || letter == '.';
+}
+
+bool is_ip_address(std::string_view text) {
+    if (!text.contains(':')) return Endpoint::parse(fmt::format("{}:1", text)).has_value();
+    const std::size_t percent = text.find('%');
+    if (percent != std::string_view::npos) {
+        const std::string_view zone = text.substr(percent + 1);
+        if (zone.empty() || !std::ranges::all_of(zone, is_name_letter)) return false;
+    }
+    return Endpoint::parse(fmt::format("[{}]:1", text.substr(0, percent))).has_value();
+}
+
+bool is_host_name(std::string_view text) {
+    if (!std::ranges::all_of(text, is_name_letter)) return false;
+    if (text.ends_with('.')) text.remove_suffix(1);
+    for (;;) {
+        const std::string_view label = text.substr(0, text.find('.'));
+        if (label.empty() || label.size() > kDnsLabelBytes || label.starts_with('-')) return false;
+        // RFC 1123, section 2.1: the last label is no number. So 10.0.0.256 is no name.
+        if (label.size() == text.size()) return !is_digits(label);
+        text.remove_prefix(label.size() + 1);
+    }
+}
+
+Outcome<void> check_address(std::string_view address) {
+    if (address.empty() || is_ip_address(address) || is_host_name(address)) return {};
+    const auto because = [&](std::string_view cause, std::string cure) {
+        return refuse(Refusal::Code::invalid, fmt::format("\"{}\" {}", address, cause),
+                      std::move(cure), "address");
+    };
+    // Not quoted, because a URL can have a password.
+    if (address.contains("://") || address.contains('@')) {
+        return refuse(Refusal::Code::invalid, "is a URL, not an address",
+                      "give only its host, such as db.example, and its port as the port",
+                      "address");
+    }
+    if (address.contains(' ')) return because("has a blank", "give one address, without blanks");
+    const std::size_t colon = address.rfind(':');
+    const std::string_view host = address.substr(0, colon);
+    const std::string_view bare = trim(host, "[]");
+    const bool has_port = colon != std::string_view::npos && is_digits(address.substr(colon + 1)) &&
+                          (host.ends_with(']') || !host.contains(':'));
+    if (has_port && (is_ip_address(bare) || is_host_name(bare))) {
+        return because("has a port", fmt::format("give the address {} and the port {}", bare,
+                                                 address.substr(colon + 1)));
+    }
+    if (is_ip_address(trim(address, "[]")))
+        return because("has brackets", fmt::format("write {}", trim(address, "[]")));
+    return because(
+        "is neither an IP address nor a host name",
+        "give an address without port, such as 10.0.0.7, or leave it out for the host's");
 }
 
 Outcome<void> complete_http(ServiceCheck& check, const ServiceSpec& spec, const std::string& at) {
@@ -87,9 +134,9 @@ Outcome<void> complete_http(ServiceCheck& check, const ServiceSpec& spec, const 
     const bool is_path = check.target.empty() || check.target.starts_with('/');
     if (check.target.empty()) check.target = "/";
     if (!is_path && !check.target.starts_with("http://") && !check.target.starts_with("https://")) {
-        return refuse(Refusal::Code::invalid,
-                      fmt::format("\"{}\" is neither a path nor a URL", check.target),
-                      "write it like /health", at + ".target");
+        // Not quoted: it can have a password, and the refusal of a file is logged.
+        return refuse(Refusal::Code::invalid, "is neither a path nor a URL",
+                      "write it like /health or http://localhost:8080/health", at + ".target");
     }
     if (check.target.find(' ') != std::string::npos) {
         return refuse(Refusal::Code::invalid, "has a blank", "write it as %20", at + ".target");
@@ -209,13 +256,19 @@ std::string address_of(const ServiceInstance& instance) {
 }
 
 Outcome<ServiceSpec> completed(ServiceSpec spec) {
+    spec = GV_TRY(completed_as_stored(std::move(spec)));
+    GV_TRY_VOID(check_address(spec.address));
+    return spec;
+}
+
+Outcome<ServiceSpec> completed_as_stored(ServiceSpec spec) {
     GV_TRY_VOID(check_name(spec.name));
     if (spec.id.empty()) spec.id = spec.name;
     GV_TRY_VOID(check_text("id", spec.id, kServiceTextBytesMax));
     // Browsers and HTTP clients treat these as relative path segments.
     if (spec.id == "." || spec.id == "..")
         return refuse(Refusal::Code::invalid, "is not a valid id", "choose another one", "id");
-    GV_TRY_VOID(check_address(spec.address));
+    GV_TRY_VOID(check_text("address", spec.address, kServiceTextBytesMax));
     GV_TRY_VOID(check_range("port", spec.port, 0, kPortMax));
     GV_TRY_VOID(check_range("weight", spec.weight, 1, kWeightMax));
     GV_TRY_VOID(check_count("tags", spec.tags.size(), kServiceTagsMax));

@@ -143,7 +143,15 @@ struct CheckView {
     std::vector<CheckChange> history;      ///< Newest first.
 };
 
-/// An instance of this host, with what only this host knows.
+/// Who has made a request, as far as that is known.
+struct Applicant {
+    std::optional<std::uint32_t> user{};  ///< Only over the Unix socket.
+    std::string token{};                  ///< Its id.
+    friend bool operator==(const Applicant&, const Applicant&) = default;
+};
+
+/// An instance of this host, with what only this host knows. That includes the secrets of its
+/// checks: see check_secrets.hpp before you show it.
 struct OwnService {
     ServiceSpec spec;
     ServiceStatus status = ServiceStatus::starting;
@@ -152,6 +160,7 @@ struct OwnService {
     std::optional<std::string> maintenance{};  ///< Why, if an operator took it out.
     std::vector<CheckView> checks;
     std::int64_t maintenance_at_ms = 0;  ///< When an operator took it out, since 1970; 0: unknown.
+    Applicant registrant{};              ///< Of the origin api.
 };
 
 /// An application that holds an instance or reports about it. Later ones have higher numbers.
@@ -164,13 +173,6 @@ struct HealthReport {
     ServiceStatus status = ServiceStatus::passing;  ///< passing, warning or critical
     std::string output{};
     ServiceOwner owner = kUnknownOwner;
-};
-
-/// Who has made a request, as far as that is known.
-struct Applicant {
-    std::optional<std::uint32_t> user{};  ///< Only over the Unix socket.
-    std::string token{};                  ///< Its id.
-    friend bool operator==(const Applicant&, const Applicant&) = default;
 };
 
 /// The caller of an API who changes services, which decides what it may ask for.
@@ -272,5 +274,8 @@ public:
 
 /// Checks texts, ranges and limits, and completes what may be left out.
 [[nodiscard]] Outcome<ServiceSpec> completed(ServiceSpec spec);
+/// The same for what is read from the store. Releases up to 0.2.0 accepted texts that are no
+/// address, such as "10.0.0.7:80", and their instances must not vanish at an upgrade.
+[[nodiscard]] Outcome<ServiceSpec> completed_as_stored(ServiceSpec spec);
 
 }  // namespace grapevine::control

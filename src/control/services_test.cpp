@@ -109,5 +109,43 @@ TEST(ServiceSpec, has_limits) {
               "metadata.a");
 }
 
+TEST(ServiceSpec, an_address_is_an_ip_address_or_a_host_name) {
+    ServiceSpec spec = web();
+    for (const char* address : {"10.0.0.7", "fd00::7", "::1", "fe80::1%eth0", "::ffff:10.0.0.7",
+                                "db", "db.example.", "shop_db_1", "1password.example"}) {
+        spec.address = address;
+        EXPECT_EQ(refusal_of(spec), "") << address;
+    }
+    spec.address = std::string(kDnsLabelBytes, 'a');
+    EXPECT_EQ(refusal_of(spec), "");
+    spec.address += 'a';
+    EXPECT_EQ(refusal_of(spec), "address");
+}
+
+TEST(ServiceSpec, what_is_no_address_is_refused_with_its_cause_unless_it_is_stored) {
+    const std::pair<const char*, const char*> cases[] = {
+        {"10.0.0.7:80", "give the address 10.0.0.7 and the port 80"},
+        {"db:80", "give the address db and the port 80"},
+        {"[fd00::7]:80", "give the address fd00::7 and the port 80"},
+        {"[fd00::7]", "has brackets"},
+        {"http://db", "is a URL"},
+        {"db ", "has a blank"},
+        {"10.0.0.256", "neither"},
+        {"8080", "neither"},
+        {":80", "neither"},
+        {"db..example", "neither"},
+        {"-db", "neither"},
+        {"db%eth0", "neither"},
+        {"fd00:::7", "neither"}};
+    ServiceSpec spec = web();
+    for (const auto& [address, cause] : cases) {
+        spec.address = address;
+        const auto refused = completed(spec);
+        ASSERT_FALSE(refused) << address;
+        EXPECT_TRUE(describe(refused.error()).contains(cause)) << describe(refused.error());
+        EXPECT_TRUE(completed_as_stored(spec)) << address;
+    }
+}
+
 }  // namespace
 }  // namespace grapevine::control::services_test

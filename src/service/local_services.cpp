@@ -534,6 +534,7 @@ Outcome<control::OwnService> LocalServices::view_of(Instant now, const std::stri
     view.spec = instance.registration.spec;
     view.status = status_of(id, instance);
     view.origin = instance.registration.is_file ? "file" : "api";
+    view.registrant = instance.registration.by;
     view.checks = health_.checks_of(now, id);
     if (const auto drain = drain_of(instance)) {
         view.maintenance = drain->reason;

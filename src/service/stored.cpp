@@ -233,7 +233,7 @@ StoredServices ServiceStore::load(Moment moment, Buckets buckets) const {
         StoredInstance instance;
         const auto is_same_boot = read_stored(base_, moment, entry, instance);
         const auto& registration = instance.registration;
-        if (!is_same_boot || (registration && !control::completed(registration->spec))) {
+        if (!is_same_boot || (registration && !control::completed_as_stored(registration->spec))) {
             stored.damaged.push_back(entry.key);
             continue;
         }

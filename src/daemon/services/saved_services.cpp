@@ -71,7 +71,7 @@ service::ServiceStore service_store_of(const std::string& overlay, Instant now) 
 std::optional<service::StoredInstance> parse_old_service(const storage::Entry& entry,
                                                          const std::string& boot) {
     const boost::json::value row = json_or_null(as_text(entry.value));
-    auto spec = control::completed(old_spec(value_at(row, "spec")));
+    auto spec = control::completed_as_stored(old_spec(value_at(row, "spec")));
     const auto status = control::parse_service_status(string_at(row, "status"));
     if (!spec || spec->id != entry.key || !status) return std::nullopt;
     service::StoredInstance instance;

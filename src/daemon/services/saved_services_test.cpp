@@ -34,5 +34,11 @@ TEST(OldServices, a_status_of_another_boot_is_dropped_and_a_damaged_row_is_refus
     EXPECT_FALSE(parse_old_service(row_of(kRow.substr(1)), "first"));
 }
 
+TEST(OldServices, a_row_with_an_address_that_is_refused_today_is_read) {
+    std::string row(kRow);
+    row.insert(row.find("10.0.0.7") + 8, ":80");
+    EXPECT_TRUE(parse_old_service(row_of(row), "first"));
+}
+
 }  // namespace
 }  // namespace grapevine::daemon::saved_services_test
