@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "control/check_secrets.hpp"
+
 namespace grapevine::service {
 
 Registry::Registry(Moment moment, std::string overlay, const ServiceStore& store,
@@ -143,8 +145,9 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
                          "what was stored about this service is damaged, so it is not registered",
                          "register it again; deregister it then if it is no longer needed"});
     }
-    for (const control::OwnService& own : local_.list(now)) {
+    for (control::OwnService& own : local_.list(now)) {
         if (own.status != Status::critical && own.status != Status::flapping) continue;
+        own = control::without_secrets(std::move(own));
         std::string text = fmt::format("the service is {}", to_string(own.status));
         const auto check =
             std::ranges::find(own.checks, Status::critical, &control::CheckView::status);

@@ -7,6 +7,7 @@
 #include "api/consul/documents.hpp"
 #include "api/consul/registration.hpp"
 #include "api/text.hpp"
+#include "control/check_secrets.hpp"
 
 namespace grapevine::api::consul {
 namespace {
@@ -99,7 +100,8 @@ std::string check_id_of(const ServiceSpec& spec, const ServiceCheck& check) {
     return has_default_name(check) ? fmt::format("service:{}:{}", spec.id, check.name) : check.name;
 }
 
-json::array own_checks(const Documents& documents, const OwnService& service) {
+json::array own_checks(const Documents& documents, const OwnService& own) {
+    const OwnService service = control::without_secrets(own);
     control::ServiceInstance instance = instance_of(service);
     json::array checks;
     if (service.maintenance) {
@@ -119,7 +121,6 @@ json::array own_checks(const Documents& documents, const OwnService& service) {
         if (rule.type == "http" || rule.type == "tcp") {
             check["Interval"] = fmt::format("{}ms", rule.interval_ms);
             check["Timeout"] = fmt::format("{}ms", rule.timeout_ms);
-            // Without the headers, which can have secrets.
             check["Definition"] = object_of(
                 {{rule.type == "http" ? "HTTP" : "TCP", rule.target}, {"Method", rule.method}});
         }
@@ -195,12 +196,25 @@ Attempt<void> show_own_health(const Call& call) {
 
 // -- Changing services --
 
-/// Adds the checks of `old` that `spec` does not replace.
-void keep_checks(const std::vector<ServiceCheck>& old, ServiceSpec& spec) {
-    for (const ServiceCheck& check : old) {
-        if (std::ranges::count(spec.checks, check.name, &ServiceCheck::name) == 0)
-            spec.checks.push_back(check);
+/// Adds the checks of `old` that `spec` does not replace. The caller becomes their registrant, and
+/// must not get at the secrets of somebody else in this way.
+Outcome<void> keep_checks(const Call& call, const OwnService& old, ServiceSpec& spec) {
+    for (const ServiceCheck& check : old.spec.checks) {
+        if (std::ranges::count(spec.checks, check.name, &ServiceCheck::name) > 0) continue;
+        // No caller can replace the service of a file, and `put` says so.
+        if (old.origin != "file" && control::has_secrets(check) &&
+            !control::may_see_secrets(old, call.by)) {
+            return refuse(
+                Refusal::Code::forbidden,
+                fmt::format("somebody else has registered the check \"{}\" of \"{}\", and it has "
+                            "headers, a password or a query",
+                            check.name, old.spec.id),
+                "use that token or one with the scope admin, or register the service with "
+                "?replace-existing-checks=true");
+        }
+        spec.checks.push_back(check);
     }
+    return {};
 }
 
 /// A report names only the check, so its id must lead to one service.
@@ -252,7 +266,7 @@ Attempt<void> register_service(const Call& call) {
         if (replaces_checks || old.spec.id != wanted.spec.id) continue;
         // The client does not know those of an import, and could not remove them.
         std::erase_if(old.spec.checks, has_default_name);
-        keep_checks(old.spec.checks, wanted.spec);
+        GV_TRY_VOID(keep_checks(call, old, wanted.spec));
     }
     return put_service(call, std::move(wanted.spec), std::move(wanted.first_statuses));
 }
@@ -316,14 +330,19 @@ Attempt<FoundCheck> find_check(const Call& call) {
 Attempt<void> register_check(const Call& call) {
     Registration wanted = GV_TRY(read_check_registration(call.body));
     GV_TRY_VOID(check_ids_are_free(call.services->list_own(), wanted.spec));
-    ServiceSpec spec = GV_TRY(call.services->find_own(wanted.spec.id)).spec;
-    keep_checks(std::exchange(spec.checks, wanted.spec.checks), spec);
+    const OwnService old = GV_TRY(call.services->find_own(wanted.spec.id));
+    ServiceSpec spec = old.spec;
+    spec.checks = std::move(wanted.spec.checks);
+    GV_TRY_VOID(keep_checks(call, old, spec));
     return put_service(call, std::move(spec), std::move(wanted.first_statuses));
 }
 
 Attempt<void> deregister_check(const Call& call) {
     FoundCheck found = GV_TRY(find_check(call));
-    found.spec.checks.erase(std::ranges::find(found.spec.checks, found.name, &ServiceCheck::name));
+    OwnService old = GV_TRY(call.services->find_own(found.spec.id));
+    old.spec.checks.erase(std::ranges::find(old.spec.checks, found.name, &ServiceCheck::name));
+    found.spec.checks.clear();
+    GV_TRY_VOID(keep_checks(call, old, found.spec));
     return put_service(call, std::move(found.spec));
 }
 

@@ -7,6 +7,7 @@
 #include "api/routes.hpp"
 #include "api/streams/hold_stream.hpp"
 #include "base/query_names.hpp"
+#include "control/check_secrets.hpp"
 
 // Services of this host: registration, checks, maintenance.
 namespace grapevine::api {
@@ -97,7 +98,9 @@ void add_fields(BodyFields& from, MaintenanceBody& body) {
 // -- Answers --
 
 void add_fields(AnswerFields& to, const ServiceCheck& check) {
-    to.name("ServiceCheckView");
+    to.name("ServiceCheckView",
+            "The values of headers, the arguments of a script, and the password and query of a "
+            "URL are ***, except for administrators of its host and for whoever registered it.");
     to.add("type", check.type, {.one_of = control::kCheckTypes});
     to.add("name", check.name);
     to.add_optional("target", check.target);
@@ -163,6 +166,19 @@ boost::json::object held_schema(Schemas& /*schemas*/) {
     return {{"type", "object"}};
 }
 
+/// What the caller may see of it.
+OwnService shown_to(const Call& call, OwnService own) {
+    if (control::may_see_secrets(own, registrar_of(call))) return own;
+    return control::without_secrets(std::move(own));
+}
+
+/// Every answer with an instance of this host goes through this.
+auto answer_own(const CallPointer& call) {
+    return answer(call, [](const Call& asked, OwnService& own) {
+        asked.reply(encode(shown_to(asked, std::move(own))));
+    });
+}
+
 /// The instances that the path names, and the services of their overlay.
 struct Meant {
     std::shared_ptr<control::Services> services;
@@ -188,7 +204,7 @@ void handle_add_program(Service& service, const CallPointer& call) {
     const auto services = services_of(service, *call);
     if (!services) return;
     spec->id = services->id_for_program(*spec);
-    services->put(*std::move(spec), registrar_of(*call), answer(call));
+    services->put(*std::move(spec), registrar_of(*call), answer_own(call));
 }
 
 void handle_put_service(Service& service, const CallPointer& call) {
@@ -203,7 +219,7 @@ void handle_put_service(Service& service, const CallPointer& call) {
                                     "leave the id out of the body", "id"});
     }
     const auto services = services_of(service, *call);
-    if (services) services->put(*std::move(spec), registrar_of(*call), answer(call));
+    if (services) services->put(*std::move(spec), registrar_of(*call), answer_own(call));
 }
 
 /// Calls `Services::erase` or `Services::stop`.
@@ -220,7 +236,10 @@ void handle_for_holder(Service& service, const CallPointer& call) {
 
 void handle_list_own(Service& service, const CallPointer& call) {
     const auto services = services_of(service, *call);
-    if (services) call->reply(encode(services->list_own()));
+    if (!services) return;
+    std::vector<OwnService> all = services->list_own();
+    for (OwnService& own : all) own = shown_to(*call, std::move(own));
+    call->reply(encode(all));
 }
 
 /// A request to another host about its service. Ends itself with the answer.
@@ -247,7 +266,7 @@ void handle_show_own(Service& service, const CallPointer& call) {
     if (!services) return;
     const std::string& id = call->path_value("service");
     const auto host = call->query_value("host");
-    if (!host) return answer(call)(services->find_own(services->ids_of(id).front()));
+    if (!host) return answer_own(call)(services->find_own(services->ids_of(id).front()));
     const ByteView payload = as_bytes(id);
     control::AskQuery ask{
         std::string(kServiceQuery), Bytes(payload.begin(), payload.end()), {"name=" + *host}};
@@ -263,7 +282,7 @@ void handle_show_own(Service& service, const CallPointer& call) {
 
 void handle_check(Service& service, const CallPointer& call) {
     const auto meant = meant_by(service, *call, control::ServiceAct::touch);
-    if (meant) meant->services->check_now(meant->ids.front(), answer(call));
+    if (meant) meant->services->check_now(meant->ids.front(), answer_own(call));
 }
 
 void handle_report(Service& service, const CallPointer& call) {
@@ -279,7 +298,8 @@ void handle_report(Service& service, const CallPointer& call) {
         auto reported = meant->services->report(id, {body->check, *status, body->output});
         if (!first || (!*first && reported)) first = std::move(reported);
     }
-    meant->services->when_stored([call, reported = *std::move(first)] { answer(call)(reported); });
+    meant->services->when_stored(
+        [call, reported = *std::move(first)] { answer_own(call)(reported); });
 }
 
 void handle_hold(Service& service, const CallPointer& call) {

@@ -5,6 +5,7 @@
 
 #include "api/json/encode.hpp"
 #include "base/query_names.hpp"
+#include "control/check_secrets.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -13,6 +14,7 @@ void answer_about_service(const HostedOverlay& entry, const client::QueryDesk::Q
     if (entry.pump == nullptr || !entry.services) return;
     const std::string id(as_text(query.payload));
     auto service = entry.services->find_own(entry.services->ids_of(id).front());
+    if (service) service = control::without_secrets(*std::move(service));
     // An answer has 64 KiB.
     constexpr std::size_t kOutputBytes = 1024;
     constexpr std::size_t kPastOutputBytes = 128;

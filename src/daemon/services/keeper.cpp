@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "control/check_secrets.hpp"
 #include "daemon/services/saved_services.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -239,7 +240,8 @@ void ServiceKeeper::add_rows(sql::TableSet tables, sql::Snapshot& rows) const {
         });
     }
     if (!tables.has(sql::Table::checks)) return;
-    for (const OwnService& own : list_own()) {
+    for (OwnService& own : list_own()) {
+        own = control::without_secrets(std::move(own));
         for (const control::CheckView& view : own.checks) {
             rows.checks.push_back({own.spec.id, view.check.name, view.check.type,
                                    std::string(to_string(view.status)), view.output, view.age_ms});
