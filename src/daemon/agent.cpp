@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <fmt/core.h>
+#include <functional>
 #include <malloc.h>
 #include <optional>
 #include <sys/resource.h>
@@ -143,6 +144,7 @@ public:
         if (::getpid() == 1) loop_.on_signal({SIGCHLD}, [](int) { runtime::reap_orphans(); });
         host_.reload_from([this] { return read_config_again(); });
         GV_TRY_VOID(open_api());
+        protect_listeners();
         show_life();
         watch_time();
         host_.start([this](const std::vector<Refusal>& refusals) { on_started(refusals); });
@@ -203,6 +205,24 @@ private:
             if (dns_) dns_->add_counters(counters);
         });
         return {};
+    }
+
+    /// Those that speak HTTP. The others have no answer for a check.
+    void protect_listeners() {
+        std::vector<Endpoint> bound = server_->all_bound();
+        if (consul_) bound.push_back(consul_->bound());
+        if (old_rest_) bound.push_back(old_rest_->bound());
+        host_.protect({std::move(bound), std::bind_front(&Agent::is_admin, this)});
+    }
+
+    /// As the API would judge a request of `who` now.
+    [[nodiscard]] bool is_admin(const control::Applicant& who, const std::string& overlay) const {
+        if (who.token.empty())
+            return config_.http.is_open_on_loopback || who.user == 0U || who.user == ::geteuid();
+        return std::ranges::any_of(tokens_->entries(), [&](const api::TokenEntry& token) {
+            return token.id == who.token && token.has_scope(api::Scope::admin) &&
+                   token.reaches(overlay);
+        });
     }
 
     Outcome<void> open_server(std::size_t connections) {

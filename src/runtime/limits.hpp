@@ -64,6 +64,10 @@ inline constexpr std::size_t kHttpReservedConnectionsMax = 32;
 /// Bytes of all requests that are being handled, and of their answers: 64 of the largest bodies.
 /// At the limit: the answer to new requests is 503.
 inline constexpr std::size_t kHttpHeldBytesMax = std::size_t{128} * 1024 * 1024;
+/// Bytes of the header of an answer to a check, a webhook or a command, with the interim answers
+/// (1xx) before it. As in curl.
+/// At the limit: the request fails.
+inline constexpr std::size_t kHttpAnswerHeadBytesMax = std::size_t{300} * 1024;
 /// Addresses in `http.bind`: one for each network of a host.
 /// At the limit: refused.
 inline constexpr std::size_t kHttpBindsMax = 16;

@@ -51,6 +51,9 @@ public:
         launcher_.write_statistics_to(std::move(writer));
     }
 
+    /// Keeps the checks of services away from these. Before `start`.
+    void protect(Prober::Listeners listeners) { prober_.protect(std::move(listeners)); }
+
     using Counters = std::vector<std::pair<std::string, std::uint64_t>>;
     /// `add` appends the counters of other parts of the daemon to the metrics.
     void count_also(std::function<void(Counters&)> add) { add_counters_ = std::move(add); }

@@ -154,7 +154,9 @@ void ServiceKeeper::run_check(const Health::Run& run) {
         address = is_known ? ip_to_string(own->addresses.front()) : "127.0.0.1";
     }
     ++checks_;
-    host_.prober.run(spec.checks[run.check], {address, spec.port},
+    Prober::Target target{address, spec.port, overlay_, std::nullopt};
+    if (!registration->is_file) target.registrant = registration->by;
+    host_.prober.run(spec.checks[run.check], target,
                      lifetime_.guard([this, run](Health::Result result) {
                          if (result.status == service::Status::critical) ++checks_failed_;
                          registry_.local().ran(moment(), run, std::move(result));

@@ -1,10 +1,10 @@
 #include "daemon/services/prober.hpp"
 
+#include <algorithm>
 #include <fmt/core.h>
 #include <map>
 #include <utility>
 
-#include "base/text.hpp"
 #include "control/limits.hpp"
 #include "runtime/http/http_client.hpp"
 #include "runtime/http/probe.hpp"
@@ -18,7 +18,9 @@ using service::Status;
 constexpr unsigned kTooManyRequests = 429;
 
 Prober::Result failed(const Refusal& refusal) {
-    return {Status::critical, refusal.message};
+    const bool is_our_doing =
+        refusal.code == Refusal::Code::forbidden || refusal.code == Refusal::Code::invalid;
+    return {Status::critical, is_our_doing ? describe(refusal) : refusal.message};
 }
 
 Prober::Result result_of(const Outcome<runtime::HttpResponse>& answer) {
@@ -49,50 +51,52 @@ Prober::Result result_of(const Outcome<runtime::ProgramResult>& ended) {
     return result;
 }
 
-runtime::HttpUrl url_of(const control::ServiceCheck& check, const std::string& host_and_port) {
-    if (!check.target.starts_with('/')) {
-        return runtime::HttpUrl::parse(check.target).value_or(runtime::HttpUrl());
-    }
-    auto url = runtime::HttpUrl::parse("http://" + host_and_port).value_or(runtime::HttpUrl());
-    url.target = check.target;
-    return url;
-}
-
 Duration timeout_of(const control::ServiceCheck& check) {
     return std::chrono::milliseconds(check.timeout_ms);
 }
 
-/// On the thread of the prober.
-void probe(runtime::Loop& loop, const control::ServiceCheck& check, const Endpoint& to,
-           const std::string& host_and_port, const Prober::Done& done) {
-    if (check.type == "tcp") {
-        return runtime::probe_tcp(loop, to, timeout_of(check), [done](const Outcome<void>& open) {
-            done(open ? Prober::Result{Status::passing, "connected"} : failed(open.error()));
-        });
-    }
-    runtime::HttpProbe wanted{url_of(check, host_and_port), to};
-    wanted.method = check.method;
-    for (const auto& [name, value] : check.headers) {
-        wanted.headers.push_back({to_lower(name), value});
-    }
-    wanted.timeout = timeout_of(check);
-    wanted.is_insecure = check.is_certificate_ignored;
-    wanted.body_bytes_max = kCheckOutputBytesMax;
-    runtime::probe_http(
-        loop, std::move(wanted),
-        [done](const Outcome<runtime::HttpResponse>& answer) { done(result_of(answer)); });
-}
-
-/// Where a check connects to, as text with a port.
-std::string destination_of(const control::ServiceCheck& check, const Prober::Target& target) {
-    const std::string own = join_port(target.address, target.port);
-    if (check.type == "http") {
-        return check.target.starts_with('/') ? own : url_of(check, own).host_and_port();
-    }
+/// Where a check of the type tcp connects to. `own`: the instance's address with its port.
+std::string tcp_destination(const control::ServiceCheck& check, const std::string& own) {
     if (check.target.empty()) return own;
     const bool is_port = check.target.find(':') == std::string::npos;
     return is_port ? fmt::format("{}:{}", own.substr(0, own.rfind(':')), check.target)
                    : check.target;
+}
+
+/// A listener on 0.0.0.0 has all IPv4 addresses of the host, and one on [::] has IPv6 too.
+bool is_listening_at(const Endpoint& listener, const Endpoint& server) {
+    if (listener.port != server.port) return false;
+    return listener.is_unspecified() ? !listener.is_v4() || server.is_v4()
+                                     : listener.ip == server.ip;
+}
+
+bool is_open_to_all(const runtime::HttpProbe& probe) {
+    return (probe.method == "GET" || probe.method == "HEAD") &&
+           (probe.url.target == "/v1/health" || probe.url.target == "/v1/ready");
+}
+
+/// All but its addresses. `closed`: the listeners that it must not ask.
+Outcome<runtime::HttpProbe> http_probe_of(const control::ServiceCheck& check,
+                                          const std::string& own, std::vector<Endpoint> closed) {
+    const bool is_path = check.target.starts_with('/');
+    runtime::HttpProbe probe{
+        .url = GV_TRY(runtime::HttpUrl::parse((is_path ? "http://" + own : "") + check.target)),
+        .method = check.method,
+        .timeout = timeout_of(check),
+        .is_insecure = check.is_certificate_ignored,
+        .body_bytes_max = kCheckOutputBytesMax};
+    for (const auto& [name, value] : check.headers) probe.headers.push_back({name, value});
+    if (closed.empty() || is_open_to_all(probe)) return probe;
+    probe.check_server = [closed = std::move(closed)](const Endpoint& server,
+                                                      const Endpoint&) -> Outcome<void> {
+        const auto is_it = [&](const Endpoint& each) { return is_listening_at(each, server); };
+        if (std::ranges::none_of(closed, is_it)) return {};
+        return refuse(
+            Refusal::Code::forbidden,
+            fmt::format("{} is the daemon itself, which this check may not ask", to_string(server)),
+            "check /v1/ready, or register it in a file or with the scope admin");
+    };
+    return probe;
 }
 
 }  // namespace
@@ -125,22 +129,39 @@ void Prober::run(const control::ServiceCheck& check, const Target& target, Done 
         home.post([done, result = std::move(result)]() mutable { done(std::move(result)); });
     };
     if (check.type == "script") return run_script(check, at_home);
-    connect(check, destination_of(check, target), at_home);
+    connect(check, target, at_home);
 }
 
-void Prober::connect(const control::ServiceCheck& check, const std::string& host_and_port,
-                     Done done) {
-    const auto begin = [this, check, host_and_port, done](const Endpoint& to) {
-        thread_.post([&loop = thread_.loop(), check, to, host_and_port, done] {
-            probe(loop, check, to, host_and_port, done);
-        });
+void Prober::connect(const control::ServiceCheck& check, const Target& target, Done done) {
+    using Addresses = std::vector<Endpoint>;
+    const std::string own = join_port(target.address, target.port);
+    std::string destination;
+    std::function<void(runtime::Loop&, const Addresses&)> probe;
+    if (check.type == "tcp") {
+        destination = tcp_destination(check, own);
+        probe = [timeout = timeout_of(check), done](runtime::Loop& loop, const Addresses& to) {
+            runtime::probe_tcp(loop, to, timeout, [done](const Outcome<void>& open) {
+                done(open ? Result{Status::passing, "connected"} : failed(open.error()));
+            });
+        };
+    } else {
+        const bool is_trusted =
+            !target.registrant ||
+            (listeners_.is_admin && listeners_.is_admin(*target.registrant, target.overlay));
+        auto wanted = http_probe_of(check, own, is_trusted ? Addresses() : listeners_.bound);
+        if (!wanted) return done(failed(wanted.error()));
+        destination = wanted->url.host_and_port();
+        probe = [wanted = *std::move(wanted), done](runtime::Loop& loop, const Addresses& to) {
+            runtime::probe_http(loop, to, wanted,
+                                [done](const auto& answer) { done(result_of(answer)); });
+        };
+    }
+    const auto begin = [this, probe, done](const Outcome<Addresses>& found) {
+        if (!found) return done(failed(found.error()));
+        thread_.post([&loop = thread_.loop(), probe, to = *found] { probe(loop, to); });
     };
-    if (const auto endpoint = Endpoint::parse(host_and_port)) return begin(*endpoint);
-    resolver_.resolve(host_and_port, home_,
-                      lifetime_.guard([begin, done](const Outcome<std::vector<Endpoint>>& found) {
-                          if (found) return begin(found->front());
-                          done(failed(found.error()));
-                      }));
+    if (const auto endpoint = Endpoint::parse(destination)) return begin(Addresses{*endpoint});
+    resolver_.resolve(destination, home_, lifetime_.guard(begin));
 }
 
 void Prober::run_script(const control::ServiceCheck& check, Done done) {

@@ -3,7 +3,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "base/endpoint.hpp"
 #include "base/lifetime.hpp"
@@ -23,16 +25,29 @@ public:
     using Result = service::Health::Result;
     using Done = std::function<void(Result)>;
 
-    /// Where an instance is.
+    /// Where an instance is, and who wants it checked.
     struct Target {
         std::string address;  ///< An IP address or a host name.
         std::uint64_t port = 0;
+        std::string overlay;
+        std::optional<control::Applicant> registrant;  ///< Nothing: a file.
+    };
+
+    /// Some listeners of the daemon trust whoever connects from this host, as a check does. So only
+    /// the checks of files and of administrators may send them requests; all may ask for the health
+    /// and the readiness of the daemon.
+    struct Listeners {
+        std::vector<Endpoint> bound;
+        /// Whether it is one now. Called on the home loop.
+        std::function<bool(const control::Applicant&, const std::string& overlay)> is_admin;
     };
 
     /// `home`: the loop of the API, which outlives `resolver`.
     Prober(runtime::Loop& home, runtime::Resolver& resolver);
     ~Prober();
 
+    /// Before `run`.
+    void protect(Listeners listeners) { listeners_ = std::move(listeners); }
     /// Before `run`. Refused if the host has no room for a thread: try again later.
     Outcome<void> start() { return thread_.start(); }
 
@@ -43,11 +58,12 @@ public:
 private:
     struct Programs;
 
-    void connect(const control::ServiceCheck& check, const std::string& host_and_port, Done done);
+    void connect(const control::ServiceCheck& check, const Target& target, Done done);
     void run_script(const control::ServiceCheck& check, Done done);
 
     runtime::Loop& home_;
     runtime::Resolver& resolver_;
+    Listeners listeners_;
     std::shared_ptr<Programs> programs_;  ///< Only touched on the thread.
     SlowThread thread_;
     Lifetime lifetime_;

@@ -38,9 +38,9 @@ struct HttpClientOptions {
 /// Sends one HTTP request at a time and waits for its answer. For command-line tools and tests.
 ///
 /// http and https (TLS 1.2 or later), with names, IPv4, and IPv6 in brackets. Tries every address
-/// of a name in turn. One connection per request. Follows no redirects. An answer with an error
+/// of a name. One connection per request. Follows no redirects. An answer with an error
 /// status is an answer. A refusal means that there is none: no listener, no such host, bad
-/// certificate, too late, too long.
+/// certificate, too late, too long. It runs the exchange of http_exchange.hpp, as the checks do.
 class HttpClient {
 public:
     explicit HttpClient(HttpClientOptions options = {}) : options_(std::move(options)) {}
@@ -75,10 +75,13 @@ struct HttpUrl {
     bool is_https = false;
     std::string host;  ///< IPv6 without its brackets.
     std::uint16_t port = 0;
-    std::string target;  ///< Path and query.
+    std::string target;  ///< Path and query, without the fragment.
+    /// "user:password", percent-decoded, for Basic authentication. Empty: the URL has none.
+    std::string credentials{};
 
-    /// The form for `resolve_now` and the Host header: IPv6 in brackets.
+    /// The form for `resolve_now`: IPv6 in brackets.
     [[nodiscard]] std::string host_and_port() const;
+    /// The refusal does not quote a URL that can have a secret.
     static Outcome<HttpUrl> parse(std::string_view url);
 };
 

@@ -4,6 +4,7 @@
 #include <optional>
 #include <sys/stat.h>
 
+#include "runtime/files/files.hpp"
 #include "runtime/http/http_test_support.hpp"
 
 namespace grapevine::runtime::http_client_test {
@@ -32,10 +33,37 @@ TEST(HttpUrl, its_parts_are_found) {
     EXPECT_EQ(HttpUrl::parse("http://h?q").value().target, "/?q");
 }
 
+TEST(HttpUrl, a_password_is_decoded_and_a_fragment_dropped) {
+    const HttpUrl url = HttpUrl::parse("http://m%40e:a@b%2f@h:1#x@y/z").value();
+    EXPECT_EQ(url.credentials, "m@e:a@b/");
+    EXPECT_EQ(url.host_and_port(), "h:1");
+    EXPECT_EQ(url.target, "/");
+    EXPECT_FALSE(contains(describe(HttpUrl::parse("http://me:pa/ss@h").error()), "pa/ss"));
+}
+
+TEST(HttpClient, the_host_field_has_no_default_port) {
+    const TemporaryDirectory folder = TemporaryDirectory::make("gv-client-").value();
+    const std::filesystem::path socket = folder.path() / "socket";
+    Loop loop;
+    auto server =
+        HttpServer::listen(loop, on_loopback(), [](HttpRequest request, auto responder) {
+            responder->reply({200, {}, std::string(find_header(request.headers, "host"))});
+        }).value();
+    ASSERT_TRUE(server.listen_locally({socket, ""}));
+    const std::jthread serving([&] { loop.run(); });
+    const auto host_of = [&](std::string_view url) {
+        return HttpClient({.socket = socket}).request("GET", url).value_or(HttpResponse()).body;
+    };
+    EXPECT_EQ(host_of("http://web:80/"), "web");
+    EXPECT_EQ(host_of("http://me:secret@web:443/"), "web:443");
+    EXPECT_EQ(host_of("http://[fe80::1%eth0]/"), "[fe80::1]");
+    loop.stop();
+}
+
 TEST(HttpUrl, what_is_none_is_refused_with_an_example) {
     for (const char* text :
          {"", "localhost:80", "ftp://x/", "http://", "http://[::1", "http://[::1]x", "http://h:x/",
-          "http://h:70000/", "http://user@h/", "http://h/a b", "http://h/\r\nx: y"}) {
+          "http://h:70000/", "http://user@/", "http://h/a b", "http://h/\r\nx: y"}) {
         const auto refused = HttpUrl::parse(text);
         ASSERT_FALSE(refused.has_value()) << text;
         EXPECT_EQ(refused.error().code, Refusal::Code::invalid);

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
@@ -12,25 +13,27 @@
 
 // Attempts to reach a server, for health checks. They do not block: many run on one loop. `done` is
 // called once, at the latest after the timeout, never from within the call, and not at all if the
-// loop ends before.
+// loop ends before. `to` has the addresses of the server, at least one: the first that accepts a
+// connection is judged.
 namespace grapevine::runtime {
 
 struct HttpProbe {
     HttpUrl url;  ///< Its host is only a name: `to` says where to connect.
-    Endpoint to;
     std::string method = "GET";
     HttpHeaders headers{};
     Duration timeout{};
     bool is_insecure = false;  ///< Accepts any certificate.
     std::size_t body_bytes_max = 4096;
+    decltype(HttpClientOptions::check_server) check_server{};  ///< See there.
 };
 
 /// Reads at most `body_bytes_max` of the body, and follows no redirect. An answer with an error
 /// status is an answer.
-void probe_http(Loop& loop, HttpProbe probe, std::function<void(Outcome<HttpResponse>)> done);
+void probe_http(Loop& loop, std::vector<Endpoint> to, HttpProbe probe,
+                std::function<void(Outcome<HttpResponse>)> done);
 
 /// Connects and closes the connection.
-void probe_tcp(Loop& loop, const Endpoint& to, Duration timeout,
+void probe_tcp(Loop& loop, std::vector<Endpoint> to, Duration timeout,
                std::function<void(Outcome<void>)> done);
 
 }  // namespace grapevine::runtime

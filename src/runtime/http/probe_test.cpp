@@ -1,5 +1,6 @@
 #include "runtime/http/probe.hpp"
 
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/write.hpp>
 #include <gtest/gtest.h>
 #include <optional>
@@ -34,9 +35,9 @@ struct Server {
 
 Outcome<HttpResponse> ask(Loop& loop, const Endpoint& to, Duration timeout = 5s) {
     std::optional<Outcome<HttpResponse>> answer;
-    HttpProbe probe{*HttpUrl::parse("http://" + to_string(to) + "/health"), to};
+    HttpProbe probe{*HttpUrl::parse("http://" + to_string(to) + "/health")};
     probe.timeout = timeout;
-    probe_http(loop, probe, [&](Outcome<HttpResponse> outcome) {
+    probe_http(loop, {to}, probe, [&](Outcome<HttpResponse> outcome) {
         answer = std::move(outcome);
         loop.stop();
     });
@@ -83,7 +84,7 @@ TEST(Probe, a_port_without_a_listener_refuses) {
     ASSERT_FALSE(answer);
     EXPECT_EQ(answer.error().message, "nothing listens on " + to_string(gone));
     std::optional<bool> is_open;
-    probe_tcp(loop, gone, kTestPatience, [&](const Outcome<void>& outcome) {
+    probe_tcp(loop, {gone}, kTestPatience, [&](const Outcome<void>& outcome) {
         is_open = outcome.has_value();
         loop.stop();
     });
@@ -95,7 +96,7 @@ TEST(Probe, a_listener_accepts) {
     Loop loop;
     Server server(loop, "");
     std::optional<bool> is_open;
-    probe_tcp(loop, server.listener->bound(), kTestPatience, [&](const Outcome<void>& outcome) {
+    probe_tcp(loop, {server.listener->bound()}, kTestPatience, [&](const Outcome<void>& outcome) {
         is_open = outcome.has_value();
         loop.stop();
     });
@@ -107,6 +108,38 @@ TEST(Probe, what_is_no_http_is_refused) {
     Loop loop;
     Server server(loop, "220 mail ready\r\n");
     EXPECT_FALSE(ask(loop, server.listener->bound()));
+}
+
+TEST(Probe, addresses_that_refuse_or_are_silent_do_not_hide_one_that_answers) {
+    Loop loop;
+    const Endpoint any_port = Endpoint::v4(127, 0, 0, 1, 0);
+    tcp::socket refusing(loop.context(), to_tcp(any_port));
+    // A listener whose queue is full ignores further connections.
+    tcp::acceptor silent(loop.context(), to_tcp(any_port));
+    silent.listen(0);
+    tcp::socket queued(loop.context());
+    queued.connect(silent.local_endpoint());
+    Server server(loop, "HTTP/1.1 204 No Content\r\n\r\n");
+    std::optional<Outcome<HttpResponse>> answer;
+    Endpoint asked;
+    probe_http(loop,
+               {Endpoint::v4(127, 0, 0, 1, refusing.local_endpoint().port()),
+                Endpoint::v4(127, 0, 0, 1, silent.local_endpoint().port()),
+                Endpoint::v4(0, 0, 0, 0, server.listener->bound().port)},
+               {.url = *HttpUrl::parse("http://web/"),
+                .timeout = kTestPatience,
+                .check_server = [&](const Endpoint& reached, const Endpoint&) -> Outcome<void> {
+                    asked = reached;
+                    return {};
+                }},
+               [&](Outcome<HttpResponse> outcome) {
+                   answer = std::move(outcome);
+                   loop.stop();
+               });
+    loop.run();
+    ASSERT_TRUE(*answer) << describe(answer->error());
+    EXPECT_EQ((*answer)->status, 204U);
+    EXPECT_EQ(asked, server.listener->bound()) << "the address that was reached, not 0.0.0.0";
 }
 
 }  // namespace
