@@ -3,10 +3,12 @@
 #include <array>
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <cerrno>
+#include <csignal>
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <optional>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <utility>
 
@@ -35,10 +37,11 @@ public:
                          fmt::format("it took longer than {} ms", milliseconds(time_max_))));
           }) {}
 
-    enum class Until : std::uint8_t { output_ends, program_ends };
+    /// What becomes of the processes that are still in its group when the program ends.
+    enum class Leftovers : std::uint8_t { killed, kept };
 
-    void start(ProcessOptions options, Until until) {
-        until_ = until;
+    void start(ProcessOptions options, Leftovers leftovers) {
+        leftovers_ = leftovers;
         options.standard_output = OutputTarget::pipe();
         options.group = ProcessOptions::Group::own;
         // Our environment may contain keys and tokens (GRAPEVINE_OVERLAY_KEYS, GRAPEVINE_TOKEN).
@@ -73,9 +76,23 @@ private:
                           [self = shared_from_this()](error_code failure) {
                               if (failure || !self->child_) return;
                               // Asio can report an old event of a descriptor that was closed.
-                              self->status_ = self->child_->wait_for(Duration::zero());
-                              self->status_ ? self->take() : self->await_end();
+                              self->has_ended() ? self->finish() : self->await_end();
                           });
+    }
+
+    /// Does not reap it.
+    [[nodiscard]] bool has_ended() const {
+        siginfo_t ended{};
+        ::waitid(P_PID, static_cast<id_t>(child_->pid()), &ended, WEXITED | WNOHANG | WNOWAIT);
+        return ended.si_pid == child_->pid();
+    }
+
+    void finish() {
+        // Not reaped yet, so the number of the group still belongs to it.
+        if (leftovers_ == Leftovers::killed) ::kill(-child_->pid(), SIGKILL);
+        const ExitStatus status = child_->wait();
+        take();
+        end(ProgramResult{status, std::move(text_)});
     }
 
     void read() {
@@ -94,8 +111,6 @@ private:
             text_.append(room_.data(), std::min(count, bytes_max_ - text_.size()));
         } while (!failure && text_.size() < bytes_max_);
         is_read_ = failure && failure != asio::error::would_block;
-        if (!status_ || (!is_read_ && until_ == Until::output_ends)) return;
-        end(ProgramResult{*status_, std::move(text_)});
     }
 
     void end_later(Outcome<ProgramResult> result) {
@@ -127,9 +142,8 @@ private:
     asio::posix::stream_descriptor output_;
     std::array<char, 4096> room_{};
     std::string text_;
-    std::optional<ExitStatus> status_;
     bool is_read_ = false;
-    Until until_ = Until::output_ends;
+    Leftovers leftovers_ = Leftovers::killed;
     Timer timer_;
 };
 
@@ -139,8 +153,8 @@ std::shared_ptr<void> run_program(Loop& loop, const std::vector<std::string>& ar
                                   Duration time_max, std::size_t bytes_max,
                                   std::function<void(Outcome<ProgramResult>)> done) {
     const auto run = std::make_shared<Run>(loop, time_max, bytes_max, std::move(done));
-    run->start({.arguments = arguments, .standard_error = OutputTarget::discard()},
-               Run::Until::output_ends);
+    run->start({.arguments = arguments, .standard_error = OutputTarget::pipe()},
+               Run::Leftovers::killed);
     return {run.get(), [run](Run* /*unused*/) { run->close(); }};
 }
 
@@ -148,7 +162,7 @@ std::shared_ptr<void> run_command(Loop& loop, ProcessOptions options, Duration t
                                   std::size_t bytes_max,
                                   std::function<void(Outcome<ProgramResult>)> done) {
     const auto run = std::make_shared<Run>(loop, time_max, bytes_max, std::move(done));
-    run->start(std::move(options), Run::Until::program_ends);
+    run->start(std::move(options), Run::Leftovers::kept);
     return {run.get(), [run](Run* /*unused*/) { run->close(); }};
 }
 

@@ -15,12 +15,12 @@ namespace grapevine::runtime {
 
 struct ProgramResult {
     ExitStatus status;
-    std::string output;  ///< The first bytes of its standard output.
+    std::string output;  ///< The first bytes.
 };
 
 /// Runs a program beside other work of the loop. No shell; its input is empty and its standard
-/// error is dropped; of our environment it gets PATH, HOME and LANG. After `time_max`, and when the
-/// handle is destroyed, the whole process group is killed.
+/// error is part of the output; of our environment it gets PATH, HOME and LANG. The whole process
+/// group is killed when the program ends, after `time_max`, and when the handle is destroyed.
 ///
 /// Calls `done` once, never from within the call: with a refusal if the program cannot be started
 /// or takes too long. Not after the end of the handle. Needs Linux 5.3 (pidfd_open).
@@ -28,8 +28,8 @@ std::shared_ptr<void> run_program(Loop& loop, const std::vector<std::string>& ar
                                   Duration time_max, std::size_t bytes_max,
                                   std::function<void(Outcome<ProgramResult>)> done);
 
-/// The same with the input, user, folder, variables and standard error of `options`. It is done
-/// when the program ends, also if that leaves a server running which has its output open.
+/// The same with the input, user, folder, variables and standard error of `options`. What the
+/// program leaves running when it ends, such as a server, is not killed.
 std::shared_ptr<void> run_command(Loop& loop, ProcessOptions options, Duration time_max,
                                   std::size_t bytes_max,
                                   std::function<void(Outcome<ProgramResult>)> done);

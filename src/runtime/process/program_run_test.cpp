@@ -32,6 +32,13 @@ TEST(ProgramRun, gives_code_and_output) {
     EXPECT_EQ(result->output, "fine\n");
 }
 
+TEST(ProgramRun, a_child_that_holds_the_output_does_not_delay_the_result) {
+    const auto result = run("sleep 600 & echo fine; echo but >&2");
+    ASSERT_TRUE(result) << describe(result.error());
+    EXPECT_TRUE(result->status.is_success());
+    EXPECT_EQ(result->output, "fine\nbut\n");
+}
+
 TEST(ProgramRun, a_command_gets_input_and_folder_and_may_leave_a_server_running) {
     Loop loop;
     std::optional<Outcome<ProgramResult>> result;
