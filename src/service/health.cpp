@@ -33,6 +33,12 @@ Instant removal_of(Instant now, const control::ServiceCheck& rule, Status status
     return now + std::chrono::milliseconds(rule.remove_after_ms);
 }
 
+Duration doubt_interval(const control::ServiceCheck& rule, Status status) {
+    const Duration interval = std::chrono::milliseconds(rule.interval_ms);
+    const Duration quarter = std::max(interval / 4, Health::kDoubtIntervalMin);
+    return status == Status::starting ? std::min(quarter, Health::kStartingIntervalMax) : quarter;
+}
+
 std::int64_t age_ms(Instant now, Instant at) {
     return std::chrono::duration_cast<std::chrono::milliseconds>(now - at).count();
 }
@@ -142,7 +148,8 @@ void Health::ran(Instant now, const Run& run, Result result) {
     Check& check = *ended;
     take(now, check, std::move(result));
     // The time of the next run was set when this one began.
-    if (check.count > 0) check.due = std::min(check.due, check.run_at + kDoubtInterval);
+    if (check.count > 0)
+        check.due = std::min(check.due, check.run_at + doubt_interval(check.rule, check.status));
     judge(now, run.service, services_.at(run.service));
 }
 

@@ -21,8 +21,8 @@ namespace grapevine::service {
 /// When the checks of this host's services run, and what their results mean.
 ///
 /// - *Rise and fall.* A status changes after `rise` good or `fall` bad results in a row. While a
-///   result differs from the status, the check runs again after kDoubtInterval at the latest, so
-///   that a death is known after three seconds and a single failure changes nothing.
+///   result differs from the status, the check runs four times as often, so that with the default
+///   interval a death is known after three seconds and a single failure changes nothing.
 /// - *Jitter.* Intervals vary by a tenth, so that checks of many services spread.
 /// - *One at a time.* A check runs again only after its last run has ended.
 /// - *Flaps.* A service that has changed kFlapsMax times in kFlapWindow must work for a while
@@ -33,7 +33,10 @@ namespace grapevine::service {
 /// The status of a service is the worst of its checks. A machine (protocol/machine.hpp).
 class Health {
 public:
-    static constexpr Duration kDoubtInterval = std::chrono::milliseconds(500);
+    /// In doubt, runs are no closer than the shortest interval that a check can have.
+    static constexpr Duration kDoubtIntervalMin = std::chrono::milliseconds(100);
+    /// Until a check has its first status, so that a long interval does not delay a new instance.
+    static constexpr Duration kStartingIntervalMax = std::chrono::milliseconds(500);
     static constexpr std::size_t kFlapsMax = 5;
     static constexpr Duration kFlapWindow = std::chrono::minutes(1);
     static constexpr Duration kFlapHoldMin = std::chrono::seconds(30);

@@ -315,5 +315,28 @@ TEST_F(HealthTest, a_running_check_goes_on_when_one_before_it_is_removed) {
     EXPECT_EQ(health.status_of("web"), Status::passing);
 }
 
+TEST_F(HealthTest, in_doubt_a_check_runs_four_times_as_often_but_a_new_one_does_not_wait) {
+    control::ServiceCheck check = http();
+    check.interval_ms = 60'000;
+    add("web", {check});
+    pass(510ms);
+    EXPECT_EQ(status("web"), "passing");
+    runs.clear();
+    verdict = Status::critical;
+    pass(100s);
+    ASSERT_EQ(runs.size(), 3U);
+    EXPECT_EQ(runs[1] - runs[0], 15s);
+    EXPECT_EQ(runs[2] - runs[1], 15s);
+}
+
+TEST_F(HealthTest, in_doubt_a_check_runs_at_most_ten_times_a_second) {
+    control::ServiceCheck check = http();
+    check.interval_ms = 200;
+    add("web", {check});
+    pass(150ms);
+    ASSERT_EQ(runs.size(), 2U);
+    EXPECT_EQ(runs[1] - runs[0], 100ms);
+}
+
 }  // namespace
 }  // namespace grapevine::service::health_test
