@@ -5,6 +5,7 @@
 #include <cassert>
 #include <fmt/format.h>
 #include <map>
+#include <set>
 #include <sstream>
 #include <sys/stat.h>
 #include <toml++/toml.h>
@@ -12,6 +13,7 @@
 
 #include "api/json/decode.hpp"
 #include "control/limits.hpp"
+#include "daemon/settings/config_values.hpp"
 #include "service/publication.hpp"
 
 namespace grapevine::daemon {
@@ -44,6 +46,42 @@ Outcome<std::vector<std::string>> take_overlays(toml::table& root, std::string_v
     for (const toml::node& name : *list) overlays.push_back(*name.value<std::string>());
     root.erase("overlays");
     return overlays;
+}
+
+/// Turns `interval = "10s"` into `interval_ms = 10000`, as the API has it.
+Outcome<void> convert_duration(toml::table& check, const std::string& key) {
+    const auto text = check[key].value_exact<std::string>();
+    if (!text) {
+        return refuse(Refusal::Code::invalid, "is not a duration",
+                      fmt::format("write it with a unit, in quotes: {} = \"10s\"", key));
+    }
+    if (check.contains(key + "_ms")) {
+        return refuse(Refusal::Code::invalid, fmt::format("{}_ms is given too", key),
+                      "keep one of them");
+    }
+    const std::int64_t milliseconds = GV_TRY(parse_duration_ms(*text));
+    if (milliseconds == 0 && key != "remove_after")
+        return refuse(Refusal::Code::invalid, "is zero", "leave it out for the default");
+    check.erase(key);
+    check.insert(key + "_ms", milliseconds);
+    return {};
+}
+
+/// Returns the fields that it has made, such as "checks[0].interval_ms".
+Outcome<std::set<std::string>> convert_durations(toml::table& root, std::string_view path) {
+    std::set<std::string> made;
+    toml::array* const checks = root["checks"].as_array();
+    for (std::size_t index = 0; checks != nullptr && index < checks->size(); ++index) {
+        toml::table* const check = (*checks)[index].as_table();
+        for (const char* const key : {"interval", "timeout", "ttl", "remove_after"}) {
+            if (check == nullptr || !check->contains(key)) continue;
+            const std::string field = fmt::format("checks[{}].{}", index, key);
+            if (const auto done = convert_duration(*check, key); !done)
+                return refuse_file(path, field, done.error().message, done.error().cure);
+            made.insert(field + "_ms");
+        }
+    }
+    return made;
 }
 
 bool has_check(const control::ServiceSpec& spec, std::string_view type) {
@@ -201,12 +239,17 @@ Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view 
                            "write strings in quotes: name = \"web\"; see https://toml.io");
     }
     ServiceFile file{std::string(path), GV_TRY(take_overlays(root, path)), {}};
+    const std::set<std::string> converted = GV_TRY(convert_durations(root, path));
     std::ostringstream as_json;
     as_json << toml::json_formatter(root);
     auto decoded = api::decode<control::ServiceSpec>(as_json.str());
     if (decoded) decoded = control::completed(*std::move(decoded));
     if (!decoded) {
-        const Refusal& refusal = decoded.error();
+        Refusal& refusal = decoded.error();
+        if (converted.contains(refusal.field)) {
+            refusal.field.erase(refusal.field.rfind("_ms"));
+            if (refusal.message.ends_with("out of range")) refusal.cure += " milliseconds";
+        }
         return refuse_file(path, refusal.field, refusal.message, refusal.cure);
     }
     file.spec = *std::move(decoded);

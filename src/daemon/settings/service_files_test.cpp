@@ -72,6 +72,24 @@ TEST_F(ServiceFolder, refusals_name_file_and_key) {
     EXPECT_EQ(refusal("").find(path + ": name: "), 0U);
 }
 
+TEST(ServiceFile, durations_can_have_units) {
+    const auto parse = [](const std::string& keys) {
+        return parse_service_file("name = 'x'\n[[checks]]\ntype = 'ttl'\n" + keys, "x.toml");
+    };
+    const auto file = parse("interval = '10s'\ntimeout = '500ms'\nttl = '1m'\nremove_after = '1h'");
+    ASSERT_TRUE(file) << describe(file.error());
+    EXPECT_EQ(file->spec, parse("interval_ms = 10000\ntimeout_ms = 500\nttl_ms = 60000\n"
+                                "remove_after_ms = 3600000")
+                              .value()
+                              .spec);
+    for (const char* keys : {"interval = 10", "interval = 'soon'", "interval = '0s'",
+                             "interval = '99ms'", "interval = '1s'\ninterval_ms = 1000"}) {
+        const auto refused = parse(keys);
+        ASSERT_FALSE(refused) << keys;
+        EXPECT_TRUE(refused.error().message.starts_with("x.toml: checks[0].interval: ")) << keys;
+    }
+}
+
 TEST_F(ServiceFolder, scripts_need_a_file_that_only_its_owner_changes) {
     const std::string path =
         write("x.toml", "name = \"x\"\n[[checks]]\ntype = \"script\"\ncommand = [\"/bin/true\"]\n");
