@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "control/services_lookup.hpp"
+
 namespace grapevine::control::services_test {
 namespace {
 

@@ -90,6 +90,15 @@ struct LocalServicesTest : testing::Test {
     [[nodiscard]] Status status() const { return view().status; }
 };
 
+TEST_F(LocalServicesTest, an_address_that_only_earlier_releases_accepted_outlives_the_daemon) {
+    Registration wanted = registration("web");
+    wanted.spec.address = "10.0.0.7:80";
+    ASSERT_TRUE(local->put(moment, wanted));
+    restart();
+    EXPECT_TRUE(damaged.empty());
+    EXPECT_EQ(view().spec, wanted.spec);
+}
+
 TEST_F(LocalServicesTest, every_field_of_a_registration_outlives_the_daemon) {
     Registration wanted = registration("web", {"http"});
     wanted.spec.address = "db.example";
