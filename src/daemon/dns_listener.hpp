@@ -4,14 +4,16 @@
 #include <string>
 #include <vector>
 
+#include "base/lifetime.hpp"
 #include "daemon/host/host.hpp"
 #include "dns/responder.hpp"
 #include "runtime/net/dns_server.hpp"
+#include "runtime/net/resolver.hpp"
 
 namespace grapevine::daemon {
 
-/// Connects the DNS responder to its sockets. On the thread of the API; `loop` and `host` must
-/// outlive it.
+/// Connects the DNS responder to its sockets, and looks up the host names that it asks for. On the
+/// thread of the API; `loop` and `host` must outlive it.
 class DnsListener {
 public:
     /// `config` is checked and has an address. Refuses one that cannot be bound.
@@ -24,12 +26,20 @@ public:
     void add_counters(Host::Counters& counters) const;
 
 private:
-    DnsListener(Host& host, const std::string& overlay, const dns::Responder::Options& options);
-    Outcome<void> listen(runtime::Loop& loop, const Endpoint& address);
+    DnsListener(runtime::Loop& loop, Host& host, const std::string& overlay,
+                const dns::Responder::Options& options);
+    Outcome<void> listen(const Endpoint& address);
+    void start_lookups();
+    void on_looked_up(const std::string& name, const Outcome<std::vector<Endpoint>>& found);
 
+    runtime::Loop& loop_;
     dns::Responder responder_;
     std::vector<std::string> domains_;
     std::vector<runtime::DnsServer> servers_;
+    /// Its own: other members choose the names, and slow ones must not delay checks and seeds.
+    runtime::Resolver resolver_;
+    std::uint64_t failed_lookups_ = 0;
+    Lifetime lifetime_;
 };
 
 }  // namespace grapevine::daemon

@@ -25,5 +25,20 @@ inline constexpr std::size_t kDnsMessageBytesMax = 65'535;
 /// Names and records that are kept ready for further DNS questions, about 200 bytes each.
 /// At the limit: all are dropped, and made again when they are asked for.
 inline constexpr std::size_t kDnsCachedMax = 50'000;
+/// Host names of instances whose addresses are kept for DNS answers.
+/// At the limit: those that were not asked for in 30 s make room, or the new one has no address.
+inline constexpr std::size_t kDnsHostNamesMax = 4096;
+/// Addresses of one such host name.
+/// At the limit: the further ones are left out.
+inline constexpr std::size_t kDnsHostAddressesMax = 64;
+/// Host names of instances that are looked up at the same time, each on a thread.
+/// At the limit: further names wait.
+inline constexpr std::size_t kDnsLookupsMax = 8;
+/// Names of other services that are followed for one DNS answer, as addresses of instances.
+/// At the limit: further names have no address.
+inline constexpr std::size_t kDnsFollowedMax = 32;
+/// DNS names that fit several services, and that the log has reported.
+/// At the limit: further ones are not logged.
+inline constexpr std::size_t kDnsClashesMax = 64;
 
 }  // namespace grapevine

@@ -32,6 +32,8 @@ constexpr unsigned kAuthoritative = 0x0400;
 constexpr unsigned kTruncated = 0x0200;
 constexpr unsigned kRecursionDesired = 0x0100;
 constexpr unsigned kCheckingDisabled = 0x0010;
+/// Of the flags of EDNS.
+constexpr unsigned kDnssecOk = 0x8000;
 
 void put16(std::string& out, std::size_t value) {
     out += static_cast<char>((value >> 8U) & 0xffU);
@@ -89,6 +91,7 @@ Result<void> read_record(Reader& reader, Question& question) {
     if (type != Type::opt) return {};
     if (question.has_edns || !is_root) return reader.refuse<void>(Error::Code::malformed, "opt");
     question.has_edns = true;
+    question.accepts_dnssec = (ttl & kDnssecOk) != 0;
     question.datagram_bytes = std::max(accepted, kPlainDatagramBytes);
     const std::uint32_t version = (ttl >> 16U) & 0xffU;
     if (version != 0) question.error = Code::bad_version;
@@ -240,7 +243,8 @@ void AnswerWriter::add_soa(Section section, std::size_t labels) {
         offset += label.size() + 1;
     }
     const std::string zone = pointer_to(offset);
-    std::string data = zone + "\x0ahostmaster" + zone;
+    std::string data(1, static_cast<char>(kServerLabel.size()));
+    data.append(kServerLabel).append(zone).append("\x0ahostmaster").append(zone);
     // Serial, refresh, retry and expiry concern secondary servers, which this zone cannot have.
     for (const std::uint32_t value : {1U, 3600U, 600U, 86'400U, kNegativeSeconds})
         put32(data, value);
@@ -272,7 +276,8 @@ Bytes AnswerWriter::finish(Code code) {
         out_ += '\0';
         put16(out_, static_cast<std::size_t>(Type::opt));
         put16(out_, kAcceptedBytes);
-        put32(out_, (number >> 4U) << 24U);  // The upper bits of the code, and version 0.
+        put16(out_, (number >> 4U) << 8U);  // The upper bits of the code, and version 0.
+        put16(out_, question_.accepts_dnssec ? kDnssecOk : 0);
         put16(out_, 0);
         ++counts_[static_cast<std::size_t>(Section::additional)];
     }

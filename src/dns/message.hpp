@@ -27,6 +27,7 @@ using NameView = std::span<const std::string>;
 /// A question can have any other value.
 enum class Type : std::uint16_t {
     a = 1,
+    ns = 2,
     cname = 5,
     soa = 6,
     txt = 16,
@@ -49,6 +50,8 @@ enum class Code : std::uint8_t {
 };
 
 inline constexpr std::size_t kHeaderBytes = 12;
+/// Before the domain: the name of the zone's name server.
+inline constexpr std::string_view kServerLabel = "ns";
 /// What every client accepts over UDP.
 inline constexpr std::size_t kPlainDatagramBytes = 512;
 
@@ -62,6 +65,7 @@ struct Question {
     /// into the message; empty if they cannot be read.
     ByteView spelling{};
     bool has_edns = false;
+    bool accepts_dnssec = false;  ///< The DO bit, which an answer repeats (RFC 3225).
     std::size_t datagram_bytes = kPlainDatagramBytes;  ///< What the client accepts.
 };
 
@@ -87,6 +91,8 @@ class AnswerWriter {
 public:
     AnswerWriter(const Question& question, std::size_t bytes_max, std::uint32_t ttl_seconds);
 
+    /// Gives the records the TTL 0.
+    void forbid_caching() { ttl_seconds_ = 0; }
     /// A record of the name in question; it must live until `finish`. False if it does not fit: the
     /// answer is then marked as truncated.
     bool add(const Record& record);

@@ -9,15 +9,8 @@
 namespace grapevine::dns {
 namespace {
 
-/// Differs when the records of the subject can differ.
-std::vector<std::uint64_t> indexes_of(const control::ServiceLookup& lookup,
-                                      const Subject& subject) {
-    if (subject.kind != Subject::Kind::service) return {lookup.indexes().hosts};
-    std::vector<std::uint64_t> indexes;
-    for (const std::string& name : lookup.names_like(subject.label)) {
-        indexes.push_back(lookup.index_of(name));
-    }
-    return indexes;
+bool ends_with(NameView name, NameView end) {
+    return end.size() <= name.size() && std::ranges::equal(end, name.last(end.size()));
 }
 
 }  // namespace
@@ -32,91 +25,207 @@ bool Responder::may_ask(const Endpoint& from) const {
     return is_this_host(from) || std::ranges::any_of(options_.networks, has_it);
 }
 
-Bytes Responder::answer(ByteView message, const Endpoint& from, Way way) {
-    ++counters_.questions;
+std::optional<Bytes> Responder::answer(Instant now, ByteView message, const Endpoint& from, Way way,
+                                       Wait wait) {
     const std::optional<Question> question = read_question(message);
     if (!question || question->error == Code::format_error) ++counters_.malformed;
-    if (!question) return {};
+    if (!question) {
+        ++counters_.questions;
+        return Bytes();
+    }
     std::size_t bytes_max = kDnsMessageBytesMax;
     if (way == Way::udp) {
         bytes_max = std::min(question->datagram_bytes, kDnsDatagramBytesMax);
         if (!is_this_host(from)) bytes_max = std::min(bytes_max, message.size());
     }
     AnswerWriter writer(*question, bytes_max, options_.ttl_seconds);
-    Code code = may_ask(from) ? question->error : Code::refused;
-    if (code == Code::no_error) code = resolve(*question, writer);
+    std::optional<Code> code = may_ask(from) ? question->error : Code::refused;
+    if (code == Code::no_error) code = resolve(now, *question, from, wait, writer);
+    if (!code) return std::nullopt;
+    ++counters_.questions;
     if (code == Code::refused) ++counters_.refused;
     if (code == Code::server_failure) ++counters_.failed;
     if (writer.is_truncated()) ++counters_.truncated;
-    return writer.finish(code);
+    return writer.finish(*code);
 }
 
 std::size_t Responder::domain_labels(const Name& name) const {
     std::size_t longest = 0;
     for (const Name& domain : options_.domains) {
-        const bool is_below = domain.size() <= name.size() &&
-                              std::ranges::equal(domain, NameView(name).last(domain.size()));
-        if (is_below) longest = std::max(longest, domain.size());
+        if (ends_with(name, domain)) longest = std::max(longest, domain.size());
     }
     return longest;
 }
 
-Code Responder::resolve(const Question& question, AnswerWriter& writer) {
+std::optional<Code> Responder::resolve(Instant now, const Question& question, const Endpoint& from,
+                                       Wait wait, AnswerWriter& writer) {
     using Section = AnswerWriter::Section;
     const std::size_t labels = domain_labels(question.name);
     if (labels == 0) return Code::refused;
-    if (labels == question.name.size()) {
-        writer.add_soa(question.type == Type::soa ? Section::answer : Section::authority, labels);
+    if (labels == question.name.size() && question.type == Type::soa) {
+        writer.add_soa(Section::answer, labels);
         return Code::no_error;
     }
-    const Subject subject = subject_of(question.name, labels);
-    std::vector<Record>* records = nullptr;
-    if (const auto services = source_(subject.overlay)) {
-        if (!(*services)->lookup().is_settled()) return Code::server_failure;
-        records = find(**services, question, subject);
-        if (records != nullptr && subject.kind == Subject::Kind::service) {
-            for (const std::string& name : (*services)->lookup().names_like(subject.label))
-                (*services)->readers().note({.kind = control::ReaderKind::dns, .name = name});
-        }
-    } else if (subject.overlay.empty() || services.error().code == Refusal::Code::unavailable) {
+    Records* records = nullptr;
+    if (auto own = zone_records(question, labels, from)) {
+        records = &(zone_records_ = *std::move(own));
+    } else if (const auto place = place_of(question.name, labels)) {
+        records = find(now, *place, question);
+    } else if (place.error() == Code::server_failure) {
         return Code::server_failure;
     }
-    if (records == nullptr || records->empty()) {
+    if (records == nullptr) {
         writer.add_soa(Section::authority, labels);
-    } else {
-        add_shuffled(*records, writer);
+        return has_names_below(question.name, labels) ? Code::no_error : Code::no_such_name;
     }
-    return records == nullptr ? Code::no_such_name : Code::no_error;
+    if (records->doubt == Doubt::awaited && wait == Wait::possible) return std::nullopt;
+    if (records->doubt != Doubt::none) {
+        // Beside addresses of the other family a failure would cost musl those too. Resolvers do
+        // not keep an empty answer that has no SOA record (RFC 2308, section 5).
+        if (!records->has_addresses) return Code::server_failure;
+        writer.forbid_caching();
+    } else if (records->all.empty()) {
+        writer.add_soa(Section::authority, labels);
+    }
+    add_shuffled(records->all, writer);
+    return Code::no_error;
 }
 
-std::vector<Record>* Responder::find(const control::Services& services, const Question& question,
-                                     const Subject& subject) {
-    std::vector<std::uint64_t> indexes = indexes_of(services.lookup(), subject);
+std::optional<Records> Responder::zone_records(const Question& question, std::size_t labels,
+                                               const Endpoint& from) const {
+    Records records;
+    if (question.name.size() == labels) {
+        Name server = question.name;
+        server.emplace(server.begin(), kServerLabel);
+        if (question.type == Type::ns) records.all.push_back({Type::ns, to_wire(server)});
+        return records;
+    }
+    if (question.name.size() != labels + 1 || question.name.front() != kServerLabel)
+        return std::nullopt;
+    std::set<std::string> seen;  // One address can be bound with several ports.
+    for (const Endpoint& address : options_.own_addresses) {
+        const auto bytes = address_bytes(address);
+        if (!bytes || (address.is_loopback() && !is_this_host(from))) continue;
+        Record record = address_record(*bytes);
+        const bool is_wanted = record.type == question.type || question.type == Type::any;
+        if (is_wanted && seen.insert(*bytes).second) records.all.push_back(std::move(record));
+    }
+    return records;
+}
+
+std::expected<Responder::Place, Code> Responder::place_of(const Name& name, std::size_t labels) {
+    Place place{subject_of(name, labels)};
+    auto services = source_(place.subject.overlay);
+    if (!services) {
+        const bool may_exist =
+            place.subject.overlay.empty() || services.error().code == Refusal::Code::unavailable;
+        return std::unexpected(may_exist ? Code::server_failure : Code::no_such_name);
+    }
+    place.services = *std::move(services);
+    const control::ServiceLookup& lookup = place.services->lookup();
+    if (!lookup.is_settled()) return std::unexpected(Code::server_failure);
+    if (place.subject.kind != Subject::Kind::service) return place;
+    const std::string label = control::dns_label(place.subject.label);
+    const std::vector<std::string> alike = lookup.names_like(label);
+    if (alike.empty()) return std::unexpected(Code::no_such_name);
+    if (alike.size() > 1 && clashes_.size() < kDnsClashesMax && clashes_.insert(label).second)
+        options_.on_clash(alike);
+    const std::string* const meant = service_meant(alike, place.subject.label);
+    if (meant == nullptr) {
+        ++counters_.ambiguous;
+        return std::unexpected(Code::server_failure);
+    }
+    place.service = *meant;
+    place.services->readers().note({.kind = control::ReaderKind::dns, .name = *meant});
+    return place;
+}
+
+bool Responder::has_names_below(const Name& name, std::size_t labels) {
+    const auto is_below = [&](const Name& domain) { return ends_with(domain, name); };
+    if (std::ranges::any_of(options_.domains, is_below)) return true;
+    const std::string end = '.' + to_text(NameView(name).first(name.size() - labels));
+    const auto has_end = [&](const std::string& overlay) { return overlay.ends_with(end); };
+    if (std::ranges::any_of(options_.overlays(), has_end)) return true;
+    const Subject subject = subject_of(name, labels);
+    if (subject.kind != Subject::Kind::node) return false;
+    const auto services = source_(subject.overlay);
+    if (!services) return false;
+    const control::ServiceLookup& lookup = (*services)->lookup();
+    if (parents_.overlay != subject.overlay || parents_.index != lookup.indexes().hosts)
+        parents_ = {subject.overlay, lookup.indexes().hosts, member_parents(lookup)};
+    return parents_.labels.contains(control::dns_label(subject.label));
+}
+
+Records* Responder::find(Instant now, const Place& place, const Question& question) {
+    const control::ServiceLookup& lookup = place.services->lookup();
+    const std::uint64_t index =
+        place.service.empty() ? lookup.indexes().hosts : lookup.index_of(place.service);
     std::pair key(to_wire(question.name), question.type);
     if (const auto found = cache_.find(key); found != cache_.end()) {
-        if (found->second.indexes == indexes) return &found->second.records;
-        cached_ -= 1 + found->second.records.size();
+        Entry& entry = found->second;
+        const bool has_same_hosts =
+            entry.until == kNever ||
+            (now < entry.until && entry.version == host_addresses_.version());
+        if (entry.service == place.service && entry.index == index && has_same_hosts)
+            return &entry.records;
+        cached_ -= 1 + entry.records.all.size();
         cache_.erase(found);
     }
-    auto records = records_of(services, subject, question.type);
+    Search search{now};
+    auto records = make_records(place, question.type, search);
     if (!records) return nullptr;
-    if (cached_ + 1 + records->size() > kDnsCachedMax) {
+    if (cached_ + 1 + records->all.size() > kDnsCachedMax) {
         cache_.clear();
         cached_ = 0;
     }
-    cached_ += 1 + records->size();
+    cached_ += 1 + records->all.size();
     Entry& entry = cache_[std::move(key)];
-    entry = {std::move(indexes), *std::move(records)};
+    entry = {place.service, index, *std::move(records), search.until, host_addresses_.version()};
     return &entry.records;
+}
+
+std::optional<Records> Responder::make_records(const Place& place, Type type, Search& search) {
+    if (place.service.empty()) return other_records(place.services->lookup(), place.subject, type);
+    const InstanceRules rules{options_.is_only_passing,
+                              [&](const Name& name) { return follow(name, search); }};
+    return service_records(place.services->find(place.service), place.subject, type, rules);
+}
+
+Addresses Responder::follow(const Name& name, Search& search) {
+    const std::size_t labels = domain_labels(name);
+    if (labels == 0) {
+        search.until = std::min(search.until, search.now + HostAddresses::kPatience);
+        return host_addresses_.find(search.now, to_text(name));
+    }
+    // The result is not kept: what is followed changes by itself, and must see each reader.
+    search.until = search.now;
+    if (const auto known = search.followed.find(name); known != search.followed.end())
+        return known->second;
+    const auto place = place_of(name, labels);
+    if (!place)
+        return {.doubt = place.error() == Code::no_such_name ? Doubt::none : Doubt::unknown};
+    if (!place->service.empty()) {
+        if (search.followed.size() == kDnsFollowedMax) return {.doubt = Doubt::unknown};
+        search.followed.try_emplace(name);  // A loop ends here, without further addresses.
+    }
+    Records records = make_records(*place, Type::any, search).value_or(Records());
+    Addresses addresses{.doubt = records.doubt};
+    for (Record& record : records.all) addresses.all.push_back(std::move(record.data));
+    if (!place->service.empty()) search.followed[name] = addresses;
+    return addresses;
 }
 
 /// Draws only as many as fit, so that the work depends on the size of the answer alone.
 void Responder::add_shuffled(std::vector<Record>& records, AnswerWriter& writer) {
-    for (std::size_t next = 0; next < records.size(); ++next) {
+    std::size_t count = records.size();
+    const bool are_addresses =
+        count > 0 && (records.front().type == Type::a || records.front().type == Type::aaaa);
+    if (are_addresses && options_.addresses_max > 0)
+        count = std::min<std::size_t>(count, options_.addresses_max);
+    for (std::size_t next = 0; next < count; ++next) {
         const std::size_t drawn = next + random_.below(records.size() - next);
         if (drawn != next) std::swap(records[next], records[drawn]);
-        // A name has at most one alias.
-        if (!writer.add(records[next]) || records[next].type == Type::cname) return;
+        if (!writer.add(records[next])) return;
     }
 }
 

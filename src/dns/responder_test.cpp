@@ -11,9 +11,11 @@ using namespace dns::testing;
 using Texts = std::vector<std::string>;
 using Way = Responder::Way;
 
-struct Dns : ::testing::Test, Bench {
+struct Client : Bench {
+    using Bench::Bench;
+
     Answer send(const Bytes& question, const Endpoint& from = kHere, Way way = Way::udp) {
-        return Answer(responder.answer(question, from, way));
+        return Answer(Bench::answer(question, from, way));
     }
     Answer ask(std::string_view name, Type type = Type::a, std::uint16_t edns_bytes = 0) {
         return send(question_of(name, type, edns_bytes));
@@ -29,7 +31,17 @@ struct Dns : ::testing::Test, Bench {
         for (std::size_t at = 0; at < count; ++at)
             services->add("web", 1, fmt::format("10.1.{}.{}", at / 256, at % 256));
     }
+    /// Ends the next lookup, which must be for this name.
+    void finish(const std::string& name, std::optional<Texts> addresses) {
+        ASSERT_EQ(responder.host_addresses().poll(), name);
+        responder.host_addresses().finish(now, name, std::move(addresses));
+    }
+    bool waits(std::string_view name, Type type = Type::a) {
+        return !responder.answer(now, question_of(name, type), kHere, Way::udp,
+                                 Responder::Wait::possible);
+    }
 };
+struct Dns : ::testing::Test, Client {};
 
 TEST_F(Dns, a_service_has_each_address_of_its_available_instances_once) {
     services->add("web", 1);
@@ -76,14 +88,146 @@ TEST_F(Dns, a_host_has_one_address_of_each_family) {
     EXPECT_EQ(found("db.service.consul", Type::aaaa), Texts{});
 }
 
-TEST_F(Dns, host_names_give_one_alias_unless_there_are_addresses) {
+TEST_F(Dns, a_host_name_gives_its_addresses_and_no_alias) {
     services->add("db", 1, "a.example.com");
-    EXPECT_EQ(found("db.service.consul"), Texts{"a.example.com."});
-    services->add("db", 1, "b.example.com");
-    EXPECT_EQ(found("db.service.consul").size(), 1U);
+    EXPECT_TRUE(waits("db.service.consul"));
+    finish("a.example.com", Texts{"\x0a\x07\x07\x07"});
+    EXPECT_EQ(found("db.service.consul"), Texts{"10.7.7.7"});
+    EXPECT_EQ(found("db.service.consul", Type::aaaa), Texts{});
+    EXPECT_EQ(found("db.service.consul", Type::cname), Texts{});
+    EXPECT_EQ(ask("db.service.consul", Type::srv).additional, Texts{"a.example.com. 10.7.7.7"});
+    now += HostAddresses::kFresh;
+    EXPECT_FALSE(waits("db.service.consul"));
+    finish("a.example.com", Texts{"\x0a\x07\x07\x08"});
+    services->add("db", 2);
+    EXPECT_EQ(found("db.service.consul"), (Texts{"10.0.0.2", "10.7.7.8"}));
+}
+
+TEST_F(Dns, an_open_or_failed_lookup_denies_nothing_and_srv_is_answered) {
+    services->add("db", 1, "a.example.com");
+    EXPECT_FALSE(waits("db.service.consul", Type::srv));
+    EXPECT_EQ(ask("db.service.consul").code, Code::server_failure);
+    finish("a.example.com", std::nullopt);
+    EXPECT_FALSE(waits("db.service.consul"));
+    EXPECT_EQ(ask("db.service.consul").code, Code::server_failure);
+    EXPECT_EQ(found("db.service.consul", Type::srv), Texts{"1 1 80 a.example.com."});
     services->add("db", 2);
     EXPECT_EQ(found("db.service.consul"), Texts{"10.0.0.2"});
-    EXPECT_EQ(found("db.service.consul", Type::srv).size(), 3U);
+    const Answer other_family = ask("db.service.consul", Type::aaaa);
+    EXPECT_EQ(other_family.code, Code::no_error);
+    EXPECT_EQ(other_family.authority, Texts{}) << "so it is not cached";
+}
+
+TEST_F(Dns, a_host_name_that_does_not_exist_gives_no_data) {
+    services->add("db", 1, "a.example.com");
+    EXPECT_TRUE(waits("db.service.consul"));
+    finish("a.example.com", Texts{});
+    EXPECT_EQ(found("db.service.consul"), Texts{});
+}
+
+TEST_F(Dns, names_of_our_domains_are_followed_in_the_catalogue) {
+    services->add("db", 1, "Web.service.gv.internal.");
+    services->add("db", 1, "host-3.node.prod.consul");
+    services->add("db", 1, "none.service.consul");
+    services->add("web", 2);
+    services->add("web", 2, "db.service.consul");
+    services->add_host(3);
+    EXPECT_EQ(found("db.service.consul"), (Texts{"10.0.0.2", "10.0.0.3"}));
+    services->add("web", 4);
+    EXPECT_EQ(found("db.service.consul"), (Texts{"10.0.0.2", "10.0.0.3", "10.0.0.4"}));
+    EXPECT_EQ(responder.host_addresses().poll(), std::nullopt);
+}
+
+TEST_F(Dns, the_names_that_are_followed_have_a_limit) {
+    for (std::size_t at = 0; at <= kDnsFollowedMax; ++at)
+        services->add(fmt::format("s{}", at), 1, fmt::format("s{}.service.consul", at + 1));
+    services->add(fmt::format("s{}", kDnsFollowedMax + 1), 2);
+    EXPECT_EQ(found("s1.service.consul"), Texts{"10.0.0.2"});
+    EXPECT_EQ(ask("s0.service.consul").code, Code::server_failure);
+}
+
+TEST_F(Dns, of_similar_names_the_exact_one_wins) {
+    services->add("shop_api", 1);
+    EXPECT_EQ(found("shop-api.service.consul"), Texts{"10.0.0.1"});
+    services->add("Shop.api", 2);
+    EXPECT_EQ(ask("shop-api.service.consul").code, Code::server_failure);
+    EXPECT_EQ(responder.counters().ambiguous, 1U);
+    services->add("Shop-api", 3);
+    EXPECT_EQ(found("shop-api.service.consul"), Texts{"10.0.0.3"});
+    services->add("shop-api", 4);
+    EXPECT_EQ(found("shop-api.service.consul"), Texts{"10.0.0.4"});
+    EXPECT_EQ(found("_shop_api._tcp.consul"), Texts{"10.0.0.1"});
+}
+
+TEST_F(Dns, of_similar_tags_the_exact_one_wins) {
+    services->add("web", 1).tags = {"v1.2"};
+    services->add("web", 2).tags = {"V1-2"};
+    EXPECT_EQ(found("v1.2.web.service.consul"), Texts{"10.0.0.1"});
+    EXPECT_EQ(found("v1-2.web.service.consul"), Texts{"10.0.0.2"});
+}
+
+TEST(DnsOptions, similar_names_are_reported_once_and_up_to_a_limit) {
+    std::size_t reports = 0;
+    Client client({.on_clash = [&](const Texts&) { ++reports; }});
+    for (std::size_t at = 0; at <= kDnsClashesMax; ++at) {
+        client.services->add(fmt::format("a-{}", at), 1);
+        client.services->add(fmt::format("a.{}", at), 2);
+        for (const Type type : {Type::a, Type::srv})
+            client.ask(fmt::format("a-{}.service.consul", at), type);
+        EXPECT_EQ(reports, std::min(at + 1, kDnsClashesMax));
+    }
+}
+
+TEST(DnsOptions, a_name_with_names_below_it_exists) {
+    Client client({.domains = {*parse_name("a.b.consul")},
+                   .overlays = [] { return Texts{"prod", "fra.eu"}; }});
+    client.services->add_host(1).name = "one.example.org";
+    for (const std::string name : {"example.org.node", "org.node.prod", "eu", "b"})
+        EXPECT_EQ(client.found(name + ".consul"), Texts{}) << name;
+    for (const std::string name : {"example.node", "rg.node", "u", "fra", "service.eu"})
+        EXPECT_EQ(client.ask(name + ".consul").code, Code::no_such_name) << name;
+}
+
+TEST(DnsOptions, the_addresses_in_an_answer_can_be_limited) {
+    Client client({.addresses_max = 8});
+    client.add_many(9);
+    std::set<std::string> seen;
+    for (int round = 0; round < 20; ++round) {
+        const Answer answer = client.ask("web.service.consul");
+        ASSERT_EQ(answer.records.size(), 8U);
+        ASSERT_FALSE(answer.is_truncated);
+        seen.insert(answer.records.begin(), answer.records.end());
+    }
+    EXPECT_EQ(seen.size(), 9U);
+    EXPECT_EQ(client.found("web.service.consul", Type::srv).size(), 9U);
+}
+
+TEST(DnsOptions, instances_with_a_warning_can_be_left_out) {
+    for (const bool is_only_passing : {false, true}) {
+        Client client({.is_only_passing = is_only_passing});
+        client.services->add("web", 1);
+        client.services->add("web", 2).status = control::ServiceStatus::warning;
+        for (const Type type : {Type::a, Type::srv})
+            EXPECT_EQ(client.found("web.service.consul", type).size(), is_only_passing ? 1U : 2U);
+    }
+}
+
+TEST(DnsOptions, the_zone_has_a_name_server_that_resolves) {
+    Client client({.own_addresses = {kHere, Endpoint::v4(10, 0, 0, 1, 53)}});
+    EXPECT_EQ(client.found("gv.internal", Type::ns), Texts{"ns.gv.internal."});
+    EXPECT_EQ(client.found("ns.gv.internal"), (Texts{"10.0.0.1", "127.0.0.1"}));
+    EXPECT_EQ(client.found("ns.gv.internal", Type::aaaa), Texts{});
+    EXPECT_EQ(client.send(question_of("ns.consul", Type::a), kNeighbour, Way::tcp).records,
+              Texts{"10.0.0.1"});
+}
+
+TEST_F(Dns, the_do_bit_is_copied) {
+    Bytes question = question_of("consul", Type::soa, 1232);
+    for (const int flags : {0x00, 0x80, 0xff}) {
+        *(question.end() - 4) = static_cast<std::uint8_t>(flags);
+        const Bytes bytes = send(question).bytes;
+        EXPECT_EQ(*(bytes.end() - 4), flags & 0x80);
+    }
 }
 
 TEST_F(Dns, what_exists_without_such_records_is_empty_and_no_error) {
@@ -209,8 +353,8 @@ TEST_F(Dns, a_malformed_question_gets_an_error_or_nothing) {
     EXPECT_EQ(send(with(12, 0xc0)).code, Code::format_error) << "a pointer";
     EXPECT_EQ(send(with(2, 0x28)).code, Code::not_implemented) << "an update";
     EXPECT_EQ(send(with(whole.size() - 5, 1)).code, Code::bad_version);
-    EXPECT_TRUE(responder.answer(with(2, 0x81), kHere, Way::udp).empty()) << "an answer";
-    EXPECT_TRUE(responder.answer(Bytes(kHeaderBytes - 1), kHere, Way::udp).empty());
+    EXPECT_TRUE(Bench::answer(with(2, 0x81), kHere, Way::udp).empty()) << "an answer";
+    EXPECT_TRUE(Bench::answer(Bytes(kHeaderBytes - 1), kHere, Way::udp).empty());
     const std::string three = fmt::format("{0}.{0}.{0}.", std::string(63, 'a'));
     EXPECT_EQ(ask(three + std::string(61, 'a')).code, Code::refused);
     EXPECT_EQ(ask(three + std::string(62, 'a')).code, Code::format_error);

@@ -111,16 +111,32 @@ inline const Endpoint kNeighbour = Endpoint::v4(10, 0, 0, 9, 5353);
 
 /// Answers for the domains gv.internal and consul, the overlay "prod", and the network 10.0.0.0/8.
 struct Bench {
+    explicit Bench(Responder::Options options = {})
+        : responder(
+              completed(std::move(options)),
+              [this](const std::string& overlay) -> Outcome<std::shared_ptr<control::Services>> {
+                  if (services && (overlay.empty() || overlay == "prod")) return services;
+                  return refuse(Refusal::Code::not_found, "no such overlay", "");
+              },
+              7) {}
+
+    /// Without waiting for a lookup.
+    Bytes answer(ByteView message, const Endpoint& from, Responder::Way way) {
+        return responder.answer(now, message, from, way, Responder::Wait::impossible).value();
+    }
+
     std::shared_ptr<control::testing::ListedServices> services =
         std::make_shared<control::testing::ListedServices>();
-    Responder responder{
-        {.domains = {*parse_name("gv.internal"), *parse_name("consul")},
-         .networks = {*Subnet::parse("10.0.0.0/8")}},
-        [this](const std::string& overlay) -> Outcome<std::shared_ptr<control::Services>> {
-            if (services && (overlay.empty() || overlay == "prod")) return services;
-            return refuse(Refusal::Code::not_found, "no such overlay", "");
-        },
-        7};
+    Instant now{};
+    Responder responder;
+
+private:
+    static Responder::Options completed(Responder::Options options) {
+        options.domains.push_back(*parse_name("gv.internal"));
+        options.domains.push_back(*parse_name("consul"));
+        options.networks = {*Subnet::parse("10.0.0.0/8")};
+        return options;
+    }
 };
 
 }  // namespace grapevine::dns::testing

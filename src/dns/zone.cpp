@@ -1,9 +1,9 @@
 #include "dns/zone.hpp"
 
 #include <algorithm>
-#include <set>
 
 #include "base/subnet.hpp"
+#include "base/text.hpp"
 #include "control/services_lookup.hpp"
 
 namespace grapevine::dns {
@@ -25,14 +25,14 @@ bool has_underscore(const std::string& label) {
 /// `front`: the labels before "service".
 void read_service(NameView front, Subject& subject) {
     if (!std::ranges::all_of(front, has_underscore) || front.size() > 2) {
-        subject.label = control::dns_label(front.back());
-        subject.tag = control::dns_label(to_text(front.first(front.size() - 1)));
+        subject.label = front.back();
+        subject.tag = to_text(front.first(front.size() - 1));
     } else if (front.size() == 1) {
         subject.kind = Kind::parent;
     } else {
-        subject.label = control::dns_label(front[0].substr(1));
+        subject.label = front[0].substr(1);
         const bool is_protocol = front[1] == "_tcp" || front[1] == "_udp";
-        if (!is_protocol) subject.tag = control::dns_label(front[1].substr(1));
+        if (!is_protocol) subject.tag = front[1].substr(1);
     }
 }
 
@@ -40,15 +40,15 @@ std::string bytes_of(const Endpoint& address) {
     return std::string(as_text(ByteView(address.ip).last(address.is_v4() ? 4 : 16)));
 }
 
-/// The best of each family. DNS cannot name the interface that a link-local address needs.
+/// The best of each family.
 std::vector<std::string> addresses_of(const control::ServiceHost& host) {
     std::vector<std::string> best;
     for (const Endpoint& address : host.addresses) {
-        const bool is_link_local = address.ip[0] == 0xfe && (address.ip[1] & 0xc0U) == 0x80;
-        std::string bytes = bytes_of(address);
+        auto bytes = address_bytes(address);
+        if (!bytes) continue;
         const bool has_family = std::ranges::any_of(
-            best, [&](const std::string& other) { return other.size() == bytes.size(); });
-        if (!is_link_local && !has_family) best.push_back(std::move(bytes));
+            best, [&](const std::string& other) { return other.size() == bytes->size(); });
+        if (!has_family) best.push_back(*std::move(bytes));
     }
     return best;
 }
@@ -62,27 +62,31 @@ public:
         // A part of the records is a legal answer to ANY (RFC 8482).
         const bool is_wanted =
             record.type == type_ || (type_ == Type::any && is_address(record.type));
-        if (is_wanted && seen_.insert(record.data).second) records_.push_back(std::move(record));
+        if (is_wanted && seen_.insert(record.data).second)
+            records_.all.push_back(std::move(record));
     }
     void add(const std::vector<std::string>& addresses, const control::Labels& texts) {
+        records_.has_addresses |= !addresses.empty();
         for (const std::string& address : addresses) add(address_record(address));
         if (type_ != Type::txt) return;
         for (const auto& [key, value] : texts) add(text_record(key + '=' + value));
     }
-    [[nodiscard]] std::vector<Record> take() { return std::move(records_); }
+    void add(Doubt doubt) { records_.doubt = std::max(records_.doubt, doubt); }
+    [[nodiscard]] Records take() { return std::move(records_); }
 
     static bool is_address(Type type) { return type == Type::a || type == Type::aaaa; }
 
 private:
     Type type_;
     std::set<std::string> seen_;
-    std::vector<Record> records_;
+    Records records_;
 };
 
 /// Where an instance is.
 struct Location {
     Name name;
     std::vector<std::string> addresses;
+    bool is_host_name = false;  ///< Its addresses are still to be found.
 };
 
 /// Nothing if its address cannot stand in an answer. Other members choose that text. The name is
@@ -101,49 +105,43 @@ std::optional<Location> locate(const control::ServiceRow& row, NameView suffix, 
     } else {
         auto name = parse_name(instance.address);
         if (!name) return std::nullopt;
-        return Location{*std::move(name), {}};
+        return Location{*std::move(name), {}, true};
     }
     if (!location.name.empty())
         location.name.insert(location.name.end(), suffix.begin(), suffix.end());
     return location;
 }
 
-bool is_chosen(const control::ServiceInstance& instance, const std::string& tag) {
-    const auto is_tag = [&](const std::string& own) { return control::dns_label(own) == tag; };
-    return instance.is_available && (tag.empty() || std::ranges::any_of(instance.tags, is_tag));
-}
-
-std::optional<std::vector<Record>> service_records(const control::Services& services,
-                                                   const Subject& subject, Type type) {
-    const std::vector<std::string> names = services.lookup().names_like(subject.label);
-    if (names.empty()) return std::nullopt;
-    Collector records(type);
-    Collector aliases(Type::cname);
-    bool has_addresses = false;
-    for (const std::string& name : names) {
-        const control::ServiceView view = services.find(name);
-        for (const auto& row : view.list->rows()) {
-            const control::ServiceInstance& instance = row->instance;
-            if (!is_chosen(instance, subject.tag)) continue;
-            auto location = locate(*row, subject.suffix, type == Type::srv);
-            if (!location) continue;
-            has_addresses |= !location->addresses.empty();
-            if (!has_addresses) aliases.add({Type::cname, to_wire(location->name)});
-            records.add(location->addresses, instance.metadata);
-            if (type != Type::srv) continue;
-            Record record =
-                service_record(static_cast<std::uint16_t>(instance.weight),
-                               static_cast<std::uint16_t>(instance.port), location->name);
-            record.addresses = std::move(location->addresses);
-            records.add(std::move(record));
+/// The spellings of the tag that select an instance: its own if an instance has it, else all that
+/// give the same label.
+std::set<std::string> tags_meant(const control::ServiceRows& rows, const std::string& tag) {
+    const std::string label = control::dns_label(tag);
+    std::set<std::string> exact;
+    std::set<std::string> alike;
+    for (const auto& row : rows) {
+        for (const std::string& own : row->instance.tags) {
+            if (control::dns_label(own) == label)
+                (to_lower(own) == tag ? exact : alike).insert(own);
         }
     }
-    // An alias cannot stand beside addresses.
-    const bool takes_alias = Collector::is_address(type) || type == Type::cname;
-    return takes_alias && !has_addresses ? aliases.take() : records.take();
+    return exact.empty() ? alike : exact;
 }
 
 }  // namespace
+
+const std::string* service_meant(const std::vector<std::string>& alike, const std::string& label) {
+    if (alike.size() == 1) return &alike.front();
+    if (const auto same = std::ranges::find(alike, label); same != alike.end()) return &*same;
+    const auto differs_in_case = [&](const std::string& name) { return to_lower(name) == label; };
+    if (std::ranges::count_if(alike, differs_in_case) != 1) return nullptr;
+    return &*std::ranges::find_if(alike, differs_in_case);
+}
+
+std::optional<std::string> address_bytes(const Endpoint& address) {
+    const bool is_link_local = address.ip[0] == 0xfe && (address.ip[1] & 0xc0U) == 0x80;
+    if (is_link_local) return std::nullopt;
+    return bytes_of(address);
+}
 
 Subject subject_of(NameView name, std::size_t domain_labels) {
     const NameView own = name.first(name.size() - domain_labels);
@@ -167,25 +165,67 @@ Subject subject_of(NameView name, std::size_t domain_labels) {
     } else if (subject.kind == Kind::service) {
         read_service(front, subject);
     } else {
-        subject.label = control::dns_label(to_text(front));
+        subject.label = to_text(front);
     }
     return subject;
 }
 
-std::optional<std::vector<Record>> records_of(const control::Services& services,
-                                              const Subject& subject, Type type) {
-    if (subject.kind == Kind::service) return service_records(services, subject, type);
+Records service_records(const control::ServiceView& service, const Subject& subject, Type type,
+                        const InstanceRules& rules) {
+    const control::ServiceRows& rows = service.list->rows();
+    const auto tags = subject.tag.empty() ? std::set<std::string>() : tags_meant(rows, subject.tag);
+    const auto is_tag = [&](const std::string& own) { return tags.contains(own); };
+    const bool needs_addresses =
+        Collector::is_address(type) || type == Type::any || type == Type::srv;
+    Collector records(type);
+    for (const auto& row : rows) {
+        const control::ServiceInstance& instance = row->instance;
+        if (!instance.is_available) continue;
+        if (rules.is_only_passing && instance.status != control::ServiceStatus::passing) continue;
+        if (!subject.tag.empty() && std::ranges::none_of(instance.tags, is_tag)) continue;
+        auto location = locate(*row, subject.suffix, type == Type::srv);
+        if (!location) continue;
+        if (location->is_host_name && needs_addresses) {
+            Addresses found = rules.addresses_of(location->name);
+            location->addresses = std::move(found.all);
+            // An SRV record is complete without the addresses of its target.
+            if (type != Type::srv) records.add(found.doubt);
+        }
+        records.add(location->addresses, instance.metadata);
+        if (type != Type::srv) continue;
+        Record record = service_record(static_cast<std::uint16_t>(instance.weight),
+                                       static_cast<std::uint16_t>(instance.port), location->name);
+        record.addresses = std::move(location->addresses);
+        records.add(std::move(record));
+    }
+    return records.take();
+}
+
+std::optional<Records> other_records(const control::ServiceLookup& lookup, const Subject& subject,
+                                     Type type) {
     Collector records(type);
     if (subject.kind == Kind::node) {
-        const auto host = services.lookup().host_named(subject.label);
+        const auto host = lookup.host_named(control::dns_label(subject.label));
         if (!host || !host->is_listed()) return std::nullopt;
         records.add(addresses_of(*host), host->labels);
     } else if (subject.kind == Kind::address) {
         const auto bytes = from_hex(subject.label);
         if (!bytes || (bytes->size() != 4 && bytes->size() != 16)) return std::nullopt;
-        records.add(address_record(std::string(as_text(*bytes))));
+        records.add({std::string(as_text(*bytes))}, {});
     }
     return records.take();
+}
+
+std::set<std::string> member_parents(const control::ServiceLookup& lookup) {
+    std::set<std::string> parents;
+    for (const control::ServiceHost& host : lookup.hosts()) {
+        if (!host.is_listed()) continue;
+        const std::string label = control::dns_label(host.name);
+        for (std::size_t at = 1; at + 1 < label.size(); ++at) {
+            if (label[at] == '-') parents.insert(label.substr(at + 1));
+        }
+    }
+    return parents;
 }
 
 }  // namespace grapevine::dns

@@ -1,11 +1,15 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "base/endpoint.hpp"
 #include "control/services.hpp"
+#include "dns/host_addresses.hpp"
 #include "dns/message.hpp"
 
 // Which names exist below our domain, and their records. The forms are those of Consul.
@@ -22,7 +26,7 @@ struct Subject {
         address,  ///< HEX.addr: the target of an instance with an address of its own
     };
     Kind kind = Kind::parent;
-    std::string label{};
+    std::string label{};    ///< As it is spelled in the name, like the tag.
     std::string tag{};      ///< Empty: any.
     std::string overlay{};  ///< Stands between these forms and the domain. Empty: the default.
     NameView suffix{};      ///< Overlay and domain; a view into the name.
@@ -31,9 +35,38 @@ struct Subject {
 /// The last `domain_labels` labels of `name` are the domain.
 [[nodiscard]] Subject subject_of(NameView name, std::size_t domain_labels);
 
-/// Each record once. Nothing if the name does not exist. A service exists even if no instance is
-/// available, or has the tag.
-[[nodiscard]] std::optional<std::vector<Record>> records_of(const control::Services& services,
-                                                            const Subject& subject, Type type);
+/// Which of the services that have the `dns_label` of `label` is meant: the one that is spelled so,
+/// else the one that is apart from case, else the only one. Null if there is none, or several.
+[[nodiscard]] const std::string* service_meant(const std::vector<std::string>& alike,
+                                               const std::string& label);
+
+/// 4 or 16 bytes. Nothing for a link-local address: DNS cannot name the interface that it needs.
+[[nodiscard]] std::optional<std::string> address_bytes(const Endpoint& address);
+
+struct Records {
+    std::vector<Record> all{};   ///< Each once.
+    bool has_addresses = false;  ///< Of any family, also one that was not asked for.
+    Doubt doubt = Doubt::none;
+};
+
+/// Which instances count, and where they are.
+struct InstanceRules {
+    bool is_only_passing = false;
+    /// For an instance whose address is a host name. A name with a CNAME record could have no SRV
+    /// record (RFC 1034, section 3.6.2), so answers have the addresses of that name instead.
+    std::function<Addresses(const Name&)> addresses_of;
+};
+
+/// A service exists even if no instance is available, or has the tag.
+[[nodiscard]] Records service_records(const control::ServiceView& service, const Subject& subject,
+                                      Type type, const InstanceRules& rules);
+
+/// Of a subject that is no service. Nothing if there is no such member or address.
+[[nodiscard]] std::optional<Records> other_records(const control::ServiceLookup& lookup,
+                                                   const Subject& subject, Type type);
+
+/// The ends of the members' labels that follow a '-'. Each has a name below it, because a dot may
+/// stand for the '-': "example" of "one.example.node".
+[[nodiscard]] std::set<std::string> member_parents(const control::ServiceLookup& lookup);
 
 }  // namespace grapevine::dns

@@ -16,14 +16,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     bench.services->add("web", 2).metadata = {{text, text}};
     bench.services->add("web", 2, text);
     for (const Endpoint& from : {kHere, kNeighbour}) {
-        const Bytes bytes = bench.responder.answer(message, from, Way::udp);
+        const Bytes bytes = bench.answer(message, from, Way::udp);
         assert(from == kHere || bytes.size() <= size);
         if (!bytes.empty())
             assert(Answer(bytes).bytes.size() <= dns::read_question(message)->datagram_bytes);
     }
     for (const dns::Type type : {dns::Type::srv, dns::Type::txt}) {
-        const Answer answer(
-            bench.responder.answer(question_of("web.service.consul", type), kHere, Way::tcp));
+        const Answer answer(bench.answer(question_of("web.service.consul", type), kHere, Way::tcp));
         assert(!answer.records.empty());
     }
     return 0;

@@ -72,6 +72,8 @@ struct DnsConfig {
     std::string second_domain;          ///< Empty: none.
     std::vector<std::string> networks;  ///< "10.0.0.0/8": allowed clients, beside this host.
     std::uint32_t ttl_seconds = 0;
+    std::uint32_t addresses_max = 0;  ///< In one answer. 0: all.
+    bool is_only_passing = false;
 };
 
 struct LogConfig {

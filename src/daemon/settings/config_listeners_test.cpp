@@ -34,7 +34,8 @@ TEST(ListenerKeys, invalid_values_are_refused_with_their_key) {
     for (const std::string line :
          {"consul.bind = '8500'", "consul.overlay = 'A B'", "consul.anonymous = 'all'",
           "dns.bind = '[::]:53'", "dns.domain = ''", "dns.second_domain = '.consul'",
-          "dns.networks = ['10.0.0.1']", "dns.ttl = '2h'"}) {
+          "dns.networks = ['10.0.0.1']", "dns.ttl = '2h'", "dns.addresses_max = 4001",
+          "dns.only_passing = 'maybe'"}) {
         EXPECT_EQ(refused_key(line), line.substr(0, line.find(' ')));
     }
     const std::string two =

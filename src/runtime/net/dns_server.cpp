@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <deque>
 #include <list>
 #include <optional>
 #include <utility>
@@ -18,11 +19,25 @@ struct DnsServer::State {
     void accept(std::unique_ptr<Transport> transport, const Endpoint& from);
     void close();
 
+    struct Waiting {
+        Bytes question;
+        Endpoint from;
+        std::shared_ptr<Connection> connection;  ///< Null: UDP.
+        Instant until;
+    };
+    /// Answers it, or lets it wait.
+    void take(ByteView question, const Endpoint& from, std::shared_ptr<Connection> connection);
+    /// False if it has to wait.
+    bool try_answer(ByteView question, const Endpoint& from, Connection* connection, Wait wait);
+    void ask_again();
+
     Loop& loop;
     Options options;
     std::optional<UdpSocket> udp{};
     std::shared_ptr<TcpListener> tcp{};
     std::list<std::shared_ptr<Connection>> connections{};  ///< By their last question.
+    std::deque<Waiting> waiting{};                         ///< Oldest first.
+    std::optional<Timer> patience{};
 };
 
 /// Reads a length and a question, writes the answer, and begins again.
@@ -44,6 +59,17 @@ public:
         timer_.cancel();
         transport_->close();
         std::exchange(server_, nullptr)->connections.erase(place_);
+    }
+
+    void send(const Bytes& answer) {
+        if (server_ == nullptr) return;
+        if (answer.empty()) return close();
+        assert(answer.size() <= UINT16_MAX);
+        Bytes framed(sizeof(std::uint16_t) + answer.size());
+        framed[0] = static_cast<std::uint8_t>(answer.size() >> 8U);
+        framed[1] = static_cast<std::uint8_t>(answer.size());
+        std::ranges::copy(answer, framed.begin() + sizeof(std::uint16_t));
+        enter(Phase::answer, std::move(framed));
     }
 
 private:
@@ -80,14 +106,7 @@ private:
             const std::size_t length = *Reader(buffer_).integer<std::uint16_t>("length");
             return length > kDnsQuestionBytesMax ? close() : enter(Phase::question, Bytes(length));
         }
-        const Bytes answer = server_->options.answer(buffer_, from_, Way::tcp);
-        if (answer.empty()) return close();
-        assert(answer.size() <= UINT16_MAX);
-        Bytes framed(sizeof(std::uint16_t) + answer.size());
-        framed[0] = static_cast<std::uint8_t>(answer.size() >> 8U);
-        framed[1] = static_cast<std::uint8_t>(answer.size());
-        std::ranges::copy(answer, framed.begin() + sizeof(std::uint16_t));
-        enter(Phase::answer, std::move(framed));
+        server_->take(buffer_, from_, shared_from_this());
     }
 
     State* server_;  ///< Null when closed.
@@ -100,6 +119,7 @@ private:
 };
 
 Outcome<void> DnsServer::State::open() {
+    patience.emplace(loop, [this] { ask_again(); });
     tcp = GV_TRY(TcpListener::listen(
         loop, options.bind, [this](boost::asio::ip::tcp::socket socket, const Endpoint& from) {
             if (options.may_connect(from)) accept(make_plain_transport(std::move(socket)), from);
@@ -109,10 +129,7 @@ Outcome<void> DnsServer::State::open() {
     wanted.datagram_bytes_max = kDnsQuestionBytesMax;
     UdpSocket::Handlers handlers;
     handlers.on_received = [this](std::span<const Received> batch) {
-        for (const Received& question : batch) {
-            Bytes answer = options.answer(question.bytes, question.from, Way::udp);
-            if (!answer.empty()) udp->queue({question.from, std::move(answer)});
-        }
+        for (const Received& question : batch) take(question.bytes, question.from, nullptr);
         udp->flush();
     };
     udp = GV_TRY(UdpSocket::open(loop, wanted, std::move(handlers)));
@@ -124,7 +141,42 @@ void DnsServer::State::accept(std::unique_ptr<Transport> transport, const Endpoi
     std::make_shared<Connection>(*this, std::move(transport), from)->start();
 }
 
+void DnsServer::State::take(ByteView question, const Endpoint& from,
+                            std::shared_ptr<Connection> connection) {
+    const Wait wait = waiting.size() < kDnsWaitingMax ? Wait::possible : Wait::impossible;
+    if (try_answer(question, from, connection.get(), wait)) return;
+    waiting.push_back({Bytes(question.begin(), question.end()), from, std::move(connection),
+                       loop.now() + options.patience});
+    if (waiting.size() == 1) patience->arm(waiting.front().until);
+}
+
+bool DnsServer::State::try_answer(ByteView question, const Endpoint& from, Connection* connection,
+                                  Wait wait) {
+    auto answer = options.answer(question, from, connection != nullptr ? Way::tcp : Way::udp, wait);
+    assert(answer || wait == Wait::possible);
+    if (!answer) return false;
+    if (connection != nullptr) {
+        connection->send(*answer);
+    } else if (!answer->empty()) {
+        udp->queue({from, *std::move(answer)});
+    }
+    return true;
+}
+
+void DnsServer::State::ask_again() {
+    const Instant now = loop.now();
+    for (Waiting& each : std::exchange(waiting, {})) {
+        const Wait wait = now < each.until ? Wait::possible : Wait::impossible;
+        if (!try_answer(each.question, each.from, each.connection.get(), wait))
+            waiting.push_back(std::move(each));
+    }
+    udp->flush();
+    patience->arm(waiting.empty() ? kNever : waiting.front().until);
+}
+
 void DnsServer::State::close() {
+    patience.reset();
+    waiting.clear();
     if (tcp) tcp->close();
     udp.reset();
     while (!connections.empty()) connections.front()->close();
@@ -140,6 +192,10 @@ Outcome<DnsServer> DnsServer::listen(Loop& loop, Options options) {
         if (options.bind.port != 0 || tries == kTriesForFreePort)
             return std::unexpected(opened.error());
     }
+}
+
+void DnsServer::ask_again() {
+    state_->ask_again();
 }
 
 const Endpoint& DnsServer::bound() const {
