@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -52,6 +53,13 @@ struct Options {
     /// The user of the daemon and root may do everything.
     std::vector<Scope> socket_scopes{};
     std::uint32_t daemon_user = 0;
+
+    /// Where the daemon answers DNS questions. Empty: nowhere.
+    struct Dns {
+        std::string address;
+        std::vector<std::string> domains;
+    };
+    std::function<Dns()> dns = [] { return Dns(); };
 };
 
 /// The HTTP API, version 1. It answers each request through its exchange, at once or when `control`

@@ -176,6 +176,10 @@ private:
                                                                 : api::Scope::publish);
             }
         }
+        options.dns = [this] {
+            return dns_ ? api::Options::Dns{to_string(dns_->bound()), dns_->domains()}
+                        : api::Options::Dns();
+        };
         api_ = std::make_unique<api::Api>(host_, *tokens_, options);
         adapter_ = std::make_unique<HttpAdapter>(loop_, *api_, page_assets());
         if (config_.gossiperl.is_rest_on) {

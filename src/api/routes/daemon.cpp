@@ -142,8 +142,18 @@ void handle_ready(Service& service, const CallPointer& call) {
                          "ask again in a second; 'grapevine info' explains conditions", ""});
 }
 
+struct DaemonInfo {
+    control::InfoView view;
+    Options::Dns dns;
+};
+void add_fields(AnswerFields& to, const DaemonInfo& info) {
+    api::add_fields(to, info.view);
+    to.add_optional("dns_address", info.dns.address, {"The first address of the DNS server."});
+    to.add("dns_domains", info.dns.domains, {"Empty if DNS is off."});
+}
+
 void handle_info(Service& service, const CallPointer& call) {
-    call->reply(encode(service.control().info()));
+    call->reply(encode(DaemonInfo{service.control().info(), service.options().dns()}));
 }
 
 void handle_reload(Service& service, const CallPointer& call) {
@@ -209,7 +219,7 @@ Routes daemon_routes() {
         Route("GET /v1/info", "getInfo", handle_info)
             .about("Show the daemon", "Its version, name, memory, files and age.")
             .on(Reach::any_overlay)
-            .answers<control::InfoView>()
+            .answers<DaemonInfo>()
             .fails_with({ProblemKind::unavailable}),
         Route("POST /v1/reload", "reloadConfiguration", Access::admin, handle_reload)
             .about("Reload the configuration",
