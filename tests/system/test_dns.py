@@ -1,4 +1,4 @@
-"""DNS of a real daemon, as dig reads it. Resolvers and HAProxy are in test_clients.py."""
+"""DNS of a real daemon, as dig reads it. See also test_clients.py and test_resolvers.py."""
 
 import socket
 import unittest
@@ -44,6 +44,35 @@ class Names(Case):
                          r"flags: qr aa tc rd;.*ANSWER: 29")
         self.assertRegex(dig(self.one, "web.service.consul", "+noedns"), r"(?s)TCP.*ANSWER: 40")
         self.assertGreaterEqual(self.one.metrics()["grapevine_dns_truncated_total"], 2)
+
+    def test_a_host_name_is_looked_up_over_udp_and_tcp(self):
+        self.register("a", port=80, address="localhost")
+        self.becomes(lambda: self.short("web.service.consul", "SRV"), ["1 1 80 localhost."])
+        for way in ("+notcp", "+tcp"):
+            self.becomes(lambda: self.short("web.service.consul", way), ["127.0.0.1"])
+
+    def test_settings_leave_out_warnings_and_further_addresses(self):
+        self.one = self.start("two", "--dns-bind", "127.0.0.1:0", "--dns-only-passing",
+                              "--dns-addresses-max", "2")
+        name = "web.service.grapevine.internal"
+        for number in range(4):
+            self.register(number, address=f"192.0.2.{number}", checks=[{"type": "ttl"}])
+            self.ok(self.one, "service", "report", number,
+                    "--status", "passing" if number else "warning")
+        self.ok(self.one, "service", "wait", "web", "--count", 4)
+        self.assertEqual((len(self.short(name, "SRV")), len(self.short(name))), (3, 2))
+
+    def test_similar_names_are_logged(self):
+        for name, address in (("shop-api", "192.0.2.1"), ("shop.api", "192.0.2.2")):
+            self.register(name, name=name, address=address)
+            self.ok(self.one, "service", "wait", name)
+        self.assertEqual(self.short("shop-api.service.consul"), ["192.0.2.1"])
+        self.becomes(lambda: "shop-api, shop.api have similar names" in self.one.log(), True)
+
+    def test_setup_asks_the_daemon_if_it_cannot_read_its_folder(self):
+        self.assertEqual(run("dns", "setup", "dnsmasq", XDG_STATE_HOME=str(self.one.folder),
+                             GRAPEVINE_URL=f"unix:{self.one.run_file['socket']}"),
+                         run("dns", "setup", "dnsmasq", "--state", self.one.state))
 
     def test_setup_names_the_address_and_both_domains(self):
         port = self.one.run_file["dns"].split(":")[1]

@@ -1,13 +1,20 @@
+#include <algorithm>
 #include <filesystem>
+#include <fmt/format.h>
+#include <sstream>
 
 #include "cli/command.hpp"
+#include "cli/remote.hpp"
 #include "daemon/pump/interfaces.hpp"
 #include "daemon/settings/config.hpp"
 #include "runtime/files/files.hpp"
+#include "runtime/process/program_run.hpp"
 
 // How the resolver of a host passes our domain to the daemon.
 namespace grapevine::cli {
 namespace {
+
+constexpr std::size_t kDnsSetupReadBytes = 1024 * 1024;
 
 /// Where the daemon answers.
 struct NameServer {
@@ -15,20 +22,147 @@ struct NameServer {
     Texts domains;
 };
 
-std::string lines_for_resolved(const NameServer& server) {
+/// What cannot be read counts as absent.
+bool host_has(const char* path) {
+    std::error_code unreadable;
+    return std::filesystem::exists(std::filesystem::symlink_status(path, unreadable));
+}
+
+// -- systemd-resolved --
+
+/// A link that leads nowhere. Unlike the files of resolved itself, it is gone after a stop.
+constexpr const char* kResolvedRuns = "/run/systemd/units/invocation:systemd-resolved.service";
+constexpr const char* kResolvedDropIn = "/etc/systemd/resolved.conf.d/grapevine.conf";
+constexpr std::string_view kResolvedLink = "grapevine-dns";
+
+/// The servers or domains that resolved has, apart from ours.
+struct ResolvedList {
+    bool is_global = false;
+    bool is_on_link = false;
+};
+
+/// Reads lines such as "Global: 192.0.2.1" and "Link 2 (eth0): 192.0.2.2", which can be continued.
+Attempt<ResolvedList> ask_resolved(const std::string& subject, const Texts& ours) {
+    runtime::Loop loop;
+    Outcome<runtime::ProgramResult> result;
+    const auto running =
+        runtime::run_program(loop, {"resolvectl", subject}, std::chrono::seconds(10),
+                             kDnsSetupReadBytes, [&](auto done) {
+                                 result = std::move(done);
+                                 loop.stop();
+                             });
+    loop.run();
+    if (!result || !result->status.is_success()) {
+        return fail(ExitCode::failed,
+                    fmt::format("cannot ask systemd-resolved for its settings: {}",
+                                result ? "resolvectl has failed" : result.error().message),
+                    fmt::format("make `resolvectl {}` work; it needs D-Bus", subject));
+    }
+    ResolvedList list;
+    std::istringstream words(result->output);
+    std::string owner;
+    for (std::string word; words >> word;) {
+        if (word == "Global:") {
+            owner = word;
+        } else if (word == "Link" || word == "Delegate") {
+            std::getline(words, owner, ':');
+        } else if (std::ranges::count(ours, word) == 0 && !owner.contains(kResolvedLink)) {
+            (owner == "Global:" ? list.is_global : list.is_on_link) = true;
+        }
+    }
+    return list;
+}
+
+std::string drop_in_for_resolved(const NameServer& server) {
     std::string text = fmt::format(
-        "# systemd-resolved: /etc/systemd/resolved.conf.d/grapevine.conf\n"
+        "# systemd-resolved: {}\n{}"
         "# Then: systemctl restart systemd-resolved\n"
-        "# It mixes all servers of DNS=, so configure the others for their interface instead.\n"
+        "# Only for a host whose other name servers belong to its interfaces, as with DHCP.\n"
         "[Resolve]\nDNS={}\n",
+        kResolvedDropIn,
+        host_has("/etc/systemd/resolved.conf.d")
+            ? ""
+            : "# First: mkdir -p /etc/systemd/resolved.conf.d\n",
         to_string(server.address));
     for (const std::string& domain : server.domains) text += fmt::format("Domains=~{}\n", domain);
     return text;
 }
 
-std::string lines_for_dnsmasq(const NameServer& server) {
-    std::string text =
-        "# dnsmasq: /etc/dnsmasq.d/grapevine.conf\n# Then: systemctl restart dnsmasq\n";
+/// resolved uses an interface only if it has a carrier, and an address whose scope is global. More
+/// kernels have veth than dummy. The daemon advertises 169.254.0.0/16 only as a last resort.
+std::string unit_for_resolved(const NameServer& server) {
+    return fmt::format(
+        R"(# systemd-resolved: /etc/systemd/system/{0}.service
+# Then: {3}systemctl daemon-reload && systemctl enable {0} && systemctl restart {0}
+# DNS= in resolved.conf would break other names of this host, so the daemon gets an interface.
+[Unit]
+Description=Let systemd-resolved ask Grapevine
+After=systemd-resolved.service
+PartOf=systemd-resolved.service
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=ip link add name {0} up type veth peer name {0}0
+ExecStart=ip link set dev {0}0 up
+ExecStart=ip address add 169.254.86.53/32 dev {0} scope global
+ExecStart=resolvectl default-route {0} no
+ExecStart=resolvectl dnssec {0} no
+ExecStart=resolvectl dnsovertls {0} no
+ExecStart=resolvectl domain {0} ~{2}
+ExecStart=resolvectl dns {0} {1}
+ExecStopPost=-ip link delete dev {0}
+
+[Install]
+WantedBy=systemd-resolved.service
+)",
+        kResolvedLink, to_string(server.address), fmt::join(server.domains, " ~"),
+        host_has(kResolvedDropIn)
+            ? fmt::format("rm {} && systemctl restart systemd-resolved && ", kResolvedDropIn)
+            : "");
+}
+
+/// resolved takes all global servers for equal, and with a domain that begins with '~' it asks them
+/// for no other names. A global server also displaces those of /etc/resolv.conf and FallbackDNS=.
+Attempt<std::string> lines_for_resolved(const NameServer& server) {
+    if (!host_has(kResolvedRuns)) return drop_in_for_resolved(server);
+    Texts routed;
+    for (const std::string& domain : server.domains) routed.push_back('~' + domain);
+    const std::string address =
+        server.address.port == 53 ? ip_to_string(server.address) : to_string(server.address);
+    const ResolvedList servers = GV_TRY(ask_resolved("dns", {address}));
+    const ResolvedList domains = GV_TRY(ask_resolved("domain", routed));
+    if (servers.is_on_link && !servers.is_global && !domains.is_global &&
+        !host_has("/sys/class/net/grapevine-dns")) {
+        return drop_in_for_resolved(server);
+    }
+    if (!servers.is_on_link && !servers.is_global) {
+        const auto used =
+            runtime::read_file("/run/systemd/resolve/resolv.conf", kDnsSetupReadBytes);
+        const bool has_ours = host_has(kResolvedDropIn) || host_has("/sys/class/net/grapevine-dns");
+        if (used && as_text(*used).contains("\nnameserver ") && !has_ours) {
+            return fail(ExitCode::failed,
+                        "systemd-resolved has only its fallback servers, and would drop them for "
+                        "the daemon",
+                        "name them with DNS= in /etc/systemd/resolved.conf, restart "
+                        "systemd-resolved, and run this again");
+        }
+    }
+    return unit_for_resolved(server);
+}
+
+// -- The others --
+
+Attempt<std::string> lines_for_dnsmasq(const NameServer& server) {
+    const char* file = "/etc/dnsmasq.d/grapevine.conf";
+    const char* unit = "dnsmasq";
+    if (host_has("/run/NetworkManager/dnsmasq.pid")) {
+        file = "/etc/NetworkManager/dnsmasq.d/grapevine.conf";
+        unit = "NetworkManager";
+    } else if (host_has("/etc/dnsmasq.conf") && !host_has("/etc/dnsmasq.d")) {
+        file = "the end of /etc/dnsmasq.conf";
+    }
+    std::string text = fmt::format("# dnsmasq: {}\n# Then: systemctl restart {}\n", file, unit);
     for (const std::string& domain : server.domains) {
         text += fmt::format("server=/{0}/{1}#{2}\nrebind-domain-ok=/{0}/\n", domain,
                             ip_to_string(server.address), server.address.port);
@@ -36,18 +170,30 @@ std::string lines_for_dnsmasq(const NameServer& server) {
     return text;
 }
 
-std::string lines_for_unbound(const NameServer& server) {
-    std::string text =
-        "# unbound: /etc/unbound/unbound.conf.d/grapevine.conf\n# Then: systemctl restart "
-        "unbound\n";
+Attempt<std::string> lines_for_unbound(const NameServer& server) {
+    const char* file = "/etc/unbound/unbound.conf.d/grapevine.conf";
+    if (!host_has("/etc/unbound/unbound.conf.d") && host_has("/etc/unbound/unbound.conf")) {
+        file = host_has("/etc/unbound/conf.d") ? "/etc/unbound/conf.d/grapevine.conf"
+                                               : "the end of /etc/unbound/unbound.conf";
+    }
+    std::string text = fmt::format(R"(# unbound: {}
+# Then: systemctl restart unbound
+server:
+    do-not-query-localhost: no
+    # Otherwise unbound avoids a daemon that was stopped for up to 15 more minutes.
+    infra-host-ttl: 2
+)",
+                                   file);
+    // The local zone opens a domain below one that unbound answers itself, such as home.arpa.
     for (const std::string& domain : server.domains) {
         text += fmt::format(R"(server:
-    do-not-query-localhost: no
     domain-insecure: "{0}"
     private-domain: "{0}"
+    local-zone: "{0}." transparent
 stub-zone:
     name: "{0}"
     stub-addr: {1}@{2}
+    stub-no-cache: yes
 )",
                             domain, ip_to_string(server.address), server.address.port);
     }
@@ -55,7 +201,7 @@ stub-zone:
 }
 
 /// Containers cannot reach the loopback of their host, and need a server for all names on port 53.
-std::string lines_for_docker(const NameServer& /*server*/) {
+Attempt<std::string> lines_for_docker(const NameServer& /*server*/) {
     const Endpoint usual = Endpoint::v4(172, 17, 0, 1, 0);
     return fmt::format(
         R"(# Docker: let the resolver of this host also listen on the bridge. Add to its file:
@@ -72,10 +218,10 @@ std::string lines_for_docker(const NameServer& /*server*/) {
 struct KnownResolver {
     std::string_view name;
     const char* sign;  ///< Exists on a host that has it.
-    std::string (*lines)(const NameServer&);
+    Attempt<std::string> (*lines)(const NameServer&);
 };
 constexpr KnownResolver kKnownResolvers[] = {
-    {"systemd-resolved", "/run/systemd/resolve", lines_for_resolved},
+    {"systemd-resolved", kResolvedRuns, lines_for_resolved},
     {"dnsmasq", "/etc/dnsmasq.conf", lines_for_dnsmasq},
     {"unbound", "/etc/unbound/unbound.conf", lines_for_unbound},
     {"docker", "/sys/class/net/docker0", lines_for_docker},
@@ -93,16 +239,15 @@ struct DnsSetup : Command {
         const NameServer server = GV_TRY(find_server());
         Texts parts;
         for (const KnownResolver& known : kKnownResolvers) {
-            std::error_code unreadable;  // Counts as absent.
-            const bool is_wanted = resolver->empty()
-                                       ? std::filesystem::exists(known.sign, unreadable)
-                                       : known.name == *resolver;
-            if (is_wanted) parts.push_back(known.lines(server));
+            const bool is_wanted =
+                resolver->empty() ? host_has(known.sign) : known.name == *resolver;
+            if (is_wanted) parts.push_back(GV_TRY(known.lines(server)));
         }
         if (parts.empty()) {
             console.err << "This host has none of these resolvers, and /etc/resolv.conf cannot "
                            "pass on one domain. Install one of them.\n";
-            for (const KnownResolver& known : kKnownResolvers) parts.push_back(known.lines(server));
+            for (const KnownResolver& known : kKnownResolvers)
+                parts.push_back(GV_TRY(known.lines(server)));
         }
         for (const std::string& part : parts)
             console.out << (&part == &parts.front() ? "" : "\n") << part;
@@ -110,18 +255,35 @@ struct DnsSetup : Command {
     }
 
 private:
-    Attempt<NameServer> find_server() const {
-        constexpr std::size_t kRunFileBytes = 1024 * 1024;
+    /// An object with the fields of run.json. The members of the daemon's group may not read that
+    /// file, but may ask the daemon.
+    Attempt<json::value> find_facts() const {
         daemon::ConfigSources sources = daemon::sources_of_process();
         sources.environment = console.environment;
         const std::string folder = state->empty() ? daemon::default_state_folder(sources) : *state;
-        const auto content = runtime::read_file(folder + "/run.json", kRunFileBytes);
-        if (!content) {
-            return fail(
-                ExitCode::unreachable, "no running daemon found: " + content.error().message,
-                "start it, run this as root or as its user, or name its folder with --state");
+        const auto content = runtime::read_file(folder + "/run.json", kDnsSetupReadBytes);
+        if (content) return json_or_null(as_text(*content));
+        if (!state->empty() && content.error().code == Refusal::Code::forbidden) {
+            return fail(ExitCode::failed, content.error().message,
+                        "run this as root or as the daemon's user, or without --state");
         }
-        const json::value facts = json_or_null(as_text(*content));
+        if (!state->empty()) {
+            return fail(ExitCode::unreachable,
+                        "no running daemon found: " + content.error().message,
+                        "start it, or name its folder with --state");
+        }
+        const Connection connection;
+        const json::value info = GV_TRY(Remote(connection, console).get("/v1/info"));
+        if (value_at(info, "dns_domains").is_null()) {
+            return fail(ExitCode::failed, "the running daemon is too old to tell its DNS address",
+                        "restart it, or run this as root and name its folder with --state");
+        }
+        return json::value{{"dns", text_at(info, "dns_address")},
+                           {"dns_domains", items_at(info, "dns_domains")}};
+    }
+
+    Attempt<NameServer> find_server() const {
+        const json::value facts = GV_TRY(find_facts());
         const auto address = Endpoint::parse(text_at(facts, "dns"));
         if (!address) {
             return fail(ExitCode::failed, "the daemon does not serve DNS",
