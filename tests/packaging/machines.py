@@ -110,6 +110,7 @@ def booted(root: Path, network: Path | None = None) -> Iterator[Machine]:
             ["sh", "-ec", enter, " ".join(map(str, cgroups)) if unit else "",
              "setpriv", "--pdeathsig", "TERM", "systemd-nspawn", "--boot",
              f"--network-namespace-path={network}" if network else "--private-network",
+             "--capability=CAP_NET_ADMIN",  # Its units may configure that network, as on a host.
              "--register=no", *unit, "--link-journal=no", f"--machine={name}",
              f"--directory={root}"],
             env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},

@@ -234,54 +234,6 @@ def test_a_reload_fails_for_a_bad_service_file() -> None:
     alpha.run(f"rm {file}; systemctl reload grapevine")
 
 
-def test_the_lines_for_systemd_resolved_keep_the_other_names() -> None:
-    gamma = site().machines["gamma"]
-    gamma.run("""apt install -y systemd-resolved dnsmasq-base iproute2
-        systemctl start dbus systemd-resolved
-        systemd-run --unit upstream dnsmasq -k --no-resolv --bind-interfaces \
-            --listen-address=192.0.2.3 --address=/example.org/192.0.2.99
-        useradd -G grapevine reader""")
-
-    def both_resolve(where: str) -> None:
-        for name, addresses in (("web.service.grapevine.internal", "192.0.2.1 192.0.2.2"),
-                                ("www.example.org", "192.0.2.99")):
-            gamma.shows(f"{name} resolves {where}",
-                        f"resolvectl flush-caches; dig @127.0.0.53 +short {name} | sort", addresses)
-
-    def follow_the_lines(file: str) -> None:
-        """As a member of the group prints them."""
-        lines = gamma.run("setpriv --reuid reader --regid reader --init-groups "
-                          "env HOME=/home/reader grapevine dns setup systemd-resolved")
-        check(lines.startswith(f"# systemd-resolved: {file}\n"), f"they are for {file}", lines)
-        first, then = ("".join(re.findall(rf"^# {word}: (.*)", lines, re.M))
-                       for word in ("First", "Then"))
-        gamma.run(f"{first}\ncat > {file} <<'END'\n{lines}\nEND\n{then}")
-
-    gamma.run("resolvectl dns lan 192.0.2.3")
-    follow_the_lines("/etc/systemd/resolved.conf.d/grapevine.conf")
-    both_resolve("with a server on an interface")
-
-    gamma.run("""resolvectl revert lan; echo DNS=192.0.2.3 >> /etc/systemd/resolved.conf
-        systemctl restart systemd-resolved""")
-    follow_the_lines("/etc/systemd/system/grapevine-dns.service")
-    both_resolve("with a global server")
-    gamma.run("systemctl reset-failed; systemctl restart systemd-resolved")
-    both_resolve("after a restart of the resolver")
-    gamma.run("systemctl stop grapevine")
-    gamma.shows("other names resolve without the daemon",
-                "dig @127.0.0.53 +short mail.example.org", "192.0.2.99")
-    gamma.run("systemctl start grapevine")
-    both_resolve("after a stop of the daemon")
-
-    gamma.run("""systemctl disable --now grapevine-dns; systemctl reset-failed
-        sed -i s/^DNS=/FallbackDNS=/ /etc/systemd/resolved.conf
-        systemctl restart systemd-resolved""")
-    gamma.refuses("fallback servers are not displaced", "grapevine dns setup", "fallback servers")
-    gamma.run("systemctl disable --now systemd-resolved; systemctl stop upstream")
-    gamma.shows("a resolver that was stopped does not count",
-                "grapevine dns setup 2>&1 | grep -c 'none of these resolvers'", "1")
-
-
 def test_deploys_behind_nginx() -> None:
     gamma = site().machines["gamma"]
     gamma.run(": > /var/log/nginx/error.log")
@@ -334,6 +286,54 @@ def test_a_stop_waits_for_a_renderer_whose_daemon_has_just_restarted() -> None:
         said = alpha.run("grapevine service stop web")
         check(re.search(r"renderer .* confirmed", said), "the renderer has confirmed", said)
         alpha.run("systemctl restart web; grapevine service wait web --count 2 --readers")
+
+
+def test_the_lines_for_systemd_resolved_keep_the_other_names() -> None:
+    gamma = site().machines["gamma"]
+    gamma.run("""apt install -y systemd-resolved dnsmasq-base iproute2
+        systemctl start dbus systemd-resolved
+        systemd-run --unit upstream dnsmasq -k --no-resolv --bind-interfaces \
+            --listen-address=192.0.2.3 --address=/example.org/192.0.2.99
+        useradd -G grapevine reader""")
+
+    def both_resolve(where: str) -> None:
+        for name, addresses in (("web.service.grapevine.internal", "192.0.2.1 192.0.2.2"),
+                                ("www.example.org", "192.0.2.99")):
+            gamma.shows(f"{name} resolves {where}",
+                        f"resolvectl flush-caches; dig @127.0.0.53 +short {name} | sort", addresses)
+
+    def follow_the_lines(file: str) -> None:
+        """As a member of the group prints them."""
+        lines = gamma.run("setpriv --reuid reader --regid reader --init-groups "
+                          "env HOME=/home/reader grapevine dns setup systemd-resolved")
+        check(lines.startswith(f"# systemd-resolved: {file}\n"), f"they are for {file}", lines)
+        first, then = ("".join(re.findall(rf"^# {word}: (.*)", lines, re.M))
+                       for word in ("First", "Then"))
+        gamma.run(f"{first}\ncat > {file} <<'END'\n{lines}\nEND\n{then}")
+
+    gamma.run("resolvectl dns lan 192.0.2.3")
+    follow_the_lines("/etc/systemd/resolved.conf.d/grapevine.conf")
+    both_resolve("with a server on an interface")
+
+    gamma.run("""resolvectl revert lan; echo DNS=192.0.2.3 >> /etc/systemd/resolved.conf
+        systemctl restart systemd-resolved""")
+    follow_the_lines("/etc/systemd/system/grapevine-dns.service")
+    both_resolve("with a global server")
+    gamma.run("systemctl reset-failed; systemctl restart systemd-resolved")
+    both_resolve("after a restart of the resolver")
+    gamma.run("systemctl stop grapevine")
+    gamma.shows("other names resolve without the daemon",
+                "dig @127.0.0.53 +short mail.example.org", "192.0.2.99")
+    gamma.run("systemctl start grapevine")
+    both_resolve("after a stop of the daemon")
+
+    gamma.run("""systemctl disable --now grapevine-dns; systemctl reset-failed
+        sed -i s/^DNS=/FallbackDNS=/ /etc/systemd/resolved.conf
+        systemctl restart systemd-resolved""")
+    gamma.refuses("fallback servers are not displaced", "grapevine dns setup", "fallback servers")
+    gamma.run("systemctl disable --now systemd-resolved; systemctl stop upstream")
+    gamma.shows("a resolver that was stopped does not count",
+                "grapevine dns setup 2>&1 | grep -c 'none of these resolvers'", "1")
 
 
 if __name__ == "__main__":
