@@ -294,6 +294,19 @@ class Formats(RenderTest):
         self.assertIn("t.toml is not read", render.run("--once", code=1))
         self.assertEqual(render.read("render.d/t"), "")
 
+    def test_no_file_of_the_daemon_takes_a_name_of_very_many_parts(self):
+        files = self.renderer("")
+        (files.folder / "services.d").mkdir()
+        for name in ("agent.toml", "services.d/web.toml"):
+            files.write("agent.toml", "")
+            files.write(name, "[" + ".".join("a" * 20_000) + "]")
+            done = subprocess.run(
+                [BINARY, "agent", "--check", "--config", "agent.toml", "--services", "services.d"],
+                cwd=files.folder, env=environment(), text=True, capture_output=True,
+                timeout=PATIENCE)
+            self.assertGreater(done.returncode, 0)
+            self.assertIn("a name has more than 32 parts", done.stderr)
+
     def test_haproxy_gets_a_backend_for_each_service_without_the_odd_instances(self):
         for name, port, address, tags in (
                 ("api", 81, "127.0.0.1", ["http"]), ("shop", 82, "127.0.0.1", ["http"]),

@@ -7,6 +7,7 @@
 #include <toml++/toml.h>
 
 #include "base/nearest.hpp"
+#include "base/text/toml_text.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 
@@ -85,6 +86,12 @@ public:
         : place_(place), folder_(std::filesystem::path(place).parent_path().string()) {}
 
     FileContent read(std::string_view text) {
+        if (const auto fault = overlong_toml_key(text)) {
+            content_.refusals.push_back(
+                {.message = fmt::format("{}:{}: {}", place_, fault->line, fault->message),
+                 .cure = "shorten it"});
+            return std::move(content_);
+        }
         // The library reports errors by exceptions.
         try {
             const toml::table root = toml::parse(text, place_);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "api/json/decode.hpp"
+#include "base/text/toml_text.hpp"
 #include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "service/publication.hpp"
@@ -230,6 +231,8 @@ bool ServiceFile::is_for(const std::string& overlay) const {
 }
 
 Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view path) {
+    if (const auto fault = overlong_toml_key(text))
+        return refuse_file(path, fmt::format("line {}", fault->line), fault->message, "shorten it");
     toml::table root;
     try {
         root = toml::parse(text, path);
