@@ -7,8 +7,8 @@
 
 #include "base/text.hpp"
 #include "base/text/toml_text.hpp"
-#include "render/limits.hpp"
 #include "render/formats/places.hpp"
+#include "render/limits.hpp"
 
 namespace grapevine::render {
 namespace {

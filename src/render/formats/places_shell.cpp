@@ -2,8 +2,8 @@
 #include <string>
 #include <utility>
 
-#include "render/limits.hpp"
 #include "render/formats/places.hpp"
+#include "render/limits.hpp"
 
 namespace grapevine::render {
 namespace {
