@@ -100,12 +100,51 @@ bool is_host_name(std::string_view text) {
     }
 }
 
+bool is_host(std::string_view text) {
+    return is_ip_address(text) || is_host_name(text);
+}
+
+bool is_port(std::string_view text) {
+    return parse_number<std::uint16_t>(text).has_value();
+}
+
+/// "db:80" or "[::1]:80". The resolver judges the host, which knows forms such as "127.1" too.
+bool is_host_and_port(std::string_view text) {
+    const std::size_t colon = text.rfind(':');
+    if (colon == std::string_view::npos || !is_port(text.substr(colon + 1))) return false;
+    const std::string_view host = text.substr(0, colon);
+    return host.starts_with('[')
+               ? host.ends_with(']')
+               : !host.empty() && host.find_first_of(":/") == std::string_view::npos;
+}
+
+/// A target that no run could connect to. It is not quoted, because it can have a password.
+Outcome<void> check_target(const ServiceCheck& check, const std::string& field) {
+    std::string_view target = check.target;
+    if (check.type == "tcp" && !target.empty() && !is_port(target) && !is_host_and_port(target)) {
+        return refuse(Refusal::Code::invalid, "is neither a port nor a host with a port",
+                      "write it like 5432 or localhost:5432", field);
+    }
+    if (check.type != "http" || target.starts_with('/')) return {};
+    target.remove_prefix(target.find("//") + 2);
+    target = target.substr(0, target.find_first_of("/?#"));
+    target.remove_prefix(target.rfind('@') + 1);
+    if (target.ends_with(':')) target.remove_suffix(1);
+    if (is_host_and_port(target) || is_host_and_port(fmt::format("{}:1", target))) return {};
+    return refuse(Refusal::Code::invalid, "has no valid host and port",
+                  "write it like http://localhost:8080/health, and percent-encode the characters "
+                  "/ ? # of a password",
+                  field);
+}
+
 Outcome<void> check_address(std::string_view address) {
-    if (address.empty() || is_ip_address(address) || is_host_name(address)) return {};
+    const bool is_wildcard = address == "0.0.0.0" || address == "::";
+    if (address.empty() || (is_host(address) && !is_wildcard)) return {};
     const auto because = [&](std::string_view cause, std::string cure) {
         return refuse(Refusal::Code::invalid, fmt::format("\"{}\" {}", address, cause),
                       std::move(cure), "address");
     };
+    if (is_wildcard) return because("is no address to connect to", "leave it out for the host's");
     // Not quoted, because a URL can have a password.
     if (address.contains("://") || address.contains('@')) {
         return refuse(Refusal::Code::invalid, "is a URL, not an address",
@@ -118,7 +157,7 @@ Outcome<void> check_address(std::string_view address) {
     const std::string_view bare = trim(host, "[]");
     const bool has_port = colon != std::string_view::npos && is_digits(address.substr(colon + 1)) &&
                           (host.ends_with(']') || !host.contains(':'));
-    if (has_port && (is_ip_address(bare) || is_host_name(bare))) {
+    if (has_port && is_host(bare)) {
         return because("has a port", fmt::format("give the address {} and the port {}", bare,
                                                  address.substr(colon + 1)));
     }
@@ -258,6 +297,8 @@ std::string address_of(const ServiceInstance& instance) {
 Outcome<ServiceSpec> completed(ServiceSpec spec) {
     spec = GV_TRY(completed_as_stored(std::move(spec)));
     GV_TRY_VOID(check_address(spec.address));
+    for (std::size_t index = 0; index < spec.checks.size(); ++index)
+        GV_TRY_VOID(check_target(spec.checks[index], fmt::format("checks[{}].target", index)));
     return spec;
 }
 

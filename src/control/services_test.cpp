@@ -124,6 +124,24 @@ TEST(ServiceSpec, an_address_is_an_ip_address_or_a_host_name) {
     EXPECT_EQ(refusal_of(spec), "address");
 }
 
+TEST(ServiceSpec, a_target_that_no_run_could_reach_is_refused_unless_it_is_stored) {
+    ServiceSpec spec = web();
+    const auto set = [&](const std::string& target) {
+        spec.checks = {{.type = target.starts_with("http") ? "http" : "tcp", .target = target}};
+    };
+    for (const char* target : {"80", "db:80", "[::1]:80", "http://db", "http://[::1]/a:b",
+                               "https://a:b%2F@db:8443?c", "http://db:/"}) {
+        set(target);
+        EXPECT_EQ(refusal_of(spec), "") << target;
+    }
+    for (const char* target : {"db", "99999", "tcp://db:80", "::1:80", "http://db:99999/",
+                               "http://db:80a/", "http://a:b/c@db/", "http:///a"}) {
+        set(target);
+        EXPECT_EQ(refusal_of(spec), "checks[0].target") << target;
+        EXPECT_TRUE(completed_as_stored(spec)) << target;
+    }
+}
+
 TEST(ServiceSpec, what_is_no_address_is_refused_with_its_cause_unless_it_is_stored) {
     const std::pair<const char*, const char*> cases[] = {
         {"10.0.0.7:80", "give the address 10.0.0.7 and the port 80"},
@@ -133,6 +151,7 @@ TEST(ServiceSpec, what_is_no_address_is_refused_with_its_cause_unless_it_is_stor
         {"http://db", "is a URL"},
         {"db ", "has a blank"},
         {"10.0.0.256", "neither"},
+        {"0.0.0.0", "no address to connect to"},
         {"8080", "neither"},
         {":80", "neither"},
         {"db..example", "neither"},

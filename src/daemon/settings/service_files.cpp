@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cassert>
+#include <filesystem>
 #include <fmt/format.h>
 #include <map>
 #include <set>
@@ -224,6 +225,16 @@ FittingFiles still_there(const ServiceFiles& read, const std::vector<ServiceFile
     return kept;
 }
 
+/// A program such as "./check.sh" that is not there stays relative to the daemon's folder.
+void find_beside(const std::filesystem::path& file, std::vector<std::string>& command) {
+    if (command.empty() || !command.front().contains('/')) return;
+    const auto beside = (file.parent_path() / command.front()).lexically_normal();
+    std::error_code unreadable;
+    if (beside.is_absolute() && !command.front().starts_with('/') &&
+        std::filesystem::exists(beside, unreadable))
+        command.front() = beside;
+}
+
 }  // namespace
 
 bool ServiceFile::is_for(const std::string& overlay) const {
@@ -253,9 +264,15 @@ Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view 
             refusal.field.erase(refusal.field.rfind("_ms"));
             if (refusal.message.ends_with("out of range")) refusal.cure += " milliseconds";
         }
+        // For a misspelt duration, name the key that takes the same kind of value.
+        const bool is_guess =
+            refusal.cure.starts_with("did you mean") && refusal.cure.ends_with("_ms?");
+        if (is_guess && !refusal.field.ends_with("ms"))
+            refusal.cure.erase(refusal.cure.size() - 4, 3);
         return refuse_file(path, refusal.field, refusal.message, refusal.cure);
     }
     file.spec = *std::move(decoded);
+    for (control::ServiceCheck& check : file.spec.checks) find_beside(path, check.command);
     if (has_check(file.spec, "process")) {
         return refuse_file(path, "checks", "a file cannot name the process of a service",
                            "use another check, or 'grapevine service run'");

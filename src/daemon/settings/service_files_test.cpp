@@ -88,6 +88,19 @@ TEST(ServiceFile, durations_can_have_units) {
         ASSERT_FALSE(refused) << keys;
         EXPECT_TRUE(refused.error().message.starts_with("x.toml: checks[0].interval: ")) << keys;
     }
+    EXPECT_EQ(parse("intervall = '1s'").error().cure, "did you mean interval?");
+}
+
+TEST_F(ServiceFolder, a_relative_program_is_looked_for_beside_its_file) {
+    const std::string script = write("check.sh", "");
+    const auto program_of = [&](const std::string& program) {
+        const std::string text =
+            fmt::format("name = 'x'\n[[checks]]\ntype = 'script'\ncommand = ['{}']", program);
+        return parse_service_file(text, write("x.toml", text)).value().spec.checks[0].command[0];
+    };
+    EXPECT_EQ(program_of("./check.sh"), script);
+    EXPECT_EQ(program_of("./other.sh"), "./other.sh");
+    EXPECT_EQ(program_of("check.sh"), "check.sh");
 }
 
 TEST_F(ServiceFolder, scripts_need_a_file_that_only_its_owner_changes) {

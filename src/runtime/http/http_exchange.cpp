@@ -251,6 +251,11 @@ private:
     }
 
     [[nodiscard]] std::unexpected<Refusal> broken(const error_code& failure) const {
+        if (reader_.has_head()) {
+            return refuse(Refusal::Code::unavailable,
+                          fmt::format("{} ended the connection within its answer: {}", where(),
+                                      failure.message()));
+        }
         return refuse(Refusal::Code::unavailable,
                       fmt::format("{} ended the connection before its answer: {}", where(),
                                   failure.message()),

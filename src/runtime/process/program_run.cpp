@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "base/text.hpp"
 #include "runtime/files/file_descriptor.hpp"
 #include "runtime/system_refusal.hpp"
 
@@ -32,10 +33,7 @@ public:
           done_(std::move(done)),
           ended_(loop.context()),
           output_(loop.context()),
-          timer_(loop, [this] {
-              end(refuse(Refusal::Code::unavailable,
-                         fmt::format("it took longer than {} ms", milliseconds(time_max_))));
-          }) {}
+          timer_(loop, [this] { time_out(); }) {}
 
     /// What becomes of the processes that are still in its group when the program ends.
     enum class Leftovers : std::uint8_t { killed, kept };
@@ -111,6 +109,18 @@ private:
             text_.append(room_.data(), std::min(count, bytes_max_ - text_.size()));
         } while (!failure && text_.size() < bytes_max_);
         is_read_ = failure && failure != asio::error::would_block;
+    }
+
+    /// The output shows where the program hangs.
+    void time_out() {
+        constexpr std::size_t kShownBytes = 700;  // With the rest, it fits into a condition.
+        std::string_view shown = text_;
+        // Only whole lines: nobody would recognise a part of a secret.
+        if (shown.size() > kShownBytes) shown = shown.substr(0, shown.rfind('\n', kShownBytes) + 1);
+        shown = trim(shown, kBlanksAndLineEnds);
+        end(refuse(Refusal::Code::unavailable,
+                   fmt::format("it took longer than {} ms{}{}", milliseconds(time_max_),
+                               shown.empty() ? "" : ": ", shown)));
     }
 
     void end_later(Outcome<ProgramResult> result) {

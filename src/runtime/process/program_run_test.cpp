@@ -67,6 +67,18 @@ TEST(ProgramRun, kills_the_whole_group_at_the_timeout) {
     EXPECT_LT(clock.now().time_since_epoch(), 10s);
 }
 
+TEST(ProgramRun, a_timeout_has_the_first_whole_lines) {
+    // On a busy machine the shell may need longer to print them.
+    for (Duration time = 50ms; time < 1min; time *= 2) {
+        const auto result = run("printf 'connecting\\n%0700d\\n' 1 >&2; sleep 600", time);
+        ASSERT_FALSE(result);
+        if (result.error().message.ends_with(" ms")) continue;
+        EXPECT_TRUE(result.error().message.ends_with(" ms: connecting")) << result.error().message;
+        return;
+    }
+    FAIL() << "no output";
+}
+
 TEST(ProgramRun, keeps_the_beginning_of_a_long_output) {
     const auto result =
         run("i=0; while [ $i -lt 2000 ]; do echo 0123456789; i=$((i+1)); done", 10s, 100);
