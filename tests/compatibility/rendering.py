@@ -46,6 +46,12 @@ def keys_used(file: pathlib.Path) -> set[str]:
     return used
 
 
+def without_log(output: str) -> str:
+    """The lines of the log have times, so no correction could quote them."""
+    lines = output.strip().splitlines()
+    return "\n".join([line for line in lines if line.startswith("error: ")] or lines)
+
+
 def results(agent: Agent) -> Json:
     """What the program makes of the files in `render`, in the folder of a running daemon.
 
@@ -58,7 +64,7 @@ def results(agent: Agent) -> Json:
                                 folder / "state", "--overlay", agent.overlay)}
     model = folder / "model.json"
     return {
-        "refused": {name: err.replace(f"{folder}/", "").strip()
+        "refused": {name: without_log(err).replace(f"{folder}/", "")
                     for name, (code, _, err) in runs.items() if code != 0},
         "model": surface.fields(json.loads(model.read_text())) if model.exists() else {},
         "files": {file.name: file.read_text() for file in sorted(folder.glob("*.txt"))}}
