@@ -50,7 +50,7 @@ if(TARGET grapevine)
       set(when CONFIGURATIONS soak)
       set(labels soak)
     endif()
-    if(name MATCHES "^test_(kill9|power_cut)$")
+    if(name MATCHES "^test_(formats|kill9|power_cut)$")
       list(APPEND labels soak)
     endif()
     # Daemons mostly wait, so tests run in parallel, except those that check timing.

@@ -81,18 +81,25 @@ Outcome<std::string> Group::text_of(const TemplateSpec& spec, const Frame& frame
             const auto first = std::ranges::find_if(left_out, [&](const auto& fault) {
                 return selects_instance(spec.reads, view.find(Kind::service, fault.first));
             });
+            is_short_ = true;
             is_held_ = first == left_out.end() || !lists_of(context_, spec.reads, slots);
-            if (!is_held_) return std::unexpected(first->second);
+            if (!is_held_) {
+                return refuse(Refusal::Code::invalid,
+                              fmt::format("{} cannot be written, and without such instances {}: {}",
+                                          instance_name(view.find(Kind::service, first->first)),
+                                          lists.error().message, first->second.message),
+                              first->second.cure);
+            }
         }
-        Faults faults;
+        Findings found;
         auto text = spec.text.render(model_of(spec, GV_TRY(std::move(lists)), view), spec.format,
-                                     frame, faults);
+                                     frame, found);
         if (text && !slots.empty()) planned_slots_[spec.target.path] = std::move(slots);
-        if (text) omissions_.add(view, spec.reads, left_out);
-        if (faults.empty()) return in_file(spec.source, std::move(text));
-        for (auto& [id, why] : faults)
+        if (text) omissions_.add_file(view, spec, left_out, std::move(found.lines));
+        if (found.faults.empty()) return in_file(spec.source, std::move(text));
+        for (auto& [id, why] : found.faults)
             why.message = fmt::format("{}: {}", spec.source, why.message);
-        left_out.merge(faults);
+        left_out.merge(found.faults);
     }
 }
 
@@ -117,7 +124,7 @@ Outcome<Replacement> Group::plan_file(const TemplateSpec& spec) {
 }
 
 Outcome<std::vector<Replacement>> Group::plan() {
-    is_held_ = false;
+    is_held_ = is_short_ = false;
     planned_slots_.clear();
     omissions_.begin_plan();
     if (!context_.options.show) GV_TRY_VOID(installer_.restore());
@@ -160,7 +167,7 @@ void Group::attempt() {
 
 void Group::end_installation(const Outcome<void>& installed) {
     const Instant now = context_.moment.now;
-    is_repeated_ = !installed && omissions_.blame(context_.view, reads_, installed.error(), now);
+    is_repeated_ = !installed && omissions_.blame(context_.view, installed.error(), now);
     if (is_repeated_) return;
     if (installed) report_success();
     pace_.note_run(now);
@@ -208,8 +215,8 @@ void Group::finish(Outcome<void> outcome) {
         causes_.forget_taken();
     } else {
         reports.raise(is_held_ ? "template_held" : "template_failing", spec_.name, outcome.error());
-        if (is_held_) pace_.note_done(fmt::format("{}: {}", spec_.name, outcome.error().message));
-        if (!is_held_) pace_.note_failure(context_.moment.now);
+        if (is_short_) pace_.note_done(fmt::format("{}: {}", spec_.name, outcome.error().message));
+        if (!is_short_) pace_.note_failure(context_.moment.now);
     }
     if (turn_) turn_->give_back();
     has_files_ = outcome || !lacks_a_file();

@@ -49,9 +49,11 @@ private:
     std::optional<Turn> turn_;
     json::value slots_;  ///< By target, as in the files.
     json::object planned_slots_;
-    bool is_held_ = false;  ///< A list is too short or too long.
+    bool is_held_ = false;   ///< A list is too short or too long.
+    bool is_short_ = false;  ///< The same, perhaps only without the instances that are left out.
     Omissions omissions_;
-    bool is_repeated_ = false;  ///< The attempt goes on without the names that a command refused.
+    bool is_repeated_ =
+        false;  ///< The attempt goes on without the instances that a command refused.
     Causes causes_;
     std::string cause_;  ///< Of the present attempt.
     Texts written_;      ///< Its files.

@@ -34,6 +34,9 @@ inline constexpr std::size_t kRenderedBytesMax = std::size_t{16} * 1024 * 1024;
 /// Tags, texts and rounds of sections for one file: 100 for each of 20,000 members.
 /// At the limit: the old file stays, with a condition.
 inline constexpr std::size_t kRenderStepsMax = 2'000'000;
+/// Instances of one group that are left out because a command has refused their lines.
+/// At the limit: the old files stay, with a condition.
+inline constexpr std::size_t kRefusedInstancesMax = 128;
 /// Keys of the shared map that one renderer reads.
 /// At the limit: all files stay, with a condition.
 inline constexpr std::size_t kKeysReadMax = 50'000;

@@ -201,7 +201,7 @@ Outcome<void> check_tags(const TemplateSpec& spec) {
     json::object slots;
     for (const Selection& read : spec.reads) {
         json::object row = view.rows(read.kind).front()->get_object();
-        row["name"] = "a";
+        row["name"] = read.kind == Kind::service && read.subject != "*" ? read.subject : "";
         if (read.kind == Kind::service) row["has_tag"].emplace_object();
         if (!read.numbers.empty()) row["number"] = 1;
         if (!read.records.empty()) row["record"].emplace_object();

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "render/limits.hpp"
 #include "render/omissions.hpp"
 #include "render/testing.hpp"
 
@@ -35,7 +36,8 @@ TEST_F(Upstream, an_instance_that_cannot_be_written_is_left_out_and_named) {
     run(10s);
     EXPECT_EQ(host.text(), "10.0.0.1:80;10.0.0.4:80;");
     EXPECT_TRUE(host.has_condition("template_incomplete"));
-    EXPECT_TRUE(host.has_condition("web on b, web on c are left out")) << host.conditions;
+    EXPECT_TRUE(host.has_condition("web on b is left out")) << host.conditions;
+    EXPECT_TRUE(host.has_condition("has no port; also left out: web on c"));
     put_instance("b", "10.0.0.2", 80);
     set_web("c", false);
     run(10s);
@@ -50,7 +52,11 @@ TEST_F(Upstream, the_file_stays_if_no_instance_fits) {
     run(10s);
     EXPECT_EQ(host.text(), "10.0.0.1:80;");
     EXPECT_TRUE(host.has_condition("template_failing"));
-    EXPECT_TRUE(host.has_condition("has no port"));
+    EXPECT_TRUE(host.has_condition("web on a cannot be written"));
+    demand(true);
+    run(2s);
+    ASSERT_EQ(host.confirmed.size(), 1U);
+    EXPECT_TRUE(string_at(host.confirmed.front(), "refusal").contains("web on a"));
 }
 
 TEST_F(Upstream, a_key_that_cannot_be_written_is_not_the_fault_of_an_instance) {
@@ -66,29 +72,59 @@ TEST_F(Upstream, a_key_that_cannot_be_written_is_not_the_fault_of_an_instance) {
     EXPECT_TRUE(host.has_condition("template_failing"));
 }
 
-TEST_F(Upstream, a_host_name_that_the_check_refuses_is_left_out_until_it_resolves) {
-    file().check = {"check"};
-    std::set<std::string> unknown = {"b.example", "c.example"};
-    host.succeeds = [&](const Command&) {
-        const auto first = std::ranges::find_if(
-            unknown, [&](const auto& name) { return host.text().contains(';' + name); });
-        if (first != unknown.end()) host.failure = "host not found in \"" + *first + ":80\"";
-        return first == unknown.end();
-    };
-    start();
-    put_instance("b", "b.example", 80);
-    put_instance("c", "c.example", 80);
-    put_instance("d", "example", 80);
+/// Its check fails as nginx does, at the first line with a host name that ends in ".gone".
+struct CheckedUpstream : Upstream {
+    CheckedUpstream() {
+        file().text = Template::parse("\n{{#web}}{{endpoint}}\n{{/web}}").value();
+        file().check = {"check"};
+        host.succeeds = [this](const Command&) {
+            const std::string text = host.text();
+            const std::string before = text.substr(0, text.find(".gone"));
+            host.failure = fmt::format("[warn] in /a:2\n[emerg] host not found in /a:{}",
+                                       1 + std::ranges::count(before, '\n'));
+            return is_resolved || before == text;
+        };
+        start();
+    }
+    bool is_resolved = false;
+};
+
+TEST_F(CheckedUpstream, an_instance_whose_line_is_refused_is_left_out_until_it_passes) {
+    put_instance("b", "b.gone", 80);
+    put_instance("c", "c.gone", 80);
+    put_instance("d", "d", 80);
     run(2s);
-    EXPECT_EQ(host.text(), "10.0.0.1:80;example:80;");
-    EXPECT_TRUE(host.has_condition("web on b, web on c are left out")) << host.conditions;
+    EXPECT_EQ(host.text(), "\n10.0.0.1:80\nd:80\n");
+    EXPECT_TRUE(host.has_condition("web on b is left out: [emerg] host not")) << host.conditions;
     host.runs.clear();
-    run(3 * kRefusedNameRetry);
+    run(3 * kRefusedInstanceRetry);
     for (const auto& each : host.runs) EXPECT_EQ(each.command.arguments.front(), "check");
-    unknown.clear();
-    run(kRefusedNameRetry + 1s);
-    EXPECT_EQ(host.text(), "10.0.0.1:80;b.example:80;c.example:80;example:80;");
+    put_instance("b", "b", 80);
+    run(10s);
+    EXPECT_EQ(host.text(), "\n10.0.0.1:80\nb:80\nd:80\n");
+    is_resolved = true;
+    run(kRefusedInstanceRetry + 10s);
+    EXPECT_EQ(host.text(), "\n10.0.0.1:80\nb:80\nc.gone:80\nd:80\n");
     EXPECT_FALSE(host.has_condition("template_"));
+}
+
+TEST_F(CheckedUpstream, a_failure_that_names_no_line_costs_no_instance) {
+    bool has_failed = false;
+    host.succeeds = [&](const Command&) { return std::exchange(has_failed, true); };
+    host.failure = "container cart is restarting, see /data:3";
+    put_instance("b", "cart", 80);
+    run(10s);
+    EXPECT_EQ(host.text(), "\n10.0.0.1:80\ncart:80\n");
+}
+
+TEST_F(CheckedUpstream, the_number_of_refused_instances_is_limited) {
+    for (std::size_t count = 0; count < kRefusedInstancesMax; ++count)
+        put_instance(fmt::format("h{}", count), "h.gone", 80);
+    run(10s);
+    EXPECT_FALSE(host.has_condition("template_failing"));
+    put_instance("z", "h.gone", 80);
+    run(10s);
+    EXPECT_TRUE(host.has_condition("template_failing"));
 }
 
 TEST_F(Upstream, a_list_can_be_grouped_by_service) {
@@ -103,7 +139,8 @@ TEST_F(Upstream, a_list_can_be_grouped_by_service) {
 
 std::string checked(std::string_view text) {
     TemplateSpec spec = World::make_template("/a", text);
-    spec.reads.push_back({.name = "all", .records = {"load"}, .numbers = "n", .is_grouped = true});
+    spec.reads.push_back(
+        {.name = "all", .subject = "*", .records = {"load"}, .numbers = "n", .is_grouped = true});
     spec.reads.push_back({.name = "hosts", .kind = Kind::members, .slots = 2});
     spec.reads.push_back({.name = "keys", .kind = Kind::keys});
     spec.environment.emplace();
@@ -128,9 +165,10 @@ TEST(Tags, those_that_can_have_a_value_pass) {
 TEST(Tags, a_misspelt_one_is_found_also_where_nothing_is_written) {
     EXPECT_EQ(checked("{{#web}}\n{{^is_self}}{{prot}}{{/is_self}}{{/web}}"),
               "line 2: 'prot' is not known here; did you mean port?");
-    for (const char* text : {"{{#wbe}}{{/wbe}}", "{{^web}}{{port}}{{/web}}", "{{self.nmae}}",
-                             "{{keys.a.vlaue}}", "{{keys.a}}", "{{#web}}{{number}}{{/web}}",
-                             "{{#web}}{{tags}}{{/web}}", "{{self.name.x}}", "{{last}}"}) {
+    for (const char* text :
+         {"{{#wbe}}{{/wbe}}", "{{^web}}{{port}}{{/web}}", "{{self.nmae}}", "{{keys.a.vlaue}}",
+          "{{keys.a}}", "{{#web}}{{number}}{{/web}}", "{{#web}}{{tags}}{{/web}}", "{{self.name.x}}",
+          "{{#web.first}}{{/web.first}}", "{{#web}}{{#tags.a}}{{/tags.a}}{{/web}}", "{{last}}"}) {
         EXPECT_TRUE(checked(text).starts_with("line 1: ")) << text;
     }
 }

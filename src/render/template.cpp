@@ -255,7 +255,10 @@ private:
     Outcome<void> write_value(const Part& part) {
         json::value made;
         const auto [value, scope] = GV_TRY(find(part, made));
-        const Draft::Tag tag{part.line, part.text, scope.instance};
+        const bool is_key =
+            scope.value->is_object() && scope.value->get_object().contains("elements");
+        const Draft::Tag tag{part.line, part.text, scope.instance,
+                             is_key ? string_at(*scope.value, "key") : ""};
         const bool is_raw = part.kind == Part::Kind::raw;
         if (value == nullptr || value->is_null()) {
             draft_.add_fault(tag, fmt::format("'{}' has no value", part.text),
@@ -362,6 +365,13 @@ private:
     /// `path` begins with the name of an entry, which can have dots itself.
     Outcome<const json::value*> descend_by_name(const Part& part, const json::value& entry,
                                                 std::string_view path) {
+        const std::string name = string_at(entry, "name");
+        if (!entry.is_object() ||
+            (!name.empty() && path != name && !path.starts_with(name + '.'))) {
+            return refuse_line(part.line, fmt::format("'{}' is not known here", part.text),
+                               "a list has 'count'; write its entries in a section, in which "
+                               "{{#first}} selects the first; test a tag with has_tag.TAG");
+        }
         if (part.kind != Part::Kind::value) return nullptr;
         Outcome<const json::value*> found = &entry;
         for (auto dot = path.find('.'); dot != kNowhere; dot = path.find('.', dot + 1)) {
@@ -396,8 +406,8 @@ Outcome<Template> Template::parse(std::string_view source) {
 }
 
 Outcome<std::string> Template::render(const json::value& model, Format format, Frame frame,
-                                      Faults& faults) const {
-    Draft draft(format, std::move(frame), faults);
+                                      Findings& findings) const {
+    Draft draft(format, std::move(frame), findings);
     Writer writer(model, format, draft);
     GV_TRY_VOID(writer.write(parts_));
     return draft.finish();

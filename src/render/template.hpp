@@ -20,13 +20,14 @@ public:
     /// Drops a byte order mark, and reads CRLF as LF.
     static Outcome<Template> parse(std::string_view source);
 
-    /// At most kRenderStepsMax steps and kRenderedBytesMax bytes. After a refusal, `faults` has the
-    /// instances that caused it, if any did.
+    /// At most kRenderStepsMax steps and kRenderedBytesMax bytes. After a refusal, `findings` has
+    /// the instances that caused it, if any did.
     [[nodiscard]] Outcome<std::string> render(const json::value& model, Format format, Frame frame,
-                                              Faults& faults) const;
+                                              Findings& findings) const;
 
     /// Refuses a name that no model like `sample` has, also in sections that are never written. In
-    /// the sample each list has one entry, and a table whose keys users choose is empty.
+    /// the sample each list has one entry, and a table whose keys users choose is empty. So is the
+    /// `name` of an entry, unless all have the same.
     [[nodiscard]] Outcome<void> check_names(const json::value& sample) const;
 
 private:

@@ -18,8 +18,8 @@ std::string made(std::string_view source, Format format = Format::text,
                  const json::value& model = kModel) {
     const auto parsed = Template::parse(source);
     if (!parsed) return describe(parsed.error());
-    Faults faults;
-    const auto text = parsed->render(model, format, {}, faults);
+    Findings findings;
+    const auto text = parsed->render(model, format, {}, findings);
     return text ? *text : describe(text.error());
 }
 
@@ -87,8 +87,8 @@ TEST(Template, any_text_is_rendered_or_refused_with_a_line) {
         std::string source;
         while (random.below(10) != 0) source += pieces[random.below(pieces.size())];
         const auto parsed = Template::parse(source);
-        Faults faults;
-        const auto text = parsed ? parsed->render(kModel, Format::json, {}, faults)
+        Findings findings;
+        const auto text = parsed ? parsed->render(kModel, Format::json, {}, findings)
                                  : std::unexpected(parsed.error());
         ASSERT_TRUE(text || text.error().message.starts_with("line ")) << source;
     }

@@ -2,7 +2,7 @@
 
 Each template is also filled with the word MARK. A value has stayed a value if the reader makes the
 same of both files, apart from that word. GRAPEVINE_SEED repeats a run, and GRAPEVINE_SOAK=1 makes
-it ten times as large.
+it ten times as large, with a new seed.
 """
 
 import dataclasses
@@ -21,8 +21,9 @@ import yaml
 from daemons import BINARY, environment
 from renderers import PATIENCE, RenderTest
 
-SEED = int(os.environ.get("GRAPEVINE_SEED") or random.randrange(2**31))
-CASES = 2000 if os.environ.get("GRAPEVINE_SOAK") else 200
+IS_SOAK = bool(os.environ.get("GRAPEVINE_SOAK"))
+SEED = int(os.environ.get("GRAPEVINE_SEED") or (random.randrange(2**31) if IS_SOAK else 1))
+CASES = 2000 if IS_SOAK else 200
 MARK = "MARK"
 # No format has a reason to refuse these between its double quotes.
 MILD = ["a b", 'say "hi"', "it's", "a\\", "\\n", "a;b", "#a", "{a}", "a: b, c: d", "ü 😀", "(a)"]
@@ -49,9 +50,11 @@ class Grammar:
 SHELL = Grammar(
     noise=["# it's", '# "', "p 'a\n\"b'", 'p "a\n\'b"', 'cat <<END\n"\nEND', "p \\\" a#b",
            "cat <<-'END'\n\t'\n\tEND", "p $((1 << 2))", 'p "$(echo ")")"', 'p "${A:-"}"}"',
-           'p `echo "a"`', "case a in a) p 1;; esac", "(p 1)", "p $# '\\'"],
+           'p `echo "a"`', "case a in a) p 1;; esac", "(p 1)", "p $# '\\'",
+           'p "${A:-\'b\'}"', 'p "$(echo case)"'],
     quoted=['p "@"', 'p a"b @ c"d', 'p "a\n@"', 'p "$(printf %s. "@")"', 'p ${A:-"@"}',
-            'A="@"; p "$A"; A=', 'p "${A}@"', '[ "@" = b ] || p 1', '# "@"'],
+            'A="@"; p "$A"; A=', 'p "${A}@"', 'p "${A:-"@"}"',
+            '[ "@" = b ] || p 1', '# "@"'],
     others=["p @", "p '@'", "p '\"@\"'", 'p "$(printf %s @)"', 'p "`printf %s @`"', 'p "\\@"',
             'p "`printf %s "@"`"', 'p "a\nb" @ ""', 'p "${A:-@}"', 'cat <<END\n"@"\nEND',
             "cat <<'END'\n@\np 2\nEND", 'p "$(case a in a) printf %s @;; esac)"', "p 'a\n\"@\"'"],
@@ -67,8 +70,8 @@ NGINX = Grammar(
 HAPROXY = Grammar(
     noise=['# "', "acl KEY path /a#'", "acl KEY path '\"'", 'acl KEY path \\"'],
     quoted=['ANSWER "a@"', 'ANSWER a"b @"c', 'ANSWER "${SECRET}@"'],
-    others=["ANSWER a@", "ANSWER 'a@'", "ANSWER '\"@\"'", 'ANSWER "%[str(@)]"', 'ANSWER "%%@"',
-            'ANSWER %[str("@")]', 'ANSWER "\\@"'],
+    others=['ANSWER "@"', "ANSWER a@", "ANSWER 'a@'", "ANSWER '\"@\"'", 'ANSWER "%[str(@)]"',
+            'ANSWER "%%@"', 'ANSWER %[str("@")]', 'ANSWER "\\@"'],
     naming=['ANSWER "a$A@"'], whole="%s\n")
 JSON = Grammar(
     noise=['"KEY": "\\""', '"KEY": "\\\\"', '"KEY": ["\'", "#", "//"]'],
@@ -310,8 +313,10 @@ class Formats(RenderTest):
     def test_haproxy_gets_a_backend_for_each_service_without_the_odd_instances(self):
         for name, port, address, tags in (
                 ("api", 81, "127.0.0.1", ["http"]), ("shop", 82, "127.0.0.1", ["http"]),
-                ("db", 83, "127.0.0.1", []), ("portless", 0, "127.0.0.1", ["http"])):
-            self.ask("PUT", f"/services/{name}", {"port": port, "address": address, "tags": tags})
+                ("db", 83, "127.0.0.1", []), ("portless", 0, "127.0.0.1", ["http"]),
+                ("v+1", 84, "127.0.0.1", ["http"])):
+            self.ask("PUT", f"/services/{name}",
+                     {"name": name.strip("+1"), "port": port, "address": address, "tags": tags})
         render = self.renderer('''[template.t]
 target = "t"
 format = "haproxy"
@@ -330,6 +335,7 @@ backend {{name}}
 """''')
         output = render.run("--once", prefix=("env", "LISTEN=127.0.0.1:80"))
         self.assertIn("portless on one is left out", output)
+        self.assertIn("also left out: v+1 on one", output)
         self.assertEqual(render.read("t").split(), (
             "frontend all bind 127.0.0.1:80 backend api server one-api 127.0.0.1:81 "
             "backend shop server one-shop 127.0.0.1:82").split())

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,15 @@ struct Frame {
 /// Why each of some instances cannot stand in a file, by `id_of`.
 using Faults = std::map<std::string, Refusal>;
 
+/// The instances that have values in a line of a file, by the number of that line.
+using LineOwners = std::map<std::size_t, std::set<std::string>>;
+
+/// What a template has found out about instances.
+struct Findings {
+    Faults faults;
+    LineOwners lines;  ///< Only if the text is not refused.
+};
+
 /// Collects the text and the values of one file. Only the whole text tells where a value stands.
 class Draft {
 public:
@@ -26,10 +36,10 @@ public:
         std::size_t line = 0;
         std::string_view name;
         std::string_view instance;  ///< Empty: it does not belong to one.
+        std::string key{};          ///< Of the shared map, if the name does not show it.
     };
 
-    /// A value of an instance that is refused is added to `faults`.
-    Draft(Format format, Frame frame, Faults& faults);
+    Draft(Format format, Frame frame, Findings& findings);
 
     void add_text(std::string_view text);
     void add_value(const Tag& tag, std::string value);
@@ -50,10 +60,11 @@ private:
 
     void refuse_value(const Tag& tag, std::string_view value, const Refusal& why);
     void check_places();
+    void find_lines();
 
     Format format_;
     Frame frame_;
-    Faults& faults_;
+    Findings& findings_;
     std::string text_;
     std::string outline_;  ///< The file with placeholders, as places.hpp describes it.
     std::vector<Value> values_;

@@ -135,9 +135,13 @@ Outcome<Places> places_of(std::string_view text, Format format) {
 
 Outcome<void> check_place(std::string_view value, Format format, Place place) {
     if (GV_NAIVE(skip_escaping) || place == Place::quoted) return {};
+    if (place == Place::syntax && format == Format::haproxy && value.empty()) {
+        return refuse(Refusal::Code::invalid, "is empty, and HAProxy would end the line there",
+                      "set it, or put a section of that name around the argument");
+    }
     if (place == Place::syntax)
         return refuse(Refusal::Code::invalid, "would be syntax here", quoting_cure(format));
-    if (place == Place::bare && !is_plain_word(value))
+    if (place != Place::log_format && !is_plain_word(value))
         return refuse(Refusal::Code::invalid, "is not one plain word", quoting_cure(format));
     if (!value.contains('%')) return {};
     return refuse(Refusal::Code::invalid, "has a '%', which HAProxy may evaluate in this directive",

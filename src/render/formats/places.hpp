@@ -17,11 +17,14 @@ enum class Place : std::uint8_t {
     /// As `quoted`, but HAProxy may read the text as a log format, in which '%' is syntax.
     log_format,
     syntax,  ///< Not even a plain word is a value here.
+    unread,  ///< As `bare`: the reader has given up, at the first byte that has this place.
 };
 using Places = std::vector<Place>;
 
 /// Part of a name in each format, so that it shows when a value would continue a variable's name.
 inline constexpr char kPlaceholder = '_';
+/// Stands for an empty value in a file of HAProxy, for which an empty argument ends the line.
+inline constexpr char kEmptyPlaceholder = '\0';
 
 /// For dash and bash alike.
 Places shell_places(std::string_view text);

@@ -17,8 +17,8 @@ std::unexpected<Refusal> unreadable(std::size_t line, std::string_view format,
                                     std::string_view why) {
     return refuse(Refusal::Code::invalid,
                   fmt::format("line {} of the result is not {}: {}", line, format, why),
-                  "put each tag for a text between double quotes; 'grapevine render FILE' prints "
-                  "the result unchecked");
+                  "correct the template, in which a tag for a text needs double quotes; 'grapevine "
+                  "render FILE' prints the result unchecked");
 }
 
 std::size_t line_at(std::string_view text, std::size_t offset) {

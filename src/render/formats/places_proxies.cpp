@@ -18,7 +18,7 @@ std::size_t end_of_variable(std::string_view text, std::size_t at) {
         at = std::min(text.find_first_of("}\"'\\; \t\n", at), text.size());
         return text.substr(at).starts_with('}') ? at + 1 : at;
     }
-    while (at < text.size() && is_name_letter(text[at])) ++at;
+    while (at < text.size() && (is_name_letter(text[at]) || text[at] == kEmptyPlaceholder)) ++at;
     return at;
 }
 
@@ -34,12 +34,15 @@ public:
     explicit HaproxyWord(bool is_format) : is_format_(is_format) {}
 
     void pass(char letter) {
+        if (letter == kEmptyPlaceholder) return;
+        has_content_ = true;
         if (letter == '%' && is_format_) has_expression_ = true;
         if (letter == '(' && (open_ > 0 || (is_behind_name_ && !has_blank_))) ++open_;
         if (letter == ')' && open_ > 0) --open_;
         has_blank_ |= letter == ' ';
         is_behind_name_ = is_name_letter(letter);
     }
+    [[nodiscard]] bool has_content() const { return has_content_; }
     [[nodiscard]] Place place_in_quotes() const {
         if (has_expression_ || open_ > 0) return Place::bare;
         return is_format_ ? Place::log_format : Place::quoted;
@@ -48,6 +51,7 @@ public:
 private:
     bool is_format_;
     bool has_expression_ = false;
+    bool has_content_ = false;
     bool has_blank_ = false;
     bool is_behind_name_ = false;
     std::size_t open_ = 0;
@@ -61,6 +65,13 @@ void add_haproxy_line(std::string_view line, Places& places) {
     const bool is_format =
         std::ranges::count(kPlainDirectives, words.substr(0, words.find_first_of(kBlanks))) == 0;
     HaproxyWord word(is_format);
+    std::size_t word_start = 0;
+    const auto end_word = [&](std::size_t at) {
+        for (; word_start < at; ++word_start) {
+            if (!word.has_content()) places[start + word_start] = Place::syntax;
+        }
+        word = HaproxyWord(is_format);
+    };
     char quote = 0;
     for (std::size_t at = 0; at < line.size(); ++at) {
         const char letter = line[at];
@@ -68,18 +79,22 @@ void add_haproxy_line(std::string_view line, Places& places) {
             places[start + ++at] = Place::syntax;
             word.pass(line[at] == 'x' ? '%' : line[at]);  // \x25 is one.
         } else if (letter == '#' && quote == 0) {
+            end_word(at);
             for (; at < line.size(); ++at) places[start + at] = Place::quoted;
+            return;
         } else if (letter == quote || (quote == 0 && (letter == '"' || letter == '\''))) {
             quote = quote == 0 ? letter : '\0';
         } else if (letter == '$' && quote == '"') {
+            word.pass(letter);
             at = end_of_variable(line, at) - 1;
-        } else if (quote == 0 && kBlanks.contains(letter)) {
-            word = HaproxyWord(is_format);
+        } else if (quote == 0 && kBlanksAndLineEnds.contains(letter)) {
+            end_word(at);
         } else {
             if (quote == '"') places[start + at] = word.place_in_quotes();
             word.pass(letter);
         }
     }
+    end_word(line.size());
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -13,7 +14,7 @@ constexpr std::string_view kShellNameLetters =
 constexpr std::string_view kShellWordEnds = " \t\n;&|()<>";
 
 /// Follows the tokens of POSIX.1-2017, chapter 2.3. It gives up where only the grammar could tell
-/// how the text goes on, or where dash and bash differ. All later places are then `bare`.
+/// how the text goes on, or where dash and bash differ. All later places are then `unread`.
 ///
 /// Each `is_safe` says whether double quotes protect a value there. In arithmetic they do not.
 class ShellScanner {
@@ -35,7 +36,7 @@ private:
     [[nodiscard]] bool is_over() const { return at_ >= text_.size(); }
     [[nodiscard]] std::string_view rest() const { return is_over() ? "" : text_.substr(at_); }
     [[nodiscard]] std::string_view line() const { return rest().substr(0, rest().find('\n')); }
-    void give_up() { at_ = text_.size(); }
+    void give_up() { mark(rest().size(), Place::unread); }
     bool take(std::string_view expected) {
         if (!rest().starts_with(expected)) return false;
         at_ += expected.size();
@@ -67,7 +68,7 @@ private:
                 std::exchange(is_word_start, kShellWordEnds.contains(letter));
             if (was_word_start && letter == '#') {
                 mark(line().size(), is_safe ? Place::quoted : Place::bare);
-            } else if (was_word_start && depth_ > 0 && (take("case ") || take("case\t"))) {
+            } else if (was_word_start && depth_ > 0 && is_case_command()) {
                 give_up();  // Its patterns have a ')' that does not end the substitution.
             } else if (take("((")) {
                 arithmetic();
@@ -86,6 +87,16 @@ private:
             }
         }
         if (!documents.empty()) give_up();
+    }
+
+    /// At the start of a word. It is an argument if a word that is not reserved stands before it.
+    [[nodiscard]] bool is_case_command() const {
+        static constexpr auto kReserved = std::to_array<std::string_view>(
+            {"", "!", "{", "do", "elif", "else", "if", "then", "time", "until", "while"});
+        if (!rest().starts_with("case ") && !rest().starts_with("case\t")) return false;
+        const std::string_view before = text_.substr(0, text_.find_last_not_of(" \t", at_ - 1) + 1);
+        return std::ranges::count(kReserved,
+                                  before.substr(before.find_last_of(kShellWordEnds) + 1)) > 0;
     }
 
     /// At a '[': as in `list[0]=a` and `list=([0]=a)`, but not the command `[` or `[[`.
@@ -135,7 +146,7 @@ private:
         if (take("((")) return arithmetic();
         if (take("(")) return commands(is_safe);
         if (take("{")) return braces(is_safe, is_in_quotes);
-        if (take("[") || take("\\\n")) return give_up();
+        if (rest().starts_with('[') || rest().starts_with("\\\n")) return give_up();
         if (!take("$")) skip_all(kShellNameLetters);
     }
 
@@ -145,9 +156,13 @@ private:
         take(":");
         const bool is_default = take("-") || take("=") || take("+") || take("?");
         while (!is_over() && !take("}")) {
-            if (is_in_quotes && (take("'") || take("$'"))) return give_up();
-            if (take("\"")) {
-                double_quotes(is_safe && is_default && !is_in_quotes);
+            if (is_in_quotes && (take("'") || take("$'"))) {
+                // bash takes them for quotes, and dash for letters.
+                const std::string_view inside = rest().substr(0, rest().find('\''));
+                if (inside.find_first_of("}\"$`\\") != std::string_view::npos) return give_up();
+                take_until('\'');
+            } else if (take("\"")) {
+                double_quotes(is_safe && is_default);
             } else if (!(is_in_quotes ? expansion(false, true) : word_part(false))) {
                 ++at_;
             }
@@ -157,7 +172,7 @@ private:
     /// Behind "((". dash reads two subshells unless a '$' stands before it.
     void arithmetic() {
         for (std::size_t open = 2; open > 0 && !is_over();) {
-            if (take("\n")) return give_up();
+            if (rest().starts_with('\n')) return give_up();
             if (word_part(false)) continue;
             if (text_[at_] == '(') ++open;
             if (text_[at_] == ')') --open;

@@ -15,9 +15,9 @@ Outcome<std::string> made(Format format, std::string_view source, std::string_vi
                           Frame frame = {}) {
     std::string text;
     for (const char letter : source) text += letter == '@' ? "{{.}}" : std::string(1, letter);
-    Faults faults;
+    Findings findings;
     return Template::parse(text).value().render(json::string(value), format, std::move(frame),
-                                                faults);
+                                                findings);
 }
 
 using Sources = std::initializer_list<std::string_view>;
@@ -40,11 +40,13 @@ void expect_words_only(Format format, Sources sources) {
 }
 
 TEST(Places, a_shell_escapes_between_double_quotes_of_commands) {
-    expect_escaped(Format::shell,
-                   {R"(A="@")", R"x(A="$(basename "@")")x", "A=\"a\nb @\"", "# it's \"@\"\nA=\"@\"",
-                    R"(A=${B:-"@"})", R"(A="${B}@")", R"([ "$A" = "@" ])", R"([[ $A = "@" ]])",
-                    "cat <<'E'\n\"\nE\nA=\"@\"", "cat <<<\"@\"", "A=$((1 << (2)))\nB=\"@\"",
-                    "case $A in a) B=\"@\";; esac", R"(A=`a "`"@")", R"(a#"@")", R"(A=(a "@"))"});
+    expect_escaped(
+        Format::shell,
+        {R"(A="@")", R"x(A="$(basename "@")")x", "A=\"a\nb @\"", "# it's \"@\"\nA=\"@\"",
+         R"(A=${B:-"@"})", R"(A="${B:-"@"}")", R"("${A:-'b'}@")", R"x("$(grep case a)@")x",
+         R"(A="${B}@")", R"([ "$A" = "@" ])", R"([[ $A = "@" ]])", "cat <<'E'\n\"\nE\nA=\"@\"",
+         "cat <<<\"@\"", "A=$((1 << (2)))\nB=\"@\"", "case $A in a) B=\"@\";; esac",
+         R"(A=`a "`"@")", R"(a#"@")", R"(A=(a "@"))"});
 }
 
 TEST(Places, elsewhere_a_shell_takes_only_words) {
@@ -54,6 +56,21 @@ TEST(Places, elsewhere_a_shell_takes_only_words) {
          R"("$@")", R"("$A@")", R"("${A:-@}")", R"(${A:"@"})", R"x($(("@")))x", R"x((("@")))x",
          R"(A["@"]=1)", R"(A=(["@"]=1))", "cat <<E\n\"@\"\nE", "cat <<-E\n E\n\"@\"\n\tE",
          "'\n\"@\"'", R"($'\'"@"')", R"x("$(case a in a) b @;; esac)")x", "\"$\\\n@\""});
+}
+
+TEST(Places, a_refusal_names_the_line_that_a_shell_might_read_otherwise) {
+    for (const std::string line :
+         {"$(if a; then case a in a) ;; esac; fi)", "\"${A:-'}'}\"", "$[1]"}) {
+        const auto text = made(Format::shell, "a\n" + line + "\nA=\"@\"", "a b");
+        ASSERT_FALSE(text) << line;
+        EXPECT_TRUE(text.error().cure.contains("after line 2 ")) << text.error().cure;
+    }
+}
+
+TEST(Places, no_empty_value_ends_a_line_of_haproxy) {
+    for (const char* source : {R"(a "@" b)", R"(a "@@")", "a \"@\"\n", R"(a "@"# b)"})
+        EXPECT_FALSE(made(Format::haproxy, source, "")) << source;
+    EXPECT_EQ(made(Format::haproxy, R"(a "@b" c"@" # "@")", "").value(), R"(a "b" c"" # "")");
 }
 
 TEST(Places, no_value_ends_a_here_document) {
