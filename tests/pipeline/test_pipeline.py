@@ -224,7 +224,9 @@ class Run(unittest.TestCase):
         for process in self.root.glob("proc/[0-9]*"):
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
                 words = (process / "cmdline").read_text().split("\0")
-                if tuple(words[:len(command)]) == command:
+                # The guard of a program has the command line of its parent.
+                is_guard = (process / "comm").read_text() == "gv-guard\n"
+                if tuple(words[:len(command)]) == command and not is_guard:
                     found += [process.name] * ((process / "cwd").readlink().name == machine)
         self.assertEqual(len(found), 1, command)
         self.shell(f"kill -{name} {found[0]}")
