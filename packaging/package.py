@@ -131,6 +131,10 @@ def arrange_for_debian(build: Build, root: Path) -> None:
     (documents / "changelog").write_text(
         f"grapevine ({build.version}) unstable; urgency=medium\n\n  * See CHANGELOG.md.\n\n"
         f" -- {build.maintainer}  {email.utils.formatdate(build.unix_seconds)}\n")
+    (share / "lintian/overrides").mkdir(parents=True)
+    (share / "lintian/overrides/grapevine").write_text(
+        "# The tarball has the same program, and must start on hosts without libyaml.\n"
+        "grapevine: embedded-library libyaml [usr/bin/grapevine]\n")
     for file in (documents / "changelog", *share.glob("man/man1/*")):
         compress(file)
 
