@@ -7,24 +7,13 @@
 
 #include "base/bytes.hpp"
 #include "base/text.hpp"
+#include "base/text/percent.hpp"
 
 namespace grapevine::control {
 namespace {
 
 /// Shorter texts, such as "-c" or "80", occur in an output by chance.
 constexpr std::size_t kSecretBytesMin = 4;
-
-std::string percent_decoded_secret(std::string_view text) {
-    std::string decoded;
-    while (!text.empty()) {
-        const auto byte = text.starts_with('%') && text.size() >= 3
-                              ? parse_number<std::uint8_t>(text.substr(1, 2), 16)
-                              : std::nullopt;
-        decoded += byte ? static_cast<char>(*byte) : text.front();
-        text.remove_prefix(byte ? 3 : 1);
-    }
-    return decoded;
-}
 
 /// Takes the secrets out of one check, and then out of its outputs.
 class CheckSecrets {
@@ -105,7 +94,7 @@ private:
             const std::size_t end = std::min(query.find_first_of("&#", start), query.size());
             const std::string_view pair = std::string_view(query).substr(start, end - start);
             note_with_value(pair, "=");
-            note_with_value(percent_decoded_secret(pair), "=");
+            note_with_value(percent_decoded(pair), "=");
             start = end + 1;
         }
         url.replace(mark + 1, std::string::npos, kHiddenSecret);
@@ -124,7 +113,7 @@ private:
              parse_number<std::uint16_t>(authority.substr(colon + 1)).has_value());
         if (is_only_host) return;
         const std::string user(authority.substr(0, authority.rfind('@')));
-        const std::string decoded = percent_decoded_secret(user);
+        const std::string decoded = percent_decoded(user);
         note_with_value(user, ":");
         note_with_value(decoded, ":");
         note(to_base64(as_bytes(decoded + (user.contains(':') ? "" : ":"))));

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/text.hpp"
+#include "base/text/percent.hpp"
 #include "runtime/http/http_exchange.hpp"
 #include "runtime/net/resolver.hpp"
 
@@ -26,19 +27,6 @@ bool give_lines(std::string& text, HttpClient::OnLine& on_line) {
     }
     text.erase(0, start);
     return true;
-}
-
-/// A '%' without two hexadecimal digits stands for itself.
-std::string percent_decoded(std::string_view text) {
-    std::string decoded;
-    while (!text.empty()) {
-        const auto byte = text.starts_with('%') && text.size() >= 3
-                              ? parse_number<std::uint8_t>(text.substr(1, 2), 16)
-                              : std::nullopt;
-        decoded += byte ? static_cast<char>(*byte) : text.front();
-        text.remove_prefix(byte ? 3 : 1);
-    }
-    return decoded;
 }
 
 }  // namespace
