@@ -8,7 +8,7 @@
 #include "daemon/pump/interfaces.hpp"
 #include "daemon/settings/config.hpp"
 #include "runtime/files/files.hpp"
-#include "runtime/process/program_run.hpp"
+#include "runtime/process/process_output.hpp"
 
 // How the resolver of a host passes our domain to the daemon.
 namespace grapevine::cli {
@@ -43,23 +43,17 @@ struct ResolvedList {
 
 /// Reads lines such as "Global: 192.0.2.1" and "Link 2 (eth0): 192.0.2.2", which can be continued.
 Attempt<ResolvedList> ask_resolved(const std::string& subject, const Texts& ours) {
-    runtime::Loop loop;
-    Outcome<runtime::ProgramResult> result;
-    const auto running =
-        runtime::run_program(loop, {"resolvectl", subject}, std::chrono::seconds(10),
-                             kDnsSetupReadBytes, [&](auto done) {
-                                 result = std::move(done);
-                                 loop.stop();
-                             });
-    loop.run();
-    if (!result || !result->status.is_success()) {
-        return fail(ExitCode::failed,
-                    fmt::format("cannot ask systemd-resolved for its settings: {}",
-                                result ? "resolvectl has failed" : result.error().message),
-                    fmt::format("make `resolvectl {}` work; it needs D-Bus", subject));
+    const std::atomic<bool> is_cancelled = false;
+    const auto result = runtime::output_of({"resolvectl", subject}, std::chrono::seconds(10),
+                                           kDnsSetupReadBytes, is_cancelled);
+    if (!result) {
+        return fail(
+            ExitCode::failed,
+            fmt::format("cannot ask systemd-resolved for its settings: {}", result.error().message),
+            fmt::format("make `resolvectl {}` work; it needs D-Bus", subject));
     }
     ResolvedList list;
-    std::istringstream words(result->output);
+    std::istringstream words(*result);
     std::string owner;
     for (std::string word; words >> word;) {
         if (word == "Global:") {
