@@ -237,8 +237,8 @@ public:
     // -- What this host has --
     [[nodiscard]] virtual std::vector<OwnService> list_own() const = 0;
     [[nodiscard]] virtual Outcome<OwnService> find_own(const std::string& id) const = 0;
-    /// The instances that an id means: the one that has it first, then the programs that answer to
-    /// it (see service::LocalServices). The id itself if there is none.
+    /// The ids of the instances that `id` addresses (see service::LocalServices), with an exact
+    /// match first. Returns only `id` if it addresses none.
     [[nodiscard]] virtual std::vector<std::string> ids_of(const std::string& id) const = 0;
     /// The id for a program: that of `spec`, or ID-PORT if a living one has that on another port.
     [[nodiscard]] virtual std::string id_for_program(const ServiceSpec& spec) const = 0;

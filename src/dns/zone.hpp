@@ -35,8 +35,8 @@ struct Subject {
 /// The last `domain_labels` labels of `name` are the domain.
 [[nodiscard]] Subject subject_of(NameView name, std::size_t domain_labels);
 
-/// Which of the services that have the `dns_label` of `label` is meant: the one that is spelled so,
-/// else the one that is apart from case, else the only one. Null if there is none, or several.
+/// Chooses among the services that have the `dns_label` of `label`. An exact match wins, then a
+/// match that ignores case. A single service always fits. Null if the choice is ambiguous.
 [[nodiscard]] const std::string* service_meant(const std::vector<std::string>& alike,
                                                const std::string& label);
 

@@ -261,7 +261,7 @@ Outcome<LocalServices::HolderId> LocalServices::hold(Moment moment, const std::s
     // A successor ends the stop that is stored.
     if (!instance.holders.empty() && is_stopping(instance)) unstored_.insert(id);
     Holder added{.owner = owner, .is_stopping = instance.is_stopping};
-    // A session holds its instance anew with each report.
+    // A session calls this again for each report, and its earlier holder passes on its state.
     for (const auto& [number, holder] : instance.holders) {
         if (owner != control::kUnknownOwner && holder.owner == owner) added = holder;
     }

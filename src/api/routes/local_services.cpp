@@ -100,7 +100,7 @@ void add_fields(BodyFields& from, MaintenanceBody& body) {
 void add_fields(AnswerFields& to, const ServiceCheck& check) {
     to.name("ServiceCheckView",
             "The values of headers, the arguments of a script, and the password and query of a "
-            "URL are ***, except for administrators of its host and for whoever registered it.");
+            "URL are shown as ***. Administrators of its host and its registrant see them.");
     to.add("type", check.type, {.one_of = control::kCheckTypes});
     to.add("name", check.name);
     to.add_optional("target", check.target);

@@ -128,7 +128,7 @@ private:
         const std::string suffix = spec.port == 0 ? "" : fmt::format("-{}", spec.port);
         const std::string own = spec.id.ends_with(suffix) ? spec.id : spec.id + suffix;
         return fmt::format(
-            "# These commands run as root, whoever runs the program.\n"
+            "# These commands run as root, also if the unit has User=.\n"
             "ExecStartPost=+{} --retry 30 --pid $MAINPID\n"
             "# The program gets its signal when the readers of the service have let go.\n"
             "ExecStop=-+{}\n"

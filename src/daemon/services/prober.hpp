@@ -33,7 +33,7 @@ public:
         std::optional<control::Applicant> registrant;  ///< Nothing: a file.
     };
 
-    /// Some listeners of the daemon trust whoever connects from this host, as a check does. So only
+    /// Some listeners of the daemon trust every connection from this host. So only
     /// the checks of files and of administrators may send them requests; all may ask for the health
     /// and the readiness of the daemon.
     struct Listeners {
