@@ -69,7 +69,7 @@ grapevine_module(cli UNOPTIMIZED LINKS gv_daemon gv_sim gv_render)
 grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS
                  PkgConfig::YAML)
 grapevine_module(daemon FUZZED UNOPTIMIZED LINKS gv_overlay gv_api gv_client gv_runtime gv_sql
-                 gv_dns gv_service gv_sim PkgConfig::TOMLPLUSPLUS)
+                 gv_dns gv_status gv_sim PkgConfig::TOMLPLUSPLUS)
 # For the programs only, so that no C++ waits for npm.
 target_link_libraries(gv_daemon INTERFACE
   $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:gv_page>)
@@ -86,6 +86,7 @@ grapevine_module(client FUZZED LINKS gv_control gv_wire gv_crypto)
 grapevine_module(storage FUZZED LINKS gv_wire)
 grapevine_module(sql FUZZED LINKS gv_control PkgConfig::SQLITE)
 grapevine_module(dns FUZZED DECODER LINKS gv_control)
+grapevine_module(status FUZZED UNOPTIMIZED LINKS gv_service)
 grapevine_module(service FUZZED DECODER LINKS gv_control gv_crypto gv_storage)
 grapevine_module(control LINKS gv_base)
 grapevine_module(discovery LINKS gv_base)

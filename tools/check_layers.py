@@ -14,7 +14,7 @@ import sys
 
 # Folder -> folders whose headers it may include. Itself is always allowed.
 CORE = {"base", "wire", "crypto", "protocol", "gossiperl", "discovery", "storage", "control"}
-OUTSIDE = {"client", "service", "dns", "api", "sql"}
+OUTSIDE = {"client", "service", "status", "dns", "api", "sql"}
 LAYERS = {
     "base": set(),
     "wire": {"base"},
@@ -34,6 +34,8 @@ LAYERS = {
     "client": {"base", "control", "wire", "crypto"},
     # crypto: the signatures of entries. storage: what it stores, as batches of writes.
     "service": {"base", "control", "crypto", "storage"},
+    # service: it explains what the registry knows. storage: the history, as batches of writes.
+    "status": {"base", "control", "service", "storage"},
     # control: filters on members, and the conditions that it reports. A client of the HTTP API.
     "render": {"base", "control"},
     "dns": {"base", "control"},

@@ -103,6 +103,7 @@ std::span<const Route> routes() {
         add("services", service_routes());
         add("services", local_service_routes());
         add("services", reader_routes());
+        add("status", status_routes());
         add("sessions", session_routes());
         add("answers", answer_routes());
         add("queries", query_routes());

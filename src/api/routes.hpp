@@ -149,6 +149,7 @@ Routes state_routes();
 Routes service_routes();
 Routes local_service_routes();
 Routes reader_routes();
+Routes status_routes();
 Routes session_routes();
 Routes answer_routes();
 Routes query_routes();

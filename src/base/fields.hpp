@@ -370,4 +370,14 @@ Result<Value> decode_fields(ByteView bytes, std::string_view format) {
     return value;
 }
 
+/// The same for formats to which later releases may add fields at the end.
+template <typename Value>
+Result<Value> decode_beginning(ByteView bytes) {
+    FieldReader reader(bytes);
+    Value value;
+    fields(reader, value);
+    if (const auto& error = reader.error()) return std::unexpected(*error);
+    return value;
+}
+
 }  // namespace grapevine

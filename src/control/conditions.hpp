@@ -13,6 +13,7 @@ struct Condition {
     std::string text;
     std::string cure;
     std::int64_t since_ms = 0;  ///< Civil time.
+    friend bool operator==(const Condition&, const Condition&) = default;
 };
 
 }  // namespace grapevine::control

@@ -60,6 +60,31 @@ inline constexpr std::size_t kCheckHistoryMax = 16;
 /// Bytes of the reason of a drain.
 /// At the limit: refused.
 inline constexpr std::size_t kDrainReasonBytesMax = 1024;
+/// Instances that a service can say it needs.
+/// At the limit: refused.
+inline constexpr std::size_t kServiceNeedsMax = 10'000;
+/// Bytes of a check's output that other hosts get as the reason of a problem.
+/// At the limit: it is cut; `grapevine service show` fetches the rest.
+inline constexpr std::size_t kNoteTextBytesMax = 200;
+/// Conditions of one host that other hosts see.
+/// At the limit: the last one says how many more there are.
+inline constexpr std::size_t kBulletinConditionsMax = 12;
+/// Dead members and crashed instances that are dismissed on one host, and have not returned or
+/// expired.
+/// At the limit: the first one is a problem again.
+inline constexpr std::size_t kDismissalsMax = 256;
+/// Problems in one answer, and drains, and problems and services that have metrics of their own.
+/// At the limit: the least important ones are only counted.
+inline constexpr std::size_t kProblemsMax = 200;
+/// Members or instances that one problem names, and its consequences.
+/// At the limit: the newest ones are only counted.
+inline constexpr std::size_t kProblemDetailsMax = 20;
+/// Bytes of the history of one overlay, in memory and on the disk.
+/// At the limit: the oldest entries are removed.
+inline constexpr std::size_t kHistoryBytesMax = std::size_t{4} * 1024 * 1024;
+/// Entries of the history in one answer.
+/// At the limit: the answer says that it is cut.
+inline constexpr std::size_t kHistoryPageMax = 10'000;
 /// Earlier processes that are remembered of an instance that several have registered.
 /// At the limit: the oldest is forgotten.
 inline constexpr std::size_t kServiceProcessesMax = 64;

@@ -312,6 +312,7 @@ Outcome<ServiceSpec> completed_as_stored(ServiceSpec spec) {
     GV_TRY_VOID(check_text("address", spec.address, kServiceTextBytesMax));
     GV_TRY_VOID(check_range("port", spec.port, 0, kPortMax));
     GV_TRY_VOID(check_range("weight", spec.weight, 1, kWeightMax));
+    GV_TRY_VOID(check_range("needs", spec.needs, 0, kServiceNeedsMax));
     GV_TRY_VOID(check_count("tags", spec.tags.size(), kServiceTagsMax));
     for (const std::string& tag : spec.tags) {
         if (tag.empty())

@@ -58,6 +58,7 @@ struct ServiceSpec {
     Labels metadata{};
     std::uint64_t weight = 1;
     std::vector<ServiceCheck> checks{};  ///< None: it works while its host does.
+    std::uint64_t needs = 0;  ///< Available instances that the service needs; 0: it does not say.
     friend bool operator==(const ServiceSpec&, const ServiceSpec&) = default;
 };
 
@@ -206,6 +207,7 @@ struct Maintenance {
 /// reason of a drain, which therefore counts as `Services::stop`.
 inline constexpr std::string_view kStoppingReason = "it is being stopped";
 
+class OverlayStatus;
 class ServiceLookup;
 class ServiceReaders;
 struct ServiceView;
@@ -229,6 +231,7 @@ public:
     /// Lives as long as this object.
     [[nodiscard]] virtual const ServiceLookup& lookup() const = 0;
     [[nodiscard]] virtual ServiceReaders& readers() = 0;
+    [[nodiscard]] virtual OverlayStatus& status() = 0;
 
     /// Forgets a host that is gone and that only the lists of services remember, by its name or id.
     /// False if there is none.
@@ -252,6 +255,9 @@ public:
     virtual void erase(const std::string& id, ServiceOwner owner, Reply<void> reply) = 0;
     /// The holder of this owner is stopping; if that is unknown, the oldest that is not yet.
     virtual void stop(const std::string& id, ServiceOwner owner, Reply<void> reply) = 0;
+    /// Why the program of this owner has ended. It is shown when its connection ends.
+    virtual Outcome<void> explain_end(const std::string& id, ServiceOwner owner,
+                                      const std::string& reason) = 0;
     virtual Outcome<OwnService> report(const std::string& id, const HealthReport& report) = 0;
     /// Calls `then` when the writes that reports have caused so far have ended. One that failed
     /// shows as a condition, and is repeated.

@@ -142,7 +142,8 @@ struct InfoView {
     std::string state_folder;
     std::string config_file;
     bool is_ready = false;
-    std::vector<Condition> conditions;  ///< What is wrong now, errors first.
+    std::vector<std::string> not_ready{};  ///< Why it is not ready, in sentences without names.
+    std::vector<Condition> conditions;     ///< What is wrong now, errors first.
 };
 
 struct PublishReceipt {

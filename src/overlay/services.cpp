@@ -30,21 +30,31 @@ std::string distance_text(std::int64_t ahead_ms) {
 
 Outcome<void> write_services(Overlay& overlay, Instant now, const service::EntryWrites& entries) {
     const protocol::Moment moment = overlay.node().moment(now);
-    std::vector<std::pair<std::string, std::string>> values;
-    for (const auto& [name, content] : entries) {
-        std::string key = service::key_of(name);
-        if (!content) {
-            const auto gone = overlay.node(now)->state(now)->erase(moment, key, std::nullopt);
+    const auto erase = [&](bool are_troubles) -> Outcome<void> {
+        for (const auto& [name, content] : entries) {
+            if (content || name.is_trouble() != are_troubles) continue;
+            const auto gone =
+                overlay.node(now)->state(now)->erase(moment, service::key_of(name), std::nullopt);
             if (!gone && gone.error().code != Refusal::Code::not_found)
                 return std::unexpected(gone.error());
-            continue;
         }
+        return {};
+    };
+    GV_TRY_VOID(erase(/*are_troubles=*/false));
+    std::vector<std::pair<std::string, std::string>> values;
+    for (const auto& [name, content] : entries) {
+        if (!content) continue;
+        std::string key = service::key_of(name);
         const std::string place = service::signed_place(overlay.settings().name, key);
         const Bytes value =
             name.is_signed() ? crypto::sign_bytes(overlay.signer(), place, *content) : *content;
+        if (values.size() == kStateSpreadCellsMax)
+            GV_TRY_VOID(overlay.node(now)->state(now)->put_all(moment, std::exchange(values, {})));
         values.emplace_back(std::move(key), as_text(value));
     }
-    return overlay.node(now)->state(now)->put_all(moment, values);
+    GV_TRY_VOID(overlay.node(now)->state(now)->put_all(moment, values));
+    // After the statuses, so that no reader sees a status whose explanation is gone.
+    return erase(/*are_troubles=*/true);
 }
 
 service::EntryPage read_services(const Overlay& overlay, Instant now, const std::string& after) {

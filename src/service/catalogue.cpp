@@ -35,6 +35,7 @@ Catalogue::Catalogue(WallTime started, const std::map<MemberId, StoredHost>& rem
 
 Catalogue::Hosts::iterator Catalogue::host_at(Instant now, MemberId id) {
     if (id == self_) ++own_version_;
+    touched_.insert(id);
     const auto [found, is_new] = hosts_.try_emplace(id);
     if (is_new) found->second.since = now;
     return found;
@@ -51,6 +52,11 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
         held = Held{.content = Bytes(entry.content->begin(), entry.content->end()),
                     .digest = entry.digest,
                     .written = now - entry.age};
+    }
+    if (entry.name.is_trouble()) {
+        host.notes.erase(entry.name.id);
+        if (held) host.notes.emplace(entry.name.id, *std::move(held));
+        return derive(now, found);
     }
     if (entry.name.kind == EntryKind::host) {
         host.described = held && decode_host(held->content) ? held : std::nullopt;
@@ -95,6 +101,7 @@ void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& en
     instance.held.content = Bytes(entry.content->begin(), entry.content->end());
     instance.held.written = now - entry.age;
     instance.number = published->number;
+    instance.needs = published->needs;
     derive(now, host, id, instance, /*is_changed=*/true);
     registrations_index_ = index_;
 }
@@ -119,6 +126,10 @@ bool Catalogue::confirm(const EntryName& name, std::uint64_t digest) {
         name.kind == EntryKind::instance && found != host->second.instances.end()) {
         held = &found->second.held;
     }
+    if (const auto found = host->second.notes.find(name.id);
+        name.is_trouble() && found != host->second.notes.end()) {
+        held = &found->second;
+    }
     if (held == nullptr || held->digest != digest) return false;
     held->is_loaded = true;
     return true;
@@ -129,6 +140,7 @@ void Catalogue::begin_load() {
         if (host.described) host.described->is_loaded = false;
         if (host.reported) host.reported->is_loaded = false;
         for (auto& [instance_id, instance] : host.instances) instance.held.is_loaded = false;
+        for (auto& [instance_id, note] : host.notes) note.is_loaded = false;
     }
 }
 
@@ -138,6 +150,9 @@ void Catalogue::end_load(Instant now) {
         if (host.described && !host.described->is_loaded) gone.push_back({id, EntryKind::host});
         for (const auto& [instance_id, instance] : host.instances) {
             if (!instance.held.is_loaded) gone.push_back({id, EntryKind::instance, instance_id});
+        }
+        for (const auto& [instance_id, note] : host.notes) {
+            if (!note.is_loaded) gone.push_back(note_name(id, instance_id));
         }
         if (host.reported && !host.reported->is_loaded) gone.push_back({id, EntryKind::statuses});
     }
@@ -160,6 +175,7 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
     if (host.status != member.status) drop_rows(host);
     host.status = member.status;
     host.is_member = true;
+    host.is_forgotten = false;
     const HostDescription description{member.name, member.addresses, member.labels};
     derive(now, found, &description);
 }
@@ -169,6 +185,7 @@ void Catalogue::forget_member(Instant now, MemberId member) {
     const auto found = host_at(now, member);
     Host& host = found->second;
     if (host.status) host.since = now;
+    host.is_forgotten = !is_present(host.status);
     host.status.reset();
     host.is_member = host.is_seen_going = host.is_refused = false;
     derive(now, found);
@@ -253,6 +270,7 @@ std::vector<EntryName> Catalogue::abandoned(Instant now) const {
         if (host.status || now < host.since + kAbandonedAge) continue;
         for (const auto& [instance, unused] : host.instances)
             names.push_back({id, EntryKind::instance, instance});
+        for (const auto& [instance, unused] : host.notes) names.push_back(note_name(id, instance));
         if (host.reported) names.push_back({id, EntryKind::statuses});
         if (host.described) names.push_back({id, EntryKind::host});
         if (names.size() >= kAbandonedMax) break;
@@ -271,6 +289,7 @@ Entries Catalogue::own_entries() const {
         entries.emplace_hint(entries.end(), EntryName{self_, EntryKind::instance, id},
                              instance.held.content);
     }
+    for (const auto& [id, note] : host.notes) entries[note_name(self_, id)] = note.content;
     if (host.reported) entries[{self_, EntryKind::statuses}] = host.reported->content;
     return entries;
 }

@@ -19,6 +19,7 @@
 #include "control/services.hpp"
 #include "control/services_lookup.hpp"
 #include "control/views.hpp"
+#include "service/host_facts.hpp"
 #include "service/host_names.hpp"
 #include "service/publication.hpp"
 #include "service/stored.hpp"
@@ -136,6 +137,12 @@ public:
     /// The hosts with this name or id that have gone and are no members.
     [[nodiscard]] std::vector<MemberId> remembered_as(std::string_view name) const;
 
+    /// The hosts whose facts may have changed since the last call.
+    [[nodiscard]] std::set<MemberId> take_touched() { return std::exchange(touched_, {}); }
+    [[nodiscard]] std::optional<HostFacts> facts_of(MemberId id) const;
+    [[nodiscard]] std::vector<HostFacts> facts() const;
+    [[nodiscard]] std::size_t host_count() const { return hosts_.size(); }
+
     struct Reading {
         MemberId host;
         std::string name;
@@ -171,6 +178,7 @@ private:
     struct Instance {
         Held held;
         std::uint32_t number = 0;
+        std::uint32_t needs = 0;
         const std::string* name = nullptr;  ///< A key of `names_`.
         Standing standing;
         std::uint64_t index = 0;  ///< 0 until it is first derived.
@@ -192,11 +200,14 @@ private:
         Instant since{};               ///< When it came, went, or became unknown.
         bool is_seen_going = false;
         bool is_refused = false;
+        bool is_forgotten = false;  ///< It is unknown because this daemon has dropped it.
         std::optional<Held> described;
         std::optional<Held> reported;
         Stamp reported_version{};
         PublishedStatuses statuses;  ///< The content of `reported`.
         std::map<std::string, Instance, std::less<>> instances;
+        /// By the id of their instance; the empty id has the bulletin.
+        std::map<std::string, Held, std::less<>> notes;
         // Derived, but the description stays when the member and its entry are gone.
         Face face;
         Instant due = kNever;
@@ -216,6 +227,9 @@ private:
     Hosts::iterator host_at(Instant now, MemberId id);
     void take_instance(Instant now, Hosts::iterator host, const Entry& entry);
     void remove(Instant now, Hosts::iterator host, const std::string& id);
+    [[nodiscard]] static EntryName note_name(MemberId host, const std::string& id) {
+        return {host, id.empty() ? EntryKind::bulletin : EntryKind::note, id};
+    }
 
     // catalogue_hosts.cpp: what follows from them
     [[nodiscard]] static Instant grace_until(const Host& host);
@@ -253,6 +267,7 @@ private:
     std::map<std::pair<MemberId, std::uint32_t>, Standing> remembered_;
     std::set<MemberId> saved_;
     std::set<MemberId> unsaved_;
+    std::set<MemberId> touched_;
     Outbox<Action> outbox_;
 };
 

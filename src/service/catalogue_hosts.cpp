@@ -21,8 +21,10 @@ Instant Catalogue::grace_until(const Host& host) {
 void Catalogue::derive(Instant now, Hosts::iterator found, const HostDescription* description) {
     const MemberId id = found->first;
     Host& host = found->second;
+    touched_.insert(id);
     if (!host.is_member && host.status && now >= host.since + kRememberedMax) {
         host.status.reset();
+        host.is_forgotten = true;
         host.since = now;
     }
     Face face{.description = description != nullptr ? *description : host.face.description,
@@ -46,7 +48,8 @@ void Catalogue::derive(Instant now, Hosts::iterator found, const HostDescription
                                                 : kNever;
     if (host.due != kNever) timers_.emplace(host.due, id);
     // Until the start is over, the entries of a remembered host may not have been read.
-    const bool has_entries = !host.instances.empty() || host.reported || host.described;
+    const bool has_entries =
+        !host.instances.empty() || host.reported || host.described || !host.notes.empty();
     if (host.status || has_entries || !is_settled_) return;
     unsaved_.insert(id);
     hosts_.erase(found);
@@ -175,6 +178,51 @@ std::vector<control::ServiceHost> Catalogue::hosts() const {
     for (const auto& [id, unused] : hosts_) {
         if (auto found = host(id)) all.push_back(*std::move(found));
     }
+    return all;
+}
+
+std::optional<HostFacts> Catalogue::facts_of(MemberId id) const {
+    const auto found = hosts_.find(id);
+    if (found == hosts_.end()) return std::nullopt;
+    const Host& host = found->second;
+    const auto presence = [&] {
+        using enum control::MemberStatus;
+        if (host.status == alive) return Presence::alive;
+        if (host.status == suspect) return Presence::suspect;
+        if (host.is_forgotten) return Presence::forgotten;
+        if (host.status == left || host.statuses.is_restarting || host.statuses.has_left)
+            return Presence::left;
+        if (host.status) return Presence::dead;
+        const bool has_name = !host.face.description.name.empty();
+        return has_name && !host.instances.empty() ? Presence::missing : Presence::forgotten;
+    };
+    HostFacts facts{.id = id,
+                    .name = host.face.description.name,
+                    .labels = host.face.description.labels,
+                    .presence = presence(),
+                    .is_up = host.face.is_up,
+                    .since = host.since,
+                    .is_seen_going = host.is_seen_going};
+    if (const auto held = host.notes.find(""); held != host.notes.end())
+        facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
+    facts.instances.reserve(host.instances.size());
+    for (const auto& [instance_id, instance] : host.instances) {
+        InstanceFacts& added = facts.instances.emplace_back(
+            InstanceFacts{instance_id, *instance.name, instance.needs,
+                          host.statuses.status_of(instance.number), instance.standing.since});
+        const auto held = host.notes.find(instance_id);
+        if (held == host.notes.end()) continue;
+        auto note = decode_note(held->second.content);
+        if (note && note->number == instance.number && note->status == added.status)
+            added.note = *std::move(note);
+    }
+    return facts;
+}
+
+std::vector<HostFacts> Catalogue::facts() const {
+    std::vector<HostFacts> all;
+    all.reserve(hosts_.size());
+    for (const auto& [id, unused] : hosts_) all.push_back(facts_of(id).value());
     return all;
 }
 

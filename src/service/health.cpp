@@ -198,12 +198,12 @@ void Health::connected(Instant now, const std::string& service) {
     judge(now, service, services_.at(service));
 }
 
-void Health::disconnected(Instant now, const std::string& service) {
+void Health::disconnected(Instant now, const std::string& service, std::string output) {
     Check* const check = find(service, "connection");
     if (check == nullptr) return;
     check->is_ended = true;
     check->due = kNever;
-    set(now, *check, Status::critical, "its application has closed the connection");
+    set(now, *check, Status::critical, std::move(output));
     judge(now, service, services_.at(service));
 }
 
@@ -274,12 +274,23 @@ bool Health::is_held(Instant now, Service& service, bool is_good) {
 
 // -- Time --
 
+bool Health::has_stopped(const Service& service) {
+    return std::ranges::any_of(service.checks, [](const Check& check) {
+        return check.is_ended && check.output == kStoppedOutput;
+    });
+}
+
+Instant Health::forget_at(const Service& service) {
+    if (!service.ended_at) return kNever;
+    return *service.ended_at + (has_stopped(service) ? kStoppedMax : kEndedMax);
+}
+
 void Health::advance(Instant now) {
     for (auto& [name, service] : services_) advance(now, name, service);
 }
 
 void Health::advance(Instant now, const std::string& name, Service& service) {
-    if (service.ended_at && now >= *service.ended_at + kEndedMax) {
+    if (now >= forget_at(service)) {
         service.ended_at = now;  // Once.
         outbox_.push(Forgotten{name});
         return;
@@ -310,7 +321,7 @@ Instant Health::deadline() const {
     Instant earliest = kNever;
     for (const auto& [name, service] : services_) {
         if (service.held_until) earliest = std::min(earliest, *service.held_until);
-        if (service.ended_at) earliest = std::min(earliest, *service.ended_at + kEndedMax);
+        earliest = std::min(earliest, forget_at(service));
         for (const Check& check : service.checks) {
             earliest = std::min(earliest, check.remove_at);
             if (check.running == 0) earliest = std::min(earliest, check.due);

@@ -46,8 +46,12 @@ public:
     /// After a registration.
     static constexpr Duration kConnectMax = std::chrono::seconds(10);
     /// A service whose process or connection has ended cannot work again by itself. It is shown for
-    /// this time and then forgotten.
-    static constexpr Duration kEndedMax = std::chrono::minutes(10);
+    /// this time, which is enough for a crash at night, and then forgotten.
+    static constexpr Duration kEndedMax = std::chrono::hours(24);
+    /// The same if it said that it stops.
+    static constexpr Duration kStoppedMax = std::chrono::minutes(10);
+    /// The output of a check that ended after the service said so. It is stored with the check.
+    static constexpr std::string_view kStoppedOutput = "it has stopped";
 
     /// Run this check once, and report it with `ran` and this number.
     struct Run {
@@ -98,7 +102,8 @@ public:
     void process_ended(Instant now, const std::string& service, std::string output);
     /// An application has connected, or the last one has disconnected.
     void connected(Instant now, const std::string& service);
-    void disconnected(Instant now, const std::string& service);
+    void disconnected(Instant now, const std::string& service,
+                      std::string output = "its application has closed the connection");
     /// An application's own report. False if there is no such check of type ttl.
     bool reported(Instant now, const std::string& service, const std::string& check, Result result);
     /// The application that made the last report of this check has ended.
@@ -121,6 +126,10 @@ public:
     [[nodiscard]] bool has_run_since(const std::string& service, Instant since) const;
     /// Since when it cannot work again by itself; nothing: it can.
     [[nodiscard]] std::optional<Instant> ended_at(const std::string& service) const;
+    /// It has ended after it said so.
+    [[nodiscard]] bool has_stopped(const std::string& service) const {
+        return has_stopped(services_.at(service));
+    }
 
 private:
     struct Change {
@@ -156,6 +165,8 @@ private:
     [[nodiscard]] Check begin_check(Instant now, control::ServiceCheck rule, const Memory* memory);
     /// A check of type ttl or connection has waited in vain.
     void expire(Instant now, Check& check);
+    [[nodiscard]] static bool has_stopped(const Service& service);
+    [[nodiscard]] static Instant forget_at(const Service& service);
     Check* end_run(const Run& run);
     [[nodiscard]] Duration jittered(std::uint64_t interval_ms);
     /// Takes a result into the status of the check.

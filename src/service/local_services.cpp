@@ -8,6 +8,7 @@
 #include "base/mutant.hpp"
 #include "base/overloaded.hpp"
 #include "base/reader.hpp"
+#include "control/check_secrets.hpp"
 
 namespace grapevine::service {
 namespace {
@@ -150,6 +151,20 @@ Outcome<std::vector<std::string>> LocalServices::room_for(const Registration& wa
         "remove some that are no longer needed: grapevine service deregister ID", "id");
 }
 
+/// The ended instance whose place a program takes under a new id: it had the same port, or one that
+/// the system chose and will not choose again.
+std::optional<std::string> LocalServices::predecessor_of(const Registration& wanted) const {
+    constexpr std::uint64_t kEphemeralPortMin = 32768;
+    if (!wanted.is_program() || instances_.contains(wanted.spec.id)) return std::nullopt;
+    for (const auto& [id, instance] : instances_) {
+        const control::ServiceSpec& spec = instance.registration.spec;
+        const bool is_its_port = spec.port == wanted.spec.port ||
+                                 std::min(spec.port, wanted.spec.port) >= kEphemeralPortMin;
+        if (is_its_port && spec.name == wanted.spec.name && health_.ended_at(id)) return id;
+    }
+    return std::nullopt;
+}
+
 Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registration wanted) {
     const std::string id = wanted.spec.id;
     const Registration* const held = find(id);
@@ -159,6 +174,7 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
         outbox_.push(Judged{going, std::nullopt, !health_.ended_at(going)});
         remove(going);
     }
+    if (const auto predecessor = predecessor_of(wanted)) remove(*predecessor);
     if (held != nullptr && is_living_program(id) && held->process &&
         held->process != wanted.process) {
         std::vector<Process>& earlier = instances_.at(id).earlier;
@@ -284,8 +300,14 @@ void LocalServices::release(Moment moment, const std::string& id, HolderId holde
         instance.holders, [&](const auto& other) { return other.second.owner == owner; });
     if (instance.holders.empty()) {
         instance.reports.clear();
-        health_.disconnected(moment.now, id);
-        if (released.mapped().is_stopping) health_.forget_changes(id);
+        if (released.mapped().is_stopping) {
+            health_.disconnected(moment.now, id, std::string(Health::kStoppedOutput));
+            health_.forget_changes(id);
+        } else if (const std::string& why = released.mapped().why_ended; !why.empty()) {
+            health_.disconnected(moment.now, id, why);
+        } else {
+            health_.disconnected(moment.now, id);
+        }
         unstored_.insert(id);
     } else if (is_owner_gone && instance.reports.contains(owner)) {
         const bool was_newest = instance.reports.rbegin()->first == owner;
@@ -323,6 +345,19 @@ Outcome<void> LocalServices::stop(Moment moment, const std::string& id,
     ++version_;
     finish(moment);
     return {};
+}
+
+Outcome<void> LocalServices::explain_end(const std::string& id, control::ServiceOwner owner,
+                                         const std::string& reason) {
+    bool is_held = false;
+    for (auto& [number, holder] : GV_TRY(known(id))->holders) {
+        if (holder.owner != owner) continue;
+        holder.why_ended = one_line(reason, kNoteTextBytesMax);
+        is_held = true;
+    }
+    if (is_held) return {};
+    return refuse(Refusal::Code::not_found, fmt::format("this connection does not hold '{}'", id),
+                  "give the number of the event `held`, while its connection is open", "holder");
 }
 
 Outcome<void> LocalServices::report(Moment moment, const std::string& id,
@@ -370,6 +405,10 @@ void LocalServices::process_ended(Moment moment, const std::string& id, std::str
     if (is_frozen_ || !instances_.contains(id)) return;
     Instance& instance = instances_.at(id);
     if (instance.earlier.empty()) {
+        for (const auto& [number, holder] : instance.holders) {
+            if (!holder.why_ended.empty()) output = holder.why_ended;
+        }
+        if (is_stopping(instance)) output = Health::kStoppedOutput;
         health_.process_ended(moment.now, id, std::move(output));
         if (is_stopping(instance)) health_.forget_changes(id);
     } else {
@@ -511,12 +550,16 @@ bool LocalServices::is_stopping(const Instance& instance) {
                                [](const auto& holder) { return holder.second.is_stopping; });
 }
 
-std::optional<Drain> LocalServices::drain_of(const Instance& instance) const {
-    if (!drains_.empty()) {
-        for (const std::string& id : addresses_of(instance.registration)) {
-            if (const auto drain = drains_.find(id); drain != drains_.end()) return drain->second;
-        }
+const Drain* LocalServices::own_drain_of(const Instance& instance) const {
+    if (drains_.empty()) return nullptr;
+    for (const std::string& id : addresses_of(instance.registration)) {
+        if (const auto drain = drains_.find(id); drain != drains_.end()) return &drain->second;
     }
+    return nullptr;
+}
+
+std::optional<Drain> LocalServices::drain_of(const Instance& instance) const {
+    if (const Drain* const drain = own_drain_of(instance)) return *drain;
     if (host_drain_) return host_drain_;
     if (is_stopping(instance)) return Drain{std::string(control::kStoppingReason)};
     return std::nullopt;
@@ -564,6 +607,48 @@ PublishedStatuses LocalServices::statuses() const {
     for (const auto& [id, instance] : instances_)
         statuses.add(instance.registration.number, status_of(id, instance));
     return statuses;
+}
+
+std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles() const {
+    std::vector<std::pair<std::string, InstanceNote>> found;
+    for (const auto& [id, instance] : instances_) {
+        InstanceNote note{.number = instance.registration.number,
+                          .status = status_of(id, instance)};
+        if (own_drain_of(instance) != nullptr) {
+            note.kind = NoteKind::drained;
+        } else if (note.status != Status::critical && note.status != Status::flapping) {
+            continue;
+        } else if (health_.ended_at(id)) {
+            note.kind = health_.has_stopped(id) ? NoteKind::stopped : NoteKind::crashed;
+        } else if (note.status == Status::flapping) {
+            note.kind = NoteKind::flapping;
+        }
+        found.emplace_back(id, std::move(note));
+    }
+    return found;
+}
+
+std::string LocalServices::reason_of(Instant now, const std::string& id) const {
+    if (const Drain* const drain = own_drain_of(instances_.at(id))) return drain->reason;
+    const control::OwnService own = control::without_secrets(view_of(now, id).value());
+    // An end explains the failures of all other checks.
+    for (const std::string_view type : {"connection", "process", ""}) {
+        for (const control::CheckView& view : own.checks) {
+            if (view.status != Status::critical || (!type.empty() && view.check.type != type))
+                continue;
+            if (!view.output.empty()) return view.output;
+            return fmt::format("its check '{}' is critical", view.check.name);
+        }
+    }
+    // It flaps, and works at the moment.
+    const control::CheckChange* last = nullptr;
+    for (const control::CheckView& view : own.checks) {
+        const auto failure =
+            std::ranges::find(view.history, Status::critical, &control::CheckChange::status);
+        if (failure != view.history.end() && (last == nullptr || failure->age_ms < last->age_ms))
+            last = &*failure;
+    }
+    return last != nullptr ? last->output : "";
 }
 
 }  // namespace grapevine::service

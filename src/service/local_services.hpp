@@ -12,6 +12,7 @@
 #include "base/outbox.hpp"
 #include "control/services.hpp"
 #include "service/health.hpp"
+#include "service/notes.hpp"
 #include "service/publication.hpp"
 #include "service/stored.hpp"
 
@@ -85,6 +86,9 @@ public:
     /// See control::Services::stop.
     Outcome<void> stop(Moment moment, const std::string& id,
                        control::ServiceOwner owner = control::kUnknownOwner);
+    /// See control::Services::explain_end.
+    Outcome<void> explain_end(const std::string& id, control::ServiceOwner owner,
+                              const std::string& reason);
     Outcome<void> report(Moment moment, const std::string& id, const control::HealthReport& report);
 
     // -- Evidence; see `Health` --
@@ -116,7 +120,11 @@ public:
     /// What host `self` must publish about each instance.
     [[nodiscard]] Entries entries(MemberId self) const;
     [[nodiscard]] PublishedStatuses statuses() const;
-    /// Rises whenever these two may have changed.
+    /// The instances that need a note, which has no time and no text yet.
+    [[nodiscard]] std::vector<std::pair<std::string, InstanceNote>> troubles() const;
+    /// The text for the note of such an instance, without secrets.
+    [[nodiscard]] std::string reason_of(Instant now, const std::string& id) const;
+    /// Rises whenever `entries`, `statuses` or `troubles` may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 
 private:
@@ -124,6 +132,7 @@ private:
         control::ServiceOwner owner = control::kUnknownOwner;
         bool is_stopping = false;
         Instant ask_to_end_at = kNever;
+        std::string why_ended{};
     };
     struct Instance {
         Registration registration;
@@ -145,7 +154,9 @@ private:
     void remove(const std::string& id);
     void tell(const Instance& instance, control::HoldNews news);
     void limit_drains();
+    [[nodiscard]] std::optional<std::string> predecessor_of(const Registration& wanted) const;
     [[nodiscard]] static bool is_stopping(const Instance& instance);
+    [[nodiscard]] const Drain* own_drain_of(const Instance& instance) const;
     [[nodiscard]] std::optional<Drain> drain_of(const Instance& instance) const;
     [[nodiscard]] Status status_of(const std::string& id, const Instance& instance) const;
     /// Ends an input: passes on what the checks say, and stores what has changed.

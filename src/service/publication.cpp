@@ -12,9 +12,11 @@ namespace {
 
 constexpr std::uint8_t kFormat = 1;
 constexpr std::uint8_t kRestartingFlag = 1;
+constexpr std::uint8_t kLeftFlag = 2;
 constexpr std::size_t kMemberLetters = 11;  ///< 8 bytes in base64url.
-/// 0.2.0 ignores keys of this form.
+/// 0.2.0 ignores keys of these forms.
 constexpr std::string_view kHostMark = ".";
+constexpr std::string_view kNoteMark = "!";
 
 bool is_status(std::uint8_t number) {
     return number < std::size(control::kServiceStatuses);
@@ -36,12 +38,15 @@ void fields(auto& coder, Of<PublishedInstance> auto& instance) {
         coder.sized("service.key", entry.first, kTextMax);
         coder.sized("service.value", entry.second, kServiceValueBytesMax);
     });
+    if (coder.has_rest(instance.needs != 0)) coder.varint("service.needs", instance.needs);
 }
 
 void fields(auto& coder, Of<PublishedStatuses> auto& published) {
-    auto flags = static_cast<std::uint8_t>(published.is_restarting ? kRestartingFlag : 0);
+    auto flags = static_cast<std::uint8_t>((published.is_restarting ? kRestartingFlag : 0) |
+                                           (published.has_left ? kLeftFlag : 0));
     coder.fixed("services.flags", flags);
     coder.store(published.is_restarting, (flags & kRestartingFlag) != 0);
+    coder.store(published.has_left, (flags & kLeftFlag) != 0);
     coder.varint("services.next", published.next_number);
     coder.long_list("services.exceptions", published.exceptions, kServicesMax, [&](auto& entry) {
         coder.varint("services.number", entry.first);
@@ -98,7 +103,8 @@ PublishedInstance publication_of(const control::ServiceSpec& spec, std::uint32_t
             static_cast<std::uint16_t>(spec.port),
             static_cast<std::uint16_t>(spec.weight),
             spec.tags,
-            spec.metadata};
+            spec.metadata,
+            static_cast<std::uint32_t>(spec.needs)};
 }
 
 Bytes encode(const PublishedInstance& instance) {
@@ -112,28 +118,15 @@ Bytes encode(const HostDescription& host) {
     return encode_fields(host);
 }
 
-namespace {
-
-template <typename Published>
-Result<Published> decode(ByteView bytes) {
-    Published published;
-    FieldReader reader(bytes);
-    fields(reader, published);
-    if (reader.error()) return std::unexpected(*reader.error());
-    return published;
-}
-
-}  // namespace
-
 Result<PublishedInstance> decode_instance(ByteView bytes) {
-    return decode<PublishedInstance>(bytes);
+    return decode_beginning<PublishedInstance>(bytes);
 }
 Result<PublishedStatuses> decode_statuses(ByteView bytes) {
-    return decode<PublishedStatuses>(bytes);
+    return decode_beginning<PublishedStatuses>(bytes);
 }
 
 Result<HostDescription> decode_host(ByteView bytes) {
-    return decode<HostDescription>(bytes);
+    return decode_beginning<HostDescription>(bytes);
 }
 
 std::string key_of(const EntryName& name) {
@@ -141,6 +134,7 @@ std::string key_of(const EntryName& name) {
     Writer(member).integer(name.host.value());
     const std::string_view mark = name.kind == EntryKind::instance ? "/"
                                   : name.kind == EntryKind::host   ? kHostMark
+                                  : name.is_trouble()              ? kNoteMark
                                                                    : "";
     return fmt::format("{}{}{}{}", kPrefix, to_base64url(member), mark, name.id);
 }
@@ -158,6 +152,9 @@ std::optional<EntryName> parse_key(std::string_view key) {
     key.remove_prefix(kMemberLetters);
     if (key.empty()) return EntryName{host, EntryKind::statuses};
     if (key == kHostMark) return EntryName{host, EntryKind::host};
+    if (key == kNoteMark) return EntryName{host, EntryKind::bulletin};
+    if (key.starts_with(kNoteMark))
+        return EntryName{host, EntryKind::note, std::string(key.substr(1))};
     if (key.size() == 1 || key.front() != '/') return std::nullopt;
     return EntryName{host, EntryKind::instance, std::string(key.substr(1))};
 }

@@ -26,7 +26,8 @@
 //                                know it, because it went before they started
 //
 // So a change of a status costs some hundred bytes, however large the description of an instance
-// is. The results and outputs of checks stay on their host.
+// is. The results and outputs of checks stay on their host; notes.hpp has the entries that say why
+// an instance fails.
 namespace grapevine::service {
 
 inline constexpr std::string_view kPrefix = kServiceKeyPrefix;
@@ -43,6 +44,7 @@ struct PublishedInstance {
     std::uint16_t weight = 1;
     std::vector<std::string> tags;
     control::Labels metadata;
+    std::uint32_t needs = 0;
     friend bool operator==(const PublishedInstance&, const PublishedInstance&) = default;
 };
 
@@ -55,6 +57,8 @@ struct PublishedStatuses {
     std::vector<std::pair<std::uint32_t, Status>> exceptions;  ///< By number.
     /// The `read_mark` of each service that has readers on the host, sorted. 0.2.0 has none.
     std::optional<std::vector<std::uint32_t>> reads{};
+    /// The host has left the overlay on purpose. For members that did not see it go.
+    bool has_left = false;
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 
     void add(std::uint32_t number, Status status);
@@ -84,14 +88,17 @@ Result<PublishedStatuses> decode_statuses(ByteView bytes);
 Result<HostDescription> decode_host(ByteView bytes);
 
 /// In the order in which a host writes them.
-enum class EntryKind : std::uint8_t { host, instance, statuses };
+enum class EntryKind : std::uint8_t { host, instance, note, bulletin, statuses };
 struct EntryName {
     MemberId host;
     EntryKind kind = EntryKind::instance;
-    std::string id{};  ///< Of an instance.
+    std::string id{};  ///< Of an instance or its note.
     friend auto operator<=>(const EntryName&, const EntryName&) = default;
 
     [[nodiscard]] bool is_signed() const { return kind != EntryKind::statuses; }
+    [[nodiscard]] bool is_trouble() const {
+        return kind == EntryKind::note || kind == EntryKind::bulletin;
+    }
 };
 /// The contents of entries, without their signatures.
 using Entries = std::map<EntryName, Bytes>;

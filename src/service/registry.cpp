@@ -15,10 +15,14 @@ Registry::Registry(Moment moment, std::string overlay, const ServiceStore& store
       store_(store),
       damaged_(stored.damaged),
       local_(moment.now, store, stored, seed),
+      time_(moment),
+      notes_(local_, time_, seed + 1),
       catalogue_(moment.wall, stored.hosts) {}
 
 void Registry::start(Instant now, MemberId self, bool has_seeds) {
     self_ = self;
+    // The overlay may have ended before it answered the last write.
+    if (std::exchange(has_left_, false)) publisher_.written(now, {});
     catalogue_.set_self(self);
     follower_.start(now, has_seeds);
     published_at_start_ = publisher_.counters().publications;
@@ -30,6 +34,11 @@ void Registry::announce_restart(Moment moment) {
     // The overlay ends before a write that is under way can be answered. Writes keep their order.
     publisher_.written(moment.now, {});
     save_hosts(moment);
+}
+
+void Registry::announce_leave(Moment moment) {
+    if (is_restarting_ || std::exchange(has_left_, true)) return;
+    publisher_.written(moment.now, {});
 }
 
 std::vector<std::pair<std::string, Refusal>> Registry::set_files(
@@ -70,6 +79,10 @@ void Registry::advance(Moment moment) {
         if (publisher_.counters().publications > *published_at_start_) publisher_.repeat();
         published_at_start_.reset();
     }
+    time_.follow(moment);
+    if (follower_.is_loaded() && !fed_.is_loaded)
+        notes_.adopt(moment.now, catalogue_.own_entries());
+    notes_.advance(moment.now);
     feed_publisher();
     publisher_.advance(moment.now);
     if (moment.now >= save_at_ || is_restarting_) save_hosts(moment);
@@ -79,16 +92,23 @@ void Registry::advance(Moment moment) {
 void Registry::feed_publisher() {
     has_services_ = has_services_ || local_.size() > 0 || catalogue_.size() > 0;
     if (!reads_ && follower_.is_loaded()) reads_ = catalogue_.own_reads();
-    const Versions present{local_.version(), catalogue_.own_version(), follower_.is_loaded(),
-                           is_restarting_, has_services_ ? reads_ : std::nullopt};
+    const Versions present{local_.version(),
+                           notes_.version(),
+                           catalogue_.own_version(),
+                           follower_.is_loaded(),
+                           is_restarting_,
+                           has_left_,
+                           has_services_ ? reads_ : std::nullopt};
     if (std::exchange(fed_, present) == present) return;
     const HostDescription* const description = catalogue_.own_description();
     if (!present.is_loaded || description == nullptr) return publisher_.see(std::nullopt);
     Entries wanted = local_.entries(self_);
     if (!wanted.empty()) wanted[{self_, EntryKind::host}] = encode(*description);
+    notes_.add_entries(self_, wanted);
     if (has_services_) {
         PublishedStatuses statuses = local_.statuses();
         statuses.reads = reads_;
+        statuses.has_left = has_left_ && local_.size() > 0;
         statuses.is_restarting =
             is_restarting_ && (local_.size() > 0 || (reads_ && !reads_->empty()));
         wanted[{self_, EntryKind::statuses}] = encode(statuses);
@@ -104,7 +124,8 @@ void Registry::save_hosts(Moment moment) {
 }
 
 Instant Registry::deadline() const {
-    return std::min({local_.deadline(), follower_.deadline(), publisher_.deadline(), save_at_});
+    return std::min({local_.deadline(), follower_.deadline(), publisher_.deadline(),
+                     notes_.deadline(), save_at_});
 }
 
 std::optional<Registry::Action> Registry::poll() {

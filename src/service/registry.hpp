@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "service/catalogue.hpp"
 #include "service/follower.hpp"
 #include "service/local_services.hpp"
+#include "service/note_writer.hpp"
+#include "service/overlay_time.hpp"
 #include "service/publisher.hpp"
 #include "service/stored.hpp"
 
@@ -48,6 +51,8 @@ public:
     void start(Instant now, MemberId self, bool has_seeds);
     /// The daemon will end now and be started again: other hosts keep our services meanwhile.
     void announce_restart(Moment moment);
+    /// This host leaves the overlay now, on purpose.
+    void announce_leave(Moment moment);
     /// The services that files define; others of files are removed. Returns those that are refused.
     std::vector<std::pair<std::string, Refusal>> set_files(
         Moment moment, const std::vector<control::ServiceSpec>& specs);
@@ -60,6 +65,10 @@ public:
     [[nodiscard]] LocalServices& local() { return local_; }
     [[nodiscard]] Follower& follower() { return follower_; }
     [[nodiscard]] Publisher& publisher() { return publisher_; }
+    [[nodiscard]] NoteWriter& notes() { return notes_; }
+    [[nodiscard]] OverlayTime& time() { return time_; }
+    /// See Catalogue::take_touched.
+    [[nodiscard]] std::set<MemberId> take_touched() { return catalogue_.take_touched(); }
 
     void advance(Moment moment);
     [[nodiscard]] Instant deadline() const;
@@ -80,9 +89,11 @@ private:
     /// All that the inputs of the publisher depend on.
     struct Versions {
         std::uint64_t local = 0;
+        std::uint64_t notes = 0;
         std::uint64_t own_entries = 0;
         bool is_loaded = false;
         bool is_restarting = false;
+        bool has_left = false;
         std::optional<std::vector<std::uint32_t>> reads{};
         friend bool operator==(const Versions&, const Versions&) = default;
     };
@@ -94,11 +105,14 @@ private:
     ServiceStore store_;
     std::vector<std::string> damaged_;
     LocalServices local_;
+    OverlayTime time_;
+    NoteWriter notes_;
     Catalogue catalogue_;
     Follower follower_{overlay_, catalogue_};
     Publisher publisher_;
     MemberId self_ = kNobody;
     bool is_restarting_ = false;
+    bool has_left_ = false;
     std::optional<std::vector<std::uint32_t>> reads_;
     /// The overlay has had a service since the daemon started. Until then, nothing is published
     /// about readers, so that an overlay without services does not pay for them.

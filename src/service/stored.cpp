@@ -124,10 +124,12 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
     });
     if (!instance.registration) return;
     auto& by = instance.registration->by;
-    if (!coder.has_rest(by != control::Applicant() || instance.is_stopping)) return;
+    auto& needs = instance.registration->spec.needs;
+    if (!coder.has_rest(by != control::Applicant() || instance.is_stopping || needs != 0)) return;
     optional_field(coder, by.user, [&](auto& user) { coder.varint("service.user", user); });
     text_field(coder, by.token);
     coder.flag("service.is_stopping", instance.is_stopping);
+    if (coder.has_rest(needs != 0)) coder.varint("service.needs", needs);
 }
 
 void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& host) {

@@ -26,8 +26,9 @@ enum class Table : std::uint8_t {
     zones,
     services,
     checks,
+    history,
 };
-inline constexpr std::size_t kTableCount = 9;
+inline constexpr std::size_t kTableCount = 10;
 
 /// Whether columns, `label` and `record` have types, to which SQLite converts what they are
 /// compared with. Without types a text never equals a number.
@@ -133,6 +134,22 @@ struct CheckRow {
     std::optional<std::int64_t> age_ms{};  ///< Of the last result.
 };
 
+/// An entry of the history; see control::HistoryEntry.
+struct HistoryRow {
+    std::int64_t at = 0;
+    std::string_view kind;  ///< Static, as the next two.
+    std::string_view event;
+    std::string_view severity;
+    std::string host;
+    std::string zone;
+    std::string service;
+    std::string name;
+    std::string text;
+    std::string reason;
+    std::int64_t count = 0;
+    std::int64_t last_at = 0;
+};
+
 /// The rows for one statement. Tables that it does not read are empty.
 ///
 /// Two snapshots with the same rows are equal after `arrange`, so that members with the same data
@@ -147,6 +164,7 @@ struct Snapshot {
     std::vector<ZoneRow> zones;
     std::vector<ServiceRow> services;
     std::vector<CheckRow> checks;
+    std::vector<HistoryRow> history;  ///< The newest first.
     /// Names a table that was truncated before; empty: none.
     std::string cut;
     std::shared_ptr<std::pmr::monotonic_buffer_resource> texts{};

@@ -155,6 +155,21 @@ constexpr std::array kCheckColumns = {
     column<&CheckRow::age_ms>("age_ms"),
 };
 
+constexpr std::array kHistoryColumns = {
+    column<&HistoryRow::at>("at"),
+    column<&HistoryRow::kind>("kind"),
+    column<&HistoryRow::event>("event"),
+    column<&HistoryRow::severity>("severity"),
+    column<&HistoryRow::host, indexed>("host"),
+    column<&HistoryRow::zone, known>("zone"),
+    column<&HistoryRow::service, known>("service"),
+    column<&HistoryRow::name, known>("name"),
+    column<&HistoryRow::text>("text"),
+    column<&HistoryRow::reason, known>("reason"),
+    column<&HistoryRow::count>("count"),
+    column<&HistoryRow::last_at>("last_at"),
+};
+
 template <auto Rows>
 constexpr Shape shape(Table table, std::string_view name, std::span<const Column> columns) {
     return {
@@ -172,6 +187,7 @@ constexpr std::array<Shape, kTableCount> kShapes = {
     shape<&Snapshot::zones>(Table::zones, "zones", kZoneColumns),
     shape<&Snapshot::services>(Table::services, "services", kServiceColumns),
     shape<&Snapshot::checks>(Table::checks, "checks", kCheckColumns),
+    shape<&Snapshot::history>(Table::history, "history", kHistoryColumns),
 };
 
 /// The data of a module of SQLite.

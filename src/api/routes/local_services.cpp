@@ -58,6 +58,10 @@ void add_fields(BodyFields& from, ServiceSpec& spec) {
     from.add_optional("metadata", spec.metadata, {.max = kServiceTagsMax});
     from.add_optional("weight", spec.weight,
                       {.about = "Of its share of requests.", .default_json = "1"});
+    from.add_optional("needs", spec.needs,
+                      {.about = "Fewer available instances of the service are a problem. The "
+                                "highest number of its instances counts.",
+                       .max = kServiceNeedsMax});
     from.add_objects(
         "checks", spec.checks,
         {.about = "None: it passes as long as its host is there.", .max = kServiceChecksMax});
@@ -78,6 +82,15 @@ void add_fields(BodyFields& from, ReportBody& body) {
         "status", body.status,
         {.one_of = {"passing", "warning", "critical"}, .default_json = R"("passing")"});
     from.add_optional("output", body.output, {"An explanation for people."});
+}
+
+struct EndBody {
+    std::string reason;
+};
+void add_fields(BodyFields& from, EndBody& body) {
+    from.name("EndBody");
+    from.add("reason", body.reason,
+             {.max = kServiceValueBytesMax, .example = R"("ended with signal 9")"});
 }
 
 struct MaintenanceBody {
@@ -125,6 +138,7 @@ void add_fields(AnswerFields& to, const ServiceSpec& spec) {
     to.add("tags", spec.tags);
     to.add("metadata", spec.metadata);
     to.add("weight", spec.weight);
+    to.add_optional("needs", spec.needs);
     to.add("checks", spec.checks);
 }
 
@@ -232,6 +246,17 @@ void handle_for_holder(Service& service, const CallPointer& call) {
     // A holder knows its id, and must not hit another program when its own is gone.
     const std::string& id = *holder ? call->path_value("service") : meant->ids.front();
     (*meant->services.*Act)(id, holder->value_or(control::kUnknownOwner), answer(call));
+}
+
+void handle_explain_end(Service& service, const CallPointer& call) {
+    const auto holder = call->query_number("holder");
+    if (!holder) return call->refuse(holder.error());
+    const auto body = decode<EndBody>(call->request.body);
+    if (!body) return call->refuse(body.error());
+    const auto meant = meant_by(service, *call, control::ServiceAct::touch);
+    if (!meant) return;
+    answer(call)(meant->services->explain_end(
+        call->path_value("service"), holder->value_or(control::kUnknownOwner), body->reason));
 }
 
 void handle_list_own(Service& service, const CallPointer& call) {
@@ -383,6 +408,13 @@ Routes local_service_routes() {
                    "It is out of all lists until its process or connection ends, or it is "
                    "registered again. It stays in them while another connection holds it.")
             .number("holder", 1, kHolderMax, "Of the event `held`. Default: the oldest."),
+        Route("PUT /v1/overlays/{overlay}/services/{service}/ended", "explainServiceEnd",
+              Access::publish, handle_explain_end)
+            .about(
+                "Say why the program of an instance has crashed",
+                "When the connection that holds it ends, the instance is shown with this reason.")
+            .number("holder", 1, kHolderMax, "Of the event `held`.")
+            .takes<EndBody>(),
         Route("POST /v1/overlays/{overlay}/services/{service}/check", "checkService",
               Access::publish, handle_check)
             .about("Run the checks of an instance of this host now", "Answers with their results.")

@@ -29,7 +29,7 @@ public:
 
     /// Its time is over.
     void advance() override {
-        if (services_->lookup().is_settled()) return finish();
+        if (can_answer()) return finish();
         refuse({Refusal::Code::unavailable, "the overlay has not started yet",
                 "ask again, or see 'grapevine info'", "overlay"});
     }
@@ -37,13 +37,18 @@ public:
         refuse({Refusal::Code::unavailable, "the daemon ended this request", "ask again", ""});
     }
     void pump() override {
-        if (const auto obstacle = services_->lookup().obstacle()) return refuse(*obstacle);
-        if (is_closed_ || !services_->lookup().is_settled()) return;
+        const auto obstacle = services_->lookup().obstacle();
+        if (obstacle && !wait_.is_obstacle_answered) return refuse(*obstacle);
+        if (is_closed_ || !can_answer()) return;
         if (!is_patient() || wait_.is_satisfied(*services_)) finish();
     }
 
 private:
     [[nodiscard]] bool is_patient() const { return wait_.timeout > Duration::zero(); }
+    [[nodiscard]] bool can_answer() const {
+        const control::ServiceLookup& lookup = services_->lookup();
+        return lookup.is_settled() || (wait_.is_obstacle_answered && lookup.obstacle());
+    }
     void finish() {
         if (std::exchange(is_closed_, true)) return;
         handle_.reset();

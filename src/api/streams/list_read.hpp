@@ -15,8 +15,9 @@ inline constexpr Duration kSettleTimeout = std::chrono::seconds(15);
 /// What a read waits for, in addition to lists that have settled.
 struct ListWait {
     std::string name{};  ///< Of the service whose changes matter; empty: any.
-    std::function<bool(const control::Services&)> is_satisfied{};
-    Duration timeout{};  ///< Then it is answered with what there is.
+    std::function<bool(control::Services&)> is_satisfied{};
+    Duration timeout{};                 ///< Then it is answered with what there is.
+    bool is_obstacle_answered = false;  ///< It is not refused if the overlay does not run.
 };
 
 /// Calls `answer` with the services of the overlay that the path names, now or later. Refuses the

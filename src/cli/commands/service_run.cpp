@@ -33,6 +33,15 @@ bool can_watch_processes() {
         .has_value();
 }
 
+/// Nothing if it has ended on purpose: with code 0, or by a signal that asks for that.
+std::optional<std::string> crash_of(const runtime::ExitStatus& status) {
+    const int code = status.code.value_or(kSignalBase + status.signal_number.value_or(0));
+    if (code == 0 || code == kSignalBase + SIGTERM || code == kSignalBase + SIGINT)
+        return std::nullopt;
+    if (status.code) return fmt::format("ended with exit code {}", code);
+    return fmt::format("ended with signal {}", code - kSignalBase);
+}
+
 /// Keeps the service registered and its connection open, on a thread of its own. A daemon that
 /// restarts or comes later gets the registration again.
 class Registration {
@@ -75,6 +84,17 @@ public:
                                json::object{{"reason", control::kStoppingReason}}));
         }
         return {};
+    }
+    /// Tells the daemon why our connection is about to end. False if the daemon is an older one,
+    /// which forgets a crash after minutes, and so should not list it at all.
+    bool explain_end(Remote& remote, const std::string& reason) const {
+        // A program that fails at once can be quicker than the connection.
+        constexpr int kLooks = 50;
+        for (int look = 0; look < kLooks && holder_ == 0; ++look)
+            std::this_thread::sleep_for(kRegisterPause / kLooks);
+        // Without this, the daemon still sees the crash, but not its reason.
+        const auto sent = remote.send("PUT", path("/ended"), json::object{{"reason", reason}});
+        return sent || !sent.error().is_unknown_route();
     }
     /// `connection` with the overlay of the registration: the daemon may have another one by now.
     [[nodiscard]] Connection in_its_overlay(Connection connection) const {
@@ -242,13 +262,22 @@ struct ServiceRun : OverlayCommand {
         registration.start();
         const runtime::ExitStatus status =
             watch(child, signals, registration, std::chrono::milliseconds(drain_ms));
-        deregister(registration);
+        const auto crash = is_asked_to_end_ ? std::nullopt : crash_of(status);
+        if (!crash || !report(registration, *crash)) deregister(registration);
         registration.end();
         exit_code = status.code.value_or(kSignalBase + status.signal_number.value_or(0));
         return {};
     }
 
 private:
+    bool report(const Registration& registration, const std::string& crash) {
+        const Connection named = registration.in_its_overlay(connection);
+        Remote asked(named, console);
+        // If this fails, so does the request below.
+        (void)prefer_socket(asked);
+        return registration.explain_end(asked, crash);
+    }
+
     /// Out of all lists; and the connection ends. A daemon that is being restarted lists the
     /// service until it misses the connection, so wait for it. If it watches our process, end at
     /// once: it would list the service for as long as we wait.
@@ -301,6 +330,7 @@ private:
                 // Others stop sending requests first. A second signal does not wait.
                 ending_at = clock.now() + drain_time;
                 ending_signal_ = number;
+                is_asked_to_end_ = true;
                 letting_go =
                     std::jthread([&](const std::stop_token& stop) { let_go(stop, registration); });
             } else if (number != 0 && number != SIGCHLD) {
@@ -308,11 +338,15 @@ private:
             }
             const bool is_due = has_let_go_ && ending_at && clock.now() >= *ending_at;
             if (is_due && ending_signal_ != 0) child.signal(std::exchange(ending_signal_, 0));
-            if (is_drained_.exchange(false) && !ending_at) child.signal(SIGTERM);
+            if (is_drained_.exchange(false) && !ending_at) {
+                is_asked_to_end_ = true;
+                child.signal(SIGTERM);
+            }
         }
     }
 
     int ending_signal_ = 0;
+    bool is_asked_to_end_ = false;
     std::atomic<bool> has_let_go_ = false;
     std::atomic<bool> is_drained_ = false;
 };
@@ -324,10 +358,10 @@ void add_service_run(Commands& family) {
   grapevine service run web --port 8080 -- ./server --port 8080
   grapevine service run web --port 8080 --http /health --drain 5s -- ./server
 
-The service is listed while the program runs, and gone everywhere within half a second after a
-crash. On SIGTERM it is taken out of all lists first; a unit of systemd needs KillMode=mixed for
-that. If a program with this name runs on another port, this one gets the id NAME-PORT. The exit
-code is that of the program.)");
+The service is listed while the program runs, and unavailable everywhere within half a second after
+a crash, which 'grapevine status' then shows. On SIGTERM it is taken out of all lists first; a unit
+of systemd needs KillMode=mixed for that. If a program with this name runs on another port, this one
+gets the id NAME-PORT. The exit code is that of the program.)");
 }
 
 }  // namespace grapevine::cli

@@ -6,12 +6,16 @@
 
 #include "control/service_readers.hpp"
 #include "control/services_lookup.hpp"
+#include "control/status.hpp"
 
 namespace grapevine::control::testing {
 
 /// Hosts and instances as a test lists them, for the tests of those who read them. Host N is
 /// "host-N" at 10.0.0.N, and host 1 is ours. It refuses all changes.
-class ListedServices : public Services, public ServiceLookup, public ServiceReaders {
+class ListedServices : public Services,
+                       public ServiceLookup,
+                       public ServiceReaders,
+                       public OverlayStatus {
 public:
     ServiceHost& add_host(std::uint8_t number) {
         const std::string id = fmt::format("{:016x}", number);
@@ -99,6 +103,18 @@ public:
     }
     void erase(const std::string&, ServiceOwner, Reply<void> reply) override { reply(refused()); }
     void stop(const std::string&, ServiceOwner, Reply<void> reply) override { reply(refused()); }
+    Outcome<void> explain_end(const std::string&, ServiceOwner, const std::string&) override {
+        return refused();
+    }
+    OverlayStatus& status() override { return *this; }
+    std::int64_t now_ms() const override { return 1; }
+    const StatusView& view() override { return status_view; }
+    ServiceDiagnosis diagnose(const std::string& name) override {
+        return {.tally = {.name = name}};
+    }
+    HistoryView history(const HistoryQuestion&) const override { return {}; }
+    Outcome<std::vector<std::string>> dismiss(const std::string&) override { return refused(); }
+    StatusView status_view;
     void when_stored(std::function<void()> then) override { then(); }
     Outcome<OwnService> report(const std::string&, const HealthReport&) override {
         return refused();

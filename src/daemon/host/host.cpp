@@ -93,12 +93,19 @@ control::InfoView Host::info() const {
     view.overlays = overlays_.size();
     view.state_folder = config_.state_folder;
     view.config_file = config_.config_file;
-    const bool is_settled = std::ranges::none_of(overlays_, [](const auto& named) {
-        return named.second.state == OverlayState::starting ||
-               named.second.state == OverlayState::failed;
-    });
-    view.is_ready = is_started_ && !overlays_.is_stopping() && is_settled && has_company() &&
-                    !store_.is_failing();
+    const auto has = [&](OverlayState state) {
+        return std::ranges::any_of(overlays_,
+                                   [&](const auto& named) { return named.second.state == state; });
+    };
+    const auto add_if = [&](bool holds, const char* reason) {
+        if (holds) view.not_ready.emplace_back(reason);
+    };
+    add_if(overlays_.is_stopping(), "it is stopping");
+    add_if(!is_started_ || has(OverlayState::starting), "an overlay is starting");
+    add_if(has(OverlayState::failed), "an overlay could not be started");
+    add_if(!has_company(), "an overlay has fewer members than wait_for asks for");
+    add_if(store_.is_failing(), "the disk takes no writes");
+    view.is_ready = view.not_ready.empty();
     view.conditions = conditions_.list();
     return view;
 }
@@ -115,6 +122,7 @@ void Host::watch_conditions() {
     select_services();
     conditions_.expire_reports(loop_.now());
     conditions_.update(runtime::wall_now(), find_conditions());
+    for (const auto& [name, entry] : overlays_) launcher_.tell_status(entry);
     retry_failed();
     conditions_timer_.arm(loop_.now() + kLookInterval);
 }
@@ -254,7 +262,13 @@ void Host::metrics(control::Reply<std::string> reply) {
         [this, reply = std::move(reply)](const Outcome<std::vector<control::OverlayView>>& views) {
             Counters counters = queue_counters();
             if (add_counters_) add_counters_(counters);
-            reply(render_metrics(*views, info(), counters));
+            std::vector<control::StatusView> statuses;
+            for (const auto& [name, entry] : overlays_) {
+                const bool is_known =
+                    entry.services && (entry.services->is_settled() || entry.services->obstacle());
+                if (is_known) statuses.push_back(entry.services->status().view());
+            }
+            reply(render_metrics(*views, statuses, info(), counters));
         });
 }
 

@@ -215,8 +215,9 @@ private:
     Lifetime lifetime_;
 };
 
-/// Prometheus text of `views`, `info` and the other counters of the daemon.
+/// Prometheus text of the overlays, their problems, `info` and the other counters of the daemon.
 std::string render_metrics(const std::vector<control::OverlayView>& views,
+                           const std::vector<control::StatusView>& statuses,
                            const control::InfoView& info,
                            const std::vector<std::pair<std::string, std::uint64_t>>& counters);
 

@@ -87,7 +87,8 @@ Host::Host(runtime::Loop& loop, Workers& workers, StoreGate& store, runtime::Res
                  .sampler = sampler_,
                  .network = network_,
                  .sql = sql_,
-                 .queries = queries_},
+                 .queries = queries_,
+                 .conditions = conditions_},
                 overlays_, [this](const std::string& name) { reopen(name); }),
       conditions_timer_(loop, [this] { watch_conditions(); }) {}
 

@@ -45,6 +45,7 @@ struct HostedOverlay {
     Duration retry_pause{};
     std::uint64_t locating = 0;                   ///< The ticket of the latest `relocate`.
     std::vector<control::Condition> conditions;   ///< As its pump last reported them.
+    std::int64_t clock_correction_ms = 0;         ///< Likewise; see protocol::Clocks.
     sql::Engine::Counters sql;                    ///< Of statements of users.
     std::shared_ptr<AggregateKeeper> aggregates;  ///< Of a native overlay, as `services`.
     std::shared_ptr<ServiceKeeper> services;

@@ -1,8 +1,12 @@
+#include <algorithm>
+#include <array>
 #include <fmt/core.h>
 #include <map>
+#include <ranges>
 #include <string>
 #include <vector>
 
+#include "base/text/controls.hpp"
 #include "daemon/host/host.hpp"
 #include "runtime/log.hpp"
 
@@ -80,9 +84,73 @@ void add_overlay(MetricRegistry& registry, const control::OverlayView& view) {
     }
 }
 
+void add_problems(MetricRegistry& registry, const control::StatusView& status) {
+    for (const std::string_view kind : control::kProblemKindNames) {
+        for (const std::string_view severity : {"warning", "error"}) {
+            const auto count = std::ranges::count_if(status.problems, [&](const auto& problem) {
+                return to_string(problem.kind) == kind && to_string(problem.severity) == severity;
+            });
+            add(registry, "grapevine_problems", "Problems of the whole overlay, as seen here",
+                {{"overlay", status.overlay},
+                 {"kind", std::string(kind)},
+                 {"severity", std::string(severity)}},
+                static_cast<double>(count));
+        }
+    }
+    for (const control::ProblemView& problem : status.problems | std::views::take(kProblemsMax)) {
+        // Other members choose these texts, and Prometheus refuses all if one is not UTF-8.
+        add(registry, "grapevine_problem_since_seconds", "When each problem began, since 1970",
+            {{"overlay", status.overlay},
+             {"id", with_visible_controls(problem.id)},
+             {"kind", std::string(to_string(problem.kind))},
+             {"severity", std::string(to_string(problem.severity))}},
+            static_cast<double>(problem.since_ms) / 1000);
+    }
+}
+
+void add_services(MetricRegistry& registry, const control::StatusView& status) {
+    using enum control::ServiceVerdict;
+    std::vector<control::ServiceTally> services = status.services;
+    std::ranges::stable_sort(services, {}, [](const control::ServiceTally& tally) {
+        constexpr std::array kWorstFirst = {down, too_few, degraded, ok, idle};
+        return std::ranges::find(kWorstFirst, tally.verdict) - kWorstFirst.begin();
+    });
+    services.resize(std::min(services.size(), kProblemsMax));
+    add(registry, "grapevine_services_unlisted", "Services that have no series of their own",
+        {{"overlay", status.overlay}},
+        static_cast<double>(status.services.size() - services.size()));
+    for (const control::ServiceTally& tally : services) {
+        const auto labels = [&](Labels more) {
+            more.insert(
+                {{"overlay", status.overlay}, {"service", with_visible_controls(tally.name)}});
+            return more;
+        };
+        add(registry, "grapevine_service_state", "1 for the state that a service is in",
+            labels({{"state", std::string(to_string(tally.verdict))}}), 1);
+        if (tally.needs > 0) {
+            add(registry, "grapevine_service_needs", "Available instances that a service needs",
+                labels({}), static_cast<double>(tally.needs));
+        }
+        const std::vector<std::pair<std::string, std::uint64_t>> counts = {
+            {"available", tally.available},
+            {"starting", tally.starting},
+            {"drained", tally.drained},
+            {"failing", tally.failing},
+            {"crashed", tally.crashed},
+            {"flapping", tally.flapping},
+            {"lost", tally.lost}};
+        for (const auto& [name, count] : counts) {
+            if (count == 0 && name != "available") continue;
+            add(registry, "grapevine_service_state_instances", "Instances of a service by status",
+                labels({{"status", name}}), static_cast<double>(count));
+        }
+    }
+}
+
 }  // namespace
 
 std::string render_metrics(const std::vector<control::OverlayView>& views,
+                           const std::vector<control::StatusView>& statuses,
                            const control::InfoView& info,
                            const std::vector<std::pair<std::string, std::uint64_t>>& counters) {
     MetricRegistry registry;
@@ -112,6 +180,10 @@ std::string render_metrics(const std::vector<control::OverlayView>& views,
             1);
     }
     for (const control::OverlayView& view : views) add_overlay(registry, view);
+    for (const control::StatusView& status : statuses) {
+        add_problems(registry, status);
+        add_services(registry, status);
+    }
     return exposition_of(registry);
 }
 

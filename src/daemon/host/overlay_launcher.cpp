@@ -44,6 +44,7 @@ Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     GV_TRY_VOID(store.erase(storage::epoch_bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::state_bucket_of(name)));
     GV_TRY_VOID(erase_services(store, name));
+    GV_TRY_VOID(store.erase(status::History::bucket_of(name)));
     return store.erase(sessions_bucket_of(name));
 }
 
@@ -174,6 +175,7 @@ void OverlayLauncher::launch(const std::string& name, MakePump make, Shown reply
     HostedOverlay& entry = overlays_.at(name);
     entry.company->expect(static_cast<std::size_t>(entry.spec.wait_for.value_or(1)));
     entry.conditions.clear();
+    entry.clock_correction_ms = 0;
     using Opened = Outcome<std::unique_ptr<OverlayPump>>;
     const auto opening = std::make_shared<Opened>(std::unique_ptr<OverlayPump>());
     const auto adopt = lifetime_.guard([this, name, opening, reply = std::move(reply)] {
@@ -227,13 +229,16 @@ OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
             influx->write(name, std::move(series), runtime::wall_now());
         };
     }
-    const auto on_conditions =
-        lifetime_.guard([this, name](const std::vector<control::Condition>& present) {
-            if (HostedOverlay* const target = overlays_.get(name)) target->conditions = present;
+    const auto on_conditions = lifetime_.guard(
+        [this, name](const std::vector<control::Condition>& present, std::int64_t correction_ms) {
+            HostedOverlay* const target = overlays_.get(name);
+            if (target == nullptr) return;
+            target->conditions = present;
+            target->clock_correction_ms = correction_ms;
         });
-    sinks.conditions = [&loop = host_.loop,
-                        on_conditions](std::vector<control::Condition> present) {
-        loop.post([on_conditions, present = std::move(present)] { on_conditions(present); });
+    sinks.conditions = [&loop = host_.loop, on_conditions](std::vector<control::Condition> present,
+                                                           std::int64_t correction_ms) {
+        loop.post([=, present = std::move(present)] { on_conditions(present, correction_ms); });
     };
     sinks.query = host_.queries.make_sink(name);
     return sinks;
@@ -258,6 +263,7 @@ void OverlayLauncher::on_launched(const std::string& name, std::unique_ptr<Overl
     host_.control.show_overlay(name, [this, name, reply](Outcome<control::OverlayView> view) {
         const HostedOverlay& shown = overlays_.at(name);
         if (view && shown.services) shown.services->start(*view);
+        tell_status(shown);
         reply(view ? std::move(view) : stub_view(shown, host_.sampler, host_.config.name));
     });
 }
@@ -267,6 +273,16 @@ void OverlayLauncher::stop_services(const HostedOverlay& entry) const {
     // A daemon that ends has announced its restart, and answers nothing anyway.
     if (entry.services && !running && !overlays_.is_stopping())
         entry.services->stop(running.error());
+    tell_status(entry);
+}
+
+void OverlayLauncher::tell_status(const HostedOverlay& entry) const {
+    if (!entry.services) return;
+    entry.services->status().tick(
+        {.host_name = entry.spec.member_name.value_or(host_.config.name),
+         .zone_label = entry.spec.zone_label.value_or(""),
+         .clock_correction_ms = entry.clock_correction_ms,
+         .conditions = conditions_of_overlay(host_.conditions.list(), entry.spec.name)});
 }
 
 void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal) const {
@@ -358,6 +374,7 @@ void OverlayLauncher::set_service_files(const std::string& name) {
 void OverlayLauncher::close(const std::string& name, Farewell farewell,
                             std::function<void()> done) {
     HostedOverlay& entry = overlays_.at(name);
+    if (farewell == Farewell::yes && entry.services && entry.pump) entry.services->announce_leave();
     auto pump = std::exchange(entry.pump, nullptr);
     entry.state = OverlayState::left;
     entry.obstacle.reset();

@@ -11,6 +11,7 @@
 #include "client/gossiperl/sessions.hpp"
 #include "control/control.hpp"
 #include "daemon/gossiperl/influx_writer.hpp"
+#include "daemon/host/condition_book.hpp"
 #include "daemon/host/default_overlay.hpp"
 #include "daemon/host/definitions.hpp"
 #include "daemon/host/network_watcher.hpp"
@@ -55,6 +56,7 @@ public:
         NetworkWatcher& network;
         SqlRunner& sql;
         QueryRouter& queries;
+        const ConditionBook& conditions;
     };
 
     /// `on_moved` is called with an overlay that must be opened again on another address.
@@ -83,6 +85,8 @@ public:
     void sample(const std::string& name);
     /// Registers what files define for this overlay.
     void set_service_files(const std::string& name);
+    /// Passes the settings and conditions of this host to the list of problems of an overlay.
+    void tell_status(const HostedOverlay& entry) const;
     [[nodiscard]] DefaultOverlay& default_overlay() { return default_overlay_; }
     [[nodiscard]] const DefaultOverlay& default_overlay() const { return default_overlay_; }
 

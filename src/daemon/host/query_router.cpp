@@ -16,11 +16,11 @@ void answer_about_service(const HostedOverlay& entry, const client::QueryDesk::Q
     auto service = entry.services->find_own(entry.services->ids_of(id).front());
     if (service) service = control::without_secrets(*std::move(service));
     // An answer has 64 KiB.
-    constexpr std::size_t kOutputBytes = 1024;
+    constexpr std::size_t kAllOutputBytes = 8192;
     constexpr std::size_t kPastOutputBytes = 128;
     std::vector<control::CheckView> none;
     for (control::CheckView& view : service ? service->checks : none) {
-        view.output.resize(std::min(view.output.size(), kOutputBytes));
+        view.output.resize(std::min(view.output.size(), kAllOutputBytes / service->checks.size()));
         for (control::CheckChange& change : view.history) {
             change.output.resize(std::min(change.output.size(), kPastOutputBytes));
         }

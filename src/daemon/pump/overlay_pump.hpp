@@ -44,7 +44,8 @@ public:
         /// Queries to the applications that are attached here; answered by `answer_query`.
         std::function<void(client::QueryDesk::Query)> query;
         /// All that is wrong with the overlay now; empty: nobody reads it.
-        std::function<void(std::vector<control::Condition>)> conditions;
+        std::function<void(std::vector<control::Condition>, std::int64_t clock_correction_ms)>
+            conditions;
     };
 
     OverlayPump() = default;

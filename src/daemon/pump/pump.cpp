@@ -145,7 +145,9 @@ void Pump::on_timer() {
     overlay_->advance(loop_.now());
     drain();
     auto conditions = watch_.look(loop_.now(), *overlay_, bound());
-    if (conditions && sinks_.conditions) sinks_.conditions(*std::move(conditions));
+    if (conditions && sinks_.conditions)
+        sinks_.conditions(*std::move(conditions),
+                          std::as_const(*overlay_).node().clocks().correction_ms());
 }
 
 Outcome<control::KeyValue> Pump::set_record(const std::string& key, const std::string& value) {

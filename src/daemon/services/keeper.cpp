@@ -33,17 +33,22 @@ Outcome<std::shared_ptr<ServiceKeeper>> ServiceKeeper::open(const Context& host,
     const service::ServiceStore layout = service_store_of(overlay, host.loop.now());
     const service::StoredServices stored =
         GV_TRY(load_services(host.store, layout, {host.loop.now(), runtime::wall_now()}));
-    return std::make_shared<ServiceKeeper>(host, overlay, std::move(log), layout, stored);
+    const auto history = GV_TRY(host.store.list(status::History::bucket_of(overlay)));
+    return std::make_shared<ServiceKeeper>(host, overlay, std::move(log), layout, stored, history);
 }
 
 ServiceKeeper::ServiceKeeper(const Context& host, std::string overlay,
                              std::shared_ptr<client::EventLog> log,
                              const service::ServiceStore& layout,
-                             const service::StoredServices& stored)
+                             const service::StoredServices& stored,
+                             const std::vector<storage::Entry>& history)
     : host_(host),
       overlay_(std::move(overlay)),
       log_(std::move(log)),
-      registry_(moment(), overlay_, layout, stored, runtime::os_random_seed()) {}
+      registry_(moment(), overlay_, layout, stored, runtime::os_random_seed()),
+      status_({host_.loop, host_.store, overlay_, registry_, [this] { drain(); },
+               [this] { readers_.wake(std::string(control::kStatusChanges)); }},
+              history) {}
 
 ServiceKeeper::~ServiceKeeper() {
     lifetime_.end();
@@ -71,7 +76,13 @@ void ServiceKeeper::stop(Refusal reason) {
 }
 
 void ServiceKeeper::announce_restart() {
+    status_.close();
     registry_.announce_restart(moment());
+    drain();
+}
+
+void ServiceKeeper::announce_leave() {
+    registry_.announce_leave(moment());
     drain();
 }
 
@@ -80,6 +91,10 @@ void ServiceKeeper::take_news(std::vector<control::LogItem>& items, bool is_whol
     const auto is_event = [](const control::LogItem& item) {
         return std::holds_alternative<control::LogItem::Event>(item.what);
     };
+    for (const control::LogItem& item : items) {
+        if (const auto* const event = std::get_if<control::LogItem::Event>(&item.what))
+            status_.note(*event);
+    }
     // Most news are events, and they must not pay for the services.
     if (is_whole && std::ranges::all_of(items, is_event)) return;
     std::erase_if(items, [&](const control::LogItem& item) {
@@ -226,6 +241,8 @@ void ServiceKeeper::add_counters(
     counters.emplace_back("service_publications_total", publisher.publications);
     counters.emplace_back("service_repairs_total", publisher.repairs);
     counters.emplace_back("service_catalogue_repairs_total", registry_.follower().repairs());
+    counters.emplace_back("history_entries", status_.stored().size());
+    counters.emplace_back("history_bytes", status_.stored().bytes());
 }
 
 void ServiceKeeper::add_rows(sql::TableSet tables, sql::Snapshot& rows) const {
@@ -238,6 +255,16 @@ void ServiceKeeper::add_rows(sql::TableSet tables, sql::Snapshot& rows) const {
                                      static_cast<std::int64_t>(instance.weight),
                                      fmt::format("{}", fmt::join(instance.tags, ","))});
         });
+    }
+    if (tables.has(sql::Table::history)) {
+        for (control::HistoryEntry& entry : status_.history({}).entries) {
+            rows.history.push_back({entry.at_ms, kind_of(entry.event), to_string(entry.event),
+                                    to_string(entry.severity), std::move(entry.host),
+                                    std::move(entry.zone), std::move(entry.service),
+                                    std::move(entry.name), std::move(entry.text),
+                                    std::move(entry.reason), static_cast<std::int64_t>(entry.count),
+                                    entry.last_at_ms});
+        }
     }
     if (!tables.has(sql::Table::checks)) return;
     for (OwnService& own : list_own()) {

@@ -17,6 +17,7 @@
 #include "daemon/services/prober.hpp"
 #include "daemon/services/reader_desk.hpp"
 #include "daemon/services/rights.hpp"
+#include "daemon/status/status_desk.hpp"
 #include "daemon/store_gate.hpp"
 #include "runtime/process/process_watch.hpp"
 #include "service/registry.hpp"
@@ -42,13 +43,15 @@ public:
                                                         const std::string& overlay,
                                                         std::shared_ptr<client::EventLog> log);
     ServiceKeeper(const Context& host, std::string overlay, std::shared_ptr<client::EventLog> log,
-                  const service::ServiceStore& layout, const service::StoredServices& stored);
+                  const service::ServiceStore& layout, const service::StoredServices& stored,
+                  const std::vector<storage::Entry>& history);
     ~ServiceKeeper() override;
 
     // -- See service::Registry and service::Follower --
     void start(const control::OverlayView& overlay);
     void stop(Refusal reason);
     void announce_restart();
+    void announce_leave();
     /// Takes the entries of services out of `items`, which are news of the overlay. `is_whole`:
     /// none were lost after them.
     void take_news(std::vector<control::LogItem>& items, bool is_whole);
@@ -67,6 +70,7 @@ public:
     }
     [[nodiscard]] const control::ServiceLookup& lookup() const override { return *this; }
     [[nodiscard]] ReaderDesk& readers() override { return desk_; }
+    [[nodiscard]] StatusDesk& status() override { return status_; }
     bool forget_host(const std::string& host) override;
     [[nodiscard]] std::vector<control::OwnService> list_own() const override {
         return registry_.local().list(host_.loop.now());
@@ -84,6 +88,10 @@ public:
              Reply<control::OwnService> reply) override;
     void erase(const std::string& id, control::ServiceOwner owner, Reply<void> reply) override;
     void stop(const std::string& id, control::ServiceOwner owner, Reply<void> reply) override;
+    Outcome<void> explain_end(const std::string& id, control::ServiceOwner owner,
+                              const std::string& reason) override {
+        return registry_.local().explain_end(id, owner, reason);
+    }
     Outcome<control::OwnService> report(const std::string& id,
                                         const control::HealthReport& report) override;
     void when_stored(std::function<void()> then) override;
@@ -168,6 +176,7 @@ private:
     std::uint64_t checks_failed_ = 0;
     ReaderDesk desk_{
         {host_.loop, host_.control, overlay_, registry_, host_.reader_delay, [this] { drain(); }}};
+    StatusDesk status_;
     runtime::Timer timer_{host_.loop, [this] { drain(); }};
     Lifetime lifetime_;
 };

@@ -32,6 +32,7 @@ void ServiceKeeper::drain() {
     if (std::exchange(woken_index_, index) != index) readers_.wake({});
     timer_.arm(registry_.deadline());
     desk_.advance();
+    status_.advance();
     answer_waiting();
 }
 

@@ -269,7 +269,8 @@ void AggregateKeeper::refresh() {
 /// Tables whose changes nobody reports here: they are read again after a pause.
 bool AggregateKeeper::reads_untold(sql::TableSet tables) {
     return tables.has(sql::Table::metrics) || tables.has(sql::Table::zones) ||
-           tables.has(sql::Table::services) || tables.has(sql::Table::checks);
+           tables.has(sql::Table::services) || tables.has(sql::Table::checks) ||
+           tables.has(sql::Table::history);
 }
 
 void AggregateKeeper::on_untold() {
@@ -277,6 +278,7 @@ void AggregateKeeper::on_untold() {
     note(sql::Table::zones);
     note(sql::Table::services);
     note(sql::Table::checks);
+    note(sql::Table::history);
 }
 
 // -- Rounds --

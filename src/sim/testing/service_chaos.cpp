@@ -133,8 +133,10 @@ private:
             {"vandal",
              [this](HostIndex host) {
                  const MemberId victim = world_.member_of(any_host());
-                 const auto kind = static_cast<service::EntryKind>(random_.below(3));
-                 const std::string id = kind == service::EntryKind::instance ? "web-0" : "";
+                 const auto kind = static_cast<service::EntryKind>(random_.below(5));
+                 const bool has_id =
+                     kind == service::EntryKind::instance || kind == service::EntryKind::note;
+                 const std::string id = has_id ? "web-0" : "";
                  world_.erase_state(host, service::key_of({victim, kind, id}));
              }},
             {"file",

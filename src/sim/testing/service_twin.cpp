@@ -28,7 +28,7 @@ std::map<MemberId, TwinHost> hosts_in_map(const protocol::Node& node, Instant no
     const auto page = node.state().list(node.moment(now), service::kPrefix, "", kAll, kAll);
     for (const protocol::StateEntry& entry : page.entries) {
         const auto name = service::parse_key(entry.key);
-        if (!name) continue;
+        if (!name || name->is_trouble()) continue;
         TwinHost& host = hosts[name->host];
         const ByteView content =
             as_bytes(entry.value).subspan(name->is_signed() ? kTwinSignatureBytes : 0);

@@ -1,0 +1,245 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/error.hpp"
+
+// What is wrong in an overlay, and what has happened there. Times are milliseconds since 1970.
+namespace grapevine::control {
+
+/// The numbers are stored.
+enum class Severity : std::uint8_t { info, warning, error };
+inline constexpr std::array<std::string_view, 3> kSeverityNames = {"info", "warning", "error"};
+
+enum class ProblemKind : std::uint8_t {
+    member_dead,
+    zone_unreachable,
+    isolated,  ///< This host reaches no other member.
+    service_crashed,
+    service_failing,
+    service_flapping,
+    service_short,  ///< It has fewer instances than it needs, and none of them is broken.
+    condition,
+};
+inline constexpr std::array<std::string_view, 8> kProblemKindNames = {
+    "member_dead",     "zone_unreachable", "isolated",      "service_crashed",
+    "service_failing", "service_flapping", "service_short", "condition"};
+
+/// lost: its host is dead. stopped: it or its host has ended on purpose, or it was dismissed.
+enum class InstanceState : std::uint8_t {
+    passing,
+    warning,
+    starting,
+    drained,
+    stopping,
+    failing,
+    crashed,
+    flapping,
+    lost,
+    stopped
+};
+inline constexpr std::array<std::string_view, 10> kInstanceStateNames = {
+    "passing", "warning", "starting", "drained", "stopping",
+    "failing", "crashed", "flapping", "lost",    "stopped"};
+
+/// degraded: instances are broken, and enough are left. idle: none is available, and none broken.
+enum class ServiceVerdict : std::uint8_t { ok, degraded, too_few, down, idle };
+inline constexpr std::array<std::string_view, 5> kServiceVerdictNames = {"ok", "degraded", "short",
+                                                                         "down", "idle"};
+
+/// The numbers are stored.
+enum class HistoryEvent : std::uint8_t {
+    joined,
+    died,
+    returned,
+    left,
+    passing,
+    warning,
+    failing,
+    crashed,
+    flapping,
+    lost,
+    removed,
+    began,
+    ended,
+    drained,
+    restored,
+    reconfigured,
+    stopped,   ///< This daemon did not follow the overlay.
+    vanished,  ///< The same, but since when is not known: the entry has the earliest time.
+};
+inline constexpr std::array<std::string_view, 18> kHistoryEventNames = {
+    "joined",  "died",    "returned", "left",         "passing", "warning",
+    "failing", "crashed", "flapping", "lost",         "removed", "began",
+    "ended",   "drained", "restored", "reconfigured", "stopped", "vanished"};
+inline constexpr std::array<std::string_view, 6> kHistoryKindNames = {
+    "member", "instance", "condition", "drain", "reconfiguration", "away"};
+
+[[nodiscard]] constexpr std::string_view to_string(Severity severity) {
+    return kSeverityNames.at(static_cast<std::size_t>(severity));
+}
+[[nodiscard]] constexpr std::string_view to_string(ProblemKind kind) {
+    return kProblemKindNames.at(static_cast<std::size_t>(kind));
+}
+[[nodiscard]] constexpr std::string_view to_string(InstanceState state) {
+    return kInstanceStateNames.at(static_cast<std::size_t>(state));
+}
+[[nodiscard]] constexpr std::string_view to_string(ServiceVerdict verdict) {
+    return kServiceVerdictNames.at(static_cast<std::size_t>(verdict));
+}
+[[nodiscard]] constexpr std::string_view to_string(HistoryEvent event) {
+    return kHistoryEventNames.at(static_cast<std::size_t>(event));
+}
+/// One of kHistoryKindNames.
+[[nodiscard]] constexpr std::string_view kind_of(HistoryEvent event) {
+    using enum HistoryEvent;
+    constexpr std::array kLastOfKind = {left, removed, ended, restored, reconfigured, vanished};
+    std::size_t kind = 0;
+    while (event > kLastOfKind.at(kind)) ++kind;
+    return kHistoryKindNames.at(kind);
+}
+
+/// One member, instance or host that has a problem.
+struct ProblemDetail {
+    std::string host;
+    std::string host_id;
+    std::string instance{};
+    std::string reason{};
+    std::int64_t since_ms = 0;
+    friend bool operator==(const ProblemDetail&, const ProblemDetail&) = default;
+};
+
+struct Consequence {
+    std::string text;
+    Severity severity = Severity::warning;
+    std::string service{};
+    friend bool operator==(const Consequence&, const Consequence&) = default;
+};
+
+struct ProblemView {
+    std::string id;  ///< The same on every host, such as "crashed:web".
+    ProblemKind kind = ProblemKind::condition;
+    Severity severity = Severity::warning;
+    std::string text{};
+    std::string reason{};
+    std::string cure{};
+    std::int64_t since_ms = 0;
+    std::string service{};
+    std::string zone{};
+    std::string condition{};
+    bool is_dismissable = false;
+    std::uint64_t count = 0;               ///< Of all details.
+    std::vector<ProblemDetail> details{};  ///< The oldest kProblemDetailsMax.
+    std::vector<Consequence> consequences{};
+    friend bool operator==(const ProblemView&, const ProblemView&) = default;
+};
+
+struct DrainView {
+    std::string host;
+    std::string host_id;
+    std::string service{};  ///< Empty: the whole host.
+    std::string instance{};
+    std::string reason{};
+    std::int64_t since_ms = 0;
+    friend bool operator==(const DrainView&, const DrainView&) = default;
+};
+
+/// The instances of one service, counted by state.
+struct ServiceTally {
+    std::string name;
+    ServiceVerdict verdict = ServiceVerdict::idle;
+    std::uint64_t needs = 0;
+    std::uint64_t available = 0;
+    std::uint64_t starting = 0;
+    std::uint64_t drained = 0;  ///< Or stopping.
+    std::uint64_t failing = 0;
+    std::uint64_t crashed = 0;
+    std::uint64_t flapping = 0;
+    std::uint64_t lost = 0;
+    friend bool operator==(const ServiceTally&, const ServiceTally&) = default;
+
+    [[nodiscard]] std::uint64_t broken() const { return failing + crashed + flapping + lost; }
+    [[nodiscard]] std::uint64_t total() const { return available + starting + drained + broken(); }
+};
+
+struct StatusView {
+    std::string overlay;
+    std::string host;
+    std::uint64_t index = 0;  ///< Rises with each change of the other fields.
+    std::uint64_t members = 0;
+    std::uint64_t members_dead = 0;
+    std::uint64_t zones = 0;
+    std::string zone_label{};
+    std::vector<ProblemView> problems{};  ///< Errors first, then the oldest.
+    std::vector<DrainView> drains{};
+    std::vector<ServiceTally> services{};  ///< By name.
+    friend bool operator==(const StatusView&, const StatusView&) = default;
+};
+
+struct InstanceDiagnosis {
+    ProblemDetail detail;
+    std::string zone{};
+    InstanceState state = InstanceState::starting;
+};
+
+struct ServiceDiagnosis {
+    ServiceTally tally;
+    std::vector<InstanceDiagnosis> instances{};  ///< By host and id.
+};
+
+struct HistoryEntry {
+    std::int64_t at_ms = 0;
+    HistoryEvent event = HistoryEvent::joined;
+    Severity severity = Severity::info;
+    std::string host{};
+    std::string zone{};
+    std::string service{};
+    std::string name{};  ///< Of an instance, a condition or a template.
+    std::string text{};
+    std::string reason{};
+    /// Changes that are folded into it. Event and text are those of the last one.
+    std::uint64_t count = 1;
+    std::int64_t last_at_ms = 0;
+    friend bool operator==(const HistoryEntry&, const HistoryEntry&) = default;
+};
+
+struct HistoryQuestion {
+    std::int64_t since_ms = 0;
+    std::int64_t until_ms = INT64_MAX;
+    std::string name{};                ///< Of a service or a member; empty: all.
+    std::vector<std::string> kinds{};  ///< None: all.
+    std::size_t limit = SIZE_MAX;
+};
+
+struct HistoryView {
+    std::int64_t now_ms = 0;
+    std::int64_t complete_since_ms = 0;
+    bool is_cut = false;
+    std::vector<HistoryEntry> entries{};  ///< Newest first.
+};
+
+/// The name under which `Services::on_change` reports a new `StatusView::index`. No service has it.
+inline constexpr std::string_view kStatusChanges = "/status";
+
+/// Lives on the thread of the API.
+class OverlayStatus {
+public:
+    virtual ~OverlayStatus() = default;
+
+    /// The time of the overlay, which is that of this host unless its clock is wrong.
+    [[nodiscard]] virtual std::int64_t now_ms() const = 0;
+    /// Valid until the next call or input.
+    [[nodiscard]] virtual const StatusView& view() = 0;
+    [[nodiscard]] virtual ServiceDiagnosis diagnose(const std::string& service) = 0;
+    [[nodiscard]] virtual HistoryView history(const HistoryQuestion& question) const = 0;
+    /// `problem`: an id, or the name of a member, zone or service. Returns the ids of what it has
+    /// dismissed.
+    virtual Outcome<std::vector<std::string>> dismiss(const std::string& problem) = 0;
+};
+
+}  // namespace grapevine::control

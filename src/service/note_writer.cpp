@@ -1,0 +1,165 @@
+#include "service/note_writer.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+
+#include "control/reported_conditions.hpp"
+
+namespace grapevine::service {
+namespace {
+
+const control::Condition* find_like(const std::vector<control::Condition>& conditions,
+                                    const control::Condition& wanted) {
+    const auto found = std::ranges::find_if(conditions, [&](const control::Condition& each) {
+        return each.name == wanted.name && each.subject == wanted.subject;
+    });
+    return found == conditions.end() ? nullptr : &*found;
+}
+
+}  // namespace
+
+void NoteWriter::adopt(Instant now, const Entries& published) {
+    if (adopted_at_) return;
+    adopted_at_ = now;
+    for (const auto& [name, content] : published) {
+        if (name.kind == EntryKind::note) {
+            if (const auto note = decode_note(content))
+                notes_[name.id] = {*note, {now, note->since_ms, now + pause_}};
+        } else if (name.kind == EntryKind::bulletin) {
+            bulletin_ = decode_bulletin(content).value_or(Bulletin());
+        }
+    }
+    for (const control::Condition& condition : bulletin_.conditions)
+        ages_[{condition.name, condition.subject}] = {now, condition.since_ms, now + pause_};
+    ++version_;
+    look_at_ = now;
+}
+
+void NoteWriter::postpone_refresh(Instant now, Age& age) const {
+    const std::chrono::milliseconds lasted(time_.ms_of(now) - since_ms(age));
+    age.refresh_at = now + std::max(pause_, std::min<Duration>(lasted, kRefreshMax));
+}
+
+// -- Instances --
+
+void NoteWriter::look_at_instances(Instant now) {
+    std::map<std::string, Note> next;
+    bool is_changed = false;
+    for (const auto& [id, trouble] : local_.troubles()) {
+        const auto old = notes_.find(id);
+        const bool is_same = old != notes_.end() && old->second.note.number == trouble.number &&
+                             old->second.note.kind == trouble.kind;
+        Note note = is_same ? old->second : Note{.note = {}, .age = {now, std::nullopt, now}};
+        note.note.number = trouble.number;
+        note.note.status = trouble.status;
+        note.note.kind = trouble.kind;
+        note.note.since_ms = since_ms(note.age);
+        if (now >= note.age.refresh_at || trouble.kind == NoteKind::drained) {
+            std::string text = local_.reason_of(now, id);
+            if (trouble.kind != NoteKind::drained) text = one_line(text, kNoteTextBytesMax);
+            if (!is_same || text != note.note.text) postpone_refresh(now, note.age);
+            note.note.text = std::move(text);
+        }
+        is_changed = is_changed || !is_same || note.note != old->second.note;
+        next.emplace_hint(next.end(), id, std::move(note));
+    }
+    is_changed = is_changed || next.size() != notes_.size();
+    notes_ = std::move(next);
+
+    const auto before = bulletin_.drain;
+    bulletin_.drain.reset();
+    if (const auto& drain = local_.host_drain())
+        bulletin_.drain = {drain->reason, before ? before->since_ms : time_.ms_of(now)};
+    if (is_changed || bulletin_.drain != before) ++version_;
+    local_version_ = local_.version();
+    // The output of a check changes without a new version.
+    look_at_ = notes_.empty() ? kNever : now + kPauseMin;
+}
+
+// -- Conditions --
+
+void NoteWriter::set_conditions(Instant now, const std::vector<control::Condition>& present,
+                                std::size_t hosts) {
+    const auto size = static_cast<std::int64_t>(std::max<std::size_t>(hosts, 1));
+    pause_ = std::max(kPauseMin, kPausePerHost * size);
+    present_.clear();
+    for (control::Condition condition : present) {
+        condition.subject = one_line(condition.subject, kServiceTextBytesMax);
+        condition.text = one_line(condition.text, control::kConditionTextBytesMax);
+        condition.cure = one_line(condition.cure, control::kConditionTextBytesMax);
+        if (find_like(present_, condition) != nullptr) continue;
+        ages_.try_emplace({condition.name, condition.subject}, Age{now, std::nullopt, now});
+        present_.push_back(std::move(condition));
+    }
+    const bool is_starting = adopted_at_ && now < *adopted_at_ + kRediscovery;
+    std::erase_if(ages_, [&](const auto& entry) {
+        const control::Condition key{entry.first.first, entry.first.second, {}, {}, {}};
+        return find_like(present_, key) == nullptr && !(is_starting && entry.second.adopted_ms);
+    });
+    if (!adopted_at_) return;
+    const std::vector<control::Condition> wanted = publishable();
+    const auto is_due = [&](const control::Condition& condition) {
+        const control::Condition* const old = find_like(bulletin_.conditions, condition);
+        if (old == nullptr || old->since_ms != condition.since_ms) return true;
+        return *old != condition && now >= ages_.at({condition.name, condition.subject}).refresh_at;
+    };
+    if (wanted.size() == bulletin_.conditions.size() && std::ranges::none_of(wanted, is_due)) {
+        conditions_due_ = kNever;
+    } else if (conditions_due_ == kNever) {
+        const Duration spread(static_cast<Duration::rep>(
+            random_.below(static_cast<std::uint64_t>((kSpreadPerHost * size).count()))));
+        conditions_due_ = std::max(now, paid_until_) + spread;
+    }
+}
+
+std::vector<control::Condition> NoteWriter::conditions() const {
+    std::vector<control::Condition> dated = present_;
+    for (control::Condition& condition : dated)
+        condition.since_ms = since_ms(ages_.at({condition.name, condition.subject}));
+    return dated;
+}
+
+std::vector<control::Condition> NoteWriter::publishable() const {
+    std::vector<control::Condition> wanted = conditions();
+    // These would reach the others only when they have ended.
+    std::erase_if(wanted, [](const control::Condition& each) {
+        return each.name == "alone" || each.name == "overlay_failed" ||
+               each.name == "overlay_stopped";
+    });
+    if (wanted.size() <= kBulletinConditionsMax) return wanted;
+    const std::string more =
+        fmt::format(" (and {} more on this host)", wanted.size() - kBulletinConditionsMax);
+    wanted.resize(kBulletinConditionsMax);
+    wanted.back().text =
+        one_line(wanted.back().text, control::kConditionTextBytesMax - more.size()) + more;
+    return wanted;
+}
+
+void NoteWriter::publish_conditions(Instant now) {
+    bulletin_.conditions = publishable();
+    for (auto& [key, age] : ages_) postpone_refresh(now, age);
+    paid_until_ = std::max(paid_until_, now - (kBurst - 1) * pause_) + pause_;
+    conditions_due_ = kNever;
+    ++version_;
+}
+
+// -- All entries --
+
+void NoteWriter::set_dismissals(std::vector<Dismissal> dismissals) {
+    if (dismissals.size() > kDismissalsMax)
+        dismissals.erase(dismissals.begin(), dismissals.end() - kDismissalsMax);
+    if (std::exchange(bulletin_.dismissals, dismissals) != dismissals) ++version_;
+}
+
+void NoteWriter::advance(Instant now) {
+    if (!adopted_at_) return;
+    if (now >= look_at_ || local_version_ != local_.version()) look_at_instances(now);
+    if (now >= conditions_due_) publish_conditions(now);
+}
+
+void NoteWriter::add_entries(MemberId self, Entries& entries) const {
+    for (const auto& [id, kept] : notes_) entries[{self, EntryKind::note, id}] = encode(kept.note);
+    if (bulletin_ != Bulletin()) entries[{self, EntryKind::bulletin}] = encode(bulletin_);
+}
+
+}  // namespace grapevine::service

@@ -1,0 +1,92 @@
+#include "service/notes.hpp"
+
+#include <algorithm>
+
+#include "base/fields.hpp"
+#include "control/reported_conditions.hpp"
+
+namespace grapevine::service {
+namespace {
+
+constexpr std::uint8_t kNotesFormat = 1;
+/// The year 10000: readers can add and subtract such times without an overflow.
+constexpr std::uint64_t kNoteTimeMax = 253'402'300'800'000;
+
+void time_field(auto& coder, auto& time_ms) {
+    std::int64_t value = std::clamp<std::int64_t>(time_ms, 0, kNoteTimeMax);
+    coder.varint("note.time", value, kNoteTimeMax);
+    coder.store(time_ms, value);
+}
+
+}  // namespace
+
+void fields(auto& coder, Of<InstanceNote> auto& note) {
+    coder.constant("note.format", kNotesFormat);
+    coder.varint("note.number", note.number);
+    coder.fixed("note.status", note.status);
+    coder.fixed("note.kind", note.kind);
+    coder.require("note.kind",
+                  note.status <= Status::maintenance && note.kind <= NoteKind::drained);
+    time_field(coder, note.since_ms);
+    coder.sized("note.text", note.text, kDrainReasonBytesMax);
+}
+
+void fields(auto& coder, Of<Bulletin> auto& bulletin) {
+    coder.constant("bulletin.format", kNotesFormat);
+    coder.long_list("bulletin.conditions", bulletin.conditions, kBulletinConditionsMax,
+                    [&](auto& condition) {
+                        coder.sized("condition.name", condition.name, kServiceTextBytesMax);
+                        coder.sized("condition.subject", condition.subject, kServiceTextBytesMax);
+                        bool is_error = condition.severity == "error";
+                        coder.flag("condition.is_error", is_error);
+                        coder.store(condition.severity, is_error ? "error" : "warning");
+                        for (auto* text : {&condition.text, &condition.cure})
+                            coder.sized("condition.text", *text, control::kConditionTextBytesMax);
+                        time_field(coder, condition.since_ms);
+                    });
+    bool is_drained = bulletin.drain.has_value();
+    coder.flag("bulletin.is_drained", is_drained);
+    if (is_drained) {
+        Bulletin::HostDrain drain = bulletin.drain.value_or(Bulletin::HostDrain());
+        coder.sized("bulletin.reason", drain.reason, kDrainReasonBytesMax);
+        time_field(coder, drain.since_ms);
+        coder.store(bulletin.drain, std::move(drain));
+    }
+    coder.long_list("bulletin.dismissals", bulletin.dismissals, kDismissalsMax, [&](auto& each) {
+        coder.fixed("dismissal.host", each.host);
+        coder.sized("dismissal.instance", each.instance, kServiceTextBytesMax);
+        time_field(coder, each.at_ms);
+    });
+}
+
+std::string one_line(std::string_view text, std::size_t bytes_max) {
+    std::string line;
+    for (const char letter : text) {
+        const bool is_blank = static_cast<unsigned char>(letter) <= ' ';
+        if (!is_blank || (!line.empty() && line.back() != ' ')) line += is_blank ? ' ' : letter;
+    }
+    if (line.ends_with(' ')) line.pop_back();
+    if (line.size() <= bytes_max) return line;
+    constexpr std::string_view kCutMark = "...";
+    std::size_t end = bytes_max - kCutMark.size();
+    // Not within a character of UTF-8.
+    while (end > 0 && (static_cast<unsigned char>(line[end]) & 0xC0U) == 0x80U) --end;
+    line.resize(end);
+    return line += kCutMark;
+}
+
+Bytes encode(const InstanceNote& note) {
+    return encode_fields(note);
+}
+Bytes encode(const Bulletin& bulletin) {
+    return encode_fields(bulletin);
+}
+
+Result<InstanceNote> decode_note(ByteView bytes) {
+    return decode_beginning<InstanceNote>(bytes);
+}
+Result<Bulletin> decode_bulletin(ByteView bytes) {
+    return decode_beginning<Bulletin>(bytes);
+}
+
+}  // namespace grapevine::service

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/error.hpp"
+#include "base/ids.hpp"
+#include "control/conditions.hpp"
+#include "service/publication.hpp"
+
+// What a host tells the others about its troubles, as signed entries of the shared map:
+//
+//     .grapevine/s/MEMBER!ID     a note: why this instance is not available, and since when
+//     .grapevine/s/MEMBER!       the bulletin: the conditions of the host, its drain, and what was
+//                                dismissed there
+//
+// A host without troubles has neither. Times are those of the overlay, in milliseconds since 1970.
+namespace grapevine::service {
+
+/// The numbers are published.
+enum class NoteKind : std::uint8_t { failing, crashed, stopped, flapping, drained };
+
+struct InstanceNote {
+    /// The note counts only while the statuses of its host give this status to this number.
+    std::uint32_t number = 0;
+    Status status = Status::critical;
+    NoteKind kind = NoteKind::failing;
+    std::int64_t since_ms = 0;
+    std::string text{};
+    friend bool operator==(const InstanceNote&, const InstanceNote&) = default;
+};
+
+/// An operator has said that a dead host or a crashed instance is no problem any more.
+struct Dismissal {
+    MemberId host;
+    std::string instance{};  ///< Empty: the host.
+    /// Of a host: when it was dismissed. Of an instance: `since_ms` of its note.
+    std::int64_t at_ms = 0;
+    friend auto operator<=>(const Dismissal&, const Dismissal&) = default;
+};
+
+struct Bulletin {
+    struct HostDrain {
+        std::string reason;
+        std::int64_t since_ms = 0;
+        friend bool operator==(const HostDrain&, const HostDrain&) = default;
+    };
+    std::vector<control::Condition> conditions{};  ///< Their subjects do not name the overlay.
+    std::optional<HostDrain> drain{};
+    std::vector<Dismissal> dismissals{};
+    friend bool operator==(const Bulletin&, const Bulletin&) = default;
+};
+
+/// `text` in one line of at most `bytes_max` bytes. What is cut ends with "...".
+[[nodiscard]] std::string one_line(std::string_view text, std::size_t bytes_max);
+
+[[nodiscard]] Bytes encode(const InstanceNote& note);
+[[nodiscard]] Bytes encode(const Bulletin& bulletin);
+/// Fields that later releases add at the end are ignored.
+Result<InstanceNote> decode_note(ByteView bytes);
+Result<Bulletin> decode_bulletin(ByteView bytes);
+
+}  // namespace grapevine::service

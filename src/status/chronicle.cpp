@@ -1,0 +1,324 @@
+#include "status/chronicle.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <set>
+#include <utility>
+
+#include "control/limits.hpp"
+#include "control/reported_conditions.hpp"
+#include "status/problems.hpp"
+
+namespace grapevine::status {
+namespace {
+
+using control::HistoryEntry;
+using Event = control::HistoryEvent;
+
+// The first letters of subjects. They are stored.
+constexpr char kMemberSubject = 'm';
+constexpr char kInstanceSubject = 'i';
+constexpr char kDrainSubject = 'd';  ///< Without an id: of the host.
+constexpr char kConditionSubject = 'c';
+constexpr char kTemplateSubject = 't';
+
+std::string condition_key(const control::Condition& condition) {
+    return fmt::format("{}{} {}", kConditionSubject, condition.name, condition.subject);
+}
+
+control::Severity severity_of(Event event) {
+    using enum control::HistoryEvent;
+    if (event == died || event == crashed) return control::Severity::error;
+    const bool is_bad = event == warning || event == failing || event == flapping ||
+                        event == lost || event == vanished;
+    return is_bad ? control::Severity::warning : control::Severity::info;
+}
+
+/// "web on a"; with the id if it says more than the name.
+std::string instance_text(const std::string& service, const std::string& id,
+                          const std::string& host) {
+    if (id.starts_with(service)) return fmt::format("{} on {}", id, host);
+    return fmt::format("{} ({}) on {}", service, id, host);
+}
+
+/// Nothing for a state that passes by itself, and for a drain, which is a subject of its own.
+std::optional<std::pair<Event, std::string_view>> news_of(control::InstanceState state) {
+    using enum control::InstanceState;
+    switch (state) {
+        case passing:
+            return {{Event::passing, "is available"}};
+        case warning:
+            return {{Event::warning, "is available, with a warning"}};
+        case failing:
+            return {{Event::failing, "fails its checks"}};
+        case crashed:
+            return {{Event::crashed, "crashed"}};
+        case flapping:
+            return {{Event::flapping, "is flapping"}};
+        case lost:
+            return {{Event::lost, "is lost"}};
+        case stopped:
+            return {{Event::removed, "has stopped"}};
+        case starting:
+        case drained:
+        case stopping:
+            break;
+    }
+    return std::nullopt;
+}
+
+}  // namespace
+
+Chronicle::Chronicle(History& history) : history_(history) {
+    history.visit([&](History::Number /*number*/, const HistoryRecord& record) {
+        if (record.subject.empty()) return;
+        const HistoryEntry& entry = record.entry;
+        hosts_[record.host][record.subject] = {.event = entry.event,
+                                               .at_ms = entry.last_at_ms,
+                                               .recorded_ms = entry.last_at_ms,
+                                               .service = entry.service};
+    });
+}
+
+const Chronicle::Subject* Chronicle::Turn::find(const std::string& key) const {
+    const auto found = subjects.find(key);
+    return found == subjects.end() ? nullptr : &found->second;
+}
+
+bool Chronicle::Turn::is(const std::string& key, Event event) const {
+    const Subject* const subject = find(key);
+    return subject != nullptr && subject->event == event;
+}
+
+// -- Comparing --
+
+void Chronicle::compare(std::int64_t now_ms, const HostView& host, Look look) {
+    if (host.presence == service::Presence::forgotten) return;
+    const Turn turn{now_ms, host, look, hosts_[host.id]};
+    compare_member(turn);
+    for (const InstanceView& instance : host.instances) {
+        if (host.is_present()) compare_drain(turn, instance);
+        compare_instance(turn, instance);
+    }
+    // What a host that has gone said last is not known to be true or over.
+    if (host.is_present()) compare_bulletin(turn);
+    end_absent(turn);
+}
+
+void Chronicle::compare_member(const Turn& turn) {
+    const std::string key(1, kMemberSubject);
+    const HostView& host = turn.host;
+    const bool was_gone = turn.is(key, Event::died) || turn.is(key, Event::left);
+    const bool is_known = turn.find(key) != nullptr;
+    if (host.has_failed()) {
+        if (turn.is(key, Event::died)) return;
+        const bool is_seen = host.presence == service::Presence::dead;
+        record(turn, key,
+               {.at_ms = host.since_ms,
+                .event = Event::died,
+                .text = host.name + " died",
+                .reason = is_seen ? "" : "at an unknown time, while this daemon was away"});
+    } else if (!host.is_present()) {
+        if (is_known && !was_gone)
+            record(turn, key, {.event = Event::left, .text = host.name + " left"});
+    } else if (was_gone) {
+        record(turn, key, {.event = Event::returned, .text = host.name + " returned"});
+    } else if (!is_known && turn.look == Look::later) {
+        record(turn, key, {.event = Event::joined, .text = host.name + " joined"});
+    } else if (!is_known) {
+        turn.subjects[key].event = Event::joined;
+    }
+}
+
+void Chronicle::compare_instance(const Turn& turn, const InstanceView& instance) {
+    const auto news = news_of(instance.state);
+    if (!news) return;
+    const auto [event, verb] = *news;
+    const std::string key = kInstanceSubject + instance.id;
+    const Subject* const before = turn.find(key);
+    if (before == nullptr) {
+        if (event == Event::removed) return;
+        if (event == Event::passing && turn.look == Look::first) {
+            turn.subjects[key] = {.event = event, .service = instance.service};
+            return;
+        }
+    } else {
+        const bool is_again = event == Event::crashed && instance.since_ms > before->at_ms;
+        if (before->event == event && !is_again) return;
+        // The note of a new status arrives a moment before that status does.
+        const bool was_available =
+            before->event == Event::passing || before->event == Event::warning;
+        const bool is_guess =
+            !instance.has_note && (event == Event::failing || event == Event::flapping);
+        if (is_guess && !was_available && before->event != Event::lost) return;
+    }
+    record(turn, key,
+           {.at_ms = instance.has_note && before == nullptr ? instance.since_ms
+                     : instance.has_note    ? std::max(instance.since_ms, before->at_ms)
+                     : event == Event::lost ? instance.since_ms
+                                            : 0,
+            .event = event,
+            .service = instance.service,
+            .name = instance.id,
+            .text = fmt::format("{} {}",
+                                instance_text(instance.service, instance.id, turn.host.name), verb),
+            .reason = instance.has_note && event == Event::removed ? "" : instance.reason});
+}
+
+void Chronicle::compare_drain(const Turn& turn, const InstanceView& instance) {
+    const std::string key = kDrainSubject + instance.id;
+    const bool is_drained = instance.state == control::InstanceState::drained && instance.has_note;
+    if (is_drained == turn.is(key, Event::drained)) return;
+    record(turn, key,
+           {.at_ms = is_drained ? instance.since_ms : 0,
+            .event = is_drained ? Event::drained : Event::restored,
+            .service = instance.service,
+            .name = instance.id,
+            .text = fmt::format("{} was {}",
+                                instance_text(instance.service, instance.id, turn.host.name),
+                                is_drained ? "drained" : "restored"),
+            .reason = is_drained ? instance.reason : ""});
+}
+
+void Chronicle::compare_bulletin(const Turn& turn) {
+    const HostView& host = turn.host;
+    const std::string drain_key(1, kDrainSubject);
+    const auto& drain = host.bulletin.drain;
+    if (drain.has_value() != turn.is(drain_key, Event::drained)) {
+        record(turn, drain_key,
+               {.at_ms = drain ? drain->since_ms : 0,
+                .event = drain ? Event::drained : Event::restored,
+                .text = fmt::format("all services of {} were {}", host.name,
+                                    drain ? "drained" : "restored"),
+                .reason = drain ? drain->reason : ""});
+    }
+    for (const control::Condition& condition : host.bulletin.conditions) {
+        const std::string key = condition_key(condition);
+        if (turn.is(key, Event::began)) continue;
+        record(turn, key,
+               {.at_ms = std::max(condition.since_ms, turn.subjects[key].at_ms),
+                .event = Event::began,
+                .severity = condition.severity == "error" ? control::Severity::error
+                                                          : control::Severity::warning,
+                .name = condition.name,
+                .text = headline_of(condition, host.name),
+                .reason = condition.text});
+    }
+}
+
+void Chronicle::end_absent(const Turn& turn) {
+    const HostView& host = turn.host;
+    std::set<std::string> conditions;
+    for (const control::Condition& each : host.bulletin.conditions)
+        conditions.insert(condition_key(each));
+    for (const auto& [key, subject] : turn.subjects) {
+        const std::string name = key.substr(1);
+        if (subject.event == Event::began && host.is_present() && !conditions.contains(key)) {
+            const std::size_t blank = name.find(' ');
+            const control::Condition ended{
+                name.substr(0, blank), name.substr(blank + 1), {}, {}, {}};
+            record(turn, key,
+                   {.event = Event::ended,
+                    .name = ended.name,
+                    .text = headline_of(ended, host.name) + " is over"});
+        }
+        const bool is_listed = key.front() == kInstanceSubject && subject.event != Event::removed;
+        if (!is_listed || std::ranges::binary_search(host.instances, name, {}, &InstanceView::id))
+            continue;
+        record(turn, key,
+               {.event = Event::removed,
+                .service = subject.service,
+                .name = name,
+                .text = instance_text(subject.service, name, host.name) + " was deregistered"});
+    }
+}
+
+// -- Recording --
+
+void Chronicle::add(std::int64_t now_ms, const HostView& host,
+                    const Reconfiguration& reconfiguration) {
+    const Turn turn{now_ms, host, Look::later, hosts_[host.id]};
+    const std::string name = service::one_line(reconfiguration.name, kServiceTextBytesMax);
+    const std::string key = kTemplateSubject + name;
+    const Subject* const before = turn.find(key);
+    if (before != nullptr && reconfiguration.at_ms <= before->at_ms) return;
+    const auto line = [](const std::string& text) {
+        return service::one_line(text, control::kConditionTextBytesMax);
+    };
+    record(turn, key,
+           {.at_ms = reconfiguration.at_ms,
+            .event = Event::reconfigured,
+            .name = name,
+            .text = fmt::format("{} reconfigured {}: {}", host.name, name,
+                                line(reconfiguration.action)),
+            .reason = line(reconfiguration.cause)});
+}
+
+void Chronicle::add_absence(const HostView& self, Event event, std::int64_t from_ms,
+                            std::int64_t until_ms) {
+    const bool is_known = event == Event::stopped;
+    const HistoryEntry entry{
+        .at_ms = std::min(from_ms, until_ms),
+        .event = event,
+        .severity = severity_of(event),
+        .host = self.name,
+        .zone = self.zone,
+        .text = is_known ? "this daemon was away" : "this daemon ended without a stop",
+        .reason = is_known ? "" : "when is not known, because it writes only what changes",
+        .last_at_ms = until_ms};
+    history_.add({self.id, "", entry});
+    changes_.push_back({entry});
+}
+
+void Chronicle::record(const Turn& turn, const std::string& key, HistoryEntry entry) {
+    if (entry.at_ms == 0) entry.at_ms = turn.now_ms;
+    entry.last_at_ms = entry.at_ms;
+    entry.severity = std::max(entry.severity, severity_of(entry.event));
+    entry.host = turn.host.name;
+    entry.zone = turn.host.zone;
+    Subject& subject = turn.subjects[key];
+    if (turn.now_ms - subject.recorded_ms > kCalmMs) subject.streak = 0;
+    const std::uint32_t streak_max =
+        key.front() == kTemplateSubject ? kReconfigurationStreakMax : kStreakMax;
+    const bool is_folding = subject.streak >= streak_max;
+    const auto fold = is_folding ? history_.find(subject.fold) : std::nullopt;
+    const bool is_folded = fold && turn.now_ms - fold->entry.at_ms < kFoldMs;
+    if (is_folded) {
+        HistoryEntry folded = entry;
+        folded.at_ms = std::min(fold->entry.at_ms, entry.at_ms);
+        folded.count = fold->entry.count + 1;
+        folded.severity = std::max(folded.severity, fold->entry.severity);
+        if (folded.reason.empty()) folded.reason = fold->entry.reason;
+        history_.replace(subject.fold, {turn.host.id, key, std::move(folded)});
+    } else {
+        const History::Number number = history_.add({turn.host.id, key, entry});
+        subject.fold = is_folding ? number : 0;
+    }
+    subject.event = entry.event;
+    subject.streak = std::min(subject.streak + 1, streak_max);
+    subject.at_ms = entry.at_ms;
+    subject.recorded_ms = turn.now_ms;
+    subject.service = entry.service;
+    changes_.push_back({std::move(entry), is_folded});
+}
+
+void Chronicle::sweep(std::int64_t now_ms) {
+    for (auto& [id, subjects] : hosts_) {
+        std::erase_if(subjects, [&](const auto& entry) {
+            const auto& [key, subject] = entry;
+            const Event event = subject.event;
+            const std::int64_t calm_ms = now_ms - subject.recorded_ms;
+            // Events can be retained for long, and must not be recorded again.
+            if (event == Event::reconfigured) return calm_ms > History::kAgeMax.count();
+            const bool is_drain_of_gone = event == Event::drained && key.size() > 1 &&
+                                          calm_ms > History::kAgeMax.count() &&
+                                          !subjects.contains(kInstanceSubject + key.substr(1));
+            const bool is_over = event == Event::removed || event == Event::ended ||
+                                 event == Event::restored || is_drain_of_gone;
+            return is_over && calm_ms > kCalmMs;
+        });
+    }
+    std::erase_if(hosts_, [](const auto& entry) { return entry.second.empty(); });
+}
+
+}  // namespace grapevine::status

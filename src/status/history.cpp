@@ -1,0 +1,184 @@
+#include "status/history.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <ranges>
+#include <utility>
+
+#include "base/fields.hpp"
+#include "base/text.hpp"
+#include "control/limits.hpp"
+#include "storage/checked.hpp"
+
+namespace grapevine::status {
+namespace {
+
+constexpr std::uint8_t kHistoryFormat = 1;
+constexpr const char* kRunKey = "run";
+
+}  // namespace
+
+void fields(auto& coder, Of<HistoryRecord> auto& record) {
+    auto& entry = record.entry;
+    coder.constant("history.format", kHistoryFormat);
+    coder.fixed("history.host", record.host);
+    coder.varint("history.at", entry.at_ms);
+    coder.varint("history.last_at", entry.last_at_ms);
+    coder.varint("history.count", entry.count);
+    coder.fixed("history.event", entry.event);
+    coder.fixed("history.severity", entry.severity);
+    coder.require("history.event", entry.event <= control::HistoryEvent::vanished &&
+                                       entry.severity <= control::Severity::error);
+    for (auto* text : {&record.subject, &entry.host, &entry.zone, &entry.service, &entry.name,
+                       &entry.text, &entry.reason}) {
+        coder.sized("history.text", *text, kNoCountMax);
+    }
+}
+
+void fields(auto& coder, Of<History::Run> auto& run) {
+    coder.constant("history.format", kHistoryFormat);
+    coder.fixed("history.complete_since", run.complete_since_ms);
+    coder.fixed("history.written", run.written_ms);
+    coder.flag("history.is_closed", run.is_closed);
+}
+
+History::History(const std::string& overlay, const std::vector<storage::Entry>& stored)
+    : bucket_(bucket_of(overlay)) {
+    for (const storage::Entry& entry : stored) {
+        const ByteView value = storage::checked_value(entry).value_or(ByteView());
+        if (entry.key == kRunKey) {
+            if (const auto run = decode_beginning<Run>(value)) run_ = *run;
+            continue;
+        }
+        const auto number = parse_number<Number>(entry.key, 16);
+        if (!number || *number < next_) continue;
+        next_ = never_saved_ = *number + 1;
+        if (const auto record = decode_beginning<HistoryRecord>(value)) {
+            bytes_ += cost_of(
+                rows_.emplace_back(Row{*number, record->entry.at_ms, record->entry.last_at_ms,
+                                       Bytes(value.begin(), value.end())}));
+        } else {
+            ++damaged_;
+            unsaved_.insert(*number);
+        }
+    }
+    make_room();
+}
+
+// -- Changing --
+
+History::Number History::add(const HistoryRecord& record) {
+    const Number number = next_++;
+    bytes_ += cost_of(rows_.emplace_back(
+        Row{number, record.entry.at_ms, record.entry.last_at_ms, encode_fields(record)}));
+    unsaved_.insert(number);
+    make_room();
+    return number;
+}
+
+void History::replace(Number number, const HistoryRecord& record) {
+    Row& row = *std::ranges::lower_bound(rows_, number, {}, &Row::number);
+    bytes_ -= cost_of(row);
+    row = {number, record.entry.at_ms, record.entry.last_at_ms, encode_fields(record)};
+    bytes_ += cost_of(row);
+    unsaved_.insert(number);
+    make_room();
+}
+
+void History::make_room() {
+    while (bytes_ > kHistoryBytesMax) {
+        removed_until_ms_ = std::max(removed_until_ms_, rows_.front().at_ms);
+        remove_oldest();
+    }
+}
+
+void History::expire(std::int64_t now_ms) {
+    while (!rows_.empty() && rows_.front().last_at_ms < now_ms - kAgeMax.count()) remove_oldest();
+}
+
+void History::remove_oldest() {
+    const Row& oldest = rows_.front();
+    if (oldest.number < never_saved_) {
+        unsaved_.insert(oldest.number);
+    } else {
+        unsaved_.erase(oldest.number);
+    }
+    bytes_ -= cost_of(oldest);
+    rows_.pop_front();
+}
+
+// -- The disk --
+
+storage::Batch History::save(std::int64_t now_ms, bool is_closed) {
+    const std::int64_t began_ms = run_ ? std::min(run_->complete_since_ms, now_ms) : now_ms;
+    run_ = Run{std::max(began_ms, removed_until_ms_), now_ms, is_closed};
+    storage::Batch batch;
+    for (const Number number : unsaved_) {
+        std::string key = fmt::format("{:016x}", number);
+        const Row* const row = row_of(number);
+        batch.writes.push_back(row != nullptr
+                                   ? storage::checked_write(bucket_, std::move(key), row->value)
+                                   : storage::Write{bucket_, std::move(key), std::nullopt});
+    }
+    batch.writes.push_back(storage::checked_write(bucket_, kRunKey, encode_fields(*run_)));
+    saving_.merge(std::exchange(unsaved_, {}));
+    never_saved_ = next_;
+    return batch;
+}
+
+void History::saved(bool is_written) {
+    if (!is_written) unsaved_.merge(saving_);
+    saving_.clear();
+    // While the disk fails, the erasures of rows that never reached it would grow without an end.
+    constexpr std::size_t kUnsavedMax = 2 * kHistoryBytesMax / kRowBytes;
+    while (unsaved_.size() > kUnsavedMax && !rows_.empty())
+        unsaved_.erase(std::prev(unsaved_.lower_bound(rows_.front().number)));
+}
+
+// -- Reading --
+
+const History::Row* History::row_of(Number number) const {
+    const auto found = std::ranges::lower_bound(rows_, number, {}, &Row::number);
+    return found != rows_.end() && found->number == number ? &*found : nullptr;
+}
+
+std::optional<HistoryRecord> History::find(Number number) const {
+    const Row* const row = row_of(number);
+    if (row == nullptr) return std::nullopt;
+    return decode_beginning<HistoryRecord>(row->value).value();
+}
+
+void History::visit(const std::function<void(Number, const HistoryRecord&)>& visit) const {
+    for (const Row& row : rows_)
+        visit(row.number, decode_beginning<HistoryRecord>(row.value).value());
+}
+
+control::HistoryView History::read(std::int64_t now_ms,
+                                   const control::HistoryQuestion& question) const {
+    const std::int64_t oldest_ms = now_ms - kAgeMax.count();
+    control::HistoryView view{
+        .now_ms = now_ms,
+        .complete_since_ms =
+            std::max({oldest_ms, removed_until_ms_, run_ ? run_->complete_since_ms : now_ms})};
+    // An entry has the time at which it happened on its host, and can be recorded long after that.
+    std::vector<const Row*> rows;
+    for (const Row& row : std::views::reverse(rows_)) {
+        const bool is_new = row.last_at_ms >= std::max(question.since_ms, oldest_ms);
+        if (is_new && row.at_ms <= question.until_ms) rows.push_back(&row);
+    }
+    std::ranges::stable_sort(rows, std::greater(), &Row::at_ms);
+    for (const Row* row : rows) {
+        control::HistoryEntry entry = decode_beginning<HistoryRecord>(row->value).value().entry;
+        const std::string_view kind = kind_of(entry.event);
+        const bool is_named = question.name.empty() || kind == "away" ||
+                              entry.host == question.name || entry.service == question.name;
+        if (!is_named || (!question.kinds.empty() && std::ranges::count(question.kinds, kind) == 0))
+            continue;
+        view.is_cut = view.entries.size() == question.limit;
+        if (view.is_cut) break;
+        view.entries.push_back(std::move(entry));
+    }
+    return view;
+}
+
+}  // namespace grapevine::status

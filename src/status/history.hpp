@@ -1,0 +1,105 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "control/status.hpp"
+#include "storage/batch.hpp"
+
+namespace grapevine::status {
+
+/// An entry, and what it is about.
+struct HistoryRecord {
+    MemberId host;
+    std::string subject;  ///< Unique on that host; see Chronicle.
+    control::HistoryEntry entry;
+};
+
+/// The history of one overlay: its entries in the order in which they were recorded, at most
+/// kHistoryBytesMax and kAgeMax of them. It holds them as the disk does, in the bucket
+/// `history/OVERLAY`:
+///
+///     NUMBER   an entry; 16 hexadecimal digits
+///     run      since when it is complete, and when it was last written or closed
+///
+/// Values have a checksum and begin with the number of their format. Later releases may add fields
+/// at the end. Damaged entries are left out and erased.
+class History {
+public:
+    using Number = std::uint64_t;
+    static constexpr std::chrono::milliseconds kAgeMax = std::chrono::days(7);
+    /// What a row costs in SQLite or in memory apart from its value and the name of its bucket.
+    static constexpr std::size_t kRowBytes = 64;
+
+    /// How the daemon that wrote it last has ended.
+    struct Run {
+        std::int64_t complete_since_ms = 0;
+        std::int64_t written_ms = 0;
+        bool is_closed = false;  ///< It has recorded everything up to `written_ms`, and no more.
+    };
+
+    [[nodiscard]] static std::string bucket_of(const std::string& overlay) {
+        return "history/" + overlay;
+    }
+    /// `stored`: by key.
+    History(const std::string& overlay, const std::vector<storage::Entry>& stored);
+
+    Number add(const HistoryRecord& record);
+    /// Nothing if it has been removed.
+    [[nodiscard]] std::optional<HistoryRecord> find(Number number) const;
+    /// Of an entry that `find` has.
+    void replace(Number number, const HistoryRecord& record);
+    /// Removes what is older than kAgeMax, without a write of its own.
+    void expire(std::int64_t now_ms);
+
+    /// The writes that make the disk equal to this, once they have `saved`. One at a time.
+    [[nodiscard]] storage::Batch save(std::int64_t now_ms, bool is_closed);
+    void saved(bool is_written);
+
+    /// Oldest first.
+    void visit(const std::function<void(Number, const HistoryRecord&)>& visit) const;
+    [[nodiscard]] control::HistoryView read(std::int64_t now_ms,
+                                            const control::HistoryQuestion& question) const;
+    /// Nothing if it was never saved.
+    [[nodiscard]] const std::optional<Run>& run() const { return run_; }
+    [[nodiscard]] std::size_t size() const { return rows_.size(); }
+    [[nodiscard]] std::size_t bytes() const { return bytes_; }
+    [[nodiscard]] std::size_t damaged() const { return damaged_; }
+
+private:
+    struct Row {
+        Number number = 0;
+        std::int64_t at_ms = 0;
+        std::int64_t last_at_ms = 0;
+        Bytes value;
+    };
+
+    [[nodiscard]] std::size_t cost_of(const Row& row) const {
+        return row.value.size() + bucket_.size() + kRowBytes;
+    }
+    [[nodiscard]] const Row* row_of(Number number) const;
+    void make_room();
+    void remove_oldest();
+
+    std::string bucket_;
+    std::deque<Row> rows_;
+    std::size_t bytes_ = 0;
+    std::size_t damaged_ = 0;
+    Number next_ = 1;
+    std::int64_t removed_until_ms_ = 0;
+    std::optional<Run> run_;
+    /// Rows that the disk lacks or still has. Those from `never_saved_` on were never written.
+    std::set<Number> unsaved_;
+    std::set<Number> saving_;
+    Number never_saved_ = 1;
+};
+
+}  // namespace grapevine::status

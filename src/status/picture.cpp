@@ -1,0 +1,139 @@
+#include "status/picture.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace grapevine::status {
+namespace {
+
+using control::InstanceState;
+using service::Presence;
+using service::Status;
+
+InstanceState state_of(const service::InstanceFacts& instance, bool is_host_drained) {
+    if (instance.note) {
+        constexpr std::array kOfKind = {InstanceState::failing, InstanceState::crashed,
+                                        InstanceState::stopped, InstanceState::flapping,
+                                        InstanceState::drained};
+        return kOfKind.at(static_cast<std::size_t>(instance.note->kind));
+    }
+    switch (instance.status) {
+        case Status::passing:
+            return InstanceState::passing;
+        case Status::warning:
+            return InstanceState::warning;
+        case Status::starting:
+            return InstanceState::starting;
+        case Status::flapping:
+            return InstanceState::flapping;
+        case Status::maintenance:
+            return is_host_drained ? InstanceState::drained : InstanceState::stopping;
+        case Status::critical:
+            break;
+    }
+    return InstanceState::failing;
+}
+
+void set_gone(InstanceView& instance, InstanceState state, std::string_view reason,
+              std::int64_t since_ms) {
+    instance.state = state;
+    instance.reason = reason;
+    instance.since_ms = since_ms;
+    instance.has_note = false;
+}
+
+/// Whether `host` is the one that is dismissed, and has not failed again since.
+bool covers(const service::Dismissal& dismissal, const HostView& host) {
+    return host.has_failed() &&
+           (!host.is_seen_going || host.since_ms <= dismissal.at_ms + kClockToleranceMs);
+}
+
+bool covers(const service::Dismissal& dismissal, const InstanceView& instance) {
+    return instance.id == dismissal.instance && instance.state == InstanceState::crashed &&
+           instance.since_ms == dismissal.at_ms;
+}
+
+/// `hosts.end()` if there is none.
+auto find_host(auto& hosts, MemberId id) {
+    const auto found = std::ranges::lower_bound(hosts, id, {}, &HostView::id);
+    return found != hosts.end() && found->id == id ? found : hosts.end();
+}
+
+void forget(HostView& host, std::string_view reason) {
+    host.presence = Presence::forgotten;
+    for (InstanceView& instance : host.instances)
+        set_gone(instance, InstanceState::stopped, reason, host.since_ms);
+}
+
+}  // namespace
+
+HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
+                 std::string_view zone_label) {
+    HostView host{.id = facts.id,
+                  .name = std::move(facts.name),
+                  .presence = facts.presence,
+                  .since_ms = time.ms_of(facts.since),
+                  .is_seen_going = facts.is_seen_going,
+                  .bulletin = std::move(facts.bulletin)};
+    for (const auto& [key, value] : facts.labels) {
+        if (key == zone_label) host.zone = value;
+    }
+    const auto& drain = host.bulletin.drain;
+    for (service::InstanceFacts& each : facts.instances) {
+        const InstanceState state = state_of(each, drain.has_value());
+        InstanceView& instance =
+            host.instances.emplace_back(InstanceView{.id = std::move(each.id),
+                                                     .service = std::move(each.service),
+                                                     .needs = each.needs,
+                                                     .state = state,
+                                                     .since_ms = time.ms_of(each.since),
+                                                     .has_note = each.note.has_value()});
+        if (each.note) {
+            instance.reason = std::move(each.note->text);
+            instance.since_ms = each.note->since_ms;
+        } else if (drain && state == InstanceState::drained) {
+            instance.reason = drain->reason;
+            instance.since_ms = drain->since_ms;
+        }
+        if (facts.is_up || state == InstanceState::stopped) continue;
+        if (!host.has_failed()) {
+            set_gone(instance, InstanceState::stopped, "its host has left", host.since_ms);
+        } else if (each.status != Status::maintenance) {
+            set_gone(instance, InstanceState::lost, "its host is dead", host.since_ms);
+        }
+    }
+    return host;
+}
+
+void apply_dismissals(std::vector<HostView>& hosts) {
+    std::set<std::string_view> living;
+    for (const HostView& host : hosts) {
+        if (host.is_present()) living.insert(host.name);
+    }
+    for (HostView& host : hosts) {
+        if (host.has_failed() && living.contains(host.name))
+            forget(host, "its host was installed again");
+        for (const service::Dismissal& dismissal : host.bulletin.dismissals) {
+            const auto meant = find_host(hosts, dismissal.host);
+            if (meant == hosts.end()) continue;
+            if (dismissal.instance.empty() && covers(dismissal, *meant))
+                forget(*meant, "its dead host was dismissed");
+            for (InstanceView& instance : meant->instances) {
+                if (!covers(dismissal, instance)) continue;
+                set_gone(instance, InstanceState::stopped, "its crash was dismissed",
+                         instance.since_ms);
+            }
+        }
+    }
+}
+
+bool is_in_force(const service::Dismissal& dismissal, const std::vector<HostView>& hosts) {
+    const auto host = find_host(hosts, dismissal.host);
+    if (host == hosts.end()) return false;
+    if (dismissal.instance.empty()) return covers(dismissal, *host);
+    return std::ranges::any_of(host->instances,
+                               [&](const InstanceView& each) { return covers(dismissal, each); });
+}
+
+}  // namespace grapevine::status

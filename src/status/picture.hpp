@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "control/status.hpp"
+#include "service/host_facts.hpp"
+#include "service/overlay_time.hpp"
+
+// What the facts about hosts mean: the state of each member and instance, with its time and reason.
+namespace grapevine::status {
+
+/// The clocks of two hosts may differ by this before the overlay corrects them.
+inline constexpr std::int64_t kClockToleranceMs = 10'000;
+
+struct InstanceView {
+    std::string id;
+    std::string service;
+    std::uint32_t needs = 0;
+    control::InstanceState state = control::InstanceState::starting;
+    std::string reason{};
+    std::int64_t since_ms = 0;
+    bool has_note = false;  ///< Its host has given the reason and the time.
+};
+
+struct HostView {
+    MemberId id;
+    std::string name;
+    std::string zone{};
+    service::Presence presence = service::Presence::alive;
+    std::int64_t since_ms = 0;
+    bool is_seen_going = false;
+    service::Bulletin bulletin{};
+    std::vector<InstanceView> instances{};
+
+    [[nodiscard]] bool is_present() const { return presence <= service::Presence::suspect; }
+    [[nodiscard]] bool has_failed() const {
+        return presence == service::Presence::dead || presence == service::Presence::missing;
+    }
+};
+
+[[nodiscard]] HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
+                               std::string_view zone_label);
+
+/// A dead host that is dismissed, or whose name a living member has taken, becomes `forgotten`.
+/// Its instances, and crashed ones that are dismissed, become `stopped`.
+void apply_dismissals(std::vector<HostView>& hosts);
+
+/// Whether there is still something to which this dismissal applies. `hosts`: by id.
+[[nodiscard]] bool is_in_force(const service::Dismissal& dismissal,
+                               const std::vector<HostView>& hosts);
+
+}  // namespace grapevine::status

@@ -1,0 +1,251 @@
+#include "status/watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "control/limits.hpp"
+
+namespace grapevine::status {
+
+Watch::Watch(service::Moment moment, std::string overlay, service::Registry& registry,
+             const std::vector<storage::Entry>& stored)
+    : overlay_(std::move(overlay)),
+      registry_(registry),
+      history_(overlay_, stored),
+      ticked_at_(moment.now),
+      sweep_at_(moment.now + kSweepPause) {
+    // As the indexes of the catalogue, it also rises over a restart.
+    view_.index = static_cast<std::uint64_t>(std::max<std::int64_t>(moment.wall.unix_ms, 1)) * 1000;
+}
+
+// -- Hosts --
+
+std::optional<HostView> Watch::host_of(MemberId id) const {
+    auto facts = registry_.catalogue().facts_of(id);
+    if (!facts) return std::nullopt;
+    return view_of(*std::move(facts), registry_.time(), zone_label_);
+}
+
+std::vector<HostView> Watch::hosts() const {
+    std::vector<HostView> all;
+    if (!is_settled_) all.push_back({.id = registry_.self(), .name = host_name_});
+    if (is_settled_) {
+        for (service::HostFacts& facts : registry_.catalogue().facts())
+            all.push_back(view_of(std::move(facts), registry_.time(), zone_label_));
+    }
+    for (HostView& host : all) {
+        if (host.id != registry_.self()) continue;
+        host.bulletin.conditions = conditions_;
+        host.bulletin.dismissals = registry_.notes().dismissals();
+    }
+    return all;
+}
+
+// -- Problems --
+
+Overview Watch::overview(Instant now) {
+    Overview made{registry_.self(), hosts(), {}};
+    apply_dismissals(made.hosts);
+    made.short_since_ms = [this, now](const std::string& service) {
+        const auto [known, is_new] = short_since_ms_.try_emplace(service, ms_of(now));
+        if (!is_new || has_first_view_) return known->second;
+        // It began before this daemon did, with the last change of that service.
+        const auto last =
+            history_.read(ms_of(now), {.name = service, .kinds = {"instance"}, .limit = 1});
+        if (!last.entries.empty()) known->second = last.entries.front().last_at_ms;
+        return known->second;
+    };
+    return made;
+}
+
+const control::StatusView& Watch::view(Instant now) {
+    if (!std::exchange(is_view_old_, false)) return view_;
+    control::StatusView next = find_problems(overview(now));
+    std::erase_if(short_since_ms_, [&](const auto& entry) {
+        return std::ranges::count(next.problems, "short:" + entry.first,
+                                  &control::ProblemView::id) == 0;
+    });
+    has_first_view_ = is_settled_;
+    next.overlay = overlay_;
+    next.host = host_name_;
+    next.zone_label = zone_label_;
+    next.index = view_.index;
+    if (next == view_) return view_;
+    view_ = std::move(next);
+    ++view_.index;
+    outbox_.push(Changed{});
+    return view_;
+}
+
+control::ServiceDiagnosis Watch::diagnose(const std::string& service) const {
+    std::vector<HostView> all = hosts();
+    apply_dismissals(all);
+    return status::diagnose(all, service);
+}
+
+Outcome<std::vector<std::string>> Watch::dismiss(Instant now, const std::string& problem) {
+    const control::StatusView& listed = view(now);
+    Dismissed dismissed = GV_TRY(status::dismiss(overview(now), listed, problem, ms_of(now)));
+    std::vector<service::Dismissal> all = registry_.notes().dismissals();
+    all.insert(all.end(), dismissed.dismissals.begin(), dismissed.dismissals.end());
+    registry_.notes().set_dismissals(std::move(all));
+    is_view_old_ = are_dismissals_old_ = true;
+    return std::move(dismissed.ids);
+}
+
+/// Withdraws the dismissals of this host that have done their job, and removes its instances whose
+/// crash any host has dismissed.
+void Watch::follow_dismissals(service::Moment moment) {
+    const std::vector<HostView> all = hosts();
+    std::vector<service::Dismissal> own = registry_.notes().dismissals();
+    std::erase_if(own, [&](const service::Dismissal& each) { return !is_in_force(each, all); });
+    registry_.notes().set_dismissals(std::move(own));
+    for (const HostView& host : all) {
+        for (const service::Dismissal& each : host.bulletin.dismissals) {
+            const bool is_ours = each.host == registry_.self() && !each.instance.empty();
+            if (!is_ours || !is_in_force(each, all)) continue;
+            // Refused for an instance of a file, which stays dismissed until it returns.
+            if (!registry_.local().is_living_program(each.instance))
+                (void)registry_.local().erase(moment, each.instance);
+        }
+    }
+}
+
+// -- History --
+
+void Watch::begin(Instant now) {
+    is_recording_ = true;
+    const auto self = host_of(registry_.self());
+    if (const auto& run = history_.run(); run && self) {
+        using enum control::HistoryEvent;
+        chronicle_.add_absence(*self, run->is_closed ? stopped : vanished, run->written_ms,
+                               ms_of(now));
+    }
+    take_changes(now);
+    save(now);
+}
+
+void Watch::settle(Instant now) {
+    is_settled_ = is_view_old_ = are_dismissals_old_ = true;
+    std::set<MemberId> known;
+    for (service::HostFacts& facts : registry_.catalogue().facts()) {
+        known.insert(facts.id);
+        chronicle_.compare(ms_of(now), view_of(std::move(facts), registry_.time(), zone_label_),
+                           Chronicle::Look::first);
+    }
+    chronicle_.keep(known);
+    for (auto& [publisher, announced] : std::exchange(early_, {}))
+        add(now, publisher, std::move(announced));
+}
+
+void Watch::end(Instant now) {
+    is_recording_ = is_settled_ = false;
+    is_view_old_ = true;
+    save(now);
+}
+
+void Watch::advance(Instant now) {
+    const std::set<MemberId> touched = registry_.take_touched();
+    if (is_closed_) return;
+    const service::Follower& follower = registry_.follower();
+    if (!follower.is_loaded() && !follower.is_settled()) {
+        if (is_recording_) end(now);
+        return;
+    }
+    if (!is_recording_) begin(now);
+    if (!is_settled_ && follower.is_settled()) settle(now);
+    for (const MemberId id : touched) look_at(now, id);
+    take_changes(now);
+}
+
+void Watch::look_at(Instant now, MemberId id) {
+    const auto host = host_of(id);
+    if (!is_settled_) {
+        // A host that is unknown may only not have been found yet.
+        if (host && (host->is_present() || host->is_seen_going))
+            chronicle_.compare(ms_of(now), *host, Chronicle::Look::first);
+        return;
+    }
+    is_view_old_ = true;
+    are_dismissals_old_ = are_dismissals_old_ || !registry_.notes().dismissals().empty() ||
+                          (host && !host->bulletin.dismissals.empty());
+    if (!host) return chronicle_.forget(id);
+    chronicle_.compare(ms_of(now), *host, Chronicle::Look::later);
+}
+
+void Watch::add(Instant now, MemberId publisher, Chronicle::Reconfiguration reconfiguration) {
+    if (!is_settled_) {
+        if (early_.size() < kProblemsMax)
+            early_.emplace_back(publisher, std::move(reconfiguration));
+        return;
+    }
+    const auto host = host_of(publisher);
+    if (!host) return;
+    // The event has the time of its publisher's clock, which may be wrong.
+    const bool has_wrong_clock =
+        std::ranges::count(host->bulletin.conditions, "clock_wrong", &control::Condition::name) > 0;
+    if (has_wrong_clock || reconfiguration.at_ms > ms_of(now) + kClockToleranceMs)
+        reconfiguration.at_ms = ms_of(now);
+    chronicle_.add(ms_of(now), *host, reconfiguration);
+    take_changes(now);
+}
+
+void Watch::take_changes(Instant now) {
+    for (Chronicle::Change& change : chronicle_.take_changes()) {
+        save_at_ = std::min(save_at_, now + (change.is_folded ? kFoldedSavePause : kSavePause));
+        outbox_.push(Recorded{std::move(change.entry)});
+    }
+}
+
+void Watch::save(Instant now) {
+    save_at_ = kNever;
+    is_saving_ = true;
+    outbox_.push(Save{history_.save(ms_of(now), /*is_closed=*/!is_recording_)});
+}
+
+void Watch::saved(Instant now, bool is_written) {
+    is_saving_ = false;
+    history_.saved(is_written);
+    if (!is_written) save_at_ = std::min(save_at_, now + kFoldedSavePause);
+}
+
+void Watch::close(Instant now) {
+    is_closed_ = true;
+    if (is_recording_) end(now);
+}
+
+// -- Time --
+
+void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
+    const Instant now = moment.now;
+    const Instant before = std::exchange(ticked_at_, now);
+    if (is_closed_) return;
+    registry_.time().follow(moment);
+    registry_.notes().set_conditions(now, surroundings.conditions,
+                                     registry_.catalogue().host_count());
+    const auto take = [this](auto& kept, const auto& present) {
+        if (std::exchange(kept, present) != present) is_view_old_ = true;
+    };
+    take(conditions_, registry_.notes().conditions());
+    take(host_name_, surroundings.host_name);
+    take(zone_label_, surroundings.zone_label);
+    take(zero_ms_, ms_of(Instant()));
+    if (is_settled_) {
+        const auto self = now - before > kStallMin ? host_of(registry_.self()) : std::nullopt;
+        if (self) {
+            chronicle_.add_absence(*self, control::HistoryEvent::stopped, ms_of(before),
+                                   ms_of(now));
+            take_changes(now);
+        }
+        if (std::exchange(are_dismissals_old_, false)) follow_dismissals(moment);
+    }
+    if (now >= save_at_ && is_recording_ && !is_saving_) save(now);
+    if (now >= sweep_at_) {
+        sweep_at_ = now + kSweepPause;
+        history_.expire(ms_of(now));
+        chronicle_.sweep(ms_of(now));
+    }
+    (void)view(now);
+}
+
+}  // namespace grapevine::status

@@ -1,0 +1,117 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/outbox.hpp"
+#include "service/registry.hpp"
+#include "status/chronicle.hpp"
+#include "status/history.hpp"
+#include "status/problems.hpp"
+
+namespace grapevine::status {
+
+/// Keeps the list of problems and the history of one overlay, from what its service::Registry
+/// knows. A machine (protocol/machine.hpp) without a deadline: its driver calls `advance` after
+/// each input of the registry, and `tick` once a second.
+class Watch {
+public:
+    /// Changes are written together, to spare the disk. Those that are folded wait longer.
+    static constexpr Duration kSavePause = std::chrono::seconds(1);
+    static constexpr Duration kFoldedSavePause = std::chrono::seconds(30);
+    /// A longer time between two ticks means that the daemon did not run.
+    static constexpr Duration kStallMin = std::chrono::seconds(10);
+    /// Old entries are removed this often, and not before: a clock is often wrong just after a
+    /// boot.
+    static constexpr Duration kSweepPause = std::chrono::minutes(10);
+
+    /// Write this, and pass the result to `saved`.
+    struct Save {
+        storage::Batch batch;
+    };
+    /// For the log.
+    struct Recorded {
+        control::HistoryEntry entry;
+    };
+    /// `StatusView::index` has risen.
+    struct Changed {};
+    using Action = std::variant<Save, Recorded, Changed>;
+
+    /// `registry` outlives it. `stored`: the bucket of the history.
+    Watch(service::Moment moment, std::string overlay, service::Registry& registry,
+          const std::vector<storage::Entry>& stored);
+    Watch(const Watch&) = delete;
+    Watch& operator=(const Watch&) = delete;
+
+    struct Surroundings {
+        std::string host_name;
+        std::string zone_label{};
+        /// Those of this host that concern the overlay, without its name in their subjects.
+        std::vector<control::Condition> conditions{};
+    };
+    /// The registry must `advance` after this call, and after `dismiss`.
+    void tick(service::Moment moment, const Surroundings& surroundings);
+    /// Returns the ids of the problems.
+    Outcome<std::vector<std::string>> dismiss(Instant now, const std::string& problem);
+    void add(Instant now, MemberId publisher, Chronicle::Reconfiguration reconfiguration);
+    void advance(Instant now);
+    /// The daemon ends. Nothing is recorded after that.
+    void close(Instant now);
+    void saved(Instant now, bool is_written);
+    [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+
+    /// Costs about a microsecond for each instance, if something has changed since the last call.
+    [[nodiscard]] const control::StatusView& view(Instant now);
+    [[nodiscard]] control::ServiceDiagnosis diagnose(const std::string& service) const;
+    [[nodiscard]] const History& history() const { return history_; }
+
+private:
+    [[nodiscard]] std::int64_t ms_of(Instant instant) const {
+        return registry_.time().ms_of(instant);
+    }
+    [[nodiscard]] std::optional<HostView> host_of(MemberId id) const;
+    /// With the conditions and dismissals of this host as they are now. Only this host while the
+    /// overlay does not run.
+    [[nodiscard]] std::vector<HostView> hosts() const;
+    [[nodiscard]] Overview overview(Instant now);
+    void follow_dismissals(service::Moment moment);
+    void begin(Instant now);
+    void settle(Instant now);
+    void look_at(Instant now, MemberId id);
+    void end(Instant now);
+    void take_changes(Instant now);
+    void save(Instant now);
+
+    std::string overlay_;
+    service::Registry& registry_;
+    History history_;
+    Chronicle chronicle_{history_};
+    std::string host_name_;
+    std::string zone_label_;
+
+    bool is_recording_ = false;  ///< The overlay runs, and what is stored of it has been read.
+    bool is_settled_ = false;    ///< Its members have been found too.
+    bool is_closed_ = false;
+    Instant ticked_at_;
+    Instant sweep_at_;
+    Instant save_at_ = kNever;
+    bool is_saving_ = false;
+    /// Announcements that came before the hosts were known, at most kProblemsMax.
+    std::vector<std::pair<MemberId, Chronicle::Reconfiguration>> early_;
+
+    control::StatusView view_;
+    bool is_view_old_ = true;
+    bool are_dismissals_old_ = false;
+    std::vector<control::Condition> conditions_;
+    std::int64_t zero_ms_ = 0;  ///< The time of instant zero when `view_` was made.
+    std::map<std::string, std::int64_t> short_since_ms_;
+    bool has_first_view_ = false;
+    Outbox<Action> outbox_;
+};
+
+}  // namespace grapevine::status
