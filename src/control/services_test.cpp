@@ -100,6 +100,7 @@ TEST(ServiceSpec, has_limits) {
     EXPECT_EQ(with([&](auto& spec) { spec.tags = tags(kServiceTagsMax + 1); }), "tags");
     EXPECT_EQ(with([&](auto& spec) { spec.checks = checks(kServiceChecksMax); }), "");
     EXPECT_EQ(with([&](auto& spec) { spec.checks = checks(kServiceChecksMax + 1); }), "checks");
+    EXPECT_EQ(with([&](auto& spec) { spec.needs = kServiceNeedsMax + 1; }), "needs");
     EXPECT_EQ(with([](auto& spec) { spec.name = std::string(kServiceNameBytesMax, 'a'); }), "");
     EXPECT_EQ(with([](auto& spec) { spec.name = std::string(kServiceNameBytesMax + 1, 'a'); }),
               "name");

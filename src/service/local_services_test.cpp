@@ -105,6 +105,7 @@ TEST_F(LocalServicesTest, every_field_of_a_registration_outlives_the_daemon) {
     wanted.spec.tags = {"blue"};
     wanted.spec.metadata = {{"path", "/api"}};
     wanted.spec.weight = 3;
+    wanted.spec.needs = 2;
     wanted.spec.checks.push_back({"script",
                                   "own",
                                   "target",

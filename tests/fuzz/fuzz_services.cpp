@@ -35,6 +35,8 @@ void check(service::Catalogue& catalogue) {
         count += list->rows().size();
     }
     expect(count == catalogue.size());
+    for (const service::HostFacts& host : catalogue.facts()) count -= host.instances.size();
+    expect(count == 0);
 }
 
 }  // namespace
@@ -46,6 +48,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         expect(service::decode_inquiry(service::encode(*inquiry)) == *inquiry);
     if (const auto readers = service::decode_readers(bytes_in))
         expect(service::decode_readers(service::encode(*readers)) == *readers);
+    if (const auto note = service::decode_note(bytes_in))
+        expect(service::decode_note(service::encode(*note)) == *note);
+    if (const auto bulletin = service::decode_bulletin(bytes_in))
+        expect(service::decode_bulletin(service::encode(*bulletin)) == *bulletin);
     Reader reader(bytes_in);
     service::Catalogue catalogue(WallTime{1000});
     Instant moment{std::chrono::seconds(1)};

@@ -104,17 +104,18 @@ public:
     void erase(const std::string&, ServiceOwner, Reply<void> reply) override { reply(refused()); }
     void stop(const std::string&, ServiceOwner, Reply<void> reply) override { reply(refused()); }
     Outcome<void> explain_end(const std::string&, ServiceOwner, const std::string&) override {
-        return refused();
+        return {};
     }
     OverlayStatus& status() override { return *this; }
     std::int64_t now_ms() const override { return 1; }
-    const StatusView& view() override { return status_view; }
+    const StatusView& view() override { return status_; }
     ServiceDiagnosis diagnose(const std::string& name) override {
         return {.tally = {.name = name}};
     }
     HistoryView history(const HistoryQuestion&) const override { return {}; }
-    Outcome<std::vector<std::string>> dismiss(const std::string&) override { return refused(); }
-    StatusView status_view;
+    Outcome<std::vector<std::string>> dismiss(const std::string& id) override {
+        return std::vector{id};
+    }
     void when_stored(std::function<void()> then) override { then(); }
     Outcome<OwnService> report(const std::string&, const HealthReport&) override {
         return refused();
@@ -161,6 +162,7 @@ protected:
     }
 
 private:
+    StatusView status_;
     static std::unexpected<Refusal> refused() {
         return refuse(Refusal::Code::not_found, "only a list", "");
     }

@@ -1,0 +1,205 @@
+#include "service/note_writer.hpp"
+
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+namespace grapevine::service::note_writer_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr MemberId kSelf(1);
+constexpr std::int64_t kStartMs = 1'800'000'000'000;
+
+control::Condition condition(const std::string& text, const std::string& subject = "") {
+    return {"template_failing", subject, "error", text, "correct it"};
+}
+
+struct NoteWriterTest : testing::Test {
+    Moment moment{{}, {kStartMs}};
+    OverlayTime time{moment};
+    LocalServices local{moment.now, ServiceStore("demo", {}), {}, 1};
+    std::unique_ptr<NoteWriter> writer;
+    std::vector<control::Condition> conditions;
+
+    NoteWriterTest() { start({}); }
+    void start(const Entries& published) {
+        writer = std::make_unique<NoteWriter>(local, time, 1);
+        writer->adopt(moment.now, published);
+    }
+    void pass(Duration duration) {
+        for (const Instant end = moment.now + duration; moment.now < end;) {
+            writer->set_conditions(moment.now, conditions, 3);
+            writer->advance(moment.now);
+            moment.now += 100ms;
+            moment.wall.unix_ms += 100;
+            time.follow(moment);
+        }
+    }
+    [[nodiscard]] Entries entries() const {
+        Entries all;
+        writer->add_entries(kSelf, all);
+        return all;
+    }
+    [[nodiscard]] InstanceNote note() const {
+        return decode_note(entries().at({kSelf, EntryKind::note, "web"})).value();
+    }
+    [[nodiscard]] Bulletin bulletin() const {
+        return decode_bulletin(entries().at({kSelf, EntryKind::bulletin})).value();
+    }
+    void put(const std::string& type, const std::string& id = "web", std::uint64_t port = 80) {
+        const control::ServiceSpec spec{
+            .id = id, .name = "web", .port = port, .checks = {{.type = type}}};
+        ASSERT_TRUE(local.put(moment, {.spec = control::completed(spec).value()}));
+    }
+    void report(Status status, const std::string& output) {
+        ASSERT_TRUE(local.report(moment, "web", {"", status, output}));
+        writer->advance(moment.now);
+    }
+};
+
+TEST_F(NoteWriterTest, a_host_without_troubles_publishes_nothing_and_has_no_deadline) {
+    put("ttl");
+    report(Status::passing, "fine");
+    pass(10s);
+    EXPECT_TRUE(entries().empty());
+    EXPECT_EQ(writer->deadline(), kNever);
+}
+
+TEST_F(NoteWriterTest, a_note_comes_with_its_status_and_has_the_beginning_of_the_output) {
+    put("ttl");
+    report(Status::critical, "\nthe pool\nis " + std::string(kNoteTextBytesMax, 'x'));
+    EXPECT_EQ(note().since_ms, kStartMs);
+    EXPECT_EQ(note().text.size(), kNoteTextBytesMax);
+    EXPECT_TRUE(note().text.starts_with("the pool is xx") && note().text.ends_with("x..."));
+    report(Status::passing, "");
+    EXPECT_TRUE(entries().empty());
+}
+
+TEST_F(NoteWriterTest, an_output_that_always_changes_is_published_ever_more_rarely) {
+    put("ttl");
+    report(Status::critical, "first");
+    const std::uint64_t before = writer->version();
+    for (int second = 0; second < 640; ++second) {
+        report(Status::critical, std::to_string(second));
+        pass(1s);
+    }
+    EXPECT_EQ(writer->version() - before, 6U);
+    EXPECT_EQ(note().since_ms, kStartMs);
+}
+
+TEST_F(NoteWriterTest, a_crash_has_its_reason_and_a_clean_stop_is_none) {
+    put("connection");
+    auto holder = local.hold(moment, "web", 7).value();
+    EXPECT_FALSE(local.explain_end("web", 8, "of another connection"));
+    ASSERT_TRUE(local.explain_end("web", 7, "ended with signal 9"));
+    local.release(moment, "web", holder);
+    pass(1s);
+    EXPECT_EQ(note().kind, NoteKind::crashed);
+    EXPECT_EQ(note().text, "ended with signal 9");
+    holder = local.hold(moment, "web", 9).value();
+    ASSERT_TRUE(local.stop(moment, "web", 9));
+    local.release(moment, "web", holder);
+    pass(1s);
+    EXPECT_EQ(note().kind, NoteKind::stopped);
+}
+
+TEST_F(NoteWriterTest, a_program_that_returns_on_another_port_of_the_system_ends_its_crash) {
+    for (const std::uint64_t port : {8001U, 40001U}) {
+        const std::string id = fmt::format("web-{}", port);
+        put("process", id, port);
+        local.process_ended(moment, id, "gone");
+    }
+    put("process", "web-8002", 8002);
+    put("process", "web-40002", 40002);
+    ASSERT_EQ(local.troubles().size(), 1U);
+    EXPECT_EQ(local.troubles().front().first, "web-8001");
+}
+
+TEST_F(NoteWriterTest, troubles_keep_their_times_over_a_restart_of_the_daemon) {
+    put("ttl");
+    report(Status::critical, "down");
+    conditions = {condition("bad")};
+    pass(1min);
+    const Entries before = entries();
+    start(before);
+    conditions.clear();
+    pass(NoteWriter::kRediscovery - 1s);
+    conditions = {condition("bad")};
+    pass(1s);
+    EXPECT_EQ(entries(), before);
+}
+
+TEST_F(NoteWriterTest, times_follow_a_correction_of_the_clock) {
+    conditions = {condition("bad")};
+    pass(1s);
+    time.correct(-3'600'000);
+    pass(1s);
+    EXPECT_EQ(bulletin().conditions.at(0).since_ms, kStartMs - 3'600'000);
+}
+
+TEST_F(NoteWriterTest, a_condition_that_flaps_is_published_once_in_a_pause) {
+    pass(100ms);
+    const std::uint64_t before = writer->version();
+    for (int second = 0; second < 600; ++second) {
+        conditions.assign(second % 2 == 0 ? 1 : 0, condition("bad"));
+        pass(1s);
+    }
+    EXPECT_LE(writer->version() - before, NoteWriter::kBurst + 600s / NoteWriter::kPauseMin);
+    pass(NoteWriter::kPauseMin + 1s);
+    EXPECT_TRUE(entries().empty());
+}
+
+TEST_F(NoteWriterTest, one_condition_or_dismissal_beyond_the_limit_is_counted_or_makes_room) {
+    for (std::size_t index = 0; index <= kBulletinConditionsMax; ++index)
+        conditions.push_back(condition("bad", std::to_string(index)));
+    std::vector<Dismissal> dismissals;
+    for (std::uint64_t host = 1; host <= kDismissalsMax + 1; ++host)
+        dismissals.push_back({MemberId(host)});
+    writer->set_dismissals(dismissals);
+    pass(1s);
+    EXPECT_EQ(bulletin().conditions.size(), kBulletinConditionsMax);
+    EXPECT_EQ(bulletin().conditions.back().text, "bad (and 1 more on this host)");
+    EXPECT_EQ(bulletin().dismissals.front().host, MemberId(2));
+}
+
+// Every publication reaches every host, so the sum of all hosts is what each one receives.
+TEST_F(NoteWriterTest, a_thousand_hosts_that_get_a_condition_at_once_do_not_flood_the_overlay) {
+    constexpr std::size_t kHosts = 1000;
+    constexpr std::size_t kSeconds = 240;
+    std::vector<std::size_t> publications(kSeconds);
+    std::size_t bytes = 0;
+    for (std::size_t host = 0; host < kHosts; ++host) {
+        writer = std::make_unique<NoteWriter>(local, time, host);
+        writer->adopt({}, {});
+        writer->advance({});
+        for (std::size_t second = 0; second < kSeconds; ++second) {
+            const Instant now{std::chrono::seconds(second)};
+            const std::uint64_t before = writer->version();
+            writer->set_conditions(now, {condition(std::to_string(second))}, kHosts);
+            writer->advance(now);
+            if (writer->version() == before) continue;
+            ++publications[second];
+            bytes += entries().begin()->second.size();
+        }
+        ASSERT_EQ(bulletin().conditions.size(), 1U);
+    }
+    EXPECT_LE(std::ranges::max(publications), 80U);
+    EXPECT_LE(bytes / kSeconds, 1000U);
+}
+
+TEST(Notes, what_is_cut_short_is_refused_and_later_fields_are_ignored) {
+    const Bulletin bulletin{{condition("bad", "nginx")}, {{"new disk", 5}}, {{kSelf, "web", 6}}};
+    Bytes bytes = encode(bulletin);
+    for (std::size_t size = 0; size < bytes.size(); ++size)
+        EXPECT_FALSE(decode_bulletin(ByteView(bytes).first(size))) << size;
+    bytes.push_back(1);
+    EXPECT_EQ(decode_bulletin(bytes).value(), bulletin);
+}
+
+TEST(Notes, a_line_is_not_cut_within_a_character) {
+    EXPECT_EQ(one_line("ab\u00e4\u00e4\u00e4", 6), "ab...");
+}
+
+}  // namespace
+}  // namespace grapevine::service::note_writer_test

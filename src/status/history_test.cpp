@@ -1,0 +1,165 @@
+#include "status/history.hpp"
+
+#include <gtest/gtest.h>
+
+#include "control/limits.hpp"
+#include "status/chronicle.hpp"
+
+namespace grapevine::status::history_test {
+namespace {
+
+using control::InstanceState;
+using Texts = std::vector<std::string>;
+
+/// The history of a daemon that watches host "a" with the instance "web".
+struct HistoryTest : testing::Test {
+    std::map<std::string, Bytes> disk;
+    std::int64_t now_ms = 1'800'000'000'000;
+    HostView host{
+        .id = MemberId(1), .name = "a", .instances = {{"web", "web", 0, InstanceState::passing}}};
+    std::unique_ptr<History> history;
+    std::unique_ptr<Chronicle> chronicle;
+
+    HistoryTest() { start(); }
+    void start() {
+        std::vector<storage::Entry> stored;
+        stored.reserve(disk.size());
+        for (const auto& [key, value] : disk) stored.push_back({key, value});
+        chronicle.reset();
+        history = std::make_unique<History>("demo", stored);
+        chronicle = std::make_unique<Chronicle>(*history);
+        chronicle->compare(now_ms, host, Chronicle::Look::first);
+    }
+    void save(bool is_written = true) {
+        for (const storage::Write& write : history->save(now_ms, false).writes) {
+            if (is_written) disk.erase(write.key);
+            if (is_written && write.value) disk[write.key] = *write.value;
+        }
+        history->saved(is_written);
+    }
+    void look() { chronicle->compare(now_ms += 1000, host, Chronicle::Look::later); }
+    void set(InstanceState state) {
+        const bool has_note = state != InstanceState::passing && state != InstanceState::starting &&
+                              state != InstanceState::stopping;
+        host.instances = {{"web", "web", 0, state, has_note ? "why" : "", now_ms + 1000, has_note}};
+        look();
+    }
+    [[nodiscard]] std::vector<control::HistoryEntry> entries() const {
+        return history->read(now_ms, {}).entries;
+    }
+    /// Oldest first.
+    [[nodiscard]] Texts texts(const control::HistoryQuestion& question = {}) const {
+        Texts all;
+        for (const auto& entry : history->read(now_ms, question).entries)
+            all.insert(all.begin(), entry.text);
+        return all;
+    }
+};
+
+TEST_F(HistoryTest, what_works_at_the_start_and_states_that_pass_are_not_recorded) {
+    set(InstanceState::starting);
+    set(InstanceState::passing);
+    set(InstanceState::stopping);
+    EXPECT_EQ(texts(), Texts());
+    host.instances.clear();
+    look();
+    EXPECT_EQ(texts(), Texts{"web on a was deregistered"});
+}
+
+TEST_F(HistoryTest, a_restart_repeats_nothing_and_finds_what_has_changed_meanwhile) {
+    set(InstanceState::crashed);
+    host.bulletin.conditions = {{"disk_failing", "", "error", "full", "", now_ms + 1}};
+    look();
+    save();
+    const auto before = entries();
+    start();
+    EXPECT_EQ(entries(), before);
+    host.instances.at(0) = {"web", "web", 0, InstanceState::passing};
+    host.bulletin.conditions.clear();
+    start();
+    EXPECT_EQ(texts(), (Texts{"web on a crashed", "disk_failing on a", "web on a is available",
+                              "disk_failing on a is over"}));
+}
+
+TEST_F(HistoryTest, a_drain_is_recorded_apart_from_the_health_of_its_instance) {
+    set(InstanceState::drained);
+    set(InstanceState::passing);
+    EXPECT_EQ(texts({.kinds = {"drain"}}),
+              (Texts{"web on a was drained", "web on a was restored"}));
+    EXPECT_EQ(texts({.kinds = {"instance"}}), Texts());
+}
+
+TEST_F(HistoryTest, flapping_is_folded_into_one_entry_an_hour_until_it_is_calm) {
+    constexpr std::uint64_t kChanges = 5000;
+    for (std::uint64_t change = 0; change < kChanges; ++change)
+        set(change % 2 == 0 ? InstanceState::failing : InstanceState::passing);
+    const auto folded = entries();
+    ASSERT_EQ(folded.size(), Chronicle::kStreakMax + 2);
+    EXPECT_EQ(folded.at(0).count + folded.at(1).count, kChanges - Chronicle::kStreakMax);
+    EXPECT_EQ(folded.at(0).last_at_ms, now_ms);
+    EXPECT_EQ(folded.at(0).reason, "why");
+    now_ms += Chronicle::kCalmMs;
+    set(InstanceState::crashed);
+    EXPECT_EQ(entries().at(0).count, 1U);
+}
+
+TEST_F(HistoryTest, an_announcement_that_comes_again_after_a_restart_is_recorded_once) {
+    const Chronicle::Reconfiguration announced{"nginx", "wrote a\nfile", "b is dead", now_ms};
+    chronicle->add(now_ms, host, announced);
+    save();
+    start();
+    chronicle->add(now_ms, host, announced);
+    EXPECT_EQ(texts(), Texts{"a reconfigured nginx: wrote a file"});
+}
+
+TEST_F(HistoryTest, a_question_selects_by_time_name_and_number_and_always_gets_absences) {
+    chronicle->add_absence(host, control::HistoryEvent::stopped, now_ms - 9000, now_ms);
+    set(InstanceState::failing);
+    set(InstanceState::passing);
+    EXPECT_EQ(texts({.name = "db"}), Texts{"this daemon was away"});
+    EXPECT_EQ(texts({.since_ms = now_ms, .name = "web"}), Texts{"web on a is available"});
+    EXPECT_EQ(texts({.until_ms = now_ms - 1, .name = "a"}).size(), 2U);
+    EXPECT_TRUE(history->read(now_ms, {.limit = 2}).is_cut);
+    EXPECT_FALSE(history->read(now_ms, {.limit = 3}).is_cut);
+}
+
+TEST_F(HistoryTest, entries_end_after_seven_days) {
+    set(InstanceState::failing);
+    save();
+    now_ms += History::kAgeMax.count();
+    EXPECT_EQ(entries().size(), 1U);
+    history->expire(++now_ms);
+    save();
+    EXPECT_EQ(entries().size(), 0U);
+    EXPECT_EQ(disk.size(), 1U);
+}
+
+TEST_F(HistoryTest, beyond_the_limit_the_oldest_go_and_the_answer_says_since_when_it_is_complete) {
+    save();
+    const std::int64_t began_ms = now_ms;
+    HistoryRecord record{host.id, "", {.text = std::string(kHistoryBytesMax / 10, 'x')}};
+    for (int count = 0; count < 10; ++count) {
+        record.entry.at_ms = record.entry.last_at_ms = ++now_ms;
+        history->add(record);
+        save();
+    }
+    start();
+    EXPECT_EQ(entries().size(), 9U);
+    EXPECT_EQ(history->read(now_ms, {}).complete_since_ms, began_ms + 1);
+}
+
+TEST_F(HistoryTest, a_write_that_failed_is_repeated_and_a_damaged_entry_costs_only_itself) {
+    set(InstanceState::failing);
+    save(/*is_written=*/false);
+    set(InstanceState::passing);
+    save();
+    start();
+    EXPECT_EQ(entries().size(), 2U);
+    disk.begin()->second.back() ^= 1U;
+    start();
+    EXPECT_EQ(history->damaged(), 1U);
+    EXPECT_EQ(texts(), Texts{"web on a is available"});
+}
+
+}  // namespace
+}  // namespace grapevine::status::history_test
