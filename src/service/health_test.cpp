@@ -194,7 +194,7 @@ TEST_F(HealthTest, the_end_of_a_process_counts_at_once) {
     EXPECT_EQ(status("web"), "passing");
     health.process_ended(now, "web", "process 7 has ended");
     EXPECT_EQ(status("web"), "critical");
-    pass(599s);
+    pass(Health::kEndedMax - 1s);
     EXPECT_TRUE(forgotten.empty());
     pass(2s);
     EXPECT_EQ(forgotten, std::vector<std::string>{"web"});

@@ -44,10 +44,12 @@ TEST(Publication, a_status_of_a_later_release_is_critical) {
 }
 
 TEST(Publication, fields_of_a_later_release_are_ignored) {
-    Bytes bytes = encode(sample());
+    PublishedInstance all = sample();
+    all.needs = 2;
+    Bytes bytes = encode(all);
     bytes.push_back(7);
     ASSERT_TRUE(decode_instance(bytes));
-    EXPECT_EQ(*decode_instance(bytes), sample());
+    EXPECT_EQ(*decode_instance(bytes), all);
 }
 
 TEST(Publication, truncated_entries_are_refused) {

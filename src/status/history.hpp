@@ -37,7 +37,7 @@ public:
     using Number = std::uint64_t;
     static constexpr std::chrono::milliseconds kAgeMax = std::chrono::days(7);
     /// What a row costs in SQLite or in memory apart from its value and the name of its bucket.
-    static constexpr std::size_t kRowBytes = 64;
+    static constexpr std::size_t kRowBytes = 96;
 
     /// How the daemon that wrote it last has ended.
     struct Run {

@@ -33,7 +33,7 @@ TEST(HistoryOnDisk, a_million_changes_stay_below_the_limit) {
             chronicle.compare(now_ms, host, status::Chronicle::Look::later);
             ASSERT_GE(chronicle.take_changes().size(), kInstances);
             // Most rounds are written together with others, as in a storm.
-            if (round % 4 != 3) continue;
+            if (round % 10 != 9) continue;
             ASSERT_TRUE(store.apply(history.save(now_ms, false)));
             history.saved(true);
         }
