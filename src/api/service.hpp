@@ -61,7 +61,7 @@ public:
         : control_(control),
           tokens_(tokens),
           options_(options),
-          logins_({tokens.environment().random, tokens.environment().hash}) {}
+          logins_(tokens, local_rules_of(options)) {}
 
     [[nodiscard]] control::Control& control() { return control_; }
     [[nodiscard]] TokenBook& tokens() { return tokens_; }

@@ -16,6 +16,9 @@ namespace grapevine::daemon {
 namespace {
 
 const std::string kBucket = "tokens";
+/// All logins are one value, because their order matters. Older daemons do not read this bucket.
+const std::string kLoginBucket = "logins";
+const std::string kLoginKey = "all";
 constexpr std::string_view kRootName = "root";
 constexpr std::size_t kTextMax = 4096;
 constexpr std::size_t kScopesMax = 3;
@@ -63,6 +66,46 @@ Result<api::TokenEntry> decode(const std::string& id, ByteView bytes) {
     return entry;
 }
 
+Bytes encode_logins(const std::vector<api::StoredLogin>& logins) {
+    Bytes bytes;
+    Writer writer(bytes);
+    for (const api::StoredLogin& login : logins) {
+        writer.sized_text(login.entry.id);
+        writer.sized_bytes(encode(login.entry));
+        writer.sized_text(login.giver);
+        writer.sized_text(login.local_rules);
+        writer.integer(static_cast<std::uint64_t>(login.expires_at.unix_ms));
+    }
+    return bytes;
+}
+
+Result<std::vector<api::StoredLogin>> decode_logins(ByteView bytes) {
+    Reader reader(bytes);
+    std::vector<api::StoredLogin> logins;
+    while (!reader.at_end()) {
+        api::StoredLogin& login = logins.emplace_back();
+        const std::string id = GV_TRY(reader.sized_text(kTextMax, "login.id"));
+        const ByteView entry = GV_TRY(reader.sized_bytes(bytes.size(), "login.token"));
+        login.entry = GV_TRY(decode(id, entry));
+        login.giver = GV_TRY(reader.sized_text(kTextMax, "login.giver"));
+        login.local_rules = GV_TRY(reader.sized_text(kTextMax, "login.local_rules"));
+        login.expires_at.unix_ms =
+            static_cast<std::int64_t>(GV_TRY(reader.integer<std::uint64_t>("login.expires")));
+    }
+    return logins;
+}
+
+Outcome<std::vector<api::StoredLogin>> read_logins(StoreGate& store) {
+    for (const storage::Entry& stored : GV_TRY(store.list(kLoginBucket))) {
+        if (stored.key != kLoginKey) continue;
+        auto logins = decode_logins(stored.value);
+        if (logins) return *std::move(logins);
+        runtime::log::error("store", "the logins are damaged, so pages must log in again: {}",
+                            describe(logins.error()));
+    }
+    return std::vector<api::StoredLogin>();
+}
+
 api::TokenBook::Environment environment_of(StoreGate& store) {
     api::TokenBook::Environment environment;
     environment.random = [](std::size_t count) {
@@ -77,6 +120,15 @@ api::TokenBook::Environment environment_of(StoreGate& store) {
     };
     environment.erase = [&store](const std::string& id) {
         return store.apply({{{kBucket, id, std::nullopt}}, storage::Durability::flush});
+    };
+    environment.save_logins = [&store](const std::vector<api::StoredLogin>& logins) {
+        auto saved = store.apply(
+            {{{kLoginBucket, kLoginKey, encode_logins(logins)}}, storage::Durability::flush});
+        if (!saved) {
+            runtime::log::warn("store", "a login or logout of a page may not survive a restart: {}",
+                               saved.error().message);
+        }
+        return saved;
     };
     return environment;
 }
@@ -135,7 +187,9 @@ Outcome<std::unique_ptr<api::TokenBook>> open_token_book(StoreGate& store,
     for (const api::TokenEntry& entry : entries) {
         if (entry.name == kRootName) old_roots.push_back(entry.id);
     }
-    auto book = std::make_unique<api::TokenBook>(environment_of(store), std::move(entries));
+    api::TokenBook::Environment environment = environment_of(store);
+    environment.logins = GV_TRY(read_logins(store));
+    auto book = std::make_unique<api::TokenBook>(std::move(environment), std::move(entries));
     std::error_code failure;
     if (std::filesystem::exists(token_file, failure)) {
         if (!old_roots.empty()) {

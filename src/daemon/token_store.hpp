@@ -13,9 +13,10 @@ namespace grapevine::daemon {
 /// What editors put around the token in its file: blanks, line ends and the byte order mark.
 inline constexpr std::string_view kTokenFilePadding = " \t\r\n\xEF\xBB\xBF";
 
-/// The tokens of the API; the store contains their hashes. The first start creates the
-/// administrator's token and writes it to `token_file`, which only its owner can read. If that file
-/// is missing at a later start, a new token replaces the old one; other tokens stay valid.
+/// The tokens of the API and the logins of pages; the store contains their hashes. The first start
+/// creates the administrator's token and writes it to `token_file`, which only its owner can read.
+/// If that file is missing at a later start, a new token replaces the old one; other tokens stay
+/// valid.
 ///
 /// A file that holds anything but a token is never overwritten: the first start is refused, a later
 /// one logs a warning.

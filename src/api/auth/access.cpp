@@ -167,6 +167,12 @@ Checked<std::optional<std::string_view>> single_header(const Request& request,
     return found;
 }
 
+std::string local_rules_of(const Options& options) {
+    std::string rules = options.anonymous == Options::Anonymous::loopback ? "loopback" : "socket";
+    for (const Scope scope : options.socket_scopes) rules += fmt::format(" {}", to_string(scope));
+    return rules;
+}
+
 bool is_from_this_host(const Request& request, const std::vector<std::string>& allowed_hosts) {
     return is_local(request) && names_this_host(request, allowed_hosts);
 }

@@ -40,6 +40,9 @@ struct Caller {
                                            const TokenBook& tokens, const Logins& logins,
                                            Instant now, const Options& options);
 
+/// For `Logins`: the options that give rights to callers without a token, as a text.
+[[nodiscard]] std::string local_rules_of(const Options& options);
+
 /// A program of this host sent the request for itself, not through a proxy, and its Host header
 /// names loopback or one of `allowed_hosts`.
 [[nodiscard]] bool is_from_this_host(const Request& request,

@@ -1,7 +1,9 @@
 #include "api/auth/logins.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <fmt/core.h>
+#include <tuple>
 
 #include "api/text.hpp"
 #include "base/page_limits.hpp"
@@ -13,6 +15,30 @@ constexpr std::size_t kLoginSecretBytes = 32;
 constexpr std::size_t kLoginIdBytes = 8;
 
 }  // namespace
+
+Logins::Logins(const TokenBook& tokens, std::string local_rules)
+    : tokens_(tokens), environment_(tokens.environment()), local_rules_(std::move(local_rules)) {
+    assert(!local_rules_.empty());
+    for (const StoredLogin& stored : environment_.logins) {
+        const WallTime wall_now = environment_.wall_now();
+        // A clock that is before the login cannot tell how old it is.
+        if (wall_now < stored.entry.created_at || wall_now >= stored.expires_at) continue;
+        const bool has_giver = stored.local_rules == local_rules_ || has_token(stored.giver) ||
+                               std::ranges::count(logins_, stored.giver, &Kept::id) > 0;
+        if (!has_giver) continue;
+        // The zero of `Instant` is the start of the daemon.
+        const std::chrono::milliseconds left(stored.expires_at.unix_ms - wall_now.unix_ms);
+        logins_.push_back({stored, Instant{} + left});
+    }
+}
+
+bool Logins::has_token(const std::string& id) const {
+    return std::ranges::count(tokens_.entries(), id, &TokenEntry::id) > 0;
+}
+
+Outcome<void> Logins::save() const {
+    return environment_.save_logins(std::vector<StoredLogin>(logins_.begin(), logins_.end()));
+}
 
 std::string Logins::offer(Instant now, Rights rights) {
     expire(now);
@@ -32,7 +58,7 @@ Outcome<Logins::Login> Logins::redeem(Instant now, std::string_view code) {
     if (logins_.size() >= kLoginsMax) {
         return refuse(Refusal::Code::over_limit,
                       fmt::format("{} pages are logged in", logins_.size()),
-                      "log out in one of them, or restart the daemon");
+                      "log out in one of them, or paste a token into the page");
     }
     Login login;
     login.token = "gv_" + to_base64url(environment_.random(kLoginSecretBytes));
@@ -42,11 +68,19 @@ Outcome<Logins::Login> Logins::redeem(Instant now, std::string_view code) {
     login.entry.scopes = std::move(offered->rights.scopes);
     login.entry.overlays = std::move(offered->rights.overlays);
     login.entry.services = std::move(offered->rights.services);
+    login.entry.created_at = environment_.wall_now();
     Instant until = now + kLoginLife;
     const auto maker = std::ranges::find(logins_, offered->rights.giver, &Kept::id);
     if (maker != logins_.end()) until = std::min(until, maker->until);
-    logins_.push_back({login.entry, std::move(offered->rights.giver), until});
+    const bool is_local = maker == logins_.end() && !has_token(offered->rights.giver);
+    const WallTime expires_at{login.entry.created_at.unix_ms +
+                              (until - now) / std::chrono::milliseconds(1)};
+    logins_.push_back(
+        {{login.entry, std::move(offered->rights.giver), is_local ? local_rules_ : "", expires_at},
+         until});
     codes_.erase(offered);
+    // The login works without the disk, and the store logs its failure.
+    std::ignore = save();
     return login;
 }
 
@@ -57,8 +91,10 @@ const TokenEntry* Logins::recognise(Instant now, std::string_view token) const {
     return found == logins_.end() || found->until <= now ? nullptr : &found->entry;
 }
 
-std::vector<std::string> Logins::end(std::string_view id) {
-    return drop([id](const Kept& kept) { return kept.id() == id; });
+Logins::Logout Logins::end(std::string_view id) {
+    Logout logout{drop([id](const Kept& kept) { return kept.id() == id; }), {}};
+    if (!logout.ended.empty()) logout.stored = save();
+    return logout;
 }
 
 std::vector<std::string> Logins::expire(Instant now) {

@@ -18,18 +18,15 @@ namespace grapevine::api {
 ///
 /// A page can also make links. The logins that it made end with its own login.
 ///
-/// The code is in the fragment of the link, which browsers do not send. The tokens are in memory
-/// only: they end with the daemon, or by `end`.
+/// The code is in the fragment of the link, which browsers do not send. Codes end with the daemon.
+/// Logins are stored with their end in civil time, and survive a restart if their giver still has
+/// its rights: its token or login exists, or the rules for callers without a token are the same.
 ///
-/// Code and token are 32 random bytes each, stored as hashes. No clock: the caller passes `now`.
+/// Code and token are 32 random bytes each, kept as hashes. The caller passes `now`.
 /// Limits: kLoginCodesMax codes, then the oldest is dropped; kLoginsMax logins, then a new one is
 /// refused.
 class Logins {
 public:
-    struct Environment {
-        std::function<Bytes(std::size_t count)> random;
-        std::function<std::string(std::string_view text)> hash;
-    };
     struct Rights {
         std::vector<Scope> scopes;
         std::vector<std::string> overlays;  ///< As in a TokenEntry.
@@ -41,13 +38,21 @@ public:
         std::string token;  ///< Not stored.
         TokenEntry entry;
     };
+    struct Logout {
+        std::vector<std::string> ended;
+        /// After a refusal they have ended too, but a restart before the next write restores them.
+        Outcome<void> stored;
+    };
 
-    explicit Logins(Environment environment) : environment_(std::move(environment)) {}
+    /// Restores the logins in the environment of `tokens`, which must outlive this object.
+    /// `local_rules`: a text that changes with the rights of callers without a token; not empty.
+    Logins(const TokenBook& tokens, std::string local_rules);
 
     /// The code: 43 letters of base64url.
     [[nodiscard]] std::string offer(Instant now, Rights rights);
 
     /// Refuses an unknown, used or old code. Also refuses above kLoginsMax; the code stays valid.
+    /// If the disk refuses, the login is valid until a restart: the page must show a failing disk.
     [[nodiscard]] Outcome<Login> redeem(Instant now, std::string_view code);
 
     /// The login of this token, or null. Valid until the next `redeem`, `end` or `expire`.
@@ -56,9 +61,9 @@ public:
     // These three also end the links and logins that the ended logins made. Each returns the ids of
     // all logins that it ended.
 
-    /// Returns nothing if there is no such login.
-    std::vector<std::string> end(std::string_view id);
-    /// For a deleted token.
+    /// Ends nothing if there is no such login.
+    [[nodiscard]] Logout end(std::string_view id);
+    /// For a deleted token. Like `expire` it writes nothing: a restart comes to the same result.
     std::vector<std::string> end_of_giver(std::string_view giver);
     std::vector<std::string> expire(Instant now);
 
@@ -71,15 +76,17 @@ private:
         Rights rights;
         Instant until{};
     };
-    struct Kept {
-        TokenEntry entry;
-        std::string giver;
+    struct Kept : StoredLogin {
         Instant until{};
         [[nodiscard]] const std::string& id() const { return entry.id; }
     };
     std::vector<std::string> drop(const std::function<bool(const Kept&)>& is_over);
+    [[nodiscard]] bool has_token(const std::string& id) const;
+    [[nodiscard]] Outcome<void> save() const;
 
-    Environment environment_;
+    const TokenBook& tokens_;
+    const TokenBook::Environment& environment_;
+    std::string local_rules_;
     std::vector<Code> codes_;   ///< Oldest first.
     std::vector<Kept> logins_;  ///< Oldest first: a login is before those that it made.
 };

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 
 struct Desk {
     FakeTokens tokens;
-    Logins logins{{tokens.environment().random, tokens.environment().hash}};
+    Logins logins{tokens.book, "socket"};
     Instant now{};
 };
 
@@ -68,7 +68,7 @@ TEST(Logins, one_login_more_than_fit_is_refused_and_its_code_stays_good) {
     }
     const std::string code = desk.logins.offer(desk.now, {{Scope::read}, {"*"}});
     EXPECT_EQ(desk.logins.redeem(desk.now, code).error().code, Refusal::Code::over_limit);
-    EXPECT_FALSE(desk.logins.end(id).empty());
+    EXPECT_FALSE(desk.logins.end(id).ended.empty());
     EXPECT_TRUE(desk.logins.redeem(desk.now, code));
 }
 
@@ -110,10 +110,10 @@ TEST(Logins, who_logs_out_ends_the_logins_that_it_made_and_no_others) {
     const auto first = login_given_by(desk, "token");
     const auto second = login_given_by(desk, "token");
     const auto child = login_given_by(desk, first.entry.id);
-    EXPECT_EQ(desk.logins.end(first.entry.id), (std::vector{first.entry.id, child.entry.id}));
+    EXPECT_EQ(desk.logins.end(first.entry.id).ended, (std::vector{first.entry.id, child.entry.id}));
     EXPECT_EQ(desk.logins.recognise(desk.now, child.token), nullptr);
     EXPECT_NE(desk.logins.recognise(desk.now, second.token), nullptr);
-    EXPECT_TRUE(desk.logins.end("token").empty());
+    EXPECT_TRUE(desk.logins.end("token").ended.empty());
     EXPECT_NE(desk.logins.recognise(desk.now, second.token), nullptr);
 }
 
@@ -126,6 +126,105 @@ TEST(Logins, a_login_made_by_a_login_ends_no_later_than_its_maker) {
     EXPECT_NE(desk.logins.recognise(desk.now + 59s, child.token), nullptr);
     EXPECT_EQ(desk.logins.recognise(desk.now + 1min, child.token), nullptr);
     EXPECT_FALSE(desk.logins.redeem(desk.now + 1min, code));
+}
+
+/// A daemon that can restart. Its clock stands still unless the test moves it.
+struct Restarting {
+    FakeTokens disk;
+    std::vector<StoredLogin> stored;
+    WallTime wall{1'000'000};
+    std::optional<TokenBook> book;
+    std::optional<Logins> logins;
+
+    Restarting() { restart(); }
+
+    void restart(Duration later = {}, const std::string& rules = "socket") {
+        wall.unix_ms += later / 1ms;
+        TokenBook::Environment environment = disk.environment();
+        environment.wall_now = [this] { return wall; };
+        environment.logins = stored;
+        environment.save_logins = [this](const std::vector<StoredLogin>& all) -> Outcome<void> {
+            if (disk.disk_refusal) return std::unexpected(*disk.disk_refusal);
+            stored = all;
+            return {};
+        };
+        book.emplace(std::move(environment), disk.saved);
+        logins.emplace(*book, rules);
+    }
+    std::string new_token_id() { return book->create("", {Scope::read}, {"*"})->entry.id; }
+    Logins::Login enter(const std::string& giver) {
+        return *logins->redeem({}, logins->offer({}, {{Scope::read}, {"a"}, giver, {"web"}}));
+    }
+    [[nodiscard]] bool knows(const Logins::Login& login, Duration after = {}) const {
+        return logins->recognise(Instant{} + after, login.token) != nullptr;
+    }
+};
+
+TEST(Logins, a_restart_keeps_a_login_with_its_rights_for_the_rest_of_its_life) {
+    Restarting daemon;
+    const auto login = daemon.enter(daemon.new_token_id());
+    daemon.restart(1h);
+    ASSERT_TRUE(daemon.knows(login, kLoginLife - 1h - 1ms));
+    EXPECT_EQ(*daemon.logins->recognise({}, login.token), login.entry);
+    EXPECT_FALSE(daemon.knows(login, kLoginLife - 1h));
+    daemon.restart(kLoginLife - 1h);
+    EXPECT_EQ(daemon.logins->login_count(), 0U);
+}
+
+TEST(Logins, a_clock_that_was_set_back_does_not_prolong_a_login) {
+    Restarting daemon;
+    const auto login = daemon.enter("");
+    daemon.restart(-1ms);
+    EXPECT_FALSE(daemon.knows(login));
+}
+
+TEST(Logins, a_logout_holds_after_a_restart) {
+    Restarting daemon;
+    const auto gone = daemon.enter("");
+    const auto child = daemon.enter(gone.entry.id);
+    const auto other = daemon.enter("");
+    EXPECT_TRUE(daemon.logins->end(gone.entry.id).stored);
+    daemon.restart();
+    EXPECT_FALSE(daemon.knows(gone));
+    EXPECT_FALSE(daemon.knows(child));
+    EXPECT_TRUE(daemon.knows(other));
+}
+
+TEST(Logins, a_restart_ends_the_logins_that_descend_from_a_deleted_token) {
+    Restarting daemon;
+    const std::string giver = daemon.new_token_id();
+    const auto page = daemon.enter(giver);
+    const auto child = daemon.enter(page.entry.id);
+    daemon.restart();
+    EXPECT_TRUE(daemon.knows(child));
+    ASSERT_TRUE(daemon.book->erase(giver));
+    daemon.restart();
+    EXPECT_FALSE(daemon.knows(page));
+    EXPECT_FALSE(daemon.knows(child));
+}
+
+TEST(Logins, other_rules_for_callers_without_a_token_end_their_logins_only) {
+    Restarting daemon;
+    const auto of_user = daemon.enter("user-1000");
+    const auto of_token = daemon.enter(daemon.new_token_id());
+    daemon.restart();
+    EXPECT_TRUE(daemon.knows(of_user));
+    daemon.restart({}, "socket read");
+    EXPECT_FALSE(daemon.knows(of_user));
+    EXPECT_TRUE(daemon.knows(of_token));
+}
+
+TEST(Logins, with_a_failing_disk_a_page_logs_in_and_a_logout_reports_the_risk) {
+    Restarting daemon;
+    const auto before = daemon.enter("");
+    daemon.disk.disk_refusal = Refusal{Refusal::Code::unavailable, "the disk is full", "", ""};
+    EXPECT_TRUE(daemon.knows(daemon.enter("")));
+    EXPECT_FALSE(daemon.logins->end(before.entry.id).stored);
+    EXPECT_FALSE(daemon.knows(before));
+    daemon.disk.disk_refusal.reset();
+    daemon.enter("");
+    daemon.restart();
+    EXPECT_FALSE(daemon.knows(before));
 }
 
 TEST(Logins, over_http_a_link_of_the_root_opens_what_the_root_may_and_logs_out) {

@@ -41,6 +41,15 @@ struct TokenEntry {
     friend bool operator==(const TokenEntry&, const TokenEntry&) = default;
 };
 
+/// The login of a page, as it is stored. See `Logins`.
+struct StoredLogin {
+    TokenEntry entry;
+    std::string giver;
+    /// If the giver had no token: the settings that gave it its rights. Otherwise empty.
+    std::string local_rules;
+    WallTime expires_at;
+};
+
 /// Makes tokens, stores their hashes, and recognises them.
 ///
 /// A token is "gv_" and 43 letters of base64url: 32 random bytes. It is a secret of 256 bits and
@@ -60,13 +69,17 @@ public:
         /// The change is on the disk when they return. After a refusal the book is unchanged.
         std::function<Outcome<void>(const TokenEntry&)> save;
         std::function<Outcome<void>(const std::string& id)> erase;
+        /// For `Logins`: those of the last run, oldest first, and how to replace them all.
+        std::vector<StoredLogin> logins{};
+        std::function<Outcome<void>(const std::vector<StoredLogin>&)> save_logins =
+            [](const std::vector<StoredLogin>&) { return Outcome<void>(); };
     };
     struct Created {
         std::string token;  ///< Not stored: it can be shown only now.
         TokenEntry entry;
     };
 
-    /// `entries`: those that `save` got. All five functions must be set.
+    /// `entries`: those that `save` got. All functions must be set.
     TokenBook(Environment environment, std::vector<TokenEntry> entries);
 
     /// Refuses: no scope, an empty, overlong or unprintable name, no overlay, "*" beside others,
@@ -83,7 +96,7 @@ public:
     /// The entry of this token, or null. Valid until the next `create` or `erase`.
     [[nodiscard]] const TokenEntry* recognise(std::string_view token) const;
 
-    /// For `Logins`, which make secrets of the same kind.
+    /// For `Logins`, which make and store secrets of the same kind.
     [[nodiscard]] const Environment& environment() const { return environment_; }
 
     /// By time of creation, then id.

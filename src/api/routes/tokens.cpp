@@ -155,13 +155,20 @@ void handle_redeem_login(Service& service, const CallPointer& call) {
 
 void handle_end_login(Service& service, const CallPointer& call) {
     const std::string id = call->caller.token_id();
-    const auto ended = service.logins().end(id);
+    const auto [ended, stored] = service.logins().end(id);
     if (ended.empty()) {
         return call->refuse(Refusal{Refusal::Code::conflict,
                                     "the caller has not logged in by a link",
                                     "tokens are deleted with DELETE /v1/tokens/{id}", ""});
     }
     for (const std::string& login : ended) service.end_streams_of_token(login);
+    if (!stored) {
+        return call->refuse(Refusal{
+            Refusal::Code::unavailable,
+            "the login has ended, but a restart of the daemon may restore it: " +
+                stored.error().message,
+            "repair the disk; then delete the token that made the link, or log in once more", ""});
+    }
     call->reply({});
 }
 
@@ -223,14 +230,14 @@ Routes login_routes() {
             .answers<LoginOffer>(201),
         Route("POST /v1/logins/redeem", "redeemLogin", Access::open, handle_redeem_login)
             .about("Exchange the code of a link for a token",
-                   "The token is valid for twelve hours, or until the daemon stops.")
+                   "The token is valid for twelve hours, also after a restart of the daemon.")
             .takes<LoginCode>()
             .answers<Logins::Login>()
             .fails_with({Kind::not_found}),
         Route("DELETE /v1/logins", "endLogin", Access::read, handle_end_login)
             .about("Log out", "The token of the page is not valid any more. Its streams end.")
             .on(Reach::any_overlay)
-            .fails_with({Kind::conflict}),
+            .fails_with({Kind::conflict, Kind::unavailable}),
     };
 }
 
