@@ -27,7 +27,7 @@ void InPlace::show(std::ostream& out, std::string_view picture) {
     }
     drawn += "\x1b[J\x1b[?7h";
     out << drawn << std::flush;
-    lines_drawn_ = static_cast<std::size_t>(std::ranges::count(picture, '\n'));
+    lines_drawn_ = line_count(picture);
 }
 
 Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,

@@ -27,7 +27,11 @@ TEST(DaemonCommands, members_are_a_table_of_the_only_overlay) {
          "addresses":["127.0.0.1:9472"],"labels":{},"status_age_ms":500,"is_self":false,
          "rtt_us":840,"is_rtt_measured":true,"path":"udp in only"}],
         "matched":2})");
-    const Ended outcome = ask(daemon, {"members"});
+    EXPECT_EQ(ask(daemon, {"members"}).out,
+              "NAME          STATUS     FOR  ADDRESS            RTT  PATH         LABELS\n"
+              "web-1 (here)  alive     61 s  127.0.0.1:9471                       rack=r1\n"
+              "web-2         dead    500 ms  127.0.0.1:9472  840 us  udp in only\n");
+    const Ended outcome = ask(daemon, {"members", "--wide"});
     EXPECT_EQ(outcome.code, 0) << outcome.err;
     EXPECT_EQ(
         outcome.out,

@@ -125,7 +125,9 @@ Show marked(std::string mark) {
 std::string table_of(const json::array& rows, const std::vector<JsonColumn>& columns,
                      const Paint& paint) {
     std::vector<Table::Column> titles;
-    for (const JsonColumn& column : columns) titles.push_back({column.title, column.align});
+    for (const JsonColumn& column : columns) {
+        titles.push_back({column.title, column.align, column.fit});
+    }
     Table table(std::move(titles));
     for (const json::value& row : rows) {
         std::vector<std::string> cells;

@@ -58,6 +58,7 @@ struct JsonColumn {
     std::string pointer;  ///< From the row to the cell (RFC 6901); empty: the row itself.
     Table::Align align = Table::Align::left;
     Show show = show_text;
+    Table::Fit fit = Table::Fit::in_row;
 };
 std::string table_of(const json::array& rows, const std::vector<JsonColumn>& columns,
                      const Paint& paint);

@@ -27,7 +27,7 @@ std::string aggregates_table(const json::value& answer, const Paint& paint) {
     };
     return table_of(items_at(answer, "aggregates"),
                     {{"NAME", "/name"},
-                     {"DEFINITION", "/definition", {}, show_definition},
+                     {"DEFINITION", "/definition", {}, show_definition, kFlowing},
                      {"STATE", "/state"},
                      {"ROWS", "/rows", kRight, count},
                      {"CONTRIBUTORS", "/contributors", kRight},

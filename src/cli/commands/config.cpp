@@ -58,7 +58,7 @@ std::string config_page(const json::value& answer, const Paint& paint) {
                             {"CANARY", "/is_canary", {}, marked("yes")},
                             {"RUNS", "/running", kRight},
                             {"HEALTH", "/health", {}, health},
-                            {"REASON", "/reason", {}, reason},
+                            {"REASON", "/reason", {}, reason, kFlowing},
                             {"WELL FOR", "/intervals", kRight}},
                            paint);
 }

@@ -56,7 +56,12 @@ std::string detectors_page(const json::value& answer, const Paint& paint) {
                      {"ALL P50", "/all_ms", kRight, show_time("p50")},
                      {"P99", "/all_ms", kRight, show_time("p99")},
                      {"MAX", "/all_ms", kRight, show_time("max")},
-                     {"UNNOTICED", "/unnoticed", kRight, count_in(Style::bad)},
+                     {"UNNOTICED", "/unnoticed", kRight, count_in(Style::bad)}},
+                    paint) +
+           "\n" +
+           table_of(items_at(answer, "cells"),
+                    {{"DETECTOR", "/detector"},
+                     {"CONDITION", "/condition"},
                      {"B/S", "", kRight, whole},
                      {"SUSPICIONS", "/suspicions", kRight},
                      {"FALSE DEATHS", "/false_deaths", kRight, count_in(Style::bad)}},

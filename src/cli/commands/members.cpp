@@ -30,18 +30,27 @@ std::string member_path(const json::value& path, const Paint& paint) {
     return text == "both" ? text : paint(Style::warning, text);
 }
 
-std::string members_table(const json::value& answer, const Paint& paint) {
-    return table_of(items_at(answer, "members"),
-                    {{"NAME", "", {}, member_name},
-                     {"STATUS", "/status", {}, show_status},
-                     {"FOR", "/status_age_ms", kRight, show_age},
-                     {"ADDRESS", "/addresses"},
-                     {"LIFE", "/incarnation", kRight},
-                     {"RTT", "", kRight, member_round_trip},
-                     {"PATH", "/path", {}, member_path},
-                     {"LABELS", "/labels"},
-                     {"ID", "/id"}},
-                    paint);
+std::vector<JsonColumn> all_member_columns() {
+    return {{"NAME", "", {}, member_name},
+            {"STATUS", "/status", {}, show_status},
+            {"FOR", "/status_age_ms", kRight, show_age},
+            {"ADDRESS", "/addresses"},
+            {"LIFE", "/incarnation", kRight},
+            {"RTT", "", kRight, member_round_trip},
+            {"PATH", "/path", {}, member_path},
+            {"LABELS", "/labels"},
+            {"ID", "/id"}};
+}
+
+/// The same without the columns that few readers need, so that it fits a line.
+std::vector<JsonColumn> usual_member_columns() {
+    return {{"NAME", "", {}, member_name},
+            {"STATUS", "/status", {}, show_status},
+            {"FOR", "/status_age_ms", kRight, show_age},
+            {"ADDRESS", "/addresses", {}, show_text, kFlowing},
+            {"RTT", "", kRight, member_round_trip},
+            {"PATH", "/path", {}, member_path},
+            {"LABELS", "/labels", {}, show_text, kFlowing}};
 }
 
 struct Members : OverlayCommand {
@@ -56,11 +65,14 @@ struct Members : OverlayCommand {
                     "name, or rtt: nearest first, those of unknown distance last.", Preset{"name"},
                     Choices{"name", "rtt"}};
     Flag is_watch{this, "-w,--watch", "Show changes until Ctrl-C.", Excludes{"--sort"}};
+    Flag is_wide{this, "--wide", "Also the incarnation and the id; one line for each member."};
 
     Attempt<void> run() override {
         if (*is_watch) return watch();
         const json::value answer = GV_TRY(remote.get(path()));
-        GV_TRY_VOID(print(answer, members_table));
+        GV_TRY_VOID(print(answer, [this](const json::value& all, const Paint&) {
+            return table(items_at(all, "members"));
+        }));
         explain_if_alone(items_at(answer, "members"));
         return {};
     }
@@ -70,6 +82,11 @@ private:
         json::value member;
         Instant at{};
     };
+
+    [[nodiscard]] std::string table(const json::array& members) const {
+        return table_of(members, *is_wide ? all_member_columns() : usual_member_columns(),
+                        console.out_paint());
+    }
 
     [[nodiscard]] std::string path() const {
         std::string path = "/members";
@@ -165,8 +182,7 @@ private:
         });
         // To the first line, then erase what is below: without flicker, and the scrollback stays.
         if (console.is_out_terminal) console.out << "\x1b[H\x1b[J";
-        console.out << members_table(json::object{{"members", std::move(members)}},
-                                     console.out_paint());
+        console.out << table(members);
     }
 
     void put(const json::value& member) { seen_[text_at(member, "id")] = {member, clock_.now()}; }
@@ -194,6 +210,7 @@ void add_members(Commands& commands) {
   grapevine members --watch
   grapevine members --status dead --status suspect
   grapevine members --label rack=r1 --json
+  grapevine members --wide                         with ids
   grapevine members --sort rtt                     nearest first)");
 }
 

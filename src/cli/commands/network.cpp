@@ -14,8 +14,9 @@ namespace {
 constexpr std::size_t kMatrixMax = 30;
 
 constexpr std::string_view kLegend =
-    "+ both ways   < it receives, but gets no answer   > it is received   ~ through others only\n"
-    "x not at all   ? never tried   (a row shows how that member reaches the others)\n";
+    "+ both ways   < it receives, but gets no answer   > it is received\n"
+    "~ through others only   x not at all   ? never tried\n"
+    "(a row shows how that member reaches the others)\n";
 
 Style style_of_mark(char mark) {
     if (mark == '+') return Style::good;

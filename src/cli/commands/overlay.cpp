@@ -14,7 +14,7 @@ namespace grapevine::cli {
 namespace {
 
 std::string overlay_page(const json::value& overlay, const Paint& paint) {
-    Table settings({{"SETTING"}, {"VALUE"}});
+    Table settings({{"SETTING"}, {"VALUE", {}, kFlowing}});
     Table counters({{"COUNTER"}, {"COUNT", kRight}});
     const auto add_fields = [](const json::value& from, Table& to) {
         if (!from.is_object()) return;
@@ -168,12 +168,11 @@ std::string overlays_table(const json::value& answer, const Paint& paint) {
                     {{"OVERLAY", "/name"},
                      {"MEMBER", "/member_name"},
                      {"BIND", "/bind"},
-                     {"PROFILE", "/profile"},
                      {"ALIVE", "/members_alive", kRight, count_in(Style::good)},
                      {"SUSPECT", "/members_suspect", kRight, count_in(Style::warning)},
                      {"DEAD", "/members_dead", kRight, count_in(Style::bad)},
                      {"LEFT", "/members_left", kRight, count_in(Style::dim)},
-                     {"FROM", "/origin"}},
+                     {"FROM", "/origin", {}, show_text, kFlowing}},
                     paint);
 }
 

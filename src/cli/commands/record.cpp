@@ -10,9 +10,10 @@ std::string record_table(const json::value& record, const Paint& paint) {
     const Show value = [](const json::value& item, const Paint&) {
         return safe_text(bytes_at(item, "value"));
     };
-    return table_of(items_at(record, "items"),
-                    {{"KEY", "/key"}, {"VALUE", "", {}, value}, {"VERSION", "/version", kRight}},
-                    paint);
+    return table_of(
+        items_at(record, "items"),
+        {{"KEY", "/key"}, {"VALUE", "", {}, value, kFlowing}, {"VERSION", "/version", kRight}},
+        paint);
 }
 
 std::string path_of_record(const std::string& member) {

@@ -87,7 +87,7 @@ std::string readers_table(const json::value& answer, const Paint& paint) {
                      {"WHO", "/who"},
                      {"COUNT", "/count", kRight},
                      {"STATE", "/state", {}, state},
-                     {"REMARK", "/reason"}},
+                     {"REMARK", "/reason", {}, show_text, kFlowing}},
                     paint);
 }
 

@@ -65,10 +65,12 @@ std::string import_table(const json::value& answer, const Paint& paint) {
         }
         return safe_text(text);
     };
-    return table_of(
-        items_at(answer, "services"),
-        {{"ID", "/id"}, {"NAME", "/name"}, {"PORT", "/port", kRight}, {"CHECKS", "", {}, checks}},
-        paint);
+    return table_of(items_at(answer, "services"),
+                    {{"ID", "/id"},
+                     {"NAME", "/name"},
+                     {"PORT", "/port", kRight},
+                     {"CHECKS", "", {}, checks, kFlowing}},
+                    paint);
 }
 
 struct ServiceImport : OverlayCommand {

@@ -34,10 +34,12 @@ std::string state_table(const json::value& answer, const Paint& paint) {
     const Show value = [](const json::value& entry, const Paint&) {
         return shortened(safe_text(entry_text(entry)));
     };
-    return table_of(
-        items_at(answer, "entries"),
-        {{"KEY", "/key"}, {"TYPE", "/type"}, {"VALUE", "", {}, value}, {"VERSION", "/version"}},
-        paint);
+    return table_of(items_at(answer, "entries"),
+                    {{"KEY", "/key"},
+                     {"TYPE", "/type"},
+                     {"VALUE", "", {}, value, kFlowing},
+                     {"VERSION", "/version"}},
+                    paint);
 }
 
 /// A command about one key.

@@ -45,7 +45,7 @@ std::string level_page(const json::value& level, const Paint& paint) {
                              {"NAME", "", {}, name},
                              {"MEMBERS", "/members", kRight},
                              {"AGE", "", kRight, age},
-                             {"SAYS", "", {}, show_attributes}},
+                             {"SAYS", "", {}, show_attributes, kFlowing}},
                             paint);
 }
 
@@ -71,7 +71,7 @@ std::string summary_page(const json::value& answer, const Paint& paint) {
                            {{"STATEMENT", "/name"},
                             {"STATE", "", {}, show_state},
                             {"EPOCH", "/epoch", kRight},
-                            {"SQL", "/sql"}},
+                            {"SQL", "/sql", {}, show_text, kFlowing}},
                            paint);
 }
 

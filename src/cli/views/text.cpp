@@ -5,7 +5,9 @@
 #include <cassert>
 #include <ctime>
 #include <fmt/chrono.h>
+#include <utility>
 
+#include "base/text.hpp"
 #include "base/text/controls.hpp"
 
 namespace grapevine::cli {
@@ -21,6 +23,53 @@ std::string safe_text(std::string_view text) {
         }
     }
     return with_visible_controls(result);
+}
+
+std::string safe_lines(std::string_view text) {
+    text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+    std::string result;
+    for (;;) {
+        const std::size_t end = text.find('\n');
+        std::string line(text.substr(0, end));
+        if (line.ends_with('\r')) line.pop_back();
+        std::ranges::replace(line, '\t', ' ');
+        result += safe_text(line);
+        if (end == std::string_view::npos) return result;
+        result += '\n';
+        text.remove_prefix(end + 1);
+    }
+}
+
+std::string wrapped(std::string_view head, std::string_view text) {
+    std::string result;
+    std::string line(head);
+    bool has_word = false;
+    const auto end_line = [&] {
+        result += line.erase(line.find_last_not_of(' ') + 1) + '\n';
+        line.assign(width_of(head), ' ');
+        has_word = false;
+    };
+    while (!text.empty()) {
+        const std::size_t begin = std::min(text.find_first_not_of(' '), text.size());
+        std::string_view word = text.substr(0, text.find_first_of(" \n", begin));
+        text.remove_prefix(word.size());
+        if (has_word && word.size() > begin && width_of(line) + width_of(word) > kLineColumns) {
+            end_line();
+            word.remove_prefix(begin);
+        }
+        line += word;
+        has_word = true;
+        if (text.starts_with('\n')) {
+            end_line();
+            text.remove_prefix(1);
+        }
+    }
+    if (has_word || result.empty()) end_line();
+    return result;
+}
+
+std::string counted(std::int64_t count, std::string_view noun) {
+    return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 Duration duration_of(double seconds) {
@@ -70,6 +119,14 @@ std::string format_wall_time(std::int64_t unix_ms) {
                        fmt::localtime(static_cast<std::time_t>(unix_ms / 1000)), unix_ms % 1000);
 }
 
+std::string format_date(std::int64_t unix_ms) {
+    const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
+    std::tm local{};
+    std::array<char, 64> text{};
+    if (::localtime_r(&seconds, &local) == nullptr) return "an unknown time";
+    return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S %Z", &local)};
+}
+
 std::size_t width_of(std::string_view text) {
     std::size_t width = 0;
     bool is_escape = false;
@@ -84,6 +141,10 @@ std::size_t width_of(std::string_view text) {
         }
     }
     return width;
+}
+
+std::size_t line_count(std::string_view text) {
+    return static_cast<std::size_t>(std::ranges::count(text, '\n'));
 }
 
 std::string Paint::operator()(Style style, std::string_view text) const {
@@ -106,29 +167,64 @@ void Table::add(std::vector<std::string> cells) {
     rows_.push_back(std::move(cells));
 }
 
-std::string Table::render(const Paint& paint) const {
-    std::vector<std::size_t> widths;
-    for (std::size_t column = 0; column < columns_.size(); ++column) {
-        std::size_t width = width_of(columns_[column].title);
-        for (const auto& row : rows_) width = std::max(width, width_of(row[column]));
-        widths.push_back(width);
-    }
-    std::string text;
-    const auto line = [&](const std::vector<std::string>& cells) {
-        std::string result;
-        for (std::size_t column = 0; column < cells.size(); ++column) {
-            const std::string padding(widths[column] - width_of(cells[column]), ' ');
-            if (column > 0) result += "  ";
-            result += columns_[column].align == Align::right ? padding + cells[column]
-                                                             : cells[column] + padding;
+std::vector<std::optional<std::size_t>> Table::widths() const {
+    std::vector<std::optional<std::size_t>> widths(columns_.size());
+    std::size_t used = 0;  // With the blanks behind each column.
+    for (const Fit fit : {Fit::in_row, Fit::flowing}) {
+        for (std::size_t column = 0; column < columns_.size(); ++column) {
+            if (columns_[column].fit != fit) continue;
+            const auto has_room = [&](const std::string& cell) {
+                return fit == Fit::in_row ||
+                       (used + width_of(cell) <= kLineColumns && !cell.contains('\n'));
+            };
+            std::size_t width = 0;
+            bool has_overflow = false;
+            for (const auto& row : rows_) {
+                if (has_room(row[column])) {
+                    width = std::max(width, width_of(row[column]));
+                } else {
+                    has_overflow = true;
+                }
+            }
+            if (!has_room(columns_[column].title) || (has_overflow && width == 0)) continue;
+            width = std::max(width, width_of(columns_[column].title));
+            widths[column] = width;
+            used += width + 2;
         }
-        result.erase(result.find_last_not_of(' ') + 1);
-        text += result + "\n";
+    }
+    return widths;
+}
+
+std::string Table::render(const Paint& paint) const {
+    const std::vector<std::optional<std::size_t>> all_widths = widths();
+    const auto lines_of = [&](const std::vector<std::string>& cells) {
+        std::string line;
+        std::string below;
+        for (std::size_t index = 0; index < cells.size(); ++index) {
+            const Column& column = columns_[index];
+            const std::optional<std::size_t> width = all_widths[index];
+            std::string cell = cells[index];
+            const bool is_below = column.fit != Fit::in_row && !cell.empty() &&
+                                  (!width || width_of(cell) > *width || cell.contains('\n'));
+            if (is_below) {
+                const std::string label = column.fit == Fit::flowing
+                                              ? paint(Style::dim, to_lower(column.title) + ": ")
+                                              : "";
+                below += wrapped("  " + label, std::exchange(cell, {}));
+            }
+            if (!width) continue;
+            const std::string padding(*width - width_of(cell), ' ');
+            line += column.align == Align::right ? padding + cell : cell + padding;
+            line += "  ";
+        }
+        return line.erase(line.find_last_not_of(' ') + 1) + "\n" + below;
     };
     std::vector<std::string> titles;
-    for (const Column& column : columns_) titles.push_back(paint(Style::dim, column.title));
-    line(titles);
-    for (const auto& row : rows_) line(row);
+    for (std::size_t index = 0; index < columns_.size(); ++index) {
+        titles.push_back(all_widths[index] ? paint(Style::dim, columns_[index].title) : "");
+    }
+    std::string text = lines_of(titles);
+    for (const auto& row : rows_) text += lines_of(row);
     return text;
 }
 

@@ -46,6 +46,28 @@ TEST(Table, columns_are_as_wide_as_their_widest_cell) {
               "longer  12345  x\n");
 }
 
+TEST(Table, free_text_goes_below_its_row_only_if_the_line_would_be_too_wide) {
+    Table table({{"NAME"}, {"TAGS", {}, kFlowing}, {"", {}, Table::Fit::footnote}});
+    const std::string fits(kLineColumns - 6, 'x');
+    table.add({"a", fits, ""});
+    table.add({"b", "y " + fits.substr(1), "a note"});
+    EXPECT_EQ(table.render(Paint(false)), "NAME  TAGS\na     " + fits + "\nb\n  tags: y\n        " +
+                                              fits.substr(1) + "\n  a note\n");
+}
+
+TEST(Wrapped, lines_break_at_blanks_and_nothing_is_lost) {
+    const std::string word(kLineColumns - 7, 'x');
+    EXPECT_EQ(wrapped("why: ", word + " y"), "why: " + word + " y\n");
+    EXPECT_EQ(wrapped("why: ", word + " yz"), "why: " + word + "\n     yz\n");
+    EXPECT_EQ(wrapped("why: ", word + word), "why: " + word + word + "\n");
+    EXPECT_EQ(wrapped("> ", "a  b\n\n  c"), "> a  b\n\n    c\n");
+    EXPECT_EQ(wrapped("why: ", ""), "why:\n");
+}
+
+TEST(SafeLines, line_feeds_stay_and_other_controls_are_shown) {
+    EXPECT_EQ(safe_lines("a\tb\r\nc\rd\x1b[2J\n\n"), "a b\nc\\x0dd\\x1b[2J");
+}
+
 TEST(Table, colours_do_not_move_columns) {
     const Paint paint(true);
     Table table({{"A"}, {"B"}});
