@@ -102,6 +102,7 @@ void add_fields(AnswerFields& to, const control::InfoView& info) {
     to.add("state_folder", info.state_folder);
     to.add("config_file", info.config_file, {"Empty if there is none."});
     to.add("is_ready", info.is_ready);
+    to.add_if(!info.not_ready.empty(), "not_ready", info.not_ready, {"Why it is not ready."});
     to.add("conditions", info.conditions, {"What is wrong now, errors first."});
 }
 
@@ -121,7 +122,22 @@ void handle_health(Service&, const CallPointer& call) {
     call->reply(encode(Health()));
 }
 
-/// Everybody may ask, so it names conditions without their subjects.
+/// An open route has no caller, so this looks at the token as a closed route would.
+bool may_read_all(Service& service, const Call& call) {
+    Route closed = *call.route;
+    closed.access = Access::read;
+    const auto caller = authenticate(call.request, closed, service.tokens(), service.logins(),
+                                     call.now, service.options());
+    return caller && caller->may_on_all(Scope::read);
+}
+
+void refuse_as_not_ready(const Call& call, const std::vector<std::string>& causes) {
+    call.refuse(Refusal{Refusal::Code::unavailable,
+                        fmt::format("the daemon is not ready: {}", fmt::join(causes, "; ")),
+                        "ask again in a second; 'grapevine status' explains it", ""});
+}
+
+/// Everybody may ask, so only a caller who may read all overlays learns their names.
 void handle_ready(Service& service, const CallPointer& call) {
     const control::InfoView info = service.control().info();
     const std::vector<std::string> strict = call->query_values("without");
@@ -135,11 +151,26 @@ void handle_ready(Service& service, const CallPointer& call) {
         readiness.conditions.push_back(condition.name);
     }
     if (info.is_ready && !is_refused) return call->reply(encode(readiness));
-    const std::string why = readiness.conditions.empty()
-                                ? ""
-                                : fmt::format(": {}", fmt::join(readiness.conditions, ", "));
-    call->refuse(Refusal{Refusal::Code::unavailable, "the daemon is not ready" + why,
-                         "ask again in a second; 'grapevine info' explains conditions", ""});
+    std::vector<std::string> causes = info.not_ready;
+    if (!readiness.conditions.empty()) {
+        causes.push_back(fmt::format("conditions: {}", fmt::join(readiness.conditions, ", ")));
+    }
+    if (!may_read_all(service, *call)) return refuse_as_not_ready(*call, causes);
+    for (const control::Condition& condition : info.conditions) {
+        if (condition.name != "members_missing") continue;
+        causes.push_back(fmt::format("'{}' waits for members", condition.subject));
+    }
+    service.control().list_overlays(
+        [call, causes](const Outcome<std::vector<control::OverlayView>>& overlays) mutable {
+            if (!overlays) return refuse_as_not_ready(*call, causes);
+            for (const control::OverlayView& overlay : *overlays) {
+                if (overlay.state != "starting" && overlay.state != "failed") continue;
+                causes.push_back(
+                    fmt::format("'{}' {}", overlay.name,
+                                overlay.state == "failed" ? "has failed" : "is starting"));
+            }
+            refuse_as_not_ready(*call, causes);
+        });
 }
 
 struct DaemonInfo {
@@ -212,7 +243,8 @@ Routes daemon_routes() {
             .answers<Health>(),
         Route("GET /v1/ready", "getReadiness", Access::open, handle_ready)
             .about("Is the daemon ready?",
-                   "Answers 200 when all overlays of the configuration run, otherwise 503.")
+                   "Answers 200 when all overlays of the configuration run, otherwise 503 with "
+                   "the causes. They name the overlays only to a caller who may read all.")
             .keys("without", "Not ready either while this condition holds. May be repeated.")
             .answers<Readiness>()
             .fails_with({ProblemKind::unavailable}),

@@ -29,7 +29,10 @@ std::string info_page(const json::value& info, const Paint& paint) {
                     safe_text(text_at(info, "node_name")), safe_text(text_at(info, "version")),
                     format_age(number_at(info, "uptime_ms")),
                     format_bytes(static_cast<std::uint64_t>(number_at(info, "resident_bytes"))),
-                    truth_at(info, "is_ready") ? "ready" : "not ready yet");
+                    truth_at(info, "is_ready") ? "ready" : "not ready");
+    for (const json::value& cause : items_at(info, "not_ready")) {
+        page += wrapped("  because ", safe_text(text_of(cause)));
+    }
     const std::string file = safe_text(text_at(info, "config_file"));
     page += fmt::format("state in {}, {}\n", safe_text(text_at(info, "state_folder")),
                         file.empty() ? "no configuration file" : "configured by " + file);
