@@ -4,6 +4,7 @@
 
 #include "base/text.hpp"
 #include "cli/daemon_command.hpp"
+#include "cli/views/service_view.hpp"
 #include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "runtime/clock.hpp"
@@ -20,6 +21,8 @@ ServiceOptions::ServiceOptions(Command* command)
       tags(command, "--tag TAG", "A tag. May be repeated."),
       metadata(command, "--meta KEY=VALUE", "More about it. May be repeated."),
       weight(command, "--weight N", "Its share of requests.", Preset{1}, Range{1, 65'535}),
+      needs(command, "--needs N", "With fewer available instances the service has a problem.",
+            Range{0, 10'000}),
       http(command, "--http PATH", "Check: GET this path answers with 2xx. May be repeated."),
       has_tcp(command, "--tcp", "Check: the port accepts connections."),
       ttl(command, "--ttl DURATION", "Check: 'service report' is called this often, as 30s."),
@@ -43,6 +46,7 @@ Attempt<std::int64_t> milliseconds_of(const std::string& text, const std::string
 Attempt<json::object> ServiceOptions::body(const std::string& name) const {
     json::object body{{"name", name}, {"port", *port}, {"weight", *weight}};
     if (!address->empty()) body["address"] = *address;
+    if (*needs > 0) body["needs"] = *needs;
     if (!tags->empty()) body["tags"] = json::array(tags->begin(), tags->end());
     if (!metadata->empty()) {
         body["metadata"] = GV_TRY(object_of(*metadata, "write it as --meta path=/api"));
@@ -84,6 +88,7 @@ Texts ServiceOptions::arguments() const {
     for (const std::string& tag : *tags) add("--tag", tag);
     for (const std::string& entry : *metadata) add("--meta", entry);
     add("--weight", std::to_string(*weight), "1");
+    add("--needs", std::to_string(*needs), "0");
     for (const std::string& path : *http) add("--http", path.empty() ? "/" : path);
     if (*has_tcp) words.emplace_back("--tcp");
     add("--ttl", *ttl);
@@ -113,77 +118,6 @@ std::string service_path(const std::string& id) {
 
 namespace {
 
-// -- Tables --
-
-const Show kStatus = in_colours({{"passing", Style::good},
-                                 {"warning", Style::warning},
-                                 {"starting", Style::dim},
-                                 {"maintenance", Style::dim}},
-                                Style::bad);
-
-std::string address_text(const json::value& instance, const Paint& /*paint*/) {
-    const std::string address = safe_text(text_at(instance, "address"));
-    const bool is_v6 = address.find(':') != std::string::npos;
-    const std::int64_t port = number_at(instance, "port");
-    if (port == 0) return address;
-    return is_v6 ? fmt::format("[{}]:{}", address, port) : fmt::format("{}:{}", address, port);
-}
-
-std::string services_table(const json::value& answer, const Paint& paint) {
-    return table_of(items_at(answer, "services"),
-                    {{"NAME", "/name"},
-                     {"AVAILABLE", "/available", kRight},
-                     {"INSTANCES", "/instances", kRight},
-                     {"TAGS", "/tags"}},
-                    paint);
-}
-
-std::string instances_table(const json::value& answer, const Paint& paint) {
-    json::array all = items_at(answer, "instances");
-    for (const json::value& missing : items_at(answer, "missing")) all.push_back(missing);
-    return table_of(all,
-                    {{"ID", "/id"},
-                     {"STATUS", "/status", {}, kStatus},
-                     {"FOR", "/status_age_ms", kRight, show_age},
-                     {"ADDRESS", "", {}, address_text},
-                     {"HOST", "/host"},
-                     {"TAGS", "/tags"},
-                     {"NOT AVAILABLE BECAUSE", "/reason"}},
-                    paint);
-}
-
-std::string checks_table(const json::value& service, const Paint& paint) {
-    const Show output = [](const json::value& cell, const Paint&) {
-        return shortened(safe_text(text_of(cell)));
-    };
-    return table_of(items_at(service, "checks"),
-                    {{"CHECK", "/check/name"},
-                     {"STATUS", "/status", {}, kStatus},
-                     {"RESULT", "/age_ms", kRight, show_age},
-                     {"OUTPUT", "/output", {}, output}},
-                    paint);
-}
-
-std::string local_page(const json::value& service, const Paint& paint) {
-    const std::string checks =
-        items_at(service, "checks").empty() ? "no checks\n" : checks_table(service, paint);
-    return fmt::format("{}: {}\n{}", safe_text(text_at(value_at(service, "service"), "id")),
-                       kStatus(value_at(service, "status"), paint), checks);
-}
-
-std::string local_services(const json::value& answer, const Paint& paint) {
-    return table_of(items_at(answer, "services"),
-                    {{"ID", "/service/id"},
-                     {"NAME", "/service/name"},
-                     {"STATUS", "/status", {}, kStatus},
-                     {"PORT", "/service/port", kRight},
-                     {"FROM", "/origin"},
-                     {"MAINTENANCE", "/maintenance"}},
-                    paint);
-}
-
-// -- Commands --
-
 struct ServiceRegister : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
@@ -195,12 +129,13 @@ struct ServiceRegister : OverlayCommand {
     Attempt<void> run() override {
         const std::string& id = options.id->empty() ? *name : *options.id;
         json::object body = GV_TRY(options.body(*name));
-        if (*pid == 0) return print(GV_TRY(remote.send("PUT", service_path(id), body)), local_page);
+        if (*pid == 0)
+            return print(GV_TRY(remote.send("PUT", service_path(id), body)), local_service_page);
         body["checks"].as_array().push_back(
             json::object{{"type", "process"}, {"target", std::to_string(*pid)}});
         // Without the socket, the daemon's refusal says what is needed.
         GV_TRY_VOID(prefer_socket(remote));
-        return print(GV_TRY(register_program(remote, id, std::move(body))), local_page);
+        return print(GV_TRY(register_program(remote, id, std::move(body))), local_service_page);
     }
 };
 
@@ -232,7 +167,7 @@ struct ServiceCheckNow : ServiceIdCommand {
         const json::value service = GV_TRY(remote.send_bytes("POST", service_path(*id) + "/check"));
         const std::string status = text_at(service, "status");
         if (status != "passing" && status != "warning") exit_code = 1;
-        return print(service, local_page);
+        return print(service, local_service_page);
     }
 };
 
@@ -244,7 +179,7 @@ struct ServiceResults : ServiceIdCommand {
     Attempt<void> run() override {
         std::string path = "/local-services/" + percent_encoded(*id);
         if (!host->empty()) add_query(path, "host", *host);
-        return print(GV_TRY(remote.get(path)), local_page);
+        return print(GV_TRY(remote.get(path)), local_service_page);
     }
 };
 
@@ -258,32 +193,6 @@ struct ServiceReportStatus : ServiceIdCommand {
     Attempt<void> run() override {
         return print(GV_TRY(remote.send("POST", service_path(*id) + "/report",
                                         json::object{{"status", *status}, {"output", *output}})));
-    }
-};
-
-struct ServiceList : OverlayCommand {
-    using OverlayCommand::OverlayCommand;
-
-    Flag is_here{this, "--here", "The instances of this host."};
-
-    Attempt<void> run() override {
-        if (*is_here) return print(GV_TRY(remote.get("/local-services")), local_services);
-        return print(GV_TRY(remote.get("/services")), services_table);
-    }
-};
-
-struct ServiceShow : OverlayCommand {
-    using OverlayCommand::OverlayCommand;
-
-    TextOption name{this, "name NAME", "The name of a service.", kRequired};
-    ListOption tags{this, "--tag TAG", "Only instances with this tag. May be repeated."};
-    Flag is_near{this, "--near", "The nearest hosts first."};
-
-    Attempt<void> run() override {
-        std::string path = service_path(*name);
-        for (const std::string& tag : *tags) add_query(path, "tag", tag);
-        if (*is_near) add_query(path, "near", "1");
-        return print(GV_TRY(remote.get(path)), instances_table);
     }
 };
 
@@ -309,7 +218,11 @@ struct ServiceWait : OverlayCommand {
                 check_confirmed(await_readers(connection, console, *name, ReaderWait::whole_list,
                                               (end - clock.now()) / std::chrono::milliseconds(1))));
         }
-        if (found >= *count) return print(answer, instances_table);
+        if (found >= *count) {
+            return print(answer, [](const json::value& service, const Paint& paint) {
+                return instances_table(instance_rows(service, nullptr), paint);
+            });
+        }
         return fail(ExitCode::timed_out,
                     fmt::format("{} of {} instances of '{}' are available", found, *count, *name),
                     fmt::format("'grapevine service show {}' says why others are not", *name));
@@ -349,13 +262,13 @@ private:
         const json::value& instance = value_at(item, "instance");
         const bool is_gone = text_at(item, "kind") == "removed";
         const std::string reason = safe_text(text_at(instance, "reason"));
-        return fmt::format("{}  {}  {} on {}  {}{}{}\n",
-                           format_wall_time(number_at(item, "seen_at_ms")),
-                           safe_text(text_at(instance, "name")), safe_text(text_at(instance, "id")),
-                           safe_text(text_at(instance, "host")), address_text(instance, paint),
-                           is_gone ? "  " + paint(Style::bad, "removed")
-                                   : "  " + kStatus(value_at(instance, "status"), paint),
-                           reason.empty() || is_gone ? "" : ": " + reason);
+        return fmt::format(
+            "{}  {}  {} on {}  {}{}{}\n", format_wall_time(number_at(item, "seen_at_ms")),
+            safe_text(text_at(instance, "name")), safe_text(text_at(instance, "id")),
+            safe_text(text_at(instance, "host")), show_address(instance, paint),
+            is_gone ? "  " + paint(Style::bad, "removed")
+                    : "  " + show_instance_status(value_at(instance, "status"), paint),
+            reason.empty() || is_gone ? "" : ": " + reason);
     }
 };
 
@@ -368,18 +281,14 @@ void add_service(Commands& commands) {
     family.add<ServiceRegister>("register", "Register an instance on this host.", R"(Examples:
   grapevine service register web --port 8080 --http /health
   grapevine service register web --id web-2 --port 8081 --tcp --tag blue
+  grapevine service register db --port 5432 --tcp --needs 2
   grapevine service register job --ttl 1m          the job calls: grapevine service report job)");
     add_service_run(family);
     add_service_unit(family);
     add_service_import(family);
     family.add<ServiceDeregister>("deregister", "Remove an instance of this host.", R"(Examples:
   grapevine service deregister web-2)");
-    family.add<ServiceList>("list", "List services.", R"(Examples:
-  grapevine service list
-  grapevine service list --here                    the instances of this host)");
-    family.add<ServiceShow>("show", "Show the instances of a service.", R"(Examples:
-  grapevine service show web
-  grapevine service show web --near --json | jq -r '.instances[0].address')");
+    add_service_lists(family);
     family.add<ServiceWatch>("watch", "Print changes when they arrive.", R"(Examples:
   grapevine service watch web)");
     family.add<ServiceWait>("wait", "Wait until instances are available.", R"(Examples:

@@ -24,6 +24,7 @@ struct ServiceOptions {
     ListOption tags;
     ListOption metadata;
     NumberOption weight;
+    NumberOption needs;
     ListOption http;
     Flag has_tcp;
     TextOption ttl;
@@ -55,6 +56,8 @@ Attempt<json::value> await_readers(Connection connection, const Console& console
 /// Names the readers of such an answer that do not have the list.
 Attempt<void> check_confirmed(const Attempt<json::value>& tried);
 
+/// `grapevine service list` and `show`.
+void add_service_lists(Commands& family);
 /// `grapevine service drain`, `restore`, `stop` and `readers`.
 void add_service_drain(Commands& family);
 /// `grapevine service unit`.

@@ -1,0 +1,117 @@
+#include <functional>
+#include <thread>
+#include <vector>
+
+#include "cli/commands/service.hpp"
+#include "cli/daemon_command.hpp"
+#include "cli/limits.hpp"
+#include "cli/views/service_view.hpp"
+
+// The lists of services and instances, with what is wrong with them.
+namespace grapevine::cli {
+
+namespace {
+
+/// Null if the daemon has no status: the list is right without it.
+json::value status_or_null(Remote& remote, const std::string& path, const Console& console) {
+    auto status = remote.get(path);
+    if (status) return *std::move(status);
+    if (!status.error().is_unknown_route()) {
+        console.err << fmt::format("warning: crashes and reasons are missing below: {}\n",
+                                   safe_text(status.error().message));
+    }
+    return nullptr;
+}
+
+struct ServiceList : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    Flag is_here{this, "--here", "The instances of this host."};
+
+    Attempt<void> run() override {
+        if (*is_here) return print(GV_TRY(remote.get("/local-services")), local_services_table);
+        return print(
+            GV_TRY(remote.get("/services")), [this](const json::value& answer, const Paint& paint) {
+                return services_table(answer, status_or_null(remote, "/status", console), paint);
+            });
+    }
+};
+
+bool has_failing_checks(const json::value& row) {
+    const std::string status = text_at(row, "status");
+    const std::string host = text_at(row, "host_status");
+    return (status == "critical" || status == "warning" || status == "starting") &&
+           (host == "alive" || host == "suspect");
+}
+
+void ask_for_outputs(Remote remote, json::value& row) {
+    std::string path = "/local-services/" + percent_encoded(text_at(row, "id"));
+    if (!truth_at(row, "is_own")) add_query(path, "host", text_at(row, "host"));
+    if (const auto local = remote.get(path)) {
+        add_check_outputs(row, *local);
+    } else {
+        add_note(row,
+                 fmt::format("no output from {}: {}", text_at(row, "host"), local.error().message));
+    }
+}
+
+struct ServiceShow : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption name{this, "name NAME", "The name of a service.", kRequired};
+    ListOption tags{this, "--tag TAG", "Only instances with this tag. May be repeated."};
+    Flag is_near{this, "--near", "The nearest hosts first."};
+
+    Attempt<void> run() override {
+        std::string path = service_path(*name);
+        for (const std::string& tag : *tags) add_query(path, "tag", tag);
+        if (*is_near) add_query(path, "near", "1");
+        return print(GV_TRY(remote.get(path)),
+                     [this](const json::value& answer, const Paint& paint) {
+                         return instances_table(explained_rows(answer), paint);
+                     });
+    }
+
+private:
+    json::array explained_rows(const json::value& answer) {
+        json::array rows =
+            instance_rows(answer, status_or_null(remote, "/status" + service_path(*name), console));
+        // The tags of an instance that is listed no more are unknown.
+        while (!tags->empty() && !rows.empty() && truth_at(rows.back(), "is_unlisted")) {
+            rows.pop_back();
+        }
+        // All at once: the daemon waits two seconds for a silent host. Each thread has its own
+        // copy of `remote` and its own row.
+        std::vector<std::jthread> askers;
+        std::int64_t unasked = 0;
+        for (json::value& row : rows) {
+            if (!has_failing_checks(row)) continue;
+            if (askers.size() < kInstancesAskedMax) {
+                askers.emplace_back(ask_for_outputs, remote, std::ref(row));
+            } else {
+                ++unasked;
+            }
+        }
+        askers.clear();
+        if (unasked > 0) {
+            console.err << fmt::format(
+                "for the whole output of {}: grapevine service results ID --host HOST\n",
+                counted(unasked, "more instance"));
+        }
+        return rows;
+    }
+};
+
+}  // namespace
+
+void add_service_lists(Commands& family) {
+    family.add<ServiceList>("list", "List services, and what is wrong with them.", R"(Examples:
+  grapevine service list
+  grapevine service list --here                    the instances of this host)");
+    family.add<ServiceShow>("show", "Show the instances of a service, and why they fail.",
+                            R"(Examples:
+  grapevine service show web
+  grapevine service show web --near --json | jq -r '.instances[0].address')");
+}
+
+}  // namespace grapevine::cli
