@@ -19,6 +19,7 @@ enum class ExitCode : std::uint8_t {
     unreachable = 3,  ///< No daemon answers at that URL.
     not_found = 4,    ///< The named object does not exist.
     timed_out = 5,    ///< It did not happen in time.
+    problems = 6,     ///< `grapevine status` has its answer, and something is wrong.
 };
 
 /// Why a command failed, for the person who typed it.

@@ -22,6 +22,7 @@ constexpr std::string_view kExitCodes = R"(Exit codes of grapevine:
   3  no daemon answers at that URL
   4  the named object does not exist
   5  it did not happen in time
+  6  `grapevine status` has found problems
   130  ended by Ctrl-C
 )";
 

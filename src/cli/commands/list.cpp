@@ -8,8 +8,8 @@ using AddCommands = void(Commands& commands);
 AddCommands add_agent, add_aggregate, add_completion, add_config, add_demo, add_dns, add_estimate,
     add_forget, add_info, add_invite, add_join, add_keys, add_lab, add_members, add_network,
     add_operator, add_overlay, add_owners, add_publish, add_query, add_record, add_reload,
-    add_render, add_service, add_sim, add_sql, add_state, add_subscribe, add_summary, add_top,
-    add_trace, add_ui, add_version, add_wipe;
+    add_render, add_service, add_sim, add_sql, add_state, add_status, add_subscribe, add_summary,
+    add_top, add_trace, add_ui, add_version, add_wipe;
 
 void add_all(Commands& commands) {
     const auto section = [&](const char* title, std::initializer_list<AddCommands*> members) {
@@ -21,8 +21,8 @@ void add_all(Commands& commands) {
     section("Daemon commands", {add_agent, add_reload, add_info});
     section("Membership commands",
             {add_overlay, add_invite, add_join, add_members, add_forget, add_owners});
-    section("Monitoring commands",
-            {add_ui, add_top, add_network, add_sql, add_aggregate, add_estimate, add_summary});
+    section("Monitoring commands", {add_status, add_ui, add_top, add_network, add_sql,
+                                    add_aggregate, add_estimate, add_summary});
     section("Event and data commands",
             {add_publish, add_subscribe, add_trace, add_query, add_state, add_record});
     section("Operator commands", {add_keys, add_operator, add_config, add_wipe});

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "cli/daemon_command.hpp"
+#include "cli/status/report.hpp"
 #include "cli/views/top_view.hpp"
 #include "runtime/clock.hpp"
 
@@ -11,7 +12,7 @@ namespace {
 
 constexpr int kStandardOutput = 1;
 
-/// Asks the daemon three short questions for each picture.
+/// Asks the daemon five short questions for each picture.
 struct Top : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
@@ -39,6 +40,7 @@ private:
         cursor_ = text_at(news, "next");
         view_.update(clock_.now(), overlay, members);
         view_.add_news(news);
+        view_.set_report(GV_TRY(report_on_overlay(remote, overlay)));
         return {};
     }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cli/json.hpp"
+#include "cli/status/report_view.hpp"
 
 namespace grapevine::cli {
 
@@ -116,15 +117,20 @@ std::string TopView::head(const Paint& paint) const {
 }
 
 std::string TopView::member_table(const Paint& paint, std::size_t rows) const {
-    const std::size_t shown = std::min(rows, members_.size());
-    std::string text = table_of(json::array(members_.begin(), members_.begin() + shown),
-                                {{"MEMBER", "/name"},
-                                 {"STATUS", "/status", {}, show_status},
-                                 {"FOR", "/status_age_ms", kRight, show_age},
-                                 {"ROUND TRIP", "/rtt_us", kRight, show_round_trip},
-                                 {"PATH", "/path"},
-                                 {"LABELS", "/labels"}},
-                                paint);
+    std::size_t shown = rows == 0 ? members_.size() : std::min(rows, members_.size());
+    std::string text;
+    // A member takes more than one line if its labels are long.
+    for (;; --shown) {
+        text = table_of(json::array(members_.begin(), members_.begin() + shown),
+                        {{"MEMBER", "/name"},
+                         {"STATUS", "/status", {}, show_status},
+                         {"FOR", "/status_age_ms", kRight, show_age},
+                         {"ROUND TRIP", "/rtt_us", kRight, show_round_trip},
+                         {"PATH", "/path"},
+                         {"LABELS", "/labels", {}, show_text, kFlowing}},
+                        paint);
+        if (rows == 0 || shown <= 1 || line_count(text) <= rows + 1) break;
+    }
     if (shown < members_.size()) {
         text += paint(Style::dim, fmt::format("and {} more", members_.size() - shown)) + "\n";
     }
@@ -132,12 +138,22 @@ std::string TopView::member_table(const Paint& paint, std::size_t rows) const {
 }
 
 std::string TopView::render(const Paint& paint, std::size_t rows) const {
-    const std::size_t taken = kFixedLines + story_.size();
-    const std::size_t left = rows > taken ? rows - taken : 0;
-    const std::size_t for_members = rows == 0 ? members_.size() : std::max(left, kMemberLinesMin);
-    std::string text = head(paint) + "\n" + member_table(paint, for_members);
-    if (!story_.empty()) text += "\n" + paint(Style::dim, "lately") + "\n";
-    for (const json::value& line : story_) text += text_of(line) + "\n";
+    std::string text;
+    if (!report_.is_null()) {
+        text = (rows == 0 ? status_report_page(report_, paint)
+                          : short_report(report_, paint, rows / 2));
+        text += "\n";
+    }
+    // The story gives way first, because the report has what still matters of it.
+    const std::size_t taken = kFixedLines + kMemberLinesMin + line_count(text);
+    const std::size_t spare = rows > taken ? rows - taken : 0;
+    const std::size_t told = rows == 0 ? story_.size() : std::min(story_.size(), spare);
+    text += head(paint) + "\n";
+    text += member_table(paint, rows == 0 ? 0 : kMemberLinesMin + spare - told);
+    if (told > 0) text += "\n" + paint(Style::dim, "lately") + "\n";
+    for (std::size_t index = story_.size() - told; index < story_.size(); ++index) {
+        text += text_of(story_[index]) + "\n";
+    }
     return text;
 }
 
@@ -145,7 +161,8 @@ json::value TopView::to_json() const {
     return json::object{{"overlay", overlay_},
                         {"rates_per_second", rates_},
                         {"members", members_},
-                        {"lately", story_}};
+                        {"lately", story_},
+                        {"status", report_}};
 }
 
 }  // namespace grapevine::cli

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/time.hpp"
 #include "cli/views/text.hpp"
@@ -25,8 +26,11 @@ public:
     /// Items of GET .../events as a page.
     void add_news(const boost::json::value& page);
 
-    /// At most `rows` lines (0: no limit). Members with problems come first; a line says how many
-    /// are not shown.
+    /// What `grapevine status` shows: see cli/status/report.hpp.
+    void set_report(boost::json::value report) { report_ = std::move(report); }
+
+    /// At most `rows` lines (0: no limit), of which the report gets up to half. Members with
+    /// problems come first; a line says how many are not shown.
     [[nodiscard]] std::string render(const Paint& paint, std::size_t rows) const;
 
     /// The same for a script.
@@ -36,6 +40,7 @@ private:
     [[nodiscard]] std::string head(const Paint& paint) const;
     [[nodiscard]] std::string member_table(const Paint& paint, std::size_t rows) const;
 
+    boost::json::value report_;
     boost::json::value overlay_;
     boost::json::array members_;  ///< In the order of the table.
     std::optional<Instant> updated_at_;

@@ -60,6 +60,26 @@ TEST(TopView, members_in_trouble_come_first_and_what_is_left_out_is_counted) {
         << crowd.render(Paint(false), 20);
 }
 
+TEST(TopView, problems_come_first_and_the_picture_still_fits_the_terminal) {
+    TopView view;
+    json::value many = members();
+    json::array& list = many.at("members").as_array();
+    list[0].at("labels") = json::object{{"a", std::string(50, 'x')}};
+    for (int index = 0; index < 50; ++index) list.push_back(list[0]);
+    view.update(Instant{}, overlay(0), many);
+    json::array problems(30, json::object{{"severity", "error"}, {"text", "db-1 is dead"}});
+    view.set_report(json::object{{"problem_count", 30}, {"problems", std::move(problems)}});
+    for (int index = 0; index < 8; ++index) {
+        view.add_news(json::parse(R"({"items":[{"type":"member","kind":"died"}]})"));
+    }
+    for (const std::size_t rows : {24U, 40U}) {
+        const std::string picture = view.render(Paint(false), rows);
+        EXPECT_TRUE(picture.starts_with("30 problems")) << picture;
+        EXPECT_TRUE(picture.contains("db-1 is dead")) << picture;
+        EXPECT_LE(line_count(picture), rows) << picture;
+    }
+}
+
 TEST(TopView, names_of_others_cannot_move_the_cursor) {
     TopView view;
     view.update(Instant{}, overlay(0), members());

@@ -1,0 +1,149 @@
+#include <algorithm>
+#include <ctime>
+#include <optional>
+
+#include "cli/daemon_command.hpp"
+#include "cli/status/history_view.hpp"
+#include "cli/status/report.hpp"
+#include "cli/status/report_view.hpp"
+#include "daemon/settings/config_values.hpp"
+
+// What is wrong, since when, and what happened before.
+namespace grapevine::cli {
+
+namespace {
+
+struct StatusCommand : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    Attempt<void> run() override {
+        const json::value report = GV_TRY(examine());
+        if (!truth_at(report, "is_ok")) exit_code = static_cast<int>(ExitCode::problems);
+        return print(report, status_report_page);
+    }
+
+private:
+    Attempt<json::value> examine() {
+        if (connection.overlay.empty() && console.variable("GRAPEVINE_OVERLAY").empty()) {
+            return report_on_daemon(remote);
+        }
+        const json::value overlay = GV_TRY(remote.get(""));
+        return report_on_overlay(remote, overlay);
+    }
+};
+
+struct DismissCommand : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption problem{this, "problem PROBLEM",
+                       "The id of a problem, or the name of a member, zone or service.", kRequired,
+                       NotEmpty{}};
+
+    Attempt<void> run() override {
+        const json::value answer =
+            GV_TRY(remote.send("POST", "/status/dismissals", json::object{{"problem", *problem}}));
+        return print(answer, [](const json::value& done, const Paint&) {
+            return fmt::format("dismissed {}\n", safe_text(text_at(done, "dismissed")));
+        });
+    }
+};
+
+/// The value of --since or --until.
+struct HistoryTime {
+    std::int64_t ms = 0;
+    bool is_age = false;  ///< Before now; otherwise since 1970.
+
+    [[nodiscard]] std::int64_t at(std::int64_t now_ms) const {
+        return std::max<std::int64_t>(is_age ? now_ms - ms : ms, 0);
+    }
+};
+
+/// A time of the user's zone, as the history prints it.
+std::optional<std::int64_t> parse_local_time(const std::string& text) {
+    for (const char* format : {"%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%dT%H:%M:%S",
+                               "%Y-%m-%dT%H:%M", "%Y-%m-%d"}) {
+        std::tm local{};
+        const char* const rest = ::strptime(text.c_str(), format, &local);
+        if (rest == nullptr || *rest != '\0') continue;
+        local.tm_isdst = -1;
+        const int day = local.tm_mday;
+        const std::time_t seconds = std::mktime(&local);
+        // It would make March 2 of February 30.
+        if (seconds >= 0 && local.tm_mday == day) return std::int64_t{seconds} * 1000;
+    }
+    return std::nullopt;
+}
+
+Attempt<std::optional<HistoryTime>> history_time_of(const std::string& text, const char* option) {
+    if (text.empty()) return std::nullopt;
+    if (const auto age = daemon::parse_duration_ms(text)) return HistoryTime{*age, true};
+    if (const auto time = parse_local_time(text)) return HistoryTime{*time, false};
+    return fail(ExitCode::usage, fmt::format("{}: '{}' is no age and no date", option, text),
+                "write an age as 30m, 2h or 7d, or a local time as '2026-01-31 03:00'");
+}
+
+struct HistoryCommand : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption name{this, "name NAME", "Only this service or member.", NotEmpty{}};
+    TextOption since{this, "--since TIME", "An age such as 2h or 7d, or '2026-01-31 03:00'.",
+                     NotEmpty{}};
+    TextOption until{this, "--until TIME", "The same for the end. Default: now.", NotEmpty{}};
+    ListOption kinds{
+        this, "--kind KIND", "Only entries of this kind. May be repeated.",
+        Choices{"member", "instance", "condition", "drain", "reconfiguration", "away"}};
+    NumberOption limit{this, "-n,--limit N", "Only the newest entries.", Preset{200},
+                       Range{1, 10'000}};
+
+    Attempt<void> run() override {
+        const std::optional<HistoryTime> begin = GV_TRY(history_time_of(*since, "--since"));
+        const std::optional<HistoryTime> end = GV_TRY(history_time_of(*until, "--until"));
+        // Entries have the corrected time of the overlay, which our clock may not have.
+        std::int64_t now_ms = 0;
+        if (begin || end) now_ms = number_at(GV_TRY(remote.get("/history?limit=1")), "now_ms");
+        if (begin && end && begin->at(now_ms) > end->at(now_ms)) {
+            return fail(ExitCode::usage, "--since is later than --until",
+                        "exchange them, as in --since 3h --until 2h");
+        }
+        std::string path = fmt::format("/history?limit={}", *limit);
+        if (begin) add_query(path, "since_ms", std::to_string(begin->at(now_ms)));
+        if (end) add_query(path, "until_ms", std::to_string(end->at(now_ms)));
+        if (!name->empty()) add_query(path, "name", *name);
+        for (const std::string& kind : *kinds) add_query(path, "kind", kind);
+        // Otherwise a time without this daemon would look like a quiet one.
+        if (!kinds->empty() && std::ranges::count(*kinds, "away") == 0)
+            add_query(path, "kind", "away");
+        const json::value answer = GV_TRY(remote.get(path));
+        GV_TRY_VOID(print(answer, history_page));
+        console.out.flush();
+        if (*is_json) return {};
+        console.err << history_remarks(answer,
+                                       begin ? std::optional(begin->at(now_ms)) : std::nullopt);
+        return {};
+    }
+};
+
+}  // namespace
+
+void add_status(Commands& commands) {
+    commands.add<StatusCommand>("status", "Say what is wrong, since when, and why.", R"(Examples:
+  grapevine status                                 all overlays, and the daemon itself
+  grapevine status --overlay prod
+  grapevine status --json | jq -r '.overlays[].problems[].id'
+
+The exit code is 0 if all is well, and 6 if there are problems. A drain is no problem.)");
+    commands.add<DismissCommand>("dismiss", "Remove a problem that has ended for good.",
+                                 R"(Examples:
+  grapevine dismiss crashed:payments
+  grapevine dismiss db-1                           a host that will not return
+
+It holds on all hosts, until the member or instance returns.)");
+    commands.add<HistoryCommand>("history", "Show what has happened, oldest first.", R"(Examples:
+  grapevine history --since 2h
+  grapevine history payments --since 7d            of a service or a member
+  grapevine history --kind drain --since '2026-01-31 03:00' --until '2026-01-31 04:00'
+
+Times in which this daemon did not run are always shown.)");
+}
+
+}  // namespace grapevine::cli
