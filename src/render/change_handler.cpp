@@ -11,6 +11,19 @@
 namespace grapevine::render {
 namespace {
 
+/// More than the delay of the next host in the line, and less than that of the one behind it.
+constexpr Duration kMissedRunDelay = std::chrono::seconds(15);
+
+json::value compared_lists(const Selections& reads, json::value lists) {
+    for (const Selection& read : reads) {
+        if (read.kind != Kind::problems || !value_at(lists, read.name).is_array()) continue;
+        for (json::value& row : lists.get_object()[read.name].get_array()) {
+            row = compared_part(read.kind, row);
+        }
+    }
+    return lists;
+}
+
 json::array differences(const Selections& reads, const json::value& before,
                         const json::value& after) {
     json::array changes;
@@ -25,7 +38,9 @@ json::array differences(const Selections& reads, const json::value& before,
         for (const json::value& row : items_at(after, read.name)) {
             const std::string id = id_of(read.kind, row);
             const json::value& old = left[id];
-            if (old != row) add(old.is_null() ? "added" : "changed", old, row);
+            if (compared_part(read.kind, old) != compared_part(read.kind, row)) {
+                add(old.is_null() ? "added" : "changed", old, row);
+            }
             left.erase(id);
         }
         for (const auto& [id, row] : left) add("removed", row, {});
@@ -34,8 +49,10 @@ json::array differences(const Selections& reads, const json::value& before,
 }
 
 /// Equal on hosts that see the same lists.
-std::string fingerprint_of(json::object lists) {
-    for (auto& list : lists) {
+std::string fingerprint_of(const Selections& reads, const json::value& whole) {
+    json::value lists = compared_lists(reads, whole);
+    if (!lists.is_object()) return {};
+    for (auto& list : lists.get_object()) {
         for (json::value& row : list.value().get_array()) row.get_object()["is_self"] = false;
     }
     return fmt::format("{:016x}", hash_of(to_json(std::move(lists))));
@@ -56,7 +73,11 @@ public:
         if (spec.is_serf && handled_.is_null()) handled_.emplace_object();
     }
 
-    void note_view() override { pace_.look_at(context_.moment.now); }
+    void note_view() override {
+        // The daemon may still list our own `render_waiting`, so problems get their quiet time.
+        if (reads_problems(spec_.reads)) return pace_.note_change(context_.moment.now);
+        pace_.look_at(context_.moment.now);
+    }
 
     void note(const Change& change) override {
         if (!concerns(change, spec_.reads)) return;
@@ -79,7 +100,7 @@ private:
         }
         // Another host is at work, though it is not up to date yet.
         if (std::exchange(last_done_, done) != done) waits_since_ = context_.moment.now;
-        if (!is_ours(waits_since_)) return;
+        if (!is_ours(waits_since_ + (has_missed(done) ? kMissedRunDelay : Duration()))) return;
         const json::array changes = differences(spec_.reads, handled_, present_);
         if (spec_.is_serf) {
             return run(serf_member_commands(spec_, context_.view.self(),
@@ -87,6 +108,13 @@ private:
         }
         run({command_for(is_start_owed_ ? "start" : "change",
                          {{"old", handled_}, {"new", present_}, {"changes", changes}})});
+    }
+
+    /// Another host has reported problems while this one was away. Our `changes` would repeat some
+    /// and omit the end of others, such as our own death, so a host that is up to date goes first.
+    [[nodiscard]] bool has_missed(const std::string& done) const {
+        return reads_problems(spec_.reads) && !done.empty() &&
+               done != fingerprint_of(spec_.reads, handled_);
     }
 
     /// Returns whether there is work.
@@ -100,10 +128,12 @@ private:
         }
         pace_.clear();
         cause_ = causes_.take();
-        fingerprint_ = fingerprint_of(*found);
         present_ = *std::move(found);
-        if (!is_start_owed_ && (handled_.is_null() || handled_ == present_)) {
-            if (handled_ == present_ && !spec_.is_serf) {
+        fingerprint_ = fingerprint_of(spec_.reads, present_);
+        const bool is_same =
+            compared_lists(spec_.reads, handled_) == compared_lists(spec_.reads, present_);
+        if (!is_start_owed_ && (handled_.is_null() || is_same)) {
+            if (is_same && !spec_.is_serf) {
                 context_.reports.clear("handler_failing", spec_.id);
             }
             accept();

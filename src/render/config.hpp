@@ -13,7 +13,7 @@
 // What render.toml says; docs/reference/render.md explains each key.
 namespace grapevine::render {
 
-enum class Kind : std::uint8_t { members, service, keys };
+enum class Kind : std::uint8_t { members, service, keys, problems };
 
 /// One list of the model.
 struct Selection {
@@ -36,6 +36,10 @@ inline bool reads_service(const Selections& reads, const std::string& name) {
     return std::ranges::any_of(reads, [&](const Selection& read) {
         return read.kind == Kind::service && (read.subject == name || read.subject == "*");
     });
+}
+
+inline bool reads_problems(const Selections& reads) {
+    return std::ranges::count(reads, Kind::problems, &Selection::kind) > 0;
 }
 
 struct Timing {

@@ -34,6 +34,7 @@ void Feed::want(const Selections& reads) {
         if (!read.numbers.empty()) want_keys(numbers_prefix(read.numbers));
         wants_records_ |= !read.records.empty();
     }
+    wants_problems_ |= reads_problems(reads);
 }
 
 void Feed::open() {
@@ -61,6 +62,7 @@ void Feed::open() {
 void Feed::begin_reading() {
     expects_others_ |= context_.view.count(Kind::members) > 1;
     context_.view = {};
+    problems_ = {};
     unread_ = {{"GET", ""}, {"GET", "/v1/info"}, {"GET", "/members"}};
     if (!services_.empty()) unread_.push_back({"GET", "/services"});
     for (const std::string& prefix : prefixes_) unread_.push_back(page_of_keys(prefix, ""));
@@ -212,6 +214,7 @@ void Feed::settle() {
         if (is_second_reading_) return open();
     }
     stage_ = Stage::settled;
+    if (wants_problems_) problems_.advance(context_);
     failure_.reset();
     context_.reports.clear("render_waiting", "daemon");
 }
@@ -230,6 +233,7 @@ std::vector<Change> Feed::advance() {
         if (GV_NAIVE(give_up_on_the_daemon)) open_at_ = kNever;
         moment.wake_at(open_at_);
     }
+    if (wants_problems_ && stage_ == Stage::settled) problems_.advance(context_);
     std::vector<Change> changes = context_.view.take_changes();
     if (stage_ == Stage::settled) return changes;
     if (stage_ != Stage::settling) return {};

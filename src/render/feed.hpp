@@ -5,6 +5,7 @@
 #include <string>
 
 #include "render/context.hpp"
+#include "render/problems/problem_feed.hpp"
 
 namespace grapevine::render {
 
@@ -52,6 +53,8 @@ private:
     std::set<std::string> services_;
     std::set<std::string> prefixes_;
     bool wants_records_ = false;
+    bool wants_problems_ = false;
+    ProblemFeed problems_;
     std::string renderer_;
     std::vector<json::value> demands_;
 

@@ -19,6 +19,7 @@ std::string host_name_of(Kind kind, const json::value& row) {
 
 bool selects(const Selection& read, const json::value& row) {
     if (row.is_null()) return false;
+    if (read.kind == Kind::problems) return true;
     if (read.kind == Kind::keys) return string_at(row, "key").starts_with(read.subject);
     const bool is_service = read.kind == Kind::service;
     if (is_service && read.subject != "*" && string_at(row, "name") != read.subject) return false;
@@ -121,6 +122,7 @@ json::array arranged(const Selection& read, json::array list, json::object& slot
 }
 
 Outcome<json::array> list_of(Context& context, const Selection& read, const Faults& left_out) {
+    if (read.kind == Kind::problems) GV_TRY_VOID(Outcome<void>(context.view.problems_known()));
     std::string prefix = read.subject;
     if (read.kind == Kind::service) prefix = prefix == "*" ? std::string() : prefix + '/';
     json::array list;
@@ -164,6 +166,7 @@ bool concerns_list(const Change& change, const Selection& read) {
         return has(read.records, change.record_key) &&
                (read.kind == Kind::service || selects(read, change.after));
     }
+    if (read.kind == Kind::problems) return change.kind == Kind::problems;
     if (change.kind == read.kind) {
         // A numbered member that the daemon does not know is listed as dead.
         const bool is_new_or_gone = change.before.is_null() || change.after.is_null();

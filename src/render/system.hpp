@@ -26,6 +26,8 @@ struct Request {
     json::value body;
     /// Names the renderer among the readers of the services that this stream follows.
     std::string renderer{};
+    /// How long the daemon may delay its answer on purpose. It is added to the timeout.
+    Duration wait{};
 };
 
 /// Of an event stream. The first has only a cursor.

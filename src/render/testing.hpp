@@ -26,6 +26,7 @@ struct Overlay {
     json::object members;
     json::object instances;
     std::map<std::string, json::value> keys;
+    json::object problems;
     std::vector<Item> events;
     std::size_t events_dropped = 0;
     std::list<std::weak_ptr<Stream>> streams;
@@ -49,6 +50,9 @@ struct Overlay {
             R"({{"id":"web","name":"web","host":"{0}","host_id":"{0}","is_available":{1}}})", host,
             is_available));
         tell({"service", "", json::object{{"instance", instances[host]}}});
+    }
+    void set_problem(const std::string& id, const char* text = "it is broken") {
+        problems[id] = {{"id", id}, {"text", text}};
     }
     void put(const std::string& key, const std::string& value) {
         keys[key] = {{"key", key}, {"value", value}};
@@ -177,6 +181,14 @@ struct Host : System {
         if (request.path == "/services") {
             for (const auto& instance : overlay.instances) list.push_back(instance.value());
             return {{"services", json_or_null(R"([{"name":"web"}])")}, {"instances", list}};
+        }
+        if (request.path == "/status") {
+            for (const auto& problem : overlay.problems) {
+                // It differs between hosts, and between answers.
+                list.emplace_back(problem.value()).as_object()["reason"] =
+                    fmt::format("{} {}", name, overlay.now.time_since_epoch().count());
+            }
+            return {{"index", 1}, {"problems", list}};
         }
         if (request.path == "/applied") confirmed.push_back(request.body);
         if (request.path == "/conditions") conditions = to_json(request.body);

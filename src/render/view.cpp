@@ -29,6 +29,11 @@ std::string id_of(Kind kind, const json::value& row) {
                        string_at(row, "id"));
 }
 
+json::value compared_part(Kind kind, const json::value& row) {
+    if (kind != Kind::problems || row.is_null()) return row;
+    return copy_of(row, {"id", "severity", "text"});
+}
+
 void View::put_member(const json::value& member) {
     json::object row = copy_of(member, {"id", "name", "status", "is_self"});
     if (row["status"] == "suspect") row["status"] = "alive";
@@ -106,6 +111,28 @@ void View::put_record(const std::string& member_id, const json::array& entries) 
     }
 }
 
+void View::put_problems(const json::array& problems) {
+    Table ended = table(Kind::problems);
+    for (const json::value& problem : problems) {
+        json::object row = copy_of(problem, {"id", "kind", "severity", "text", "reason", "cure",
+                                             "since_ms", "service", "zone", "condition"});
+        json::array& consequences = row["consequences"].emplace_array();
+        for (const json::value& consequence : items_at(problem, "consequences")) {
+            consequences.push_back(value_at(consequence, "text"));
+        }
+        const std::string id = string_at(problem, "id");
+        ended.erase(id);
+        set(Kind::problems, id, std::move(row));
+    }
+    for (const auto& [id, row] : ended) set(Kind::problems, id, {});
+    problems_known_ = {};
+}
+
+void View::lose_problems(Refusal why) {
+    if (problems_known_) changes_.push_back({Kind::problems, {}, {}, {}});
+    problems_known_ = std::unexpected(std::move(why));
+}
+
 void View::apply(const Item& item) {
     const json::value& data = item.data;
     if (item.kind == "member" && value_at(data, "kind") == "forgotten") {
@@ -130,8 +157,11 @@ void View::apply(const Item& item) {
 }
 
 void View::set(Kind kind, const std::string& id, json::value row) {
-    if (find(kind, id) == row) return;
-    changes_.push_back({kind, find(kind, id), row, {}});
+    const json::value& before = find(kind, id);
+    if (before == row) return;
+    if (kind != Kind::problems || compared_part(kind, before) != compared_part(kind, row)) {
+        changes_.push_back({kind, before, row, {}});
+    }
     Table& changed = tables_[std::to_underlying(kind)];
     if (row.is_null()) {
         changed.erase(id);

@@ -9,7 +9,7 @@
 
 namespace grapevine::render {
 
-/// One member, instance or key before and after. Null: it is not there.
+/// One member, instance, key or problem before and after. Null: it is not there.
 struct Change {
     Kind kind;
     json::value before;
@@ -29,11 +29,17 @@ public:
     void put_key(const json::value& entry);
     void put_record(const std::string& member_id, const json::array& entries);
     void apply(const Item& item);
+    /// Replaces all problems. Only a difference in `compared_part` is a change.
+    void put_problems(const json::array& problems);
+    /// This is a change without rows, so that the readers of the problems report the failure.
+    void lose_problems(Refusal why);
+    /// Refuses as `busy` before the first answer of the daemon, and after a failure with that.
+    [[nodiscard]] const Outcome<void>& problems_known() const { return problems_known_; }
 
     /// Since the last call.
     std::vector<Change> take_changes() { return std::exchange(changes_, {}); }
 
-    /// By id of the member, by "service/host id/id", or by key. Null if there is none.
+    /// By id of the member or problem, by "service/host id/id", or by key. Null if there is none.
     [[nodiscard]] const json::value& find(Kind kind, const std::string& id) const;
     /// Sorted by these ids.
     [[nodiscard]] Rows rows(Kind kind, const std::string& prefix = {}) const;
@@ -52,7 +58,9 @@ private:
     void set(Kind kind, const std::string& id, json::value row);
     void set_instance(json::value row);
 
-    std::array<Table, 3> tables_;
+    std::array<Table, 4> tables_;
+    Outcome<void> problems_known_ =
+        refuse(Refusal::Code::busy, "the problems are not read yet", "");
     json::value records_ = json::object();
     std::string self_id_;
     std::vector<Change> changes_;
@@ -60,5 +68,9 @@ private:
 
 /// What `View::find` finds this row by.
 std::string id_of(Kind kind, const json::value& row);
+
+/// What decides whether a row has changed. Of a problem that is only what all hosts agree on: each
+/// host has its own time for a death, and the output of a check can differ with each run.
+json::value compared_part(Kind kind, const json::value& row);
 
 }  // namespace grapevine::render

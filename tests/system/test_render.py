@@ -280,6 +280,8 @@ class Templates(RenderTest):
                 (good + good.replace(".out", ".b"), "occurs twice"),
                 (good + "read.k.minimum = -1", "out of range"),
                 (good + "read.x = {}", "what it reads"), ("[[template]]", "template.NAME"),
+                (good + "read.p.problems = true", "only for handlers"),
+                (handler + 'read.p = { problems = true, hosts = ["a=b"] }', "not for problems"),
                 (handler, "would never run"), (handler + 'events = ["a*"]', "handler.h.events"),
                 (handler + 'query = "version"', "built-in"),
                 (handler + 'style = "serf"\non = ["member-jion"]', "member-join?")):

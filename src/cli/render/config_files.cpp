@@ -63,9 +63,11 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
     if (read.name == "self") from.refuse("", "this name is taken by this host", "choose another");
     const std::string service = from.text("service");
     const std::string prefix = from.text("keys");
-    if (from.has("service") + from.has("keys") + from.flag("members") != 1) {
+    const bool is_problems = from.flag("problems");
+    if (from.has("service") + from.has("keys") + from.flag("members") + is_problems != 1) {
         from.refuse("", "does not say what it reads",
-                    R"(give one of service = "NAME", members = true and keys = "PREFIX")");
+                    R"(give one of service = "NAME", members = true, keys = "PREFIX" and )"
+                    "problems = true");
     }
     std::vector<std::string_view> statuses = {"alive", "dead", "left"};
     if (from.has("service")) {
@@ -75,9 +77,11 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
         for (const std::string_view status : control::kServiceStatuses) statuses.push_back(status);
     } else {
         read.kind = from.has("keys") ? Kind::keys : Kind::members;
+        if (is_problems) read.kind = Kind::problems;
         read.subject = prefix;
         from.forbid({"tags", "group_by"}, "is only for services");
     }
+    if (is_problems) from.forbid({"status", "hosts", "records", "numbers"}, "is not for problems");
     if (read.kind == Kind::keys) {
         from.forbid({"status", "hosts", "records", "numbers"}, "is not for keys");
         if (prefix.size() > render::kKeyPrefixBytesMax) {
@@ -194,6 +198,9 @@ render::TemplateSpec read_template(Settings& from, RenderFile& file) {
     read_rights(from, spec);
     for (Settings& read : from.tables("read", render::kSettingEntriesMax)) {
         spec.reads.push_back(read_selection(read, 1));
+        if (spec.reads.back().kind == Kind::problems) {
+            read.refuse("problems", "is only for handlers", "let a handler write the file");
+        }
         if (read.title() == "env" && from.has("env"))
             read.refuse("", "this name is taken by the key env", "choose another");
     }
