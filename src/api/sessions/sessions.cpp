@@ -231,8 +231,14 @@ void handle_erase_part(Service& service, const CallPointer& call) {
     const std::string instance(part ? part->held_instance() : "");
     // Another part may have the same id, and `erase` spares what a successor holds.
     if (instance.empty() || (*session)->holds(instance)) return call->reply({});
-    if (const auto services = services_of(service, *call))
-        services->erase(instance, (*session)->number, answer(call));
+    const auto services = services_of(service, *call);
+    if (!services) return;
+    const auto failure = call->query_value("failure");
+    if (!failure) return services->erase(instance, (*session)->number, answer(call));
+    // The instance fails when `part` is destroyed. If it is not ours any more, nothing is to do.
+    const auto explained = services->explain_end(instance, (*session)->number, *failure);
+    if (explained || explained.error().code == Refusal::Code::not_found) return call->reply({});
+    call->refuse(explained.error());
 }
 
 }  // namespace
@@ -272,7 +278,8 @@ Routes session_routes() {
         Route("DELETE /v1/overlays/{overlay}/sessions/{session}/parts/{part}", "erasePart",
               Access::any, handle_erase_part)
             .about("End a part of a session",
-                   "Deregisters the instance of a registration, unless another one holds it."),
+                   "Deregisters the instance of a registration, unless another one holds it.")
+            .key("failure", "Why the application has failed. The instance then stays, as crashed."),
     };
 }
 
