@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from languages import Failure, Program
+from languages import PATIENCE_SECONDS, Failure, Program
 from world import World, expect
 
 _STEP = re.compile(r"(! )?(\w+)(?: (\{.*?\}))?(?: (=>|~>|->) (.+))?")
@@ -47,6 +47,10 @@ class Driver:
         self.values: dict[str, str] = {}
 
     def obey(self, verb: str, given: dict[str, Any]) -> Any:
+        if verb == "end":
+            self.program.write(json.dumps({"do": verb, **given}))
+            self.program.process.wait(PATIENCE_SECONDS)
+            return self.obey("crash", {})
         if verb == "crash":
             self.program.kill()
             self.program = Program(self._path, **given)

@@ -23,7 +23,8 @@ func New(options Options) (*Client, error) {
 	return &Client{http, &session{http: http, stop: stop}}, nil
 }
 
-// Close deregisters its instances, and ends its subscriptions, lookups and handlers.
+// Close deregisters its instances, and ends its subscriptions, lookups and handlers. If a panic
+// runs it, the instances count as crashed.
 func (c *Client) Close() { c.session.close() }
 
 // Ready waits until the daemon has all registrations and subscriptions of this client.

@@ -27,6 +27,8 @@ type Service struct {
 	Weight   int               `json:"weight,omitempty"`
 	Status   Health            `json:"status,omitempty"`
 	Checks   []Check           `json:"checks,omitempty"` // Empty in an Instance.
+	// Needs makes it a problem if the service has fewer available instances.
+	Needs int `json:"needs,omitempty"`
 }
 
 // Registration is an instance that is listed until it is closed, or this process ends.

@@ -152,7 +152,15 @@ func (s *session) delete(p *part) {
 		return
 	}
 	path := "sessions/" + s.id + "/parts/" + p.name
-	if err := s.http.once(s.http.life, call{method: "DELETE", path: path}); err != nil {
+	query := ""
+	if _, isInstance := p.kind.(*Registration); isInstance && isPanicking() {
+		query = "?failure=panicked"
+	}
+	err := s.http.once(s.http.life, call{method: "DELETE", path: path + query})
+	if query != "" && refusal(err).Status == 400 { // An older daemon does not know the key.
+		err = s.http.once(s.http.life, call{method: "DELETE", path: path})
+	}
+	if err != nil {
 		s.drop(err) // That ends the part too.
 	}
 }

@@ -10,9 +10,11 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"os/signal"
 	"sort"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	gv "grapevine.example/grapevine"
@@ -25,6 +27,7 @@ type line struct {
 	gv.Service
 	Do, Part, Topic, Payload, Key, Value string
 	Prefix, Member, Output, Method, Path string
+	How                                  string
 	Size, Index, Count, Repeat, Amount   int
 	First, Last                          uint64
 	Add, Remove, Where, After, Command   []string
@@ -68,6 +71,10 @@ func main() {
 		if err := input.Decode(&l); err != nil {
 			log.Fatal(err)
 		}
+		if l.Do == "end" {
+			end(l.How)
+			return
+		}
 		l.TokenFile, l.FromOldest, l.Timeout = l.File, l.Oldest, l.Patience*time.Millisecond
 		answer, err := obey(l)
 		if err != nil {
@@ -77,6 +84,24 @@ func main() {
 		if err := output.Encode(answer); err != nil {
 			log.Fatal(err)
 		}
+	}
+}
+
+func end(how string) {
+	defer client.Close()
+	defer parts["first"].Close()
+	switch how {
+	case "signal":
+		running, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
+		defer stop()
+		if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
+			log.Fatal(err)
+		}
+		<-running.Done()
+	case "throw":
+		panic("asked to fail")
+	case "exit":
+		os.Exit(1)
 	}
 }
 

@@ -48,8 +48,20 @@ public final class Driver {
     var output = new PrintStream(System.out, true, UTF_8);
     for (String text; (text = input.readLine()) != null; ) {
       driver.line = Json.parse(text);
+      if (driver.line.text("do").equals("end")) {
+        end(driver.line.text("how"));
+        return;
+      }
       output.println(new Json(driver.answer()));
     }
+  }
+
+  private static void end(String how) throws Exception {
+    if (how.equals("throw")) throw new IllegalStateException("asked to fail");
+    if (how.equals("exit")) System.exit(1);
+    if (!how.equals("signal")) return;
+    new ProcessBuilder("sh", "-c", "kill " + ProcessHandle.current().pid()).start();
+    Thread.sleep(LONG.toMillis());
   }
 
   private Object answer() throws Exception {
@@ -244,6 +256,7 @@ public final class Driver {
     var service = new Service(line.text("name")).id(line.text("id")).port(number("port"));
     if (more.metadata != null) service.metadata(more.metadata);
     if (more.weight != null) service.weight(more.weight);
+    if (number("needs") != 0) service.needs(number("needs"));
     if (more.status != null) service.status(health());
     service.checks(line.each("checks").map(Driver::check).toArray(Check[]::new));
     return service.tags(texts("tags"));

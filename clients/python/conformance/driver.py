@@ -3,6 +3,7 @@
 import asyncio
 import inspect
 import json
+import signal
 import subprocess
 import sys
 from typing import Any
@@ -114,6 +115,8 @@ class Driver:
                 self.group.kill(**given)
             case "group_close":
                 self.group.close()
+            case "end":
+                await self.end(**given)
             case "spawn":
                 return subprocess.Popen(given["command"], close_fds=False).pid
             case "members":
@@ -130,6 +133,21 @@ class Driver:
                 return describe(await done(getattr(self.client, do)(**given)))
             case _:
                 return await done(getattr(self.client, do)(**given))
+
+    async def end(self, how: str) -> None:
+        match how:
+            case "return":
+                raise EOFError
+            case "signal":
+                signal.raise_signal(signal.SIGINT)
+                await asyncio.Event().wait()
+            case "throw":
+                raise RuntimeError("asked to fail")
+        if IS_ASYNC:
+            async with self.client, self.parts["first"]:
+                sys.exit(1)
+        with self.client, self.parts["first"]:
+            sys.exit(1)
 
     async def on_part(self, do: str, name: str, given: dict[str, Any]) -> Any:
         part: Any = self.parts.get(name)
@@ -171,6 +189,8 @@ async def main() -> None:
     while line := await asyncio.to_thread(sys.stdin.readline):
         try:
             answer = await driver.obey(**json.loads(line))
+        except EOFError:
+            return
         except grapevine.Refused as refused:
             answer = f"error: refused {refused.status} {refused.field}".strip()
         except grapevine.Unavailable as failure:

@@ -1,5 +1,6 @@
 """A chat with presence: python3 chat.py NAME"""
 
+import signal
 import sys
 import threading
 
@@ -23,6 +24,7 @@ def show_people(people: grapevine.Lookup) -> None:
 
 if len(sys.argv) != 2:
     sys.exit("usage: chat.py NAME")
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # Otherwise it would count as a crash.
 with grapevine.Client() as client:
     threading.Thread(target=show_messages, args=[client.subscribe("chat.message")]).start()
     threading.Thread(target=show_people, args=[client.lookup("chat")]).start()

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Self
 
 from ._discovery import Settings
+from ._endings import failure_of
 from ._errors import Refused
 from ._http import Http, escape
 from ._queries import Handler
@@ -61,8 +62,8 @@ class Client:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        self._session.close(failure_of(error))
 
     def ready(self) -> None:
         """Waits until the daemon has all registrations and subscriptions of this client."""
@@ -116,9 +117,13 @@ class Client:
         weight: int = 1,
         status: Health = "passing",
         checks: Sequence[Check] = (),
+        needs: int = 0,
     ) -> Registration:
-        """Lists an instance while this process runs. Its id is NAME-PORT unless given."""
-        wanted = {
+        """Lists an instance while this process runs. Its id is NAME-PORT unless given.
+
+        With `needs`, it is a problem if the service has fewer available instances.
+        """
+        wanted: Json = {
             "name": name,
             "port": port,
             "id": id,
@@ -129,6 +134,8 @@ class Client:
             "status": status,
             "checks": [check_body(each) for each in checks],
         }
+        if needs:  # An older daemon refuses the field.
+            wanted["needs"] = needs
         self._session.add(registration := Registration(self._session, wanted))
         return registration
 

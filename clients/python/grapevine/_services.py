@@ -23,6 +23,7 @@ class Registration(Part):
     """An instance that is listed until it is closed, or this process ends."""
 
     _route = "registrations"
+    _is_instance = True
     _is_asked_to_end = False
     _is_removed = False
 

@@ -1,17 +1,20 @@
 """The one stream of a client. A thread reads it, and restores its parts after each failure."""
 
+import atexit
 import contextlib
 import http.client
 import itertools
 import json
 import socket
 import threading
+import weakref
 from collections.abc import Callable
 from typing import Self
 
+from ._endings import failure_of, failure_of_process
 from ._errors import Closed, Error, Refused, Unavailable, log
 from ._fork import check_for_fork, watch_forks
-from ._http import NETWORK_ERRORS, Http, pauses
+from ._http import NETWORK_ERRORS, Http, escape, pauses
 from ._values import Json
 
 _SILENCE_SECONDS_MAX = 45  # Three heartbeats.
@@ -22,6 +25,7 @@ class Part:
     """What a session carries. `_changed` guards the state of a part."""
 
     _route: str
+    _is_instance = False  # The daemon must learn whether its end is a clean stop.
     _continues_in_child = False  # After a fork. Otherwise only the parent has it.
 
     def __init__(self, session: "Session", wanted: Json) -> None:
@@ -40,8 +44,8 @@ class Part:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        self._session.remove(self, failure_of(error))
 
     def _body(self) -> Json | None:
         """None: do not put it now."""
@@ -85,8 +89,10 @@ class Session:
         self.numbers = itertools.count(1)
         self.has_waiting_parts = False  # Added while the daemon was away.
         self._parts: dict[str, Part] = {}
+        self._is_exiting = False
         self._init_stream()
         watch_forks(self)
+        _sessions.add(self)
 
     def _init_stream(self) -> None:
         self.id = ""  # Empty while there is no stream.
@@ -151,22 +157,43 @@ class Session:
                 part._end(error)
                 raise
 
-    def remove(self, part: Part) -> None:
+    def remove(self, part: Part, failure: str = "") -> None:
+        """With `failure` an instance counts as crashed, for that reason."""
         check_for_fork()
         part._end(Closed("it is closed"))
         with self._changing:
             if self._parts.pop(part._name, None) is None or not self.id:
                 return
             try:
-                self.http.request_once("DELETE", f"sessions/{self.id}/parts/{part._name}")
+                self._delete(part, failure)
             except Error as error:
                 self._drop(error)  # That ends the part too.
 
-    def close(self) -> None:
+    def _delete(self, part: Part, failure: str) -> None:
+        path = f"sessions/{self.id}/parts/{part._name}"
+        if failure and part._is_instance:
+            try:
+                self.http.request_once("DELETE", f"{path}?failure={escape(failure)}")
+                return
+            except Refused as refused:
+                if refused.status != 400:  # An older daemon does not know the key.
+                    raise
+            if self._is_exiting:
+                return  # The end of the connection makes it critical there.
+        self.http.request_once("DELETE", path)
+
+    def remove_instances_at_exit(self) -> None:
+        check_for_fork()
+        self._is_exiting = True
+        for part in list(self._parts.values()):
+            if part._is_instance:
+                self.remove(part, failure_of_process())
+
+    def close(self, failure: str = "") -> None:
         check_for_fork()
         with self._changing:
             for part in list(self._parts.values()):
-                self.remove(part)
+                self.remove(part, failure)
             self.http.closed.set()
             self._drop(Closed("the client is closed"))
             self._ready.set()
@@ -244,6 +271,16 @@ class Session:
                 self.has_waiting_parts = False
                 self._ready.set()
         self._tried.set()
+
+
+_sessions: weakref.WeakSet[Session] = weakref.WeakSet()
+
+
+@atexit.register
+def _remove_instances_at_exit() -> None:
+    """Otherwise the daemon would take each end of the program for a crash."""
+    for session in list(_sessions):
+        session.remove_instances_at_exit()
 
 
 def _is_final(error: Error) -> bool:

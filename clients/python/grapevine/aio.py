@@ -32,8 +32,8 @@ class _Part(Generic[_Inner]):
     async def __aenter__(self) -> Self:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, _type: object, error: BaseException | None, _trace: object) -> None:
+        await asyncio.to_thread(self._inner.__exit__, None, error, None)
 
     async def _wait(self, is_done: Callable[[], object]) -> None:
         self._inner._session.resume()  # It can replace the lock that is acquired below.
@@ -211,5 +211,5 @@ class Client:
     async def __aenter__(self) -> Self:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await asyncio.to_thread(self._inner.close)
+    async def __aexit__(self, _type: object, error: BaseException | None, _trace: object) -> None:
+        await asyncio.to_thread(self._inner.__exit__, None, error, None)

@@ -9,7 +9,7 @@ type GivenCheck = gv.Check &
   Record<"interval_ms" | "timeout_ms" | "ttl_ms" | "remove_after_ms", number>;
 type Line = Required<gv.Options & gv.Filter & Omit<gv.Service, "checks">> &
   Record<"do" | "part" | "token_file" | "topic" | "payload" | "key" | "value" | "prefix", string> &
-  Record<"member" | "output" | "method" | "path", string> &
+  Record<"member" | "output" | "method" | "path" | "how", string> &
   Record<
     "timeout_ms" | "ttl_ms" | "size" | "index" | "first" | "last" | "count" | "amount",
     number
@@ -78,6 +78,17 @@ function echo(query: gv.Query): Uint8Array {
   return Buffer.concat([Buffer.from(`${query.sender} asks `), query.payload]);
 }
 
+function end(how: string): void {
+  if (how === "throw") throw new Error("asked to fail");
+  if (how !== "signal") process.exit(how === "exit" ? 1 : 0);
+  // The exit does not wait for this `close`.
+  process.on("SIGTERM", () => {
+    void client.close();
+    setImmediate(() => process.exit());
+  });
+  process.kill(process.pid);
+}
+
 const commands: Record<string, (l: Line) => unknown> = {
   connect(l) {
     client = new Client({ ...l, tokenFile: l.token_file, timeoutMs: l.timeout_ms });
@@ -92,6 +103,7 @@ const commands: Record<string, (l: Line) => unknown> = {
   group_kill: (l) => group.kill(l.index),
   group_close: () => group.close(),
   spawn: (l) => spawn(l.command[0]!, l.command.slice(1)).pid,
+  end: (l) => new Promise(() => setTimeout(end, 0, l.how)),
   request: (l) => client.request(l.method, l.path, l.body),
   publish: (l) => client.publish(l.topic, payload(l), l.after),
   members: async () => (await client.members()).map((each) => `${each.name} ${each.status}`),
@@ -118,7 +130,7 @@ const commands: Record<string, (l: Line) => unknown> = {
   tally,
   cursor: (l) => subscription(l).cursor,
   async register(l) {
-    const { name, id, port, tags, metadata, weight, status } = l;
+    const { name, id, port, tags, metadata, weight, status, needs } = l;
     const checks = l.checks?.map(
       ({ interval_ms, timeout_ms, ttl_ms, remove_after_ms, ...rest }) => ({
         ...rest,
@@ -128,7 +140,8 @@ const commands: Record<string, (l: Line) => unknown> = {
         removeAfterMs: remove_after_ms,
       }),
     );
-    keep(l, await client.register({ name, id, port, tags, metadata, weight, status, checks }));
+    const service = { name, id, port, tags, metadata, weight, status, checks, needs };
+    keep(l, await client.register(service));
   },
   report: (l) => registration(l).report(l.status, l.output),
   wait_for_drain: (l) => registration(l).waitForDrain(),

@@ -25,6 +25,8 @@ if (!name) {
   console.error("usage: chat.js NAME");
   process.exit(2);
 }
+// Without a handler, a signal would count as a crash.
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit());
 const client = new Client();
 void showMessages(await client.subscribe("chat.message"));
 void showPeople(await client.lookup("chat"));

@@ -11,6 +11,7 @@ export class Http {
   #platform?: Platform;
   #endpoint?: Endpoint;
   #overlay?: string;
+  #lastUsed?: Endpoint; // It outlasts `reset`, because an exit cannot look for the daemon.
 
   constructor(private readonly options: Options) {
     checkUrl(options.url);
@@ -60,14 +61,13 @@ export class Http {
     this.#endpoint ??= await this.#platform.find(
       typeof given === "function" ? await given() : given,
     );
-    const { url, token, overlay } = this.#endpoint;
+    const { url, token, overlay } = (this.#lastUsed = this.#endpoint);
     if (!path.startsWith("/")) {
       this.#overlay ??= overlay || (await this.#onlyOverlay());
-      path = `/v1/overlays/${encodeURIComponent(this.#overlay)}/${path}`;
+      path = this.#belowOverlay(path);
     }
-    const headers: Record<string, string> = { accept: "application/json" };
+    const headers = headersWith(token);
     if (json !== undefined) headers["content-type"] = "application/json";
-    if (token) headers.authorization = `Bearer ${token}`;
     const request = { method, headers, body: JSON.stringify(json), signal };
     const response = await this.#platform.send(url, path, request).catch(noAnswer);
     const { status } = response;
@@ -75,6 +75,20 @@ export class Http {
     const { detail, cure, field } = ((await contentOf(response)) ?? {}) as Partial<Refused>;
     const seconds = (status === 429 && Number(response.header("retry-after"))) || 0;
     throw new Refused(status, detail ?? `HTTP ${status}`, cure, field, seconds * 1000);
+  }
+
+  /** Returns a function that undoes it, or nothing if the platform is not loaded or has no exit. */
+  deleteAtCleanExit(paths: () => string[]): (() => void) | undefined {
+    return this.#platform?.deleteAtCleanExit?.(() => {
+      if (!this.#lastUsed) return [];
+      const { url, token } = this.#lastUsed;
+      const headers = headersWith(token);
+      return paths().map((path) => ({ url, path: this.#belowOverlay(path), headers }));
+    });
+  }
+
+  #belowOverlay(path: string): string {
+    return `/v1/overlays/${encodeURIComponent(this.#overlay ?? "")}/${path}`;
   }
 
   /** The next request looks for the daemon and the token again. */
@@ -95,6 +109,10 @@ export class Http {
     const cure = "name one in the option overlay, or in GRAPEVINE_OVERLAY";
     throw new Refused(400, `the daemon has the overlays ${names.join(", ")}`, cure, "overlay");
   }
+}
+
+function headersWith(token?: string): Record<string, string> {
+  return { accept: "application/json", ...(token ? { authorization: `Bearer ${token}` } : {}) };
 }
 
 export function noAnswer(error: unknown): never {

@@ -6,6 +6,7 @@ import https from "node:https";
 import { homedir } from "node:os";
 import { urlToHttpOptions } from "node:url";
 import { toError, Unavailable } from "./errors.js";
+import { sendAtCleanExit } from "./node_exit.js";
 import {
   checkUrl,
   type Endpoint,
@@ -24,7 +25,8 @@ export function nodePlatform(options: Options): Platform {
   const env = options.state ? {} : process.env;
   const ca = options.ca || env.GRAPEVINE_CA;
   const plain = new http.Agent(KEEP);
-  const secure = new https.Agent({ ...KEEP, ca: ca ? readFileSync(ca) : undefined });
+  const trusted = ca ? readFileSync(ca, "utf8") : undefined;
+  const secure = new https.Agent({ ...KEEP, ca: trusted });
   const url = options.url || env.GRAPEVINE_URL;
   checkUrl(url);
   return {
@@ -37,6 +39,12 @@ export function nodePlatform(options: Options): Platform {
       return { ...(await findLocal(options.state || env.GRAPEVINE_STATE, token)), overlay };
     },
     send: (to, path, request) => send(to.startsWith("https:") ? secure : plain, to, path, request),
+    deleteAtCleanExit: (source) =>
+      sendAtCleanExit(() =>
+        source().map(({ url, path, headers }) => {
+          return { ...targetOf(url, path), method: "DELETE", headers, ca: trusted };
+        }),
+      ),
     closeIdle() {
       for (const agent of [plain, secure]) {
         for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
@@ -71,26 +79,22 @@ async function readToken(path: string): Promise<string> {
   throw new Unavailable(`${path} has no token; write the token into it, and nothing else`);
 }
 
-function send(agent: http.Agent, url: string, path: string, request: Outgoing): Promise<Incoming> {
+function targetOf(url: string, path: string): http.RequestOptions {
   const socketPath = url.startsWith("unix:") ? url.slice(5) : undefined;
   const base = new URL(socketPath ? "http://localhost" : url);
   // Given the URL itself, https of Node 18 ignores the path beside it.
-  const { hostname, port } = urlToHttpOptions(base);
-  const isSecure = base.protocol === "https:";
+  const { protocol, hostname, port } = urlToHttpOptions(base);
+  return { protocol, hostname, port, socketPath, path: base.pathname.replace(/\/$/, "") + path };
+}
+
+function send(agent: http.Agent, url: string, path: string, request: Outgoing): Promise<Incoming> {
+  const target = targetOf(url, path);
+  const isSecure = target.protocol === "https:";
   const { method, body = "", signal } = request;
   const headers = { ...request.headers, "content-length": Buffer.byteLength(body) };
-  path = base.pathname.replace(/\/$/, "") + path;
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
-    const sent = (isSecure ? https : http).request({
-      hostname,
-      port,
-      method,
-      headers,
-      agent,
-      socketPath,
-      path,
-    });
+    const sent = (isSecure ? https : http).request({ ...target, method, headers, agent });
     signal.onabort = () => sent.destroy(toError(signal.reason));
     let isConnected = false;
     sent.on("socket", (socket) => {

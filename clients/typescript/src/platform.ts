@@ -10,6 +10,8 @@ export type Outgoing = {
   signal: AbortSignal;
 };
 
+export type Deletion = { url: string; path: string; headers: Record<string, string> };
+
 export interface Incoming {
   status: number;
   header(name: string): string;
@@ -20,6 +22,8 @@ export interface Platform {
   find(token: string | undefined): Promise<Endpoint>;
   send(url: string, path: string, request: Outgoing): Promise<Incoming>;
   closeIdle(): void;
+  /** Sends these if the process exits without a failure. Returns a function that undoes it. */
+  deleteAtCleanExit?(source: () => Deletion[]): () => void;
 }
 
 export function checkUrl(url: string | undefined): void {

@@ -65,6 +65,7 @@ export class Session {
   #abort?: AbortController;
   #failure?: Error;
   #isReady = false;
+  #forgetExit?: () => void;
 
   constructor(
     readonly http: Http,
@@ -101,10 +102,17 @@ export class Session {
   close(): Promise<void> {
     return this.#inOrder(async () => {
       for (const part of this.#parts.values()) await this.#delete(part);
+      this.#forgetExit?.();
       this.http.isClosed = true;
       this.#drop(new Closed("the client is closed"));
       this.http.reset();
     });
+  }
+
+  #pathsOfInstances(): string[] {
+    return [...this.#parts.values()]
+      .filter((part) => this.id && part.route === "registrations")
+      .map((part) => `sessions/${this.id}/parts/${part.name}`);
   }
 
   #inOrder(change: () => Promise<void>): Promise<void> {
@@ -133,10 +141,13 @@ export class Session {
 
   async #delete(part: Part): Promise<void> {
     part.end(new Closed("it is closed"));
-    if (!this.#parts.delete(part.name) || !this.id) return;
-    const path = `sessions/${this.id}/parts/${part.name}`;
-    // The end of the stream ends the part too.
-    await this.http.requestOnce("DELETE", path).catch((error) => this.#drop(error));
+    if (this.#parts.has(part.name) && this.id) {
+      const path = `sessions/${this.id}/parts/${part.name}`;
+      // The end of the stream ends the part too.
+      await this.http.requestOnce("DELETE", path).catch((error) => this.#drop(error));
+    }
+    // Not earlier: if the process exits meanwhile, the request must be repeated.
+    this.#parts.delete(part.name);
   }
 
   async #start(): Promise<void> {
@@ -194,8 +205,9 @@ export class Session {
           throw new Unavailable(`the daemon has ended the stream: ${item.reason}`);
         }
         const part = this.#parts.get(item.subscription ?? "");
-        part?.take(item);
-        part?.changed.notify();
+        if (!part || part.error) continue;
+        part.take(item);
+        part.changed.notify();
       }
     }
     throw new Unavailable("the connection to the daemon was lost");
@@ -203,6 +215,7 @@ export class Session {
 
   async #restore(id: string): Promise<void> {
     this.id = id;
+    this.#forgetExit ??= this.http.deleteAtCleanExit(() => this.#pathsOfInstances());
     this.#failure = undefined;
     for (const part of this.#parts.values()) await this.#put(part).catch(this.onError);
     this.#isReady = this.id !== "";

@@ -46,6 +46,8 @@ export interface Service {
   weight?: number;
   status?: Health;
   checks?: Check[];
+  /** Makes it a problem if the service has fewer available instances. */
+  needs?: number;
 }
 
 /** A test that the daemon repeats. What is left out has the daemon's default. */
@@ -88,7 +90,7 @@ export interface DrainResult {
   behind: Reader[];
 }
 
-export interface Instance extends Required<Omit<Service, "status" | "checks">> {
+export interface Instance extends Required<Omit<Service, "status" | "checks" | "needs">> {
   /** Such as 10.0.0.7:80 or [fd00::7]:80. Without a port it is the address. */
   endpoint: string;
   /** Such as http://[fd00::7]:80, without a path. A zone id is escaped as in RFC 6874. */

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
 	"sort"
 	"strings"
+	"syscall"
 
 	"grapevine.example/grapevine"
 )
@@ -23,9 +25,15 @@ func main() {
 	go showMessages(must(client.Subscribe(ctx, grapevine.Filter{Topics: []string{"chat.message"}})))
 	go showPeople(must(client.Lookup(ctx, "chat")).Changes(ctx))
 	must(client.Register(ctx, grapevine.Service{Name: "chat", ID: name}))
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		must(client.Publish(ctx, "chat.message", []byte(name+": "+lines.Text())))
-	}
+	// A signal must let Close run, or it would count as a crash.
+	running, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT)
+	go func() {
+		defer stop()
+		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+			must(client.Publish(ctx, "chat.message", []byte(name+": "+lines.Text())))
+		}
+	}()
+	<-running.Done()
 }
 
 func showMessages(messages *grapevine.Subscription) {

@@ -64,6 +64,12 @@ public final class Registration extends Part {
     Http.sleep(wait.toMillis());
   }
 
+  void markRemoved() {
+    synchronized (lock) {
+      isRemoved = true;
+    }
+  }
+
   @Override
   Map<String, Object> body() {
     return isRemoved ? null : super.body();

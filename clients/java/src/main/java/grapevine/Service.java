@@ -38,6 +38,11 @@ public final class Service {
     return with("weight", weight);
   }
 
+  /** Makes it a problem if the service has fewer available instances. */
+  public Service needs(int count) {
+    return with("needs", count);
+  }
+
   public Service status(Health status) {
     return with("status", status.text());
   }

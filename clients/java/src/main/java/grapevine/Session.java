@@ -29,6 +29,7 @@ final class Session {
   private volatile InputStream stream;
   private Thread reader;
   private Exception failure;
+  private ExitHook exitHook; // Null before the first registration.
 
   Session(Http http) {
     this.http = http;
@@ -36,6 +37,7 @@ final class Session {
 
   synchronized <T extends Part> T add(T part) {
     start();
+    if (part instanceof Registration && exitHook == null) exitHook = new ExitHook(this::deregister);
     parts.put(part.name, part);
     attach(part);
     hasWaitingParts = id.isEmpty();
@@ -74,7 +76,20 @@ final class Session {
 
   synchronized void remove(Part part) {
     part.end(new Closed());
-    if (parts.remove(part.name) == null || id.isEmpty()) return;
+    if (parts.remove(part.name) != null) delete(part);
+  }
+
+  /** Closes nothing: hooks of the application run at the same time, and may report or drain. */
+  private synchronized void deregister() {
+    for (Part part : parts.values()) {
+      if (!(part instanceof Registration registration)) continue;
+      registration.markRemoved();
+      delete(part);
+    }
+  }
+
+  private void delete(Part part) {
+    if (id.isEmpty()) return;
     try {
       change("DELETE", "parts/" + part.name, null);
     } catch (GrapevineException error) {
@@ -90,6 +105,7 @@ final class Session {
 
   synchronized void close() {
     parts.values().forEach(this::remove);
+    if (exitHook != null) exitHook.cancel();
     http.isClosed = true;
     drop(new Closed());
     http.reset();
