@@ -2,6 +2,7 @@
 install(TARGETS grapevine DESTINATION bin)
 install(FILES packaging/grapevine.sysusers DESTINATION lib/sysusers.d RENAME grapevine.conf)
 install(FILES packaging/grapevine.toml DESTINATION share/grapevine)
+install(FILES packaging/prometheus/rules.yml DESTINATION share/grapevine/prometheus)
 install(PROGRAMS packaging/setup.sh packaging/uninstall.sh DESTINATION share/grapevine)
 install(FILES README.md CHANGELOG.md GLOSSARY.md LICENSE DESTINATION share/doc/grapevine)
 install(FILES packaging/README.md DESTINATION share/doc/grapevine/packaging)

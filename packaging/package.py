@@ -27,7 +27,7 @@ SYSTEM_LIBRARY = re.compile(r"(lib(c|m|gcc_s|ssl|crypto|sqlite3)|ld-linux.*)\.so
 LINKED_IN = ("libcli11-dev", "libfmt-dev", "libre2-dev", "libthrift-dev", "libtomlplusplus-dev",
              "libyaml-dev")
 # The folders of examples/ that the guides and tutorials name.
-EXAMPLES = ("haproxy", "nginx", "pipeline", "prometheus", "rumor")
+EXAMPLES = ("alerts", "haproxy", "nginx", "pipeline", "prometheus", "rumor")
 
 
 def output_of(*command: str | Path, **variables: str) -> str:
@@ -120,7 +120,8 @@ def arrange_for_debian(build: Build, root: Path) -> None:
     for folder in ("services.d", "render.d"):
         (config / folder).mkdir(parents=True)
     (share / "grapevine/grapevine.toml").rename(config / "grapevine.toml")
-    shutil.rmtree(share / "grapevine")  # dpkg does the work of these scripts.
+    for name in ("files", "setup.sh", "uninstall.sh"):  # dpkg does their work.
+        (share / "grapevine" / name).unlink()
     (share / "zsh/site-functions").rename(share / "zsh/vendor-completions")
     documents = share / "doc/grapevine"
     (documents / "LICENSE").unlink()

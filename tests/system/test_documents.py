@@ -68,6 +68,8 @@ INSTEAD = (
             r"test -x ~/grapevine/packaging/\1"),
     Instead("packaging/README.md", r"(?:sudo )?(apt install|cmake --install|tar -xf|podman|"
             r"systemctl)", _INSTALLS, r"grep -r '\1' ~/grapevine/tests/packaging"),
+    Instead("docs/guide/alerts.md", r"cp /usr/share/doc/grapevine/(\S+) (\S+)", _INSTALLS,
+            r"install -D -t \2 ~/grapevine/\1"),
     Instead("docs/guide/templates.md", r"\./examples/haproxy/demo\.py",
             "test_render_examples.py runs it", r"test -x \g<0>"),
 )

@@ -99,6 +99,12 @@ class Packages(unittest.TestCase):
             self.assertEqual([path for path in named if not (documents / path).exists()], [])
             self.assertTrue(os.access(documents / "examples/nginx/reload-nginx.sh", os.X_OK))
 
+    def test_the_rules_for_prometheus_are_where_the_guide_says(self) -> None:
+        guide = (package.CHECKOUT / "docs/guide/alerts.md").read_text()
+        path, = re.findall(r"rule_files: \[/usr/(.*)\]", guide)
+        for tree in (self.work / "usr", self.unpacked):
+            self.assertIn("SUCCESS", output_of("promtool", "check", "rules", tree / path))
+
     def test_changelog_and_container_files_name_this_version(self) -> None:
         version = output_of("dpkg-deb", "-f", self.deb, "Version")
         self.assertIn(f"\n## {version}\n", (package.CHECKOUT / "CHANGELOG.md").read_text())

@@ -1,0 +1,18 @@
+#!/bin/sh
+# usage: post-problems.sh CURL-CONFIG <INPUT-OF-THE-HANDLER
+#
+# Posts {"text": ...} with each problem that has begun, changed or ended. The URL is a
+# secret, so it is in a file and not among the arguments, which every user can see.
+set -eu
+message=$(jq -c '
+    def lines:
+        if .kind == "removed" then "Over: \(.old.text)"
+        else .new
+            | "\(.severity | ascii_upcase): \(.text), since \(.since_ms / 1000 | floor | todate)",
+              "  " + (.reason, .consequences[], .cure | select(. != null and . != ""))
+        end;
+    select(.changes != [])
+    | {text: ([.changes[] | lines] + ["Problems now: \(.new.problems | length)"] | join("\n"))}')
+[ -n "$message" ] || exit 0
+printf '%s' "$message" | curl --config "$1" --fail --silent --show-error --max-time 20 \
+    --header 'Content-Type: application/json' --data-binary @- --output /dev/null

@@ -1,0 +1,158 @@
+"""The rules for Prometheus and the example for a webhook, with the faults of real daemons."""
+
+import http.server
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+
+from daemons import PATIENCE, SLOW_DEATHS, end_with_parent, environment, until
+from harness import all_see
+from renderers import RenderTest
+
+CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
+RULES = CHECKOUT / "packaging/prometheus/rules.yml"
+EXAMPLE = CHECKOUT / "examples/alerts"
+
+
+def promtool(test, *words, text=""):
+    done = subprocess.run(["promtool", *words], input=text, text=True, capture_output=True,
+                          timeout=PATIENCE, check=False)
+    test.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+
+class Rules(unittest.TestCase):
+    def test_each_rule_fires_for_its_fault_and_none_for_a_drain_or_a_deploy(self):
+        tests = RULES.with_name("rules_test.yml")
+        promtool(self, "test", "rules", tests)
+        for alert in re.findall(r"alert: (\w+)", RULES.read_text()):
+            self.assertIn(f'alertname="{alert}"', tests.read_text())
+
+
+class Webhook(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        body = json.loads(self.rfile.read(int(self.headers["content-length"])))
+        self.server.messages.append(body["text"])
+        self.send_response(200)
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+class Group(RenderTest):
+    """Three hosts, so that the survivors of a death are not alone."""
+
+    detection = SLOW_DEATHS
+
+    def setUp(self):
+        three = self.enterContext(self.agent("three", *self.seed))
+        self.daemons = {"one": self.one, "two": self.two, "three": three}
+        all_see(self.daemons)
+        self.webhook = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Webhook))
+        self.webhook.messages = []
+        threading.Thread(target=self.webhook.serve_forever, daemon=True).start()
+        self.addCleanup(self.webhook.shutdown)
+        self.expected_count = 0
+        self.renders = {name: self.start_example(each) for name, each in self.daemons.items()}
+        for render in self.renders.values():
+            render.wait(lambda: render.read("state/handler.alerts.json"))
+
+    def start_example(self, daemon):
+        config = (EXAMPLE / "alerts.toml").read_text()
+        render = self.renderer(config.replace('quiet = "5s"', 'quiet = "500ms"'), daemon)
+        shutil.copyfile(EXAMPLE / "post-problems.sh", render.folder / "post-problems.sh")
+        (render.folder / "post-problems.sh").chmod(0o755)
+        render.write("webhook.curlrc",
+                     f'url = "http://127.0.0.1:{self.webhook.server_port}/"\nnoproxy = "*"\n')
+        return render.start()
+
+    def expect_message(self, pattern, problem_ids):
+        """It is the only new one when all hosts have finished with these problems."""
+        for render in self.renders.values():
+            render.wait(lambda: problem_ids == [each["id"] for each in json.loads(
+                render.read("state/handler.alerts.json"))["lists"]["problems"]])
+        self.expected_count += 1
+        self.assertEqual(len(self.webhook.messages), self.expected_count, self.webhook.messages)
+        self.assertRegex(self.webhook.messages[-1], pattern)
+
+    def expect_alerts(self, *alerts):
+        """What the rules say if the present metrics of all daemons stay for ten minutes."""
+        series = []
+        for name, daemon in self.daemons.items():
+            text = daemon.ask("GET", "/metrics").text
+            # It dislikes the word "summary" in a name, but these names are released.
+            promtool(self, "check", "metrics", text=text.replace("_summary_", "_renamed_"))
+            for metric, labels, value in re.findall(r"^(\w+)\{(.*)\} (\S+)$", text, re.M):
+                if metric in RULES.read_text():
+                    series.append({"series": f'{metric}{{instance="{name}",{labels}}}',
+                                   "values": f"{value}x10"})
+        check = {"expr": 'count by (alertname, id, service) (ALERTS{alertstate="firing"})',
+                 "eval_time": "10m",
+                 "exp_samples": [{"labels": f'{{alertname="Grapevine{name}", {label}}}', "value": 1}
+                                 for name, label in alerts]}
+        with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
+            json.dump({"rule_files": [str(RULES)], "tests": [
+                {"interval": "1m", "input_series": series, "promql_expr_test": [check]}]}, file)
+            file.flush()
+            promtool(self, "test", "rules", file.name)
+
+    def all_report(self, service, **expected):
+        def has_it(daemon):
+            found = self.ask("GET", f"/status/services/{service}", daemon=daemon).json
+            return expected.items() <= found.items()
+        self.assertTrue(until(lambda: all(map(has_it, self.daemons.values()))), service)
+
+    def run_program(self, service):
+        program = subprocess.Popen(
+            [sys.executable, "-Bc", "import grapevine, sys\nwith grapevine.Client() as client:\n"
+             f"    client.register('{service}')\n    exec(sys.stdin.read())"],
+            env=environment(GRAPEVINE_STATE=str(self.one.state),
+                            PYTHONPATH=str(CHECKOUT / "clients/python")),
+            stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, preexec_fn=end_with_parent)
+        self.enterContext(program)
+        self.addCleanup(program.kill)
+        self.all_report(service, available=1)
+        return program
+
+    def test_each_fault_is_one_alert_and_one_message(self):
+        metrics = self.one.ask("GET", "/metrics").text
+        for kinds in re.findall(r'kind=~?"(.*?)"', RULES.read_text()):
+            for kind in kinds.split("|"):
+                self.assertIn(f'kind="{kind}"', metrics)
+
+        # The message about the crash shows that the clean stop and the drain have posted nothing.
+        self.run_program("job").communicate(b"", PATIENCE)
+        for daemon in self.daemons.values():
+            self.ask("PUT", "/services/web", {"needs": 3}, daemon)
+        self.all_report("web", available=3)
+        self.ask("PUT", "/services/web/maintenance", {"reason": "a new disk"})
+        self.all_report("web", drained=1)
+        self.expect_alerts()
+        self.run_program("payments").communicate(b"1 / 0", PATIENCE)
+        self.expect_message(r"(?s)^ERROR: payments crashed on one, since 2.*ZeroDivisionError\n.*"
+                            r"\nProblems now: 1$", ["crashed:payments"])
+        self.expect_alerts(("ServiceDown", 'service="payments"'))
+        self.run_program("payments")
+        self.expect_message(r"^Over: payments crashed on one\nProblems now: 0$", [])
+        self.ask("DELETE", "/services/web/maintenance")
+        self.all_report("web", available=3)
+
+        # The host dies that has posted so far.
+        first = max(self.renders, key=lambda name: self.renders[name].read("log").count(" ran"))
+        self.renders.pop(first).process.kill()
+        self.daemons.pop(first).kill()
+        self.expect_message(rf"(?s)^ERROR: {first} is dead, .*\n  web has 2 of ",
+                            [f"member:{first}"])
+        self.expect_alerts(("MemberDead", f'id="member:{first}"'),
+                           ("ServiceShort", 'service="web"'),
+                           *[("ServiceDown", 'service="payments"')] * (first == "one"))
+
+
+if __name__ == "__main__":
+    unittest.main()
