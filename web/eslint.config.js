@@ -4,7 +4,7 @@ import js from "@eslint/js";
 import tseslint from "typescript-eslint";
 
 export default tseslint.config(
-  { ignores: ["dist/", "node_modules/", "build/"] },
+  { ignores: ["dist/", "node_modules/", "build/", "src/daemon/openapi.ts"] },
   js.configs.recommended,
   {
     files: ["**/*.ts", "**/*.tsx"],

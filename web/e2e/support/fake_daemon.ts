@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import type { Member, Overlay, Topology, Trace } from "../../src/daemon/types.ts";
+import type { Member, Overlay, Topology, Trace } from "../../src/daemon/openapi.ts";
 import { kPatienceMs, until } from "./daemons.ts";
 import { listen, serveDist, type PageServer } from "./page_server.ts";
 
@@ -50,11 +50,12 @@ function madeUpTrace(members: readonly Member[]): Trace {
     const from = members[Math.floor((index - 1) / 4)]?.id;
     return {
       id: member.id, name: member.name, hops, repair: isRepaired ? "asked" : "none", duplicates: index % 5 === 0 ? 1 : 0,
-      learned_at_us: 1_000_000 + after_us, after_us,
+      learned_at_us: 1_000_000 + after_us, after_us, is_skewed: false, clock: "agreed", skew_us: 0,
       ...(index === 0 || from === undefined ? {} : { from, hop_us: 300 + ((index * 31) % 900) }),
     };
   });
-  return { nodes, untraced: [], lacking: [], silent: [{ id: madeUpId(99_999), name: "gone" }], duplicates: 100, repairs: 6 };
+  return { id: "e", publisher: madeUpId(0), nodes, edges: [], untraced: [], lacking: [],
+    silent: [{ id: madeUpId(99_999), name: "gone" }], duplicates: 100, repairs: 6 };
 }
 
 function frameOf(text: string): Buffer {
@@ -103,7 +104,8 @@ export class FakeDaemon {
     this.members = Array.from({ length: count }, (_, index) => madeUpMember(index));
     const counted = (status: string) => this.members.filter((member) => member.status === status).length;
     this.overlay = {
-      name: "big", member_name: this.members[0]?.name ?? "", incarnation: 1,
+      name: "big", id: "b1", protocol: "grapevine", origin: "file", advertise: [], seeds: [], labels: {},
+      member_name: this.members[0]?.name ?? "", incarnation: 1,
       bind: "10.0.0.0:9471", key_ids: [1], profile: "lan", detector: "rings",
       dissemination: "tree", cipher: "chacha20-poly1305", state: "running",
       view_fingerprint: "00112233445566ff", members_alive: counted("alive"), members_suspect: counted("suspect"),

@@ -1,15 +1,12 @@
 // Requests to the daemon. Bodies are JSON; every failure is a Problem.
+import type { Problem as Refusal } from "./openapi";
 import { forgetSession, session } from "./session";
 
 /** Queries to all members take some seconds. */
 const kRequestTimeoutMs = 20_000;
 
-/** The body of a refusal (RFC 9457), as far as the page uses it. */
-export interface ProblemDocument {
-  title?: string;
-  detail?: string;
-  cure?: string;
-}
+/** The body of a refusal (RFC 9457). That of a proxy may lack every field. */
+type ProblemDocument = Partial<Refusal>;
 
 /** The reason, and the cure if the daemon knows one. */
 export function problemText({ title, detail, cure }: ProblemDocument): string {

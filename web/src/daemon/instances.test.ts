@@ -2,11 +2,11 @@ import { expect, test } from "vitest";
 import { overlayPath } from "./client";
 import { addressText, InstanceTable } from "./instances";
 import { kPendingItemsMax } from "./stream";
-import type { ServiceInstance, ServiceItem } from "./types";
+import type { ServiceInstance, ServiceItem } from "./openapi";
 
 function instance(id: string, more: Partial<ServiceInstance> = {}): ServiceInstance {
   return { id, name: "web", address: "10.0.0.7", port: 80, tags: [], status: "passing", status_age_ms: 0, is_available: true,
-    host: "alpha", host_id: "a1", is_own: false, ...more };
+    host: "alpha", host_id: "a1", is_own: false, metadata: {}, weight: 1, host_status: "alive", labels: {}, ...more };
 }
 
 function item(kind: ServiceItem["kind"], which: ServiceInstance): ServiceItem {
@@ -56,7 +56,7 @@ test("missed items, and one waiting item more than the limit, need a new list", 
   const items = Array.from({ length: kPendingItemsMax }, () => item("changed", instance("one")));
   expect(table.apply(items, 0)).toBe(true);
   expect(table.apply([item("changed", instance("one"))], 0)).toBe(false);
-  expect(loaded().apply([{ type: "missed", cursor: "c-2", missed: null }], 0)).toBe(false);
+  expect(loaded().apply([{ type: "missed", cursor: "c-2", reason: "overrun", missed: null }], 0)).toBe(false);
 });
 
 test("only wanted instances are kept, and those that are not available are first", () => {

@@ -1,6 +1,6 @@
 // Instances of services: a loaded list, and the items of the stream after it.
 import { kPendingItemsMax, pushBounded } from "./stream";
-import type { ServiceInstance, ServiceItem, StreamItem } from "./types";
+import type { ServiceInstance, ServiceItem, StreamItem } from "./openapi";
 
 export interface KnownInstance extends ServiceInstance {
   /** When its status began, by the clock of this page. */

@@ -3,7 +3,7 @@ import { kChangesMax, MemberTable } from "./members";
 import { kSamplesMax, Rates } from "./rates";
 import { Ring } from "./ring";
 import { kPendingItemsMax, pushBounded } from "./stream";
-import type { Member, StreamItem } from "./types";
+import type { Member, StreamItem } from "./openapi";
 
 function member(id: string, more: Partial<Member> = {}): Member {
   return { id, name: `name of ${id}`, status: "alive", incarnation: 1, addresses: [], labels: {}, status_age_ms: 0,

@@ -1,6 +1,9 @@
 // The members of an overlay, and their last changes. Items of the stream update both.
 import { Ring } from "./ring";
-import type { Member, MemberItem, MembersItem, StreamItem } from "./types";
+import type { Member, MemberItem, MembersItem, StreamItem } from "./openapi";
+
+export type Status = Member["status"];
+export const kStatuses: readonly Status[] = ["alive", "suspect", "dead", "left"];
 
 /** Older changes are dropped. */
 export const kChangesMax = 2_000;

@@ -7,7 +7,7 @@ import { Rates } from "./rates";
 import { kPendingItemsMax, pushBounded, Stream } from "./stream";
 import type {
   EventPage, Member, Overlay, RecordItem, StreamItem, Topology, ViewItem,
-} from "./types";
+} from "./openapi";
 
 /** The store requests counters this often, but not while the page is hidden. */
 const kPollMs = 1_000;
@@ -137,7 +137,7 @@ export class OverlayStore {
     try {
       for (let pages = 0; pages < kHistoryPagesMax; pages += 1) {
         const page = await this.request<EventPage>("GET", ["events"], { query });
-        past.push(...page.items.filter((item) => item.type !== "missed" && positionOf(item.cursor) <= before));
+        past.push(...page.items.filter((item) => "seen_at_ms" in item && positionOf(item.cursor) <= before));
         if (page.items.length < kPageItems || positionOf(page.next) > before) break;
         delete query["from"];
         query["cursor"] = page.next;

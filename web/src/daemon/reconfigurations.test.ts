@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { kAnnouncedTextMax, kReconfigurationsMax, reconfigurationOf, withItems } from "./reconfigurations";
-import type { EventItem } from "./types";
+import type { EventItem } from "./openapi";
 
 const announced = (action: string): string => JSON.stringify({ host: "a", action, cause: "" });
 const event = (at: number, payload = announced("wrote")): EventItem =>

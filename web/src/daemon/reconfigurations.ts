@@ -1,5 +1,5 @@
 // What renderers announce: docs/reference/render.md.
-import type { StreamItem } from "./types";
+import type { StreamItem } from "./openapi";
 
 export const kReconfigurationTopics = ["render.template.*", "render.handler.*"];
 export const kReconfigurationsMax = 200;

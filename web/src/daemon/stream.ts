@@ -2,7 +2,10 @@
 // items once per frame; the queue between is bounded.
 import { signal } from "@preact/signals";
 import { openSocket, overlayPath, problemText } from "./client";
-import type { SocketReply, StreamItem } from "./types";
+import type { EndedItem, SocketReply, SocketRequest, StreamItem } from "./openapi";
+
+/** An item of the daemon's log. */
+export type LogItem = Exclude<StreamItem, EndedItem>;
 
 /** Items that wait for the next frame. When the queue is full, the page drops the oldest items. */
 export const kPendingItemsMax = 5_000;
@@ -11,16 +14,7 @@ const kRetryMaxMs = 8_000;
 /** Browsers draw no frames of a hidden page, so a timer replaces them. */
 const kHiddenFlushMs = 1_000;
 
-export interface Subscription {
-  members?: boolean;
-  records?: boolean;
-  events: boolean;
-  topics?: string[];
-  state?: string[];
-  /** Names; "*" for all. */
-  services?: string[];
-  from?: "now" | "oldest";
-}
+export type Subscription = Pick<SocketRequest, "members" | "records" | "events" | "topics" | "state" | "services" | "from">;
 
 export interface StreamListener {
   /** Items of one frame, in order, after `lost` items that the page dropped. */
@@ -108,7 +102,7 @@ export class Stream {
     };
   }
 
-  private send(message: object): void {
+  private send(message: SocketRequest): void {
     if (this.socket?.readyState === WebSocket.OPEN) this.socket.send(JSON.stringify(message));
   }
 
@@ -142,7 +136,7 @@ export class Stream {
     entry.listener.onSubscribed?.(message.cursor ?? "", isNew);
   }
 
-  private onItem(item: StreamItem): void {
+  private onItem(item: LogItem): void {
     const entry = this.entries.get(item.subscription ?? "");
     if (entry === undefined) return;
     entry.cursor = item.cursor;

@@ -1,17 +1,18 @@
 import { expect, test } from "vitest";
-import type { Trace, TraceNode } from "../daemon/types";
+import type { Trace, TraceNode } from "../daemon/openapi";
 import { infectionOf, instantOf, kNamedMax, kTracedMax, latenciesOf, reachedAt } from "./infection";
 import { placesOf } from "./infection_painter";
 
 function node(id: string, from: string | undefined, after_us: number, more: Partial<TraceNode> = {}): TraceNode {
   return {
     id, name: id, hops: 0, repair: "none", duplicates: 0, learned_at_us: 1_000 + after_us, after_us,
+    is_skewed: false, clock: "agreed", skew_us: 0,
     ...(from === undefined ? {} : { from, hop_us: after_us }), ...more,
   };
 }
 
 function traceOf(nodes: TraceNode[]): Trace {
-  return { nodes, untraced: [], lacking: [], silent: [], duplicates: 0, repairs: 0 };
+  return { id: "e", publisher: "p", nodes, edges: [], untraced: [], lacking: [], silent: [], duplicates: 0, repairs: 0 };
 }
 
 test("a tree has its publisher at depth 0 and parents between their children", () => {

@@ -1,5 +1,5 @@
 // The way of one event as a tree of members, with the times for a slow replay.
-import type { Trace, TraceNode } from "../daemon/types";
+import type { Trace, TraceNode } from "../daemon/openapi";
 
 /** The duration of every replay. */
 export const kReplayMs = 4_000;

@@ -6,7 +6,7 @@ import {
   forceCollide, forceLink, forceManyBody, forceSimulation, forceX, forceY,
   type Simulation, type SimulationLinkDatum, type SimulationNodeDatum,
 } from "d3-force";
-import type { Status } from "../daemon/types";
+import type { Status } from "../daemon/members";
 import { nextInDirection } from "./places";
 
 /** In larger graphs, members form a spiral around the middle of their group, without forces. */

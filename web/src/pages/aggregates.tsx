@@ -8,7 +8,7 @@ import { useLoaded } from "../common/requests";
 import { counted } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { may } from "../daemon/session";
-import type { Aggregate } from "../daemon/types";
+import type { Aggregate } from "../daemon/openapi";
 import { ResultTable } from "../parts/result_table";
 
 const kPollMs = 2_000;

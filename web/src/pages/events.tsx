@@ -8,7 +8,7 @@ import { clockText, counted, listOf, valueText } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { Ring } from "../daemon/ring";
 import { may } from "../daemon/session";
-import type { EventItem, GapItem, PublishReceipt, StreamItem } from "../daemon/types";
+import type { EventItem, GapItem, PublishReceipt, StreamItem } from "../daemon/openapi";
 import { LongTable, type Column } from "../drawing/long_table";
 import { eventAddress, parseEventAddress, TraceCard } from "../parts/trace_card";
 

@@ -9,7 +9,7 @@ import { Problem } from "../daemon/client";
 import type { KnownMember } from "../daemon/members";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { may } from "../daemon/session";
-import type { RoundTrip, Topology } from "../daemon/types";
+import type { RoundTrip, Topology } from "../daemon/openapi";
 import { RecordCard } from "../parts/record_card";
 import { ServicesCard } from "../parts/services_card";
 import { StatusBadge } from "../parts/status";
@@ -17,14 +17,14 @@ import { StatusBadge } from "../parts/status";
 /** Which members observe a member, and which ones it observes. */
 export function observersOf(topology: Topology, id: string): { by: string[]; of: string[] } {
   const own = topology.members.findIndex((member) => member.id === id);
-  const idAt = (index: number) => topology.members[index]?.id ?? "";
+  const idAt = (index = -1) => topology.members[index]?.id ?? "";
   return {
     by: topology.links.filter(([, to]) => to === own).map(([from]) => idAt(from)),
     of: topology.links.filter(([from]) => from === own).map(([, to]) => idAt(to)),
   };
 }
 
-export function roundTripText(trip: RoundTrip): string {
+export function roundTripText(trip: Partial<RoundTrip>): string {
   const parts: string[] = [];
   if (trip.measured_us !== undefined) {
     const age = trip.measured_age_ms === undefined ? "" : ` ${ageText(trip.measured_age_ms)} ago`;

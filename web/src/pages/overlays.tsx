@@ -7,7 +7,8 @@ import { go, overlayAddress } from "../common/router";
 import { ageText, bytesText, counted } from "../common/words";
 import { request } from "../daemon/client";
 import { may } from "../daemon/session";
-import { kStatuses, type Info, type Overlay } from "../daemon/types";
+import { kStatuses } from "../daemon/members";
+import type { Info, Overlay } from "../daemon/openapi";
 import { Conditions } from "../parts/conditions";
 import { StatusBadge } from "../parts/status";
 

@@ -6,7 +6,7 @@ import { overlayAddress } from "../common/router";
 import { bytesText, countText } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
 import type { RateName } from "../daemon/rates";
-import { kStatuses } from "../daemon/types";
+import { kStatuses } from "../daemon/members";
 import { OverlayActions } from "../parts/actions";
 import { Conditions } from "../parts/conditions";
 import { GraphCard } from "../parts/graph_card";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { marksOf } from "../charts/timeline";
 import type { KnownMember } from "../daemon/members";
 import { positionOf } from "../daemon/overlay_store";
-import type { RecordItem } from "../daemon/types";
+import type { RecordItem } from "../daemon/openapi";
 import { ageText, bytesText, microsText } from "../common/words";
 import { qrPath } from "../parts/invitation";
 import { kPatternsMax, patternsOf } from "./events";
@@ -112,7 +112,7 @@ test("agreement is shown only after enough seconds", () => {
 
 test("answers about settings have a text", () => {
   const answer = (id: string, payload: string) => ({ member: { id, name: id }, payload, after_us: 1 });
-  const base = { complete: true, missing: [], not_expected: [], took_us: 1 };
+  const base = { complete: true, answered: [], missing: [], not_expected: [], took_us: 1 };
   expect(agreementText({ ...base, answers: [answer("a", "1"), answer("b", "1")] }))
     .toBe("All 2 members answered. Their settings are equal.");
   expect(agreementText({ ...base, answers: [answer("a", "1"), answer("b", "2")],
@@ -129,7 +129,7 @@ test("entries of the shared map are shown in one line", () => {
 });
 
 test("services are searched by name and tag, and sorted by the share of available instances", () => {
-  const service = (name: string, available: number, ...tags: string[]) => ({ name, available, instances: 4, tags });
+  const service = (name: string, available: number, ...tags: string[]) => ({ name, available, instances: 4, index: 1, tags });
   const services = [service("web", 4, "blue"), service("api", 4), service("job", 1, "blue")];
   const namesOf = (text: string, key: string, isDown = false) =>
     serviceRows(services, text, { key, isDown }).map(({ name }) => name);

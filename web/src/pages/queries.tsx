@@ -5,7 +5,7 @@ import type { PageProperties } from "../common/page";
 import { useAction } from "../common/requests";
 import { counted, listOf, microsText, valueText } from "../common/words";
 import { may } from "../daemon/session";
-import type { QueryResult } from "../daemon/types";
+import type { QueryResult } from "../daemon/openapi";
 import { DataTable } from "../parts/result_table";
 
 /** Every daemon answers these itself. */

@@ -6,7 +6,7 @@ import { overlayAddress } from "../common/router";
 import { counted } from "../common/words";
 import { instanceKey, type KnownInstance } from "../daemon/instances";
 import type { OverlayStore } from "../daemon/overlay_store";
-import type { ServiceInstance } from "../daemon/types";
+import type { ServiceInstance } from "../daemon/openapi";
 import { useInstances } from "../parts/follow_services";
 import { AvailableCount, InstanceLine } from "../parts/instance_parts";
 import { OwnInstance } from "../parts/own_instance";

@@ -4,7 +4,7 @@ import { TextField } from "../common/form";
 import type { PageProperties } from "../common/page";
 import { go, overlayAddress } from "../common/router";
 import { counted } from "../common/words";
-import type { ServiceSummary } from "../daemon/types";
+import type { ServiceSummary } from "../daemon/openapi";
 import { LongTable, type Column } from "../drawing/long_table";
 import { useSummaries } from "../parts/follow_services";
 import { AvailableCount, Tags } from "../parts/instance_parts";

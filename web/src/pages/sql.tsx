@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { Form, TextArea } from "../common/form";
 import type { PageProperties } from "../common/page";
 import { useAction } from "../common/requests";
-import type { Table } from "../daemon/types";
+import type { Table } from "../daemon/openapi";
 import { ResultTable } from "../parts/result_table";
 
 const kExamples = {

@@ -7,7 +7,7 @@ import { clockText, counted, listOf, valueText } from "../common/words";
 import { asMessage } from "../daemon/client";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { may } from "../daemon/session";
-import type { StateEntry, StatePage } from "../daemon/types";
+import type { StateEntry, StatePage } from "../daemon/openapi";
 import { LongTable, type Column } from "../drawing/long_table";
 
 const kPageEntries = 500;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Condition } from "../daemon/types";
+import type { Condition } from "../daemon/openapi";
 import { conditionsOf } from "./conditions";
 
 function condition(subject?: string): Condition {

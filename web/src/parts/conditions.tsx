@@ -2,7 +2,7 @@
 import { useLoaded } from "../common/requests";
 import { ageText } from "../common/words";
 import { request } from "../daemon/client";
-import type { Condition, Info } from "../daemon/types";
+import type { Condition, Info } from "../daemon/openapi";
 
 const kPollMs = 5_000;
 

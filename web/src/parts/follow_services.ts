@@ -4,7 +4,7 @@ import { Pacer } from "../common/pacer";
 import { asMessage } from "../daemon/client";
 import { InstanceTable, type KnownInstance } from "../daemon/instances";
 import type { OverlayStore } from "../daemon/overlay_store";
-import type { ServiceInstance, ServiceSummary } from "../daemon/types";
+import type { ServiceInstance, ServiceSummary } from "../daemon/openapi";
 
 /** At most one request in this time, however many changes there are. */
 const kGapMs = 1_000;

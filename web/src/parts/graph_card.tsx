@@ -5,7 +5,7 @@ import { go, overlayAddress } from "../common/router";
 import { counted, microsText } from "../common/words";
 import type { KnownMember } from "../daemon/members";
 import type { OverlayStore } from "../daemon/overlay_store";
-import type { Topology } from "../daemon/types";
+import type { Topology } from "../daemon/openapi";
 import { Graph } from "../drawing/graph";
 import type { GraphContent } from "../drawing/graph_view";
 import { kDrawnMembersMax, type LayoutMember } from "../drawing/layout";
@@ -44,7 +44,7 @@ export function contentOf(members: readonly KnownMember[], topology: Topology | 
 
 function linksOf(members: readonly KnownMember[], topology: Topology | null, links: Links): [string, string][] {
   if (links === "observers" && topology !== null) {
-    const idAt = (index: number) => topology.members[index]?.id ?? "";
+    const idAt = (index = -1) => topology.members[index]?.id ?? "";
     return topology.links.map(([from, to]) => [idAt(from), idAt(to)]);
   }
   const self = members.find((member) => member.is_self);

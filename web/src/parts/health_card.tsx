@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { useAction } from "../common/requests";
 import { ageText, bytesText, counted, valueText } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
-import type { Overlay, QueryResult } from "../daemon/types";
+import type { Overlay, QueryResult } from "../daemon/openapi";
 
 /**
  * The differences between views are summed over this many of the newest samples, one per second.

@@ -1,6 +1,5 @@
 // The members that the table shows, in their order.
-import type { KnownMember } from "../daemon/members";
-import type { Status } from "../daemon/types";
+import type { KnownMember, Status } from "../daemon/members";
 
 export type SortKey = "name" | "status" | "rtt" | "since" | "address" | "life";
 

@@ -8,7 +8,7 @@ import { ageText, clockText, counted } from "../common/words";
 import type { KnownInstance } from "../daemon/instances";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { may } from "../daemon/session";
-import type { CheckState, LocalService } from "../daemon/types";
+import type { CheckState, LocalService } from "../daemon/openapi";
 import { ServiceBadge } from "./status";
 
 /** As in the command line. */
@@ -58,7 +58,7 @@ function Check({ state, loaded_ms }: { state: CheckState; loaded_ms: number }) {
           <ol class="changes" aria-label={`History of ${check.name}`}>
             {history.map((change, index) => (
               <li key={history.length - index}>
-                <ServiceBadge status={change.status} /> <span class="quiet">{ago(change.age_ms)}</span>{" "}
+                <ServiceBadge status={change.status as CheckState["status"]} /> <span class="quiet">{ago(change.age_ms)}</span>{" "}
                 <span class="wrap">{change.output}</span>
               </li>
             ))}

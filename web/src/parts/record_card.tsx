@@ -7,7 +7,7 @@ import type { KnownMember } from "../daemon/members";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { may } from "../daemon/session";
 import { pushBounded } from "../daemon/stream";
-import type { KeyValue, MemberRecord, RecordItem } from "../daemon/types";
+import type { KeyValue, MemberRecord, RecordItem } from "../daemon/openapi";
 import { SetRecord } from "./set_record";
 
 /** Changes that can arrive while the record is loaded, which takes milliseconds. */

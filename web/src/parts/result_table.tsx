@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { ageText, counted } from "../common/words";
-import type { Table } from "../daemon/types";
+import type { Table } from "../daemon/openapi";
 
 /** An answer can have 10,000 rows. */
 const kShownRowsMax = 1_000;

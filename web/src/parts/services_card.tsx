@@ -3,7 +3,7 @@ import { overlayAddress } from "../common/router";
 import { addressText, instanceKey } from "../daemon/instances";
 import type { KnownMember } from "../daemon/members";
 import type { OverlayStore } from "../daemon/overlay_store";
-import type { ServiceInstance, ServiceStatus, Table } from "../daemon/types";
+import type { ServiceInstance, Table } from "../daemon/openapi";
 import { useInstances } from "./follow_services";
 import { StatusSince } from "./instance_parts";
 
@@ -15,8 +15,9 @@ async function load(store: OverlayStore, member: KnownMember, signal: AbortSigna
   const { rows } = await store.request<Table>("POST", ["sql"], { body: { sql }, signal });
   return rows.map(([id, name, address, port, status, age, isAvailable]) => ({
     id: String(id), name: String(name), address: String(address), port: Number(port), tags: [],
-    status: status as ServiceStatus, status_age_ms: Number(age), is_available: isAvailable === 1,
+    status: status as ServiceInstance["status"], status_age_ms: Number(age), is_available: isAvailable === 1,
     host: member.name, host_id: member.id, is_own: member.is_self,
+    metadata: {}, weight: 1, host_status: member.status, labels: member.labels,
   }));
 }
 

@@ -1,5 +1,8 @@
 import type { ComponentChildren } from "preact";
-import type { ServiceInstance, ServiceStatus, Status } from "../daemon/types";
+import type { Status } from "../daemon/members";
+import type { ServiceInstance } from "../daemon/openapi";
+
+type ServiceStatus = ServiceInstance["status"];
 
 const kServiceMarks = {
   passing: "●", warning: "▲", critical: "✖", starting: "○", flapping: "◆", maintenance: "■", unavailable: "✖",
@@ -21,6 +24,6 @@ export function ServiceBadge({ status }: { status: ServiceStatus | "unavailable"
 }
 
 /** An instance is not shown as passing if its host is gone, although the host said so last. */
-export function shownStatus({ status, is_available }: ServiceInstance): ServiceStatus | "unavailable" {
+export function shownStatus({ status, is_available }: Pick<ServiceInstance, "status" | "is_available">): ServiceStatus | "unavailable" {
   return !is_available && (status === "passing" || status === "warning") ? "unavailable" : status;
 }

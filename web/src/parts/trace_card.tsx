@@ -3,10 +3,12 @@ import { useMemo, useState } from "preact/hooks";
 import { useLoaded } from "../common/requests";
 import { counted, microsText } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
-import type { EventName, MemberName, Trace } from "../daemon/types";
+import type { PublishReceipt, MemberName, Trace } from "../daemon/openapi";
 import { infectionOf, latenciesOf, type InfectionNode } from "../drawing/infection";
 import { InfectionTree } from "../drawing/infection_tree";
 import { LongTable, type Column } from "../drawing/long_table";
+
+type EventName = Omit<PublishReceipt, "id">;
 
 /** Names in a list; more are only counted. */
 const kNamesMax = 20;
