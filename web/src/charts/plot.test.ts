@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { plotNode, svgText, type PlotModel } from "./plot";
-import { axisFor, kTicksMax, placeOn, shortNumber, ticksOf } from "./scale";
+import { axisFor, kTicksMax, shortNumber, ticksOf } from "./scale";
 
 const kColours = {
   paper: "#ffffff", ink: "#000000", faint: "#666666", grid: "#dddddd", theory: "#999999", series: ["#0072b2"],
@@ -12,15 +12,14 @@ test("ticks are round, inside the axis, and few", () => {
     const ticks = ticksOf(axis);
     expect(ticks.length).toBeGreaterThan(1);
     expect(ticks.length).toBeLessThanOrEqual(kTicksMax);
-    for (const tick of ticks) expect(placeOn(axis, tick)).toBeLessThanOrEqual(1.000001);
+    for (const tick of ticks) expect(axis(tick)).toBeLessThanOrEqual(1.000001);
   }
 });
 
 test("a logarithmic axis has complete decades and ignores values up to 0", () => {
   const axis = axisFor([0, 0.0013, 0.174], true);
-  expect(axis).toEqual({ least: 0.001, most: 1, isLog: true });
-  expect(placeOn(axis, 0.001)).toBe(0);
-  expect(placeOn(axis, 1)).toBe(1);
+  expect(axis.domain()).toEqual([0.001, 1]);
+  expect(ticksOf(axis)).toEqual([0.001, 0.01, 0.1, 1]);
 });
 
 test("an axis without values has numbers", () => {

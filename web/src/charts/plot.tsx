@@ -1,7 +1,7 @@
 // A chart as SVG: measured curves, and the curve of a theory behind them. The page and the exported
 // files use the same function.
 import type { ComponentChild, VNode } from "preact";
-import { axisFor, placeOn, shortNumber, ticksOf, type Axis } from "./scale";
+import { axisFor, shortNumber, ticksOf, type Axis } from "./scale";
 
 /** More points than pixels do not change the picture, so some are left out. */
 const kPlotPointsMax = 500;
@@ -54,15 +54,7 @@ const kFont = "system-ui, sans-serif";
 interface Frame {
   x: Axis;
   y: Axis;
-}
-
-function left(frame: Frame, value: number): number {
-  return kLeft + placeOn(frame.x, value) * (kWidth - kLeft - kRight);
-}
-
-function top(frame: Frame, value: number): number {
-  const share = Math.max(0, Math.min(1, placeOn(frame.y, value)));
-  return kHeight - kBottom - share * (kHeight - kTop - kBottom);
+  isLog: boolean;
 }
 
 function frameOf(model: PlotModel): Frame {
@@ -70,9 +62,11 @@ function frameOf(model: PlotModel): Frame {
   const bars = model.bars ?? [];
   const x = axisFor([...points.map((point) => point[0]), ...bars.flatMap((bar) => [bar[0], bar[1]])], false);
   const y = axisFor([...points.map((point) => point[1]), ...bars.map((bar) => bar[2])], model.isLog ?? false);
-  if (model.xRange !== undefined) [x.least, x.most] = model.xRange;
-  if (model.yMost !== undefined) y.most = model.yMost;
-  return { x, y };
+  if (model.xRange !== undefined) x.domain(model.xRange);
+  if (model.yMost !== undefined) y.domain([y.domain()[0] ?? 0, model.yMost]);
+  x.range([kLeft, kWidth - kRight]);
+  y.range([kHeight - kBottom, kTop]).clamp(true);
+  return { x, y, isLog: model.isLog ?? false };
 }
 
 function text(x: number, y: number, anchor: string, fill: string, words: string, size = 11): VNode {
@@ -93,12 +87,12 @@ function line(x1: number, y1: number, x2: number, y2: number, stroke: string): V
 function axes(model: PlotModel, frame: Frame, colours: PlotColours): VNode[] {
   const nodes: VNode[] = [];
   for (const tick of ticksOf(frame.y)) {
-    const y = top(frame, tick);
+    const y = frame.y(tick);
     nodes.push(line(kLeft, y, kWidth - kRight, y, colours.grid));
     nodes.push(text(kLeft - 5, y + 4, "end", colours.faint, shortNumber(tick)));
   }
   for (const tick of ticksOf(frame.x)) {
-    const x = left(frame, tick);
+    const x = frame.x(tick);
     nodes.push(line(x, kHeight - kBottom, x, kHeight - kBottom + 4, colours.faint));
     nodes.push(text(x, kHeight - kBottom + 15, "middle", colours.faint, shortNumber(tick)));
   }
@@ -118,13 +112,13 @@ function thinned(points: Curve["points"]): Curve["points"] {
 function curveNodes(curve: Curve, frame: Frame, colours: PlotColours): VNode[] {
   const isTheory = curve.kind === "theory";
   const stroke = isTheory ? colours.theory : (colours.series[curve.colour] ?? colours.ink);
-  const usable = thinned(curve.points).filter(([, y]) => Number.isFinite(y) && (!frame.y.isLog || y > 0));
+  const usable = thinned(curve.points).filter(([, y]) => Number.isFinite(y) && (!frame.isLog || y > 0));
   if (curve.isDots === true) {
     return usable.map(([x, y]) =>
-      <circle cx={left(frame, x).toFixed(1)} cy={top(frame, y).toFixed(1)} r={3.5} fill={stroke} />);
+      <circle cx={frame.x(x).toFixed(1)} cy={frame.y(y).toFixed(1)} r={3.5} fill={stroke} />);
   }
   const d = usable
-    .map(([x, y], index) => `${index === 0 ? "M" : "L"}${left(frame, x).toFixed(1)} ${top(frame, y).toFixed(1)}`)
+    .map(([x, y], index) => `${index === 0 ? "M" : "L"}${frame.x(x).toFixed(1)} ${frame.y(y).toFixed(1)}`)
     .join("");
   return [<path d={d} fill="none" stroke={stroke} stroke-linejoin="round"
     {...(isTheory ? { "stroke-width": 2.5, "stroke-dasharray": "5 4" } : { "stroke-width": 2 })} />];
@@ -166,9 +160,9 @@ export function plotNode(model: PlotModel, colours: PlotColours): VNode {
       <rect width={kWidth} height={kHeight} fill={colours.paper} />
       {axes(model, frame, colours)}
       {model.bars?.map(([from, to, height]) => (
-        <rect x={left(frame, from).toFixed(1)} y={top(frame, height).toFixed(1)} fill={colours.series[0] ?? colours.ink}
-          width={Math.max(1, left(frame, to) - left(frame, from) - 1).toFixed(1)}
-          height={(kHeight - kBottom - top(frame, height)).toFixed(1)} />
+        <rect x={frame.x(from).toFixed(1)} y={frame.y(height).toFixed(1)} fill={colours.series[0] ?? colours.ink}
+          width={Math.max(1, frame.x(to) - frame.x(from) - 1).toFixed(1)}
+          height={(kHeight - kBottom - frame.y(height)).toFixed(1)} />
       ))}
       {[...theories, ...measured].flatMap((curve) => curveNodes(curve, frame, colours))}
       {legend(model, colours)}
