@@ -1,11 +1,11 @@
 // Draws a layout on a canvas, with one path per status and one for all links: this is fast.
+import type { ZoomTransform } from "d3-zoom";
 import { themeColor } from "../common/theme";
-import type { Camera } from "./camera";
+import { placeLabels, type Dot } from "./labels";
 import type { Layout } from "./layout";
 
 /** With more visible members, only marked ones have a name. */
 const kNamesMax = 60;
-const kNameHeight = 13;
 
 interface GraphColors {
   status: string[];
@@ -31,7 +31,7 @@ export function graphColors(): GraphColors {
 
 export interface Scene {
   layout: Layout;
-  camera: Camera;
+  camera: ZoomTransform;
   colors: GraphColors;
   width: number;
   height: number;
@@ -43,7 +43,7 @@ type Context = CanvasRenderingContext2D;
 
 /** Pixels. The radius grows slower than the scale, so that small scales stay readable. */
 export function memberRadius({ camera }: Pick<Scene, "camera">): number {
-  return Math.max(2, Math.min(11, 7.5 * Math.sqrt(camera.scale)));
+  return Math.max(2, Math.min(10, 7 * Math.sqrt(camera.k)));
 }
 
 /** A text with a border, so that it is readable above lines. */
@@ -61,17 +61,16 @@ function drawGroups(context: Context, { layout, camera, colors }: Scene): void {
   context.fillStyle = colors.group;
   for (const { x, y, radius } of layout.groups) {
     context.beginPath();
-    context.arc(camera.pixelX(x), camera.pixelY(y), radius * camera.scale, 0, 2 * Math.PI);
+    context.arc(camera.applyX(x), camera.applyY(y), radius * camera.k, 0, 2 * Math.PI);
     context.fill();
   }
 }
 
 function drawGroupNames(context: Context, { layout, camera, colors }: Scene): void {
   if (layout.groups.length < 2) return;
-  context.textAlign = "center";
-  context.font = "600 12px system-ui, sans-serif";
+  context.font = "600 14px system-ui, sans-serif";
   for (const { name, x, y, radius } of layout.groups) {
-    drawText(context, name === "" ? "(none)" : name, camera.pixelX(x), camera.pixelY(y - radius) - 5, colors.quiet,
+    drawText(context, name === "" ? "(none)" : name, camera.applyX(x), camera.applyY(y - radius) - 11, colors.text,
       colors.surface);
   }
 }
@@ -83,8 +82,8 @@ function drawLinks(context: Context, { layout: { links, x, y }, camera }: Scene,
     const from = links[index] as number;
     const to = links[index + 1] as number;
     if (member >= 0 && from !== member && to !== member) continue;
-    context.moveTo(camera.pixelX(x[from] as number), camera.pixelY(y[from] as number));
-    context.lineTo(camera.pixelX(x[to] as number), camera.pixelY(y[to] as number));
+    context.moveTo(camera.applyX(x[from] as number), camera.applyY(y[from] as number));
+    context.lineTo(camera.applyX(x[to] as number), camera.applyY(y[to] as number));
   }
   context.stroke();
 }
@@ -130,8 +129,8 @@ function drawMembers(context: Context, scene: Scene): void {
     context.beginPath();
     for (let index = 0; index < x.length; index += 1) {
       if (status[index] !== code) continue;
-      const px = camera.pixelX(x[index] as number);
-      const py = camera.pixelY(y[index] as number);
+      const px = camera.applyX(x[index] as number);
+      const py = camera.applyY(y[index] as number);
       if (px < -radius || py < -radius || px > width + radius || py > height + radius) continue;
       addShape(context, code, px, py, radius);
     }
@@ -152,7 +151,7 @@ function drawRing(context: Context, scene: Scene, member: number, color: string,
   context.setLineDash(dash);
   context.beginPath();
   const radius = memberRadius(scene) + 4;
-  context.arc(camera.pixelX(x[member] as number), camera.pixelY(y[member] as number), radius, 0, 2 * Math.PI);
+  context.arc(camera.applyX(x[member] as number), camera.applyY(y[member] as number), radius, 0, 2 * Math.PI);
   context.stroke();
   context.setLineDash([]);
 }
@@ -160,32 +159,34 @@ function drawRing(context: Context, scene: Scene, member: number, color: string,
 /** The names of the marked members, and of all visible ones if there is room. */
 function drawNames(context: Context, scene: Scene): void {
   const { layout, camera, width, height, colors } = scene;
-  context.font = "12px system-ui, sans-serif";
-  context.textAlign = "center";
+  context.font = "13px system-ui, sans-serif";
   const marked = [scene.hovered, scene.selected, layout.self].filter((index) => index >= 0);
   const visible: number[] = [];
   for (let index = 0; index < layout.x.length && visible.length <= kNamesMax; index += 1) {
-    const px = camera.pixelX(layout.x[index] as number);
-    const py = camera.pixelY(layout.y[index] as number);
+    const px = camera.applyX(layout.x[index] as number);
+    const py = camera.applyY(layout.y[index] as number);
     if (px > 0 && py > 0 && px < width && py < height) visible.push(index);
   }
-  const placed: [number, number][] = [];
-  for (const index of new Set([...marked, ...(visible.length > kNamesMax ? [] : visible)])) {
-    const name = layout.names[index] ?? "";
-    const px = camera.pixelX(layout.x[index] as number);
-    const py = camera.pixelY(layout.y[index] as number) + memberRadius(scene) + 14;
-    // Names must not overlap. The marked members are first.
-    if (placed.some(([x, y]) => Math.abs(x - px) < 6.5 * name.length && Math.abs(y - py) < kNameHeight)) continue;
-    placed.push([px, py]);
-    const isChosen = index === scene.hovered || index === scene.selected;
-    drawText(context, index === layout.self ? `${name} (this member)` : name, px, py,
-      isChosen ? colors.text : colors.quiet, colors.surface);
-  }
+  const named = [...new Set([...marked, ...(visible.length > kNamesMax ? [] : visible)])];
+  const dots = named.map((index): Dot => {
+    const [x, y] = [layout.x[index] as number, layout.y[index] as number];
+    const middle = layout.groups.find((group) => Math.hypot(x - group.x, y - group.y) <= group.radius) ?? { x, y };
+    return { x: camera.applyX(x), y: camera.applyY(y), outward: [x - middle.x, y - middle.y],
+      labelWidth: context.measureText(layout.names[index] ?? "").width };
+  });
+  // The ring of a marked member is 5 pixels wider than its shape.
+  placeLabels(dots, memberRadius(scene) + 6, width).forEach((box, place) => {
+    const name = layout.names[named[place] as number] ?? "";
+    const behind = layout.groups.length > 1 ? colors.group : colors.surface;
+    if (box !== null) drawText(context, name, box.x, box.y, colors.text, behind);
+  });
 }
 
 export function paintGraph(context: Context, scene: Scene): void {
   const { colors } = scene;
   context.clearRect(0, 0, scene.width, scene.height);
+  context.textAlign = "center";
+  context.textBaseline = "middle";
   drawGroups(context, scene);
   drawAllLinks(context, scene);
   drawMembers(context, scene);

@@ -1,5 +1,6 @@
 // The graph of members on one canvas, with mouse, touch and keys. It draws only after changes.
-import { Camera } from "./camera";
+import { pointer, select, type Selection } from "d3-selection";
+import { zoom, zoomIdentity, type D3ZoomEvent } from "d3-zoom";
 import { fitCanvas } from "./canvas";
 import { Layout, type LayoutMember } from "./layout";
 import { graphColors, memberRadius, paintGraph, type Scene } from "./graph_painter";
@@ -10,6 +11,16 @@ const kPadding = 34;
 const kPanPixels = 40;
 /** A shorter movement is a click. */
 const kDragPixels = 4;
+const kScaleMin = 0.05;
+const kScaleMax = 12;
+/** Without this limit, a few members would be too large. */
+const kFitScaleMax = 3;
+
+/** The wheel and one finger scroll the page. The graph gets them only with Ctrl, or with a second finger. */
+function isForGraph(event: MouseEvent | TouchEvent): boolean {
+  if ("touches" in event) return event.touches.length > 1;
+  return event.type === "wheel" ? event.ctrlKey || event.metaKey : event.button === 0;
+}
 
 export interface GraphEvents {
   onHover(id: string): void;
@@ -27,20 +38,22 @@ export interface GraphContent {
 
 export class GraphView {
   private readonly layout = new Layout();
-  private readonly camera = new Camera();
+  private readonly zoomer = zoom<HTMLCanvasElement, unknown>().scaleExtent([kScaleMin, kScaleMax]);
+  private readonly selection: Selection<HTMLCanvasElement, unknown, null, undefined>;
   private readonly context: CanvasRenderingContext2D | null;
   private readonly resizer: ResizeObserver;
   private readonly scene: Scene;
   private frame = 0;
   private isDirty = true;
-  private pointers = new Map<number, { x: number; y: number }>();
-  private dragged = 0;
+  /** The reader has moved the picture, so it no longer follows the layout. */
+  private isMoved = false;
   private arrangement = "";
 
   constructor(private readonly canvas: HTMLCanvasElement, private readonly events: GraphEvents) {
     this.context = canvas.getContext("2d", { alpha: true });
-    this.scene = { layout: this.layout, camera: this.camera, colors: graphColors(),
+    this.scene = { layout: this.layout, camera: zoomIdentity, colors: graphColors(),
       width: 1, height: 1, hovered: -1, selected: -1 };
+    this.selection = select(canvas);
     this.resizer = new ResizeObserver(() => this.resize());
     this.resizer.observe(canvas);
     this.listen();
@@ -56,7 +69,7 @@ export class GraphView {
   setContent(content: GraphContent): void {
     const { layout, scene } = this;
     const selected = layout.ids[scene.selected] ?? "";
-    if (content.arrangement !== this.arrangement) this.camera.isMoved = false;
+    if (content.arrangement !== this.arrangement) this.isMoved = false;
     this.arrangement = content.arrangement;
     layout.setMembers(content.members);
     layout.setLinks(content.links);
@@ -78,13 +91,29 @@ export class GraphView {
   }
 
   fit(): void {
-    this.camera.isMoved = false;
+    this.isMoved = false;
     this.changed();
   }
 
   zoomBy(factor: number): void {
-    this.camera.zoom(factor, this.scene.width / 2, this.scene.height / 2);
+    this.isMoved = true;
+    this.zoomer.scaleBy(this.selection, factor);
     this.changed();
+  }
+
+  private pan([dx, dy]: readonly [number, number]): void {
+    const step = -kPanPixels / this.scene.camera.k;
+    this.isMoved = true;
+    this.zoomer.translateBy(this.selection, dx * step, dy * step);
+  }
+
+  private showAll(): void {
+    const { width, height } = this.scene;
+    const [left, top, right, bottom] = this.layout.bounds();
+    const scale = Math.min((width - 2 * kPadding) / Math.max(1, right - left),
+                           (height - 2 * kPadding) / Math.max(1, bottom - top), kFitScaleMax);
+    this.zoomer.transform(this.selection, zoomIdentity.translate(width / 2, height / 2)
+      .scale(Math.max(kScaleMin, scale)).translate(-(left + right) / 2, -(top + bottom) / 2));
   }
 
   private changed(): void {
@@ -98,9 +127,7 @@ export class GraphView {
     if (this.layout.advance(() => performance.now())) this.isDirty = true;
     if (!this.isDirty || this.context === null) return;
     this.isDirty = false;
-    if (!this.camera.isMoved) {
-      this.camera.fit(this.layout.bounds(), this.scene.width, this.scene.height, kPadding);
-    }
+    if (!this.isMoved) this.showAll();
     paintGraph(this.context, this.scene);
     if (this.layout.isMoving) this.changed();
   };
@@ -112,27 +139,27 @@ export class GraphView {
 
   private listen(): void {
     const { canvas } = this;
-    canvas.addEventListener("wheel", (event) => {
-      event.preventDefault();
-      this.camera.zoom(Math.exp(-event.deltaY * 0.0015), event.offsetX, event.offsetY);
-      this.changed();
-    }, { passive: false });
-    canvas.addEventListener("pointerdown", (event) => {
-      canvas.setPointerCapture(event.pointerId);
-      this.pointers.set(event.pointerId, { x: event.offsetX, y: event.offsetY });
-      this.dragged = 0;
-    });
-    canvas.addEventListener("pointermove", (event) => this.onMove(event));
-    canvas.addEventListener("pointerup", (event) => this.onUp(event));
-    canvas.addEventListener("pointercancel", (event) => this.pointers.delete(event.pointerId));
+    this.zoomer.filter(isForGraph).clickDistance(kDragPixels)
+      // d3 takes Ctrl for a pinch, and would zoom by a factor of 5 for one step of a mouse wheel.
+      .wheelDelta(({ deltaY }: WheelEvent) => -Math.sign(deltaY) * Math.min(0.3, Math.abs(deltaY) * 0.02))
+      .on("zoom", ({ transform, sourceEvent }: D3ZoomEvent<HTMLCanvasElement, unknown>) => {
+        this.scene.camera = transform;
+        if (!(sourceEvent instanceof Event)) return;
+        this.isMoved = true;
+        this.changed();
+      });
+    // A double click opens a member.
+    this.selection.call(this.zoomer).on("dblclick.zoom", null);
+    canvas.addEventListener("pointermove", (event) => this.hover(this.memberAt(event)));
+    canvas.addEventListener("click", (event) => this.choose(this.memberAt(event)));
     canvas.addEventListener("pointerleave", () => this.hover(-1));
     canvas.addEventListener("dblclick", () => this.open());
     canvas.addEventListener("keydown", (event) => this.onKey(event));
   }
 
-  private memberAt(event: PointerEvent): number {
-    const reach = (memberRadius(this.scene) + 5) / this.camera.scale;
-    return nearest(this.layout, this.camera.toX(event.offsetX), this.camera.toY(event.offsetY), reach);
+  private memberAt(event: MouseEvent): number {
+    const { camera } = this.scene;
+    return nearest(this.layout, ...camera.invert(pointer(event, this.canvas)), (memberRadius(this.scene) + 5) / camera.k);
   }
 
   private hover(index: number): void {
@@ -141,34 +168,6 @@ export class GraphView {
     this.canvas.style.cursor = index < 0 ? "grab" : "pointer";
     this.events.onHover(this.layout.ids[index] ?? "");
     this.changed();
-  }
-
-  private onMove(event: PointerEvent): void {
-    const before = this.pointers.get(event.pointerId);
-    if (before === undefined) {
-      this.hover(this.memberAt(event));
-      return;
-    }
-    const now = { x: event.offsetX, y: event.offsetY };
-    const other = [...this.pointers].find(([id]) => id !== event.pointerId)?.[1];
-    if (other === undefined) {
-      this.dragged += Math.abs(now.x - before.x) + Math.abs(now.y - before.y);
-      if (this.dragged > kDragPixels) this.camera.pan(now.x - before.x, now.y - before.y);
-    } else {
-      // Two fingers: zoom around the point between them.
-      const grown = Math.hypot(now.x - other.x, now.y - other.y) /
-        Math.max(1, Math.hypot(before.x - other.x, before.y - other.y));
-      this.dragged += kDragPixels + 1;
-      this.camera.zoom(grown, (now.x + other.x) / 2, (now.y + other.y) / 2);
-    }
-    this.pointers.set(event.pointerId, now);
-    this.changed();
-  }
-
-  private onUp(event: PointerEvent): void {
-    this.pointers.delete(event.pointerId);
-    if (this.dragged > kDragPixels) return;
-    this.choose(this.memberAt(event));
   }
 
   private choose(index: number): void {
@@ -185,7 +184,7 @@ export class GraphView {
   private onKey(event: KeyboardEvent): void {
     const direction = kArrowKeys[event.key];
     if (direction !== undefined) {
-      if (event.shiftKey) this.camera.pan(-direction[0] * kPanPixels, -direction[1] * kPanPixels);
+      if (event.shiftKey) this.pan(direction);
       else this.choose(this.layout.nextInDirection(this.scene.selected, direction));
     } else if (event.key === "+" || event.key === "=") this.zoomBy(1.25);
     else if (event.key === "-") this.zoomBy(0.8);

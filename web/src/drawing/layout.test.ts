@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { Camera, kScaleMax, kScaleMin } from "./camera";
+import { placeLabels } from "./labels";
 import {
-  kDrawnLinksMax, kDrawnMembersMax, kLayoutStepsMax, kSimulatedMembersMax, Layout, placeGroups, spiralPlace,
-  type LayoutMember,
+  kCircleMembersMax, kDrawnLinksMax, kDrawnMembersMax, kLayoutStepsMax, kSimulatedMembersMax, Layout, placeGroups,
+  spiralPlace, type LayoutMember,
 } from "./layout";
 
 function membersOf(count: number, groups = 1): LayoutMember[] {
@@ -126,15 +126,36 @@ test("places of the spiral do not overlap", () => {
   }));
 });
 
-test("zooming keeps the point under the pointer", () => {
-  const camera = new Camera();
-  camera.fit([-100, -100, 100, 100], 800, 600, 20);
-  const [x, y] = [camera.toX(123), camera.toY(456)];
-  camera.zoom(1.7, 123, 456);
-  expect(camera.toX(123)).toBeCloseTo(x);
-  expect(camera.toY(456)).toBeCloseTo(y);
-  camera.zoom(1e9, 0, 0);
-  expect(camera.scale).toBe(kScaleMax);
-  camera.zoom(1e-9, 0, 0);
-  expect(camera.scale).toBe(kScaleMin);
+test("small groups are circles, and one member more needs forces", () => {
+  const layout = new Layout();
+  layout.setMembers(membersOf(kCircleMembersMax));
+  expect(layout.isMoving).toBe(false);
+  layout.setMembers(membersOf(kCircleMembersMax + 1));
+  expect(layout.isMoving).toBe(true);
+});
+
+test.each([1, 2])("eight members in %i groups all have a name that covers no member and no other name", (groups) => {
+  const layout = new Layout();
+  layout.setMembers(membersOf(8, groups));
+  const [scale, radius, labelWidth] = [2, 16, 60];
+  const dots = layout.ids.map((_, index) => {
+    const [x, y, middle] = [layout.x[index]!, layout.y[index]!, layout.groups[index % groups]!];
+    return { x: 400 + x * scale, y: y * scale, outward: [x - middle.x, y - middle.y] as const, labelWidth };
+  });
+  const labels = placeLabels(dots, radius, 800).filter((box) => box !== null);
+  expect(labels.length).toBe(8);
+  const boxes = [...labels, ...dots.map(({ x, y }) => ({ x, y, width: 2 * radius, height: 2 * radius }))];
+  for (const label of labels) {
+    const covered = boxes.filter((box) => Math.abs(box.x - label.x) * 2 < box.width + label.width - 0.01 &&
+      Math.abs(box.y - label.y) * 2 < box.height + label.height - 0.01);
+    expect(covered).toEqual([label]);
+  }
+});
+
+test("a name moves away from a member and from the edge, and is left out if it has no room", () => {
+  const dot = (x: number, y: number) => ({ x, y, outward: [0, 1] as const, labelWidth: 40 });
+  expect(placeLabels([dot(100, 0)], 10, 200)[0]?.y).toBeGreaterThan(0);
+  expect(placeLabels([dot(100, 0), dot(100, 25)], 10, 200)[0]?.y).toBeLessThanOrEqual(0);
+  expect(placeLabels([dot(195, 0)], 10, 200)[0]?.x).toBe(165);
+  expect(placeLabels([dot(100, 0), dot(100, 25), dot(100, -25), dot(70, 0), dot(130, 0)], 10, 200)[0]).toBeNull();
 });

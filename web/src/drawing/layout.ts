@@ -1,5 +1,5 @@
-// The places of members in the graph. Members of one group are together. In small graphs, forces
-// improve the places step by step, and then the layout stops.
+// The places of members in the graph. Members of one group are together. Few members stand in a
+// circle. For more, forces improve the places step by step, and then the layout stops.
 //
 // The painter reads typed arrays, which change only with the members.
 import {
@@ -11,6 +11,8 @@ import { nextInDirection } from "./places";
 
 /** In larger graphs, members form a spiral around the middle of their group, without forces. */
 export const kSimulatedMembersMax = 2_000;
+/** If no group is larger, each is a circle, which leaves room for names outside. */
+export const kCircleMembersMax = 12;
 /** More members are not drawn. The table contains all. */
 export const kDrawnMembersMax = 10_000;
 export const kDrawnLinksMax = 40_000;
@@ -108,7 +110,23 @@ export class Layout {
       member.id === this.ids[index] && before.has(member.id));
     const groups = this.regroup(drawn);
     const hasMoved = this.takeMembers(drawn, groups, before);
-    if (!isSame || hasMoved) this.reheat(isSame ? 0.3 : before.size === 0 ? 1 : 0.35);
+    if (this.groups.every(({ count }) => count <= kCircleMembersMax)) this.placeInCircles(drawn);
+    else if (!isSame || hasMoved) this.reheat(isSame ? 0.3 : before.size === 0 ? 1 : 0.35);
+  }
+
+  /** By name, clockwise from the top. */
+  private placeInCircles(members: readonly LayoutMember[]): void {
+    this.simulation = null;
+    for (const { name, x, y, radius, count } of this.groups) {
+      const reach = count === 1 ? 0 : radius * 0.56;
+      members.filter(({ group }) => group === name).sort((a, b) => (a.name < b.name ? -1 : 1)).forEach(({ id }, place) => {
+        const angle = (2 * Math.PI * (place + 0.5)) / count;
+        const point = this.points[this.indexOfId(id)] as Point;
+        point.x = x + reach * Math.sin(angle);
+        point.y = y - reach * Math.cos(angle);
+      });
+    }
+    this.copyPlaces();
   }
 
   private regroup(members: readonly LayoutMember[]): Map<string, Group> {
