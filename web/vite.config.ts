@@ -8,7 +8,8 @@ export default defineConfig({
     target: "es2022",
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    chunkSizeWarningLimit: 400,
+    // The page is one script, so that all its parts open while the daemon is silent.
+    chunkSizeWarningLimit: 500,
   },
   server: {
     // The walk shows a program of ../examples.

@@ -1,83 +1,103 @@
-// Changes of members as marks on a timeline, with one lane per kind.
-import type { Change } from "../daemon/members";
-import { clockText } from "../common/words";
+// The history as marks on a time axis, with one lane per kind.
+import { scaleTime } from "d3-scale";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { kShapes, type Tone } from "../common/shapes";
+import { momentText, tickTexts } from "../common/words";
+import type { HistoryEntry } from "../daemon/openapi";
+import "./charts.css";
 
-const kLanes: { kind: string; title: string; color: string; shape: "disc" | "triangle" | "cross" | "ring" }[] = [
-  { kind: "joined", title: "joined", color: "--status-alive", shape: "disc" },
-  { kind: "returned", title: "returned", color: "--status-alive", shape: "disc" },
-  { kind: "suspected", title: "suspected", color: "--status-suspect", shape: "triangle" },
-  { kind: "cleared", title: "cleared", color: "--status-alive", shape: "disc" },
-  { kind: "died", title: "died", color: "--status-dead", shape: "cross" },
-  { kind: "left", title: "left", color: "--status-left", shape: "ring" },
-];
+export const kLanes = {
+  member: "Members", instance: "Instances", condition: "Conditions", drain: "Drains", reconfiguration: "Reconfigurations",
+} satisfies Partial<Record<HistoryEntry["kind"], string>>;
 
-/** Marks of one lane that are nearer than this share become one mark with a number. */
-const kMergeShare = 0.008;
+/** In pixels. Marks of one lane that are nearer become one. */
+const kMarkGap = 14;
+const kLaneHeight = 24;
+const kTitlesWidth = 124;
+const kTickGap = 130;
+/** Below this width, the titles stand above their lanes. */
+const kNarrowWidth = 520;
+const kToneRanks: Tone[] = ["info", "well", "paused", "warning", "error"];
 
-export interface Mark {
-  /** 0 is the left end, 1 the right one. */
-  share: number;
-  count: number;
-  first: Change;
+export function toneOf({ severity, event }: HistoryEntry): Tone {
+  if (severity !== "info") return severity;
+  return event === "drained" ? "paused" : ["returned", "passing", "ended", "restored"].includes(event) ? "well" : "info";
 }
 
-/** The marks of a lane within a span of time. Marks that would overlap are one. */
-export function marksOf(changes: readonly Change[], kind: string, from_ms: number, to_ms: number): Mark[] {
+interface Mark {
+  x: number;
+  count: number;
+  /** The worst of its entries, so that good news does not hide a death. */
+  entry: HistoryEntry;
+}
+
+/** Marks that would overlap are one. */
+export function marksOf(entries: readonly HistoryEntry[], xOf: (at_ms: number) => number): Mark[] {
+  const rankOf = (entry: HistoryEntry) => kToneRanks.indexOf(toneOf(entry));
   const marks: Mark[] = [];
-  for (const change of changes) {
-    if (change.kind !== kind || change.at_ms < from_ms || change.at_ms > to_ms) continue;
-    const share = (change.at_ms - from_ms) / Math.max(1, to_ms - from_ms);
-    const last = marks[marks.length - 1];
-    if (last !== undefined && share - last.share < kMergeShare) last.count += 1;
-    else marks.push({ share, count: 1, first: change });
+  for (const entry of [...entries].sort((a, b) => a.at_ms - b.at_ms)) {
+    const last = marks.at(-1);
+    if (last === undefined || xOf(entry.at_ms) - last.x >= kMarkGap) marks.push({ x: xOf(entry.at_ms), count: 1, entry });
+    else Object.assign(last, { count: last.count + 1, entry: rankOf(entry) > rankOf(last.entry) ? entry : last.entry });
   }
   return marks;
 }
 
-const kLaneHeight = 22;
-
-function Shape({ shape, color }: { shape: (typeof kLanes)[number]["shape"]; color: string }) {
-  const paint = `var(${color})`;
-  switch (shape) {
-    case "disc": return <circle r="5" fill={paint} />;
-    case "ring": return <circle r="4.5" fill="none" stroke={paint} stroke-width="2.5" />;
-    case "triangle": return <path d="M0 -6L5.5 4.5H-5.5Z" fill={paint} />;
-    case "cross": return <path d="M-4.5 -4.5L4.5 4.5M4.5 -4.5L-4.5 4.5" stroke={paint} stroke-width="2.5" />;
-  }
-}
-
-function markTitle(mark: Mark, title: string): string {
-  const who = mark.count === 1 ? mark.first.name : `${mark.count} members`;
-  return `${who} ${title}, ${clockText(mark.first.at_ms)}`;
-}
-
-export function Timeline({ changes, from_ms, to_ms }: {
-  changes: readonly Change[]; from_ms: number; to_ms: number;
-}) {
+function Lane({ entries, xOf }: { entries: HistoryEntry[]; xOf: (at_ms: number) => number }) {
   return (
-    <div class="timeline" role="img"
-      aria-label="Timeline of changes of members; the list beside it has the newest in words">
-      {kLanes.map((lane) => (
-        <div key={lane.kind} class="lane">
-          <span class="lane-title">{lane.title}</span>
-          <svg height={kLaneHeight} width="100%">
-            <line x1="0" x2="100%" y1={kLaneHeight / 2} y2={kLaneHeight / 2} stroke="var(--chart-grid)" />
-            {marksOf(changes, lane.kind, from_ms, to_ms).map((mark) => (
-              <svg key={mark.first.at_ms + mark.first.id} x={`${mark.share * 100}%`} y={kLaneHeight / 2}
-                overflow="visible">
-                <title>{markTitle(mark, lane.title)}</title>
-                <Shape shape={lane.shape} color={lane.color} />
-                {mark.count > 1 && <text x="8" y="4" class="mark-count">{mark.count}</text>}
-              </svg>
-            ))}
-          </svg>
-        </div>
+    <>
+      {entries.filter(({ count }) => count > 1).map((entry, index) => (
+        <line key={index} class={`fold tone-${toneOf(entry)}`} x1={xOf(entry.at_ms)} x2={xOf(entry.last_at_ms)} />
       ))}
-      <div class="lane scale">
-        <span class="lane-title" />
-        <span>{clockText(from_ms).slice(0, 8)}</span><span class="spring" />
-        <span>{clockText(to_ms).slice(0, 8)}</span>
-      </div>
+      {marksOf(entries, xOf).map(({ x, count, entry }) => (
+        <path key={x} class={`tone-${toneOf(entry)}`} d={kShapes[toneOf(entry)]} transform={`translate(${x})`}>
+          <title>{momentText(entry.at_ms)}: {entry.text}{count > 1 && `, and ${count - 1} more`}</title>
+        </path>
+      ))}
+    </>
+  );
+}
+
+export function Timeline({ entries, from_ms, to_ms }: { entries: readonly HistoryEntry[]; from_ms: number; to_ms: number }) {
+  const holder = useRef<HTMLDivElement>(null);
+  const [width, setWidth] = useState(0);
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(([seen]) => setWidth(seen?.contentRect.width ?? 0));
+    if (holder.current !== null) observer.observe(holder.current);
+    return () => observer.disconnect();
+  }, []);
+  const isNarrow = width < kNarrowWidth;
+  const [left, right, laneHeight] = isNarrow ? [8, width - 8, 1.5 * kLaneHeight] : [kTitlesWidth, width - 8, kLaneHeight];
+  const scale = scaleTime([from_ms, to_ms], [left, right]).clamp(true);
+  const lanes = Object.entries(kLanes).filter(([kind]) => entries.some((entry) => entry.kind === kind));
+  const bottom = Math.max(1, lanes.length) * laneHeight;
+  // A number at the edge would be cut.
+  const ticks = scale.ticks((right - left) / kTickGap).filter((tick) => scale(tick) > 32 && scale(tick) < width - 32);
+  const texts = tickTexts(ticks);
+  return (
+    <div ref={holder} class="timeline">
+      <svg width="100%" height={bottom + 22} role="img" aria-label="Timeline. The list below has the same entries in words.">
+        <pattern id="away" width="7" height="7" patternUnits="userSpaceOnUse" patternTransform="rotate(45)">
+          <rect width="2" height="7" />
+        </pattern>
+        {entries.filter(({ kind }) => kind === "away").map(({ at_ms, last_at_ms, text }) => (
+          <rect key={at_ms} fill="url(#away)" x={scale(at_ms)} width={Math.max(4, scale(last_at_ms) - scale(at_ms))} height={bottom}>
+            <title>{text}</title>
+          </rect>
+        ))}
+        {ticks.map((tick, index) => (
+          <g key={tick.getTime()} transform={`translate(${scale(tick)})`}>
+            <line y2={bottom + 3} /><text y={bottom + 17} text-anchor="middle">{texts[index]}</text>
+          </g>
+        ))}
+        {lanes.map(([kind, title], index) => (
+          <g key={kind} transform={`translate(0 ${(index + 1) * laneHeight - kLaneHeight / 2})`}>
+            <text y={isNarrow ? -11 : 4}>{title}</text>
+            <line x1={left} x2={right} />
+            <Lane entries={entries.filter((entry) => entry.kind === kind)} xOf={scale} />
+          </g>
+        ))}
+      </svg>
     </div>
   );
 }

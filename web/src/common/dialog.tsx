@@ -4,7 +4,8 @@ import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef } from "preact/hooks";
 import { Form } from "./form";
-import { attempt } from "./notices";
+import { notify } from "./notices";
+import { useAction } from "./requests";
 
 interface DialogProperties {
   title: string;
@@ -42,23 +43,31 @@ export function Dialog({ title, onClose, children }: DialogProperties) {
   );
 }
 
-/** A dialog with fields and one action. It closes when the action has succeeded. */
-export function FormDialog({ title, onClose, children, button, done, action }: DialogProperties & {
+/** A dialog with fields and one action. It closes when the action has succeeded, or shows the error. */
+export function FormDialog({ title, onClose, children, button, done, action, isDangerous = false }: DialogProperties & {
   /** The name of the action. */
   button: string;
   /** The message after it. */
   done: string;
   action: () => Promise<unknown>;
+  /** The action cannot be undone, so Enter chooses Cancel. */
+  isDangerous?: boolean;
 }) {
+  const { isRunning, problem, run } = useAction();
+  const submit = async () => {
+    await action();
+    notify("done", done);
+    onClose();
+  };
   return (
     <Dialog title={title} onClose={onClose}>
-      <Form onSubmit={async () => {
-        if (await attempt(done, action)) onClose();
-      }}>
+      {/* A disabled button would lose the focus. */}
+      <Form onSubmit={() => isRunning || run(submit)}>
         {children}
+        <p class="problem" role="alert">{problem}</p>
         <div class="row end">
-          <button type="button" onClick={onClose}>Cancel</button>
-          <button type="submit" class="primary">{button}</button>
+          <button type="button" autofocus={isDangerous} onClick={onClose}>Cancel</button>
+          <button type="submit" class={isDangerous ? "danger" : "primary"} aria-disabled={isRunning}>{button}</button>
         </div>
       </Form>
     </Dialog>
@@ -73,31 +82,19 @@ export interface Question {
   button: string;
 }
 
-const asked = signal<(Question & { answer: (isConfirmed: boolean) => void }) | null>(null);
+const asked = signal<(Question & { done: string; action: () => Promise<unknown> }) | null>(null);
 
-/**
- * Asks the reader to confirm the action, runs it, and reports the result. Returns whether it
- * succeeded.
- */
-export async function confirmAndDo(question: Question, done: string, action: () => Promise<unknown>): Promise<boolean> {
-  asked.value?.answer(false);
-  const isConfirmed = await new Promise<boolean>((answer) => {
-    asked.value = { ...question, answer };
-  });
-  asked.value = null;
-  return isConfirmed && attempt(done, action);
+/** Asks the reader to confirm the action, runs it, and shows `done` or the error. */
+export function confirmAndDo(question: Question, done: string, action: () => Promise<unknown>): void {
+  asked.value = { ...question, done, action };
 }
 
 export function Confirmation() {
   const now = asked.value;
   if (now === null) return null;
-  return (
-    <Dialog title={now.title} onClose={() => now.answer(false)}>
-      <p>{now.text}</p>
-      <div class="row end">
-        <button type="button" autofocus onClick={() => now.answer(false)}>Cancel</button>
-        <button type="button" class="danger" onClick={() => now.answer(true)}>{now.button}</button>
-      </div>
-    </Dialog>
-  );
+  const close = () => {
+    // The action of a cancelled question can end while the next question is open.
+    if (asked.value === now) asked.value = null;
+  };
+  return <FormDialog {...now} isDangerous onClose={close}><p>{now.text}</p></FormDialog>;
 }

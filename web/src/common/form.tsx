@@ -11,7 +11,8 @@ export function Form({ onSubmit, ...form }: Omit<ComponentProps<"form">, "onSubm
   );
 }
 
-type Attributes = Pick<AllHTMLAttributes, "required" | "maxLength" | "placeholder" | "pattern" | "min" | "max" | "readOnly" |
+// Without maxLength: a browser cuts a pasted text in silence. The daemon refuses one that is too long.
+type Attributes = Pick<AllHTMLAttributes, "required" | "placeholder" | "pattern" | "min" | "max" | "readOnly" |
   "spellcheck" | "list" | "aria-describedby">;
 
 interface FieldProperties extends Attributes {

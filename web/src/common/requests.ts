@@ -1,6 +1,7 @@
 // Hooks for requests of a component.
 import { useEffect, useState } from "preact/hooks";
 import { asMessage } from "../daemon/client";
+import { returnCount } from "../daemon/presence";
 
 /** Runs an action when the reader wants it, with its state and its last error. */
 export function useAction() {
@@ -21,7 +22,8 @@ export function useAction() {
 
 /**
  * The result of `load`, requested again when one of `inputs` changes. With `everyMs` it is also
- * requested repeatedly while the page is visible. `again` requests it now.
+ * requested repeatedly while the page is visible. `again` requests it now, and so does the return of
+ * a silent daemon.
  */
 export function useLoaded<T>(load: (signal: AbortSignal) => Promise<T>, inputs: readonly unknown[], everyMs = 0) {
   const [value, setValue] = useState<T | null>(null);
@@ -47,6 +49,6 @@ export function useLoaded<T>(load: (signal: AbortSignal) => Promise<T>, inputs: 
       clearInterval(timer);
       controller.abort();
     };
-  }, [...inputs, requests]);
+  }, [...inputs, requests, returnCount.value]);
   return { value, problem, again: () => setRequests((before) => before + 1) };
 }

@@ -37,6 +37,9 @@ export type Route =
   | { page: "walk"; chapter: string }
   | { page: "unknown"; address: string };
 
+/** The path and the query of a hash. */
+const kAddress = /^#?([^?]*)\??(.*)$/s;
+
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part);
@@ -53,7 +56,7 @@ function overlayRoute([overlay, part = "overview", entry = "", ...more]: string[
 
 /** Reads addresses such as `#/o/NAME/events?topic=x`. */
 export function parseRoute(hash: string): Route {
-  const [, path = "", query = ""] = /^#?([^?]*)\??(.*)$/s.exec(hash) ?? [];
+  const [, path = "", query = ""] = kAddress.exec(hash) ?? [];
   const [first, ...rest] = path.split("/").filter((part) => part !== "").map(decoded);
   if (first === undefined) return { page: "overlays" };
   if (first === "lab" && rest.length === 0) return { page: "lab", link: query };
@@ -77,4 +80,34 @@ if (typeof window !== "undefined") {
 
 export function go(address: string): void {
   location.hash = address;
+}
+
+/**
+ * A filter of the page, and the function that changes it. Filters are in the address, so that links
+ * and reloads keep them. A change replaces the address: Back leaves the page, not the last letter.
+ */
+export function filter(name: string, fallback = ""): [string, (value: string) => void] {
+  const now = route.value;
+  return [(now.page === "overlay" ? now.query.get(name) : null) ?? fallback, (value) => {
+    const [, path = "", text = ""] = kAddress.exec(location.hash) ?? [];
+    const query = new URLSearchParams(text);
+    if (value === fallback) query.delete(name);
+    else query.set(name, value);
+    const hash = `#${path}?${query.toString()}`.replace(/\?$/, "");
+    history.replaceState(null, "", hash);
+    route.value = parseRoute(hash);
+  }];
+}
+
+/** A filter with one of these values. The first is the default. */
+export function choiceFilter<T extends string>(name: string, values: readonly [T, ...T[]]): [T, (value: T) => void] {
+  const [text, set] = filter(name, values[0]);
+  return [values.find((value) => value === text) ?? values[0], set];
+}
+
+/** The order of a table: `sort=name`, or `sort=-name` for descending. The first key is the default. */
+export function sortFilter<T extends string>(keys: readonly [T, ...T[]]) {
+  const [text, set] = filter("sort", keys[0]);
+  const sort = { key: keys.find((key) => key === text.replace(/^-/, "")) ?? keys[0], isDown: text.startsWith("-") };
+  return { sort, onSort: (key: string) => set(key === sort.key && !sort.isDown ? `-${key}` : key) };
 }

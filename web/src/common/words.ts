@@ -37,14 +37,40 @@ export function ageText(milliseconds: number): string {
   return `${Math.floor(seconds / 86_400)} d`;
 }
 
-function padded(value: number, digits: number): string {
-  return String(value).padStart(digits, "0");
+const kTime = { hour: "2-digit", minute: "2-digit", second: "2-digit" } as const;
+const kDate = { day: "numeric", month: "short" } as const;
+const kFormats = {
+  moment: new Intl.DateTimeFormat("en-GB", { ...kDate, ...kTime, timeZoneName: "short" }),
+  instant: new Intl.DateTimeFormat("en-GB", { ...kDate, ...kTime, fractionalSecondDigits: 3, timeZoneName: "short" }),
+  day: new Intl.DateTimeFormat("en-GB", { weekday: "long", day: "numeric", month: "long", year: "numeric", timeZoneName: "short" }),
+  date: new Intl.DateTimeFormat("en-GB", kDate),
+  time: new Intl.DateTimeFormat("en-GB", kTime),
+};
+
+/** "26 Dec, 03:02:11 CET", in the zone of the reader. */
+export function momentText(at_ms: number): string {
+  return kFormats.moment.format(at_ms);
 }
 
-/** The time of day with milliseconds, to compare events. */
-export function clockText(at_ms: number): string {
-  const at = new Date(at_ms);
-  return `${padded(at.getHours(), 2)}:${padded(at.getMinutes(), 2)}:${padded(at.getSeconds(), 2)}.${padded(at.getMilliseconds(), 3)}`;
+/** A moment with milliseconds, to compare events. */
+export function instantText(at_ms: number): string {
+  return kFormats.instant.format(at_ms);
+}
+
+/** "Saturday, 26 December 2026, CET": the heading of a list of `timeText`s. */
+export function dayText(at_ms: number): string {
+  return kFormats.day.format(at_ms).replace(" at ", ", ");
+}
+
+export function timeText(at_ms: number): string {
+  return kFormats.time.format(at_ms);
+}
+
+/** The texts of an axis: the date at midnight, and seconds only if a tick has any. */
+export function tickTexts(ticks: readonly Date[]): string[] {
+  const length = ticks.some((tick) => tick.getSeconds() !== 0) ? "00:00:00".length : "00:00".length;
+  return ticks.map((tick) => kFormats.time.format(tick))
+    .map((time, index) => (time === "00:00:00" ? kFormats.date.format(ticks[index]) : time.slice(0, length)));
 }
 
 export function counted(count: number, one: string, many = `${one}s`): string {

@@ -26,9 +26,11 @@ export function asMessage(error: unknown): string {
 }
 
 export interface RequestOptions {
-  query?: Record<string, string | number | undefined>;
+  query?: Record<string, string | number | readonly string[] | undefined>;
   body?: unknown;
   signal?: AbortSignal;
+  /** Sent in place of the token of the login; empty: none. */
+  token?: string;
 }
 
 /**
@@ -47,7 +49,7 @@ export function overlayPath(...parts: string[]): string {
 function targetOf(path: string, query: RequestOptions["query"]): string {
   const search = new URLSearchParams();
   for (const [key, value] of Object.entries(query ?? {})) {
-    if (value !== undefined && value !== "") search.append(key, String(value));
+    for (const each of [value ?? ""].flat()) if (each !== "") search.append(key, String(each));
   }
   const text = search.toString();
   return text === "" ? path : `${path}?${text}`;
@@ -79,7 +81,8 @@ export async function request<T = unknown>(
   method: string, path: string, options: RequestOptions = {},
 ): Promise<T> {
   const headers: Record<string, string> = { Accept: "application/json" };
-  if (session.value !== null) headers["Authorization"] = `Bearer ${session.value.token}`;
+  const token = options.token ?? session.value?.token ?? "";
+  if (token !== "") headers["Authorization"] = `Bearer ${token}`;
   const timeout = AbortSignal.timeout(kRequestTimeoutMs);
   const init: RequestInit = { method, headers, signal: timeout, cache: "no-store" };
   if (options.signal !== undefined) init.signal = anyOf(options.signal, timeout);
@@ -95,7 +98,8 @@ export async function request<T = unknown>(
   }
   if (!response.ok) {
     const problem = await problemOf(response);
-    if (response.status === 401 && session.value !== null) forgetSession(problem.message);
+    // The refusal of another token says nothing about the present login.
+    if (response.status === 401 && token === session.value?.token) forgetSession(problem.message);
     throw problem;
   }
   if (response.status === 204) return undefined as T;

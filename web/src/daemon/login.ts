@@ -1,25 +1,30 @@
 // Logging in with a link or a token, and logging out.
 import { signal } from "@preact/signals";
 import { asMessage, Problem, request } from "./client";
-import { forgetSession, keepSession, loginProblem, session } from "./session";
+import type { Login, LoginOffer } from "./openapi";
+import { forgetSession, keepSession, loginProblem } from "./session";
 
 /** True while the daemon checks a one-time code. */
 export const isLoggingIn = signal(false);
 
+async function redeem(code: string): Promise<void> {
+  keepSession(await request<Login>("POST", "/v1/logins/redeem", { body: { code }, token: "" }));
+}
+
 /**
  * Logs in with the code of `#login=CODE` or `#login=CODE&to=/ROUTE`, and removes it from the
- * address first.
+ * address first. Without a route, the tab returns to `before`, the hash that it showed last. A link
+ * that fails does not end an existing login.
  */
-export async function logInByAddress(): Promise<void> {
-  const match = /^#login=([A-Za-z0-9_.-]{1,256})(?:&to=(\/[A-Za-z0-9/_-]{0,64}))?$/.exec(location.hash);
-  if (match === null) return;
-  history.replaceState(null, "", `${location.pathname}${location.search}#${match[2] ?? "/"}`);
+export async function logInByAddress(before: string): Promise<void> {
+  const [, code, target] = /^#login=([A-Za-z0-9_.-]{1,256})(?:&to=(\/.*))?$/.exec(location.hash) ?? [];
+  if (code === undefined) return;
+  history.replaceState(null, "", `${location.pathname}${location.search}${target === undefined ? before : `#${target}`}`);
   window.dispatchEvent(new HashChangeEvent("hashchange"));
   isLoggingIn.value = true;
+  loginProblem.value = "";
   try {
-    const body = { code: match[1] };
-    const { token, scopes } = await request<{ token: string; scopes: string[] }>("POST", "/v1/logins/redeem", { body });
-    keepSession({ token, scopes, isOfLink: true });
+    await redeem(code);
   } catch (error) {
     loginProblem.value =
       error instanceof Problem && (error.status === 401 || error.status === 404)
@@ -29,28 +34,24 @@ export async function logInByAddress(): Promise<void> {
   isLoggingIn.value = false;
 }
 
-/** Keeps a pasted token if the daemon accepts it. */
+/**
+ * Exchanges a pasted token for a login with the same rights. The browser writes the login to its
+ * disk, and a pasted token may be valid for ever.
+ */
 export async function logInWithToken(token: string): Promise<void> {
-  const before = session.value;
-  session.value = { token, scopes: [] };
   try {
-    await request("GET", "/v1/overlays");
-    keepSession({ token, scopes: [] });
+    await redeem((await request<LoginOffer>("POST", "/v1/logins", { body: {}, token })).code);
   } catch (error) {
-    session.value = before;
     loginProblem.value = asMessage(error);
   }
 }
 
-/** The daemon ends a token that came from a link. A pasted token stays valid. */
 export async function logOut(): Promise<void> {
   let reason = "You have logged out.";
-  if (session.value?.isOfLink === true) {
-    try {
-      await request("DELETE", "/v1/logins");
-    } catch (error) {
-      reason = `This page has removed its token, but the daemon may still accept it: ${asMessage(error)}`;
-    }
+  try {
+    await request("DELETE", "/v1/logins");
+  } catch (error) {
+    reason = `This page has removed its token, but the daemon may still accept it: ${asMessage(error)}`;
   }
   forgetSession(reason);
 }

@@ -590,6 +590,7 @@ export interface components {
                 [key: string]: string;
             };
             weight?: number;
+            needs?: number;
             checks?: components["schemas"]["ServiceCheck"][];
         };
         ServiceCheckView: {
@@ -619,6 +620,7 @@ export interface components {
                 [key: string]: string;
             };
             weight: number;
+            needs?: number;
             checks: components["schemas"]["ServiceCheckView"][];
         };
         CheckChange: {
@@ -640,6 +642,9 @@ export interface components {
             maintenance?: string;
             maintenance_at_ms?: number;
             checks: components["schemas"]["CheckState"][];
+        };
+        EndBody: {
+            reason: string;
         };
         ServiceReport: {
             check?: string;
@@ -675,6 +680,119 @@ export interface components {
             reader: number;
             index: number;
             refusal?: string;
+        };
+        ProblemDetail: {
+            host: string;
+            host_id: string;
+            instance?: string;
+            reason: string;
+            since_ms: number;
+        };
+        Consequence: {
+            text: string;
+            severity: "warning" | "error";
+            service?: string;
+        };
+        OverlayProblem: {
+            id: string;
+            kind: "member_dead" | "zone_unreachable" | "isolated" | "service_crashed" | "service_failing" | "service_flapping" | "service_short" | "condition";
+            severity: "warning" | "error";
+            text: string;
+            reason: string;
+            cure: string;
+            since_ms: number;
+            service?: string;
+            zone?: string;
+            condition?: string;
+            is_dismissable: boolean;
+            count: number;
+            details: components["schemas"]["ProblemDetail"][];
+            consequences: components["schemas"]["Consequence"][];
+        };
+        Drain: {
+            host: string;
+            host_id: string;
+            service?: string;
+            instance?: string;
+            reason: string;
+            since_ms: number;
+        };
+        ServiceState: {
+            name: string;
+            state: "ok" | "degraded" | "short" | "down" | "idle";
+            needs: number;
+            available: number;
+            starting: number;
+            drained: number;
+            failing: number;
+            crashed: number;
+            flapping: number;
+            lost: number;
+        };
+        OverlayStatus: {
+            overlay: string;
+            host: string;
+            index: number;
+            now_ms: number;
+            is_ok: boolean;
+            members: number;
+            members_dead: number;
+            zones: number;
+            zone_label?: string;
+            instances: number;
+            available: number;
+            problem_count: number;
+            problems: components["schemas"]["OverlayProblem"][];
+            drains: components["schemas"]["Drain"][];
+            services: components["schemas"]["ServiceState"][];
+        };
+        InstanceState: {
+            host: string;
+            host_id: string;
+            instance: string;
+            zone?: string;
+            state: "passing" | "warning" | "starting" | "drained" | "stopping" | "failing" | "crashed" | "flapping" | "lost" | "stopped";
+            reason?: string;
+            since_ms: number;
+        };
+        ServiceStatus: {
+            name: string;
+            state: "ok" | "degraded" | "short" | "down" | "idle";
+            needs: number;
+            available: number;
+            starting: number;
+            drained: number;
+            failing: number;
+            crashed: number;
+            flapping: number;
+            lost: number;
+            instances: components["schemas"]["InstanceState"][];
+        };
+        DismissalBody: {
+            problem: string;
+        };
+        Dismissed: {
+            dismissed: string[];
+        };
+        HistoryEntry: {
+            at_ms: number;
+            kind: "member" | "instance" | "condition" | "drain" | "reconfiguration" | "away";
+            event: "joined" | "died" | "returned" | "left" | "passing" | "warning" | "failing" | "crashed" | "flapping" | "lost" | "removed" | "began" | "ended" | "drained" | "restored" | "reconfigured" | "stopped" | "vanished";
+            severity: "info" | "warning" | "error";
+            host: string;
+            zone?: string;
+            service?: string;
+            name?: string;
+            text: string;
+            reason?: string;
+            count: number;
+            last_at_ms: number;
+        };
+        History: {
+            now_ms: number;
+            complete_since_ms: number;
+            is_cut: boolean;
+            entries: components["schemas"]["HistoryEntry"][];
         };
         QueryCall: {
             id: string;
@@ -720,6 +838,7 @@ export interface components {
                 [key: string]: string;
             };
             weight?: number;
+            needs?: number;
             checks?: components["schemas"]["ServiceCheck"][];
             status?: "passing" | "warning" | "critical";
             output?: string;
@@ -1101,6 +1220,7 @@ export type ServiceDefinition = components['schemas']['ServiceDefinition'];
 export type CheckChange = components['schemas']['CheckChange'];
 export type CheckState = components['schemas']['CheckState'];
 export type LocalService = components['schemas']['LocalService'];
+export type EndBody = components['schemas']['EndBody'];
 export type ServiceReport = components['schemas']['ServiceReport'];
 export type MaintenanceBody = components['schemas']['MaintenanceBody'];
 export type LocalServiceList = components['schemas']['LocalServiceList'];
@@ -1108,6 +1228,18 @@ export type ServiceReader = components['schemas']['ServiceReader'];
 export type ServiceReaders = components['schemas']['ServiceReaders'];
 export type ConfirmBody = components['schemas']['ConfirmBody'];
 export type AppliedBody = components['schemas']['AppliedBody'];
+export type ProblemDetail = components['schemas']['ProblemDetail'];
+export type Consequence = components['schemas']['Consequence'];
+export type OverlayProblem = components['schemas']['OverlayProblem'];
+export type Drain = components['schemas']['Drain'];
+export type ServiceState = components['schemas']['ServiceState'];
+export type OverlayStatus = components['schemas']['OverlayStatus'];
+export type InstanceState = components['schemas']['InstanceState'];
+export type ServiceStatus = components['schemas']['ServiceStatus'];
+export type DismissalBody = components['schemas']['DismissalBody'];
+export type Dismissed = components['schemas']['Dismissed'];
+export type HistoryEntry = components['schemas']['HistoryEntry'];
+export type History = components['schemas']['History'];
 export type QueryCall = components['schemas']['QueryCall'];
 export type SessionNotice = components['schemas']['SessionNotice'];
 export type PositionItem = components['schemas']['PositionItem'];

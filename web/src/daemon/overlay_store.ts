@@ -3,14 +3,15 @@
 import { signal } from "@preact/signals";
 import { asMessage, overlayPath, Problem, request, type RequestOptions } from "./client";
 import { MemberTable } from "./members";
+import { repeat, silentSince } from "./presence";
 import { Rates } from "./rates";
 import { kPendingItemsMax, pushBounded, Stream } from "./stream";
-import type {
-  EventPage, Member, Overlay, RecordItem, StreamItem, Topology, ViewItem,
-} from "./openapi";
+import type { EventPage, Member, Overlay, OverlayStatus, RecordItem, StreamItem, Topology, ViewItem } from "./openapi";
 
 /** The store requests counters this often, but not while the page is hidden. */
 const kPollMs = 1_000;
+/** The daemon answers as soon as the status changes, or after this time. */
+const kStatusWaitMs = 15_000;
 /** The stream does not contain round trips and coordinates. They change slowly. */
 const kRefreshMs = 60_000;
 /**
@@ -39,6 +40,10 @@ export class OverlayStore {
   readonly changesVersion = signal(0);
   readonly samplesVersion = signal(0);
   readonly overlay = signal<Overlay | null>(null);
+  /** Null until it is loaded, and in gossiperl overlays. */
+  readonly status = signal<OverlayStatus | null>(null);
+  /** Why `status` may be old; empty if it is not. */
+  readonly statusProblem = signal("");
   readonly topology = signal<Topology | null>(null);
   readonly view = signal<ViewItem | null>(null);
   readonly missed = signal({ items: 0, isExact: true, times: 0 });
@@ -56,6 +61,10 @@ export class OverlayStore {
   private timers: ReturnType<typeof setInterval>[] = [];
   private topologyTimer: ReturnType<typeof setTimeout> | undefined;
   private isTopologyKnown = true;
+  private stopStatus: (() => void) | undefined;
+  private isStopped = false;
+  /** The time of the overlay minus that of this page. */
+  private skew_ms = 0;
   private isPolling = false;
   private isLoading = false;
   private mustLoadAgain = false;
@@ -67,6 +76,21 @@ export class OverlayStore {
   /** A request to a route of this overlay: request("GET", ["members", id, "record"]). */
   async request<T = unknown>(method: string, path: readonly string[], options: RequestOptions = {}): Promise<T> {
     return await request<T>(method, overlayPath(this.name, ...path), options);
+  }
+
+  /** Such an overlay has no services, status or history. */
+  get isGossiperl(): boolean {
+    return this.overlay.value?.protocol === "gossiperl";
+  }
+
+  /** The time of the overlay. It stands still while the daemon is silent, and so do all ages. */
+  now(): number {
+    return (silentSince.value ?? Date.now()) + this.skew_ms;
+  }
+
+  /** The label that names the zone of a member; empty if there are no zones. */
+  get zoneLabel(): string {
+    return this.status.value?.zone_label ?? "";
   }
 
   start(): void {
@@ -93,6 +117,8 @@ export class OverlayStore {
   }
 
   stop(): void {
+    this.isStopped = true;
+    this.stopStatus?.();
     this.stream.close();
     this.timers.forEach(clearInterval);
     clearTimeout(this.topologyTimer);
@@ -130,7 +156,7 @@ export class OverlayStore {
     this.membersVersion.value += 1;
   }
 
-  /** Loads the changes before this page was opened, as far as the daemon still has them. */
+  /** Loads the changes before this page was opened from the log. Only gossiperl overlays show them. */
   private async loadHistory(before: number): Promise<void> {
     const query: Record<string, string | number> = { members: 1, events: 0, limit: kPageItems, from: "oldest" };
     const past: StreamItem[] = [];
@@ -165,7 +191,8 @@ export class OverlayStore {
       else if (item.type === "view") this.view.value = item;
       else if (item.type === "record") this.recordListeners.forEach((listener) => listener(item));
       else if (item.type === "missed") {
-        this.noteMissed(item.missed);
+        // After a restart the daemon does not know the cursor. The page was not too slow.
+        if (item.reason === "overrun") this.noteMissed(item.missed);
         void this.loadMembers();
       }
     }
@@ -183,11 +210,13 @@ export class OverlayStore {
   }
 
   private async poll(): Promise<void> {
-    if (document.hidden || this.isPolling) return;
+    // A tab that is opened in the background needs one answer, to show its problems in its title.
+    if ((document.hidden && this.overlay.value !== null) || this.isPolling) return;
     this.isPolling = true;
     try {
       const overlay = await this.request<Overlay>("GET", []);
       this.overlay.value = overlay;
+      if (!this.isGossiperl && !this.isStopped) this.stopStatus ??= repeat((signal) => this.loadStatus(signal));
       this.rates.add(Date.now(), overlay.counters);
       this.samplesVersion.value += 1;
       if (this.isLoaded.value) this.problem.value = "";
@@ -195,6 +224,21 @@ export class OverlayStore {
       this.problem.value = asMessage(error);
     } finally {
       this.isPolling = false;
+    }
+  }
+
+  private async loadStatus(signal: AbortSignal): Promise<void> {
+    // A browser has six connections to a host, so hidden tabs must not each hold one. After an
+    // error the daemon may be a new one, whose index says nothing about the old status.
+    const after = document.hidden || this.statusProblem.value !== "" ? undefined : this.status.value?.index;
+    try {
+      const query = after === undefined ? {} : { after, wait_ms: kStatusWaitMs };
+      const status = await this.request<OverlayStatus>("GET", ["status"], { query, signal });
+      this.skew_ms = status.now_ms - Date.now();
+      this.status.value = status;
+      this.statusProblem.value = "";
+    } catch (error) {
+      if (!signal.aborted) this.statusProblem.value = asMessage(error);
     }
   }
 
@@ -218,12 +262,12 @@ export class OverlayStore {
     }, this.topology.value === null ? 0 : kTopologyDelayMs + kTopologyDelayPerMemberMs * this.table.members.size);
   }
 
-  /** Older daemons do not have this route; then the graph has no links. */
+  /** A gossiperl overlay refuses this; then the graph has no links. */
   private async loadTopology(): Promise<void> {
     try {
       this.topology.value = await this.request<Topology>("GET", ["topology"]);
     } catch (error) {
-      if (error instanceof Problem && error.status === 404) this.isTopologyKnown = false;
+      if (error instanceof Problem && error.status === 409) this.isTopologyKnown = !this.isGossiperl;
       else this.problem.value = asMessage(error);
     }
   }

@@ -1,44 +1,48 @@
-// The login of this tab: one token, kept until the tab is closed, and never part of an address.
+// The login of this browser: one token that all its tabs share. It is never part of an address.
 import { signal } from "@preact/signals";
+import type { Login } from "./openapi";
 
 const kStorageKey = "grapevine.token";
 
-export interface Session {
-  token: string;
-  /** Empty for a pasted token: only the daemon knows its scopes. */
-  scopes: string[];
-  /** A link made this token for this page; logging out ends it. */
-  isOfLink?: boolean;
-}
+export type Session = Pick<Login, "token" | "scopes">;
 
 function stored(): Session | null {
-  if (typeof sessionStorage === "undefined") return null;
   try {
-    return JSON.parse(sessionStorage.getItem(kStorageKey) ?? "null") as Session | null;
+    return JSON.parse(localStorage.getItem(kStorageKey) ?? "null") as Session | null;
   } catch {
-    return null; // Not written by this page, or truncated.
+    return null; // Not written by this page, or there is no browser.
   }
 }
 
 export const session = signal<Session | null>(stored());
-/** Why this tab is not logged in; empty if there is nothing to report. */
+/** Why there is no login; empty if there is nothing to report. */
 export const loginProblem = signal("");
 
-export function keepSession(next: Session): void {
-  session.value = next;
+export function keepSession({ token, scopes }: Session): void {
+  session.value = { token, scopes };
   loginProblem.value = "";
-  sessionStorage.setItem(kStorageKey, JSON.stringify(next));
+  localStorage.setItem(kStorageKey, JSON.stringify(session.value));
 }
 
-/** Removes the token from this tab. The login form shows the reason. */
+/** Removes the token from all tabs. The login form of this tab shows the reason. */
 export function forgetSession(reason: string): void {
   session.value = null;
   loginProblem.value = reason;
-  sessionStorage.removeItem(kStorageKey);
+  localStorage.removeItem(kStorageKey);
+}
+
+/** Logs this tab in and out when another tab does. */
+export function followOtherTabs(): void {
+  window.addEventListener("storage", () => {
+    const next = stored();
+    if (next?.token === session.value?.token) return;
+    session.value = next;
+    loginProblem.value = next === null ? "The login has ended in another tab." : "";
+  });
 }
 
 /** Whether to offer an action. The daemon checks every request again. */
 export function may(scope: "read" | "publish" | "admin"): boolean {
   const scopes = session.value?.scopes ?? [];
-  return scopes.length === 0 || scopes.includes(scope) || scopes.includes("admin");
+  return scopes.includes(scope) || scopes.includes("admin");
 }

@@ -10,7 +10,8 @@ export type LogItem = Exclude<StreamItem, EndedItem>;
 /** Items that wait for the next frame. When the queue is full, the page drops the oldest items. */
 export const kPendingItemsMax = 5_000;
 const kRetryFirstMs = 500;
-const kRetryMaxMs = 8_000;
+/** Short, so that the page is live again soon after a restart of the daemon. */
+const kRetryMaxMs = 2_000;
 /** Browsers draw no frames of a hidden page, so a timer replaces them. */
 const kHiddenFlushMs = 1_000;
 

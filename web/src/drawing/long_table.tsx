@@ -5,7 +5,10 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { scrollTo, windowOf } from "./window";
 import "./long_table.css";
 
-const kRowHeight = 30;
+/** In pixels, as in long_table.css. */
+const kRowHeights = { plain: 30, stacked: 52 };
+/** In a narrower table, the first column has a line of its own, so that keys and topics stay readable. */
+const kStackedWidth = 480;
 
 export interface Column<T> {
   key: string;
@@ -112,17 +115,26 @@ function useRows<T>(table: LongTableProperties<T>, first: number, end: number, a
   return [...now.values()].map((each) => each.node);
 }
 
+function tracksOf<T>(columns: Column<T>[]) {
+  const narrow = columns.filter((column) => column.isExtra !== true).map((column) => column.width);
+  return { "--columns": columns.map((column) => column.width).join(" "), "--columns-narrow": narrow.join(" "),
+    "--columns-stacked": narrow.slice(1).join(" ") };
+}
+
 export function LongTable<T>(table: LongTableProperties<T>) {
   const scroller = useRef<HTMLDivElement>(null);
   const [scrollTop, setScrollTop] = useState(0);
-  const [height, setHeight] = useState(600);
+  const [size, setSize] = useState({ width: kStackedWidth, height: 600 });
+  const shape = size.width < kStackedWidth ? "stacked" : "plain";
+  const rowHeight = kRowHeights[shape];
+  const height = size.height - rowHeight;
   const [activeId, setActiveId] = useState("");
   const isAtEnd = useRef(true);
   const { rows } = table;
   useLayoutEffect(() => {
     const element = scroller.current;
     if (element === null) return;
-    const observer = new ResizeObserver(() => setHeight(element.clientHeight - kRowHeight));
+    const observer = new ResizeObserver(() => setSize({ width: element.clientWidth, height: element.clientHeight }));
     observer.observe(element);
     return () => observer.disconnect();
   }, []);
@@ -131,30 +143,27 @@ export function LongTable<T>(table: LongTableProperties<T>) {
     if (element === null || table.followsEnd !== true || !isAtEnd.current) return;
     element.scrollTop = element.scrollHeight;
   }, [rows, table.followsEnd]);
-  const { first, end, above, below } = windowOf(scrollTop, height, kRowHeight, rows.length);
+  const { first, end, above, below } = windowOf(scrollTop, height, rowHeight, rows.length);
   const active = activeId === "" ? -1 : rows.findIndex((row) => table.idOf(row) === activeId);
   const lines = useRows(table, first, end, active, setActiveId);
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.target !== scroller.current || rows.length === 0) return;
     const activeRow = rows[active];
     if (event.key === "Enter" && activeRow !== undefined) table.onOpen?.(activeRow);
-    const next = rowAfterKey(event.key, active, rows.length, Math.floor(height / kRowHeight) - 1);
+    const next = rowAfterKey(event.key, active, rows.length, Math.floor(height / rowHeight) - 1);
     const nextRow = next === null ? undefined : rows[next];
     if (next === null || nextRow === undefined || scroller.current === null) return;
     event.preventDefault();
     setActiveId(table.idOf(nextRow));
-    scroller.current.scrollTop = scrollTo(next, scroller.current.scrollTop, height, kRowHeight);
+    scroller.current.scrollTop = scrollTo(next, scroller.current.scrollTop, height, rowHeight);
   };
-  const style = { "--columns": table.columns.map((column) => column.width).join(" "),
-    "--columns-narrow": table.columns.filter((column) => column.isExtra !== true)
-      .map((column) => column.width).join(" ") };
   return (
-    <div class="long-table" role="grid" aria-label={table.label} aria-rowcount={rows.length + 1}
-      aria-colcount={table.columns.length} style={style}>
+    <div class={`long-table ${shape}`} role="grid" aria-label={table.label} aria-rowcount={rows.length + 1}
+      aria-colcount={table.columns.length} style={tracksOf(table.columns)}>
       <div class="scroller" ref={scroller} role="rowgroup" tabIndex={0} aria-label={`Rows of ${table.label}`}
         onKeyDown={onKeyDown} onScroll={(event) => {
           const { scrollTop: top, scrollHeight, clientHeight } = event.currentTarget;
-          isAtEnd.current = scrollHeight - top - clientHeight < kRowHeight;
+          isAtEnd.current = scrollHeight - top - clientHeight < rowHeight;
           setScrollTop(top);
         }}>
         <div class="line head" role="row" aria-rowindex={1}>
@@ -162,7 +171,7 @@ export function LongTable<T>(table: LongTableProperties<T>) {
             <HeadCell key={column.key} column={column} table={table} index={index} />
           ))}
         </div>
-        {rows.length === 0 && <p class="quiet empty">{table.empty}</p>}
+        {rows.length === 0 && <div role="row"><p role="gridcell" class="quiet empty">{table.empty}</p></div>}
         <div style={{ height: `${above}px` }} />
         {lines}
         <div style={{ height: `${below}px` }} />

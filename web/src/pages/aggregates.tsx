@@ -36,27 +36,27 @@ function DefineForm({ store, onDone }: { store: OverlayStore; onDone: () => void
     <Form class="card stack" aria-label="Define an aggregate" onSubmit={define}>
       <h2>Define an aggregate</h2>
       <div class="row bottom">
-        <TextField label="Name" required maxLength={64} value={name} onText={setName} />
+        <TextField label="Name" required value={name} onText={setName} />
         <Choice label="Function" value={kind} onChoose={setKind}
           options={[...kFunctions.map((each) => [each, each] as const), ["sql", "SQL"]]} />
         {kind !== "sql" && (
           <>
-            <TextField label="Key of the records" maxLength={64} required={kind !== "count"} value={key} onText={setKey} />
-            <TextField label="By label" maxLength={32} value={groupBy} onText={setGroupBy} />
+            <TextField label="Key of the records" required={kind !== "count"} value={key} onText={setKey} />
+            <TextField label="By label" value={groupBy} onText={setGroupBy} />
           </>
         )}
         <button type="submit" class="primary">Define</button>
       </div>
       {kind === "sql" && (
-        <TextArea label="One SELECT" rows={3} required maxLength={4096} spellcheck={false} value={sql} onText={setSql} />
+        <TextArea label="One SELECT" rows={3} required spellcheck={false} value={sql} onText={setSql} />
       )}
     </Form>
   );
 }
 
-async function remove(store: OverlayStore, name: string, onDone: () => void): Promise<void> {
+function remove(store: OverlayStore, name: string, onDone: () => void): void {
   const question = { title: `Remove ${name}?`, text: "All members stop computing it.", button: "Remove" };
-  if (await confirmAndDo(question, `${name} is removed.`, () => store.request("DELETE", ["aggregates", name]))) onDone();
+  confirmAndDo(question, `${name} is removed.`, () => store.request("DELETE", ["aggregates", name]).then(onDone));
 }
 
 export default function Aggregates({ store }: PageProperties) {
@@ -75,7 +75,7 @@ export default function Aggregates({ store }: PageProperties) {
               <h2>{each.name}</h2><span class="quiet wrap">{definitionText(each)}</span><span class="spring" />
               {may("admin") && (
                 <button type="button" class="danger" aria-label={`Remove ${each.name}`}
-                  onClick={() => void remove(store, each.name, again)}>Remove …</button>
+                  onClick={() => remove(store, each.name, again)}>Remove …</button>
               )}
             </div>
             {each.state === "failed" && <p class="problem">{each.error}</p>}

@@ -3,8 +3,8 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Checkbox, Form, TextArea, TextField } from "../common/form";
 import { attempt } from "../common/notices";
 import type { PageProperties } from "../common/page";
-import { go, overlayAddress } from "../common/router";
-import { clockText, counted, listOf, valueText } from "../common/words";
+import { choiceFilter, filter, overlayAddress } from "../common/router";
+import { counted, instantText, listOf, valueText } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { Ring } from "../daemon/ring";
 import { may } from "../daemon/session";
@@ -28,9 +28,9 @@ export function patternsOf(text: string): string[] {
 }
 
 /** The newest events of some topics. While paused, new events are stored but not shown. */
-function useTail(store: OverlayStore, firstPatterns: string) {
-  const [patterns, setPatterns] = useState(firstPatterns);
-  const [withOld, setWithOld] = useState(true);
+function useTail(store: OverlayStore) {
+  const [patterns, setPatterns] = filter("topic");
+  const [from, setFrom] = choiceFilter("from", ["oldest", "now"]);
   const [isPaused, setPaused] = useState(false);
   const ring = useRef(new Ring<TailItem>(kTailMax));
   const [rows, setRows] = useState<TailItem[]>([]);
@@ -45,31 +45,33 @@ function useTail(store: OverlayStore, firstPatterns: string) {
     clear();
     setProblem("");
     return store.stream.subscribe(
-      { events: true, topics: patternsOf(patterns), from: withOld ? "oldest" : "now" },
+      { events: true, topics: patternsOf(patterns), from },
       {
         onItems: (items: StreamItem[], lost) => {
           if (lost > 0) store.noteMissed(lost);
           for (const item of items) {
             if (item.type === "event" || item.type === "gap") ring.current.push(item);
-            else if (item.type === "missed") store.noteMissed(item.missed);
+            else if (item.type === "missed" && item.reason === "overrun") store.noteMissed(item.missed);
+            else if (item.type === "missed") setProblem("The daemon was restarted, so events may be missing or repeated here.");
           }
           if (!paused.current) setRows(ring.current.toArray());
         },
         onProblem: setProblem,
       },
     );
-  }, [store, patterns, withOld]);
+  }, [store, patterns, from]);
   useEffect(() => {
     if (!isPaused) setRows(ring.current.toArray());
   }, [isPaused]);
-  return { rows, displaced: ring.current.displaced, problem, clear, patterns, setPatterns, withOld, setWithOld,
+  return { rows, displaced: ring.current.displaced, problem, clear, patterns, setPatterns, from, setFrom,
     isPaused, setPaused };
 }
 
 function tailColumns(store: OverlayStore): Column<TailItem>[] {
   const name = (id: string) => store.table.members.get(id)?.name ?? id;
   return [
-    { key: "at", title: "Seen", width: "8.6rem", isExtra: true, cell: (item) => <span class="mono">{clockText(item.seen_at_ms)}</span> },
+    { key: "at", title: "Seen", width: "15.5rem", isExtra: true,
+      cell: (item) => <span class="quiet">{instantText(item.seen_at_ms)}</span> },
     { key: "topic", title: "Topic", width: "2fr", cell: (item) => (item.type === "event" ? item.topic : "(lost)") },
     { key: "publisher", title: "Publisher", width: "1.3fr", isExtra: true, cell: (item) => name(item.publisher) },
     {
@@ -86,8 +88,11 @@ function tailColumns(store: OverlayStore): Column<TailItem>[] {
   ];
 }
 
+/** It keeps the filters of the page. */
 function followAddress(overlay: string, event: Parameters<typeof eventAddress>[0]): string {
-  return `${overlayAddress(overlay, "events")}?follow=${encodeURIComponent(eventAddress(event))}`;
+  const query = new URLSearchParams(location.hash.split("?")[1]);
+  query.set("follow", eventAddress(event));
+  return `${overlayAddress(overlay, "events")}?${query.toString()}`;
 }
 
 function PublishForm({ store }: { store: OverlayStore }) {
@@ -102,7 +107,7 @@ function PublishForm({ store }: { store: OverlayStore }) {
   return (
     <Form class="card stack publish" aria-label="Publish an event" onSubmit={publish}>
       <h2>Publish</h2>
-      <TextField label="Topic" required maxLength={128} value={topic} onText={setTopic} />
+      <TextField label="Topic" required value={topic} onText={setTopic} />
       <TextArea label="Payload" rows={3} value={payload} onText={setPayload} />
       <Checkbox label="Trace how members receive it" isChecked={trace} onCheck={setTrace} />
       <button type="submit" class="primary">Publish</button>
@@ -116,12 +121,14 @@ function PublishForm({ store }: { store: OverlayStore }) {
 
 function TailTools({ tail }: { tail: ReturnType<typeof useTail> }) {
   const [text, setText] = useState(tail.patterns);
+  useEffect(() => setText(tail.patterns), [tail.patterns]);
   return (
     <Form class="row" onSubmit={() => tail.setPatterns(text)}>
       <TextField label="Topics" class="quiet" placeholder="all, or: build.* deploy.>" aria-describedby="patterns-help"
         value={text} onText={setText} />
       <button type="submit">Show</button>
-      <Checkbox label="include stored events" class="quiet" isChecked={tail.withOld} onCheck={tail.setWithOld} />
+      <Checkbox label="include stored events" class="quiet" isChecked={tail.from === "oldest"}
+        onCheck={(isChecked) => tail.setFrom(isChecked ? "oldest" : "now")} />
       <span class="spring" />
       <button type="button" onClick={() => tail.setPaused(!tail.isPaused)}>{tail.isPaused ? "Continue" : "Pause"}</button>
       <button type="button" onClick={tail.clear}>Clear</button>
@@ -132,16 +139,17 @@ function TailTools({ tail }: { tail: ReturnType<typeof useTail> }) {
   );
 }
 
-export default function Events({ store, route }: PageProperties) {
+export default function Events({ store }: PageProperties) {
   const [chosen, setChosen] = useState<TailItem | null>(null);
-  const tail = useTail(store, route.query.get("topic") ?? "");
-  const columns = useMemo(() => tailColumns(store), [store]);
-  const followed = parseEventAddress(route.query.get("follow") ?? "");
+  const tail = useTail(store);
+  const columns = useMemo(() => tailColumns(store), [store, store.membersVersion.value]);
+  const [follow, setFollow] = filter("follow");
+  const followed = parseEventAddress(follow);
   return (
     <>
       <h1>Events</h1>
       {followed !== null && (
-        <TraceCard store={store} event={followed} onClose={() => go(overlayAddress(store.name, "events"))} />
+        <TraceCard store={store} event={followed} onClose={() => setFollow("")} />
       )}
       <div class="events">
         <section class="card tail" aria-label="Live events">
@@ -171,11 +179,11 @@ function WholeEvent({ event, onClose }: { event: EventItem; onClose: () => void 
         <button type="button" onClick={onClose}>Close</button></div>
       <dl class="facts">
         <dt>Id</dt><dd><code>{event.id}</code></dd>
-        <dt>Published</dt><dd>{clockText(event.published_at_ms)}</dd>
+        <dt>Published</dt><dd>{instantText(event.published_at_ms)}</dd>
         {event.after !== undefined && <><dt>After</dt><dd><code>{event.after.join(" ")}</code></dd></>}
         {event.causal_unknown === true && <><dt>Order</dt><dd>an event that it depends on did not arrive in time</dd></>}
       </dl>
-      <pre class="payload" tabIndex={0} aria-label="Payload">{valueText(event)}</pre>
+      <pre class="payload" tabIndex={0} role="group" aria-label="Payload">{valueText(event)}</pre>
     </section>
   );
 }

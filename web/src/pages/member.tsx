@@ -1,15 +1,16 @@
-// One member: its facts, its record, and its last changes.
-import { useMemo } from "preact/hooks";
+// One member: its problems, services, facts, record and history.
 import { confirmAndDo } from "../common/dialog";
 import type { PageProperties } from "../common/page";
 import { useLoaded } from "../common/requests";
 import { go, overlayAddress } from "../common/router";
-import { ageText, clockText, microsText } from "../common/words";
+import { ageText, microsText, momentText } from "../common/words";
 import { Problem } from "../daemon/client";
 import type { KnownMember } from "../daemon/members";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { may } from "../daemon/session";
 import type { RoundTrip, Topology } from "../daemon/openapi";
+import { HistoryCard } from "../parts/history_card";
+import { Drains, Problems } from "../parts/problems";
 import { RecordCard } from "../parts/record_card";
 import { ServicesCard } from "../parts/services_card";
 import { StatusBadge } from "../parts/status";
@@ -66,16 +67,15 @@ function Links({ store, title, ids }: { store: OverlayStore; title: string; ids:
 
 function Facts({ store, member }: { store: OverlayStore; member: KnownMember }) {
   const trip = useLoaded((signal) => roundTrip(store, member, signal), [store, member.id]);
-  void store.samplesVersion.value; // Once a second, for the ages.
   const topology = store.topology.value;
-  const observers = topology === null ? null : observersOf(topology, member.id);
+  const observers = topology === null || topology.links.length === 0 ? null : observersOf(topology, member.id);
   return (
     <section class="card" aria-labelledby="facts-title">
       <h2 id="facts-title">Facts</h2>
       <dl class="facts">
         <dt>Id</dt><dd><code>{member.id}</code></dd>
         <dt>Status</dt>
-        <dd aria-live="polite"><StatusBadge status={member.status} /> for {ageText(Date.now() - member.since_ms)}</dd>
+        <dd><StatusBadge status={member.status} /> since {momentText(member.since_ms)}</dd>
         <dt>Incarnation</dt><dd>{member.incarnation}</dd>
         <dt>Addresses</dt><dd class="mono">{member.addresses.join(", ")}</dd>
         <dt>Labels</dt>
@@ -98,65 +98,59 @@ function Facts({ store, member }: { store: OverlayStore; member: KnownMember }) 
   );
 }
 
-function History({ store, id }: { store: OverlayStore; id: string }) {
-  const version = store.changesVersion.value;
-  const changes = useMemo(() => store.table.changes.toArray().filter((change) => change.id === id).reverse(),
-    [version, id]);
-  return (
-    <section class="card" aria-labelledby="history-title">
-      <h2 id="history-title">History</h2>
-      {changes.length === 0 && <p class="quiet">This daemon has no changes of this member in its log.</p>}
-      <ol class="changes">
-        {changes.map((change) => (
-          <li key={`${change.at_ms}-${change.kind}`}>
-            <span class="mono quiet">{clockText(change.at_ms)}</span> {change.kind}
-          </li>
-        ))}
-      </ol>
-    </section>
-  );
-}
-
-async function forget(store: OverlayStore, { id, name }: KnownMember): Promise<void> {
+function forget(store: OverlayStore, { id, name }: KnownMember): void {
   const question = {
     title: `Forget ${name}?`,
     text: `${name} (${id}) is removed from this daemon's list. If the member still runs, it appears again.`,
     button: "Forget",
   };
-  const isDone = await confirmAndDo(question, `${name} is forgotten.`, () => store.request("DELETE", ["members", id]));
-  if (isDone) go(overlayAddress(store.name, "members"));
+  confirmAndDo(question, `${name} is forgotten.`, async () => {
+    await store.request("DELETE", ["members", id]);
+    go(overlayAddress(store.name, "members"));
+  });
 }
 
 export default function MemberPage({ store, route }: PageProperties) {
   void store.membersVersion.value;
   const member = store.table.members.get(route.entry) ??
     [...store.table.members.values()].find((each) => each.name === route.entry);
+  const status = store.status.value;
+  const isHere = ({ host, host_id }: { host: string; host_id: string }) =>
+    (member === undefined ? [host, host_id].includes(route.entry) : host_id === member.id);
+  const problems = status?.problems.filter(({ details }) => details.some(isHere)) ?? [];
   if (member === undefined) {
+    // The problems and the history of a member outlast its entry in the list.
+    const name = problems[0]?.details.find(isHere)?.host ?? route.entry;
     return (
-      <>
-        <h1>{route.entry}</h1>
-        <p role="status">{store.isLoaded.value ? "There is no such member." : "Loading …"}{" "}
+      <div class="sections">
+        <h1 class="wrap">{name}</h1>
+        <p role="status">{store.isLoaded.value ? "This daemon lists no such member." : "Loading …"}{" "}
           <a href={overlayAddress(store.name, "members")}>All members</a></p>
-      </>
+        <Problems store={store} problems={problems} isWhole />
+        {store.isLoaded.value && <HistoryCard store={store} subject={name} />}
+      </div>
     );
   }
   const canForget = may("admin") && (member.status === "dead" || member.status === "left");
   return (
-    <>
+    <div class="sections">
       <div class="row title">
-        <h1>{member.name}{member.is_self ? " (this member)" : ""}</h1>
+        <h1 class="wrap">{member.name}{member.is_self ? " (this member)" : ""}</h1>
         <StatusBadge status={member.status} />
+        {member.labels[store.zoneLabel] !== undefined && <span class="quiet">in {member.labels[store.zoneLabel]}</span>}
         <span class="spring" />
         {canForget && (
-          <button type="button" class="danger" onClick={() => void forget(store, member)}>Forget …</button>
+          <button type="button" class="danger" onClick={() => forget(store, member)}>Forget …</button>
         )}
       </div>
+      <Problems store={store} problems={problems} isWhole />
+      <Drains store={store} drains={status?.drains.filter(isHere) ?? []} />
+      {status !== null && <ServicesCard key={`services of ${member.id}`} store={store} member={member} />}
+      <HistoryCard store={store} subject={member.name} />
       <div class="two-columns">
         <Facts store={store} member={member} />
         <RecordCard key={member.id} store={store} member={member} />
-        <ServicesCard key={`services of ${member.id}`} store={store} member={member} />
-        <History store={store} id={member.id} />
       </div>
-    </>
+    </div>
   );
 }

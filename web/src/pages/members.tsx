@@ -1,15 +1,15 @@
 // All members as a table that the reader can search, filter and sort.
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { Choice, TextField } from "../common/form";
 import type { PageProperties } from "../common/page";
-import { go, overlayAddress } from "../common/router";
+import { choiceFilter, filter, go, overlayAddress, sortFilter } from "../common/router";
 import { ageText, counted, microsText } from "../common/words";
 import { kStatuses, type KnownMember, type Status } from "../daemon/members";
 import { LongTable, type Column } from "../drawing/long_table";
 import { memberRows, type SortKey } from "../parts/member_rows";
 import { StatusBadge } from "../parts/status";
 
-function columnsOf(overlay: string): Column<KnownMember>[] {
+function columnsOf(overlay: string, zoneLabel: string): Column<KnownMember>[] {
   return [
     {
       key: "name", title: "Name", width: "2fr", isSortable: true,
@@ -19,32 +19,38 @@ function columnsOf(overlay: string): Column<KnownMember>[] {
     },
     { key: "status", title: "Status", width: "7rem", isSortable: true,
       cell: (member) => <StatusBadge status={member.status} /> },
+    ...(zoneLabel === "" ? [] : [{ key: "zone", title: "Zone", width: "1fr",
+      cell: (member: KnownMember) => member.labels[zoneLabel] }]),
     { key: "since", title: "For", width: "5rem", isNumber: true, isSortable: true,
       cell: (member) => ageText(Date.now() - member.since_ms) },
-    { key: "rtt", title: "Round trip", width: "7rem", isNumber: true, isSortable: true,
+    { key: "rtt", title: "Round trip", width: "8.5rem", isNumber: true, isSortable: true, isExtra: true,
       cell: (member) => (member.rtt_us === undefined ? "–"
         : `${member.is_rtt_measured === true ? "" : "~"}${microsText(member.rtt_us)}`) },
     { key: "path", title: "Path", width: "6rem", isExtra: true, cell: (member) => member.path ?? "" },
     { key: "address", title: "Address", width: "2fr", isSortable: true, isExtra: true,
       cell: (member) => <span class="mono">{member.addresses[0] ?? ""}</span> },
-    { key: "life", title: "Incarnation", width: "8rem", isNumber: true, isSortable: true, isExtra: true,
+    { key: "life", title: "Incarnation", width: "9rem", isNumber: true, isSortable: true, isExtra: true,
       cell: (member) => member.incarnation },
     { key: "labels", title: "Labels", width: "2fr", isExtra: true,
       cell: (member) => Object.entries(member.labels).map(([key, value]) => `${key}=${value}`).join(" ") },
   ];
 }
 
-export default function Members({ store, route }: PageProperties) {
-  const [text, setText] = useState("");
-  const [status, setStatus] = useState<Status | "">(kStatuses.find((each) => each === route.query.get("status")) ?? "");
-  const [sort, setSort] = useState<{ key: SortKey; isDown: boolean }>({ key: "name", isDown: false });
+export default function Members({ store }: PageProperties) {
+  const [text, setText] = filter("search");
+  const [status, setStatus] = choiceFilter<Status | "">("status", ["", ...kStatuses]);
+  const [zone, setZone] = filter("zone");
+  const { sort, onSort } = sortFilter<SortKey>(["name", "status", "rtt", "since", "address", "life"]);
+  const { zoneLabel } = store;
   const version = store.membersVersion.value;
-  const rows = useMemo(
-    () => memberRows(store.table.members.values(), { text, status, sort: sort.key, isDown: sort.isDown }),
-    [version, text, status, sort],
-  );
+  const zones = useMemo(() => [...new Set([...store.table.members.values()].map(({ labels }) => labels[zoneLabel] ?? ""))]
+    .filter((each) => each !== "").sort(), [version, zoneLabel]);
+  const rows = useMemo(() => {
+    const members = [...store.table.members.values()].filter(({ labels }) => zone === "" || labels[zoneLabel] === zone);
+    return memberRows(members, { text, status, sort: sort.key, isDown: sort.isDown });
+  }, [version, text, status, zone, zoneLabel, sort.key, sort.isDown]);
   // New columns draw all rows again: once a second, for the ages.
-  const columns = useMemo(() => columnsOf(store.name), [store.name, store.samplesVersion.value]);
+  const columns = useMemo(() => columnsOf(store.name, zoneLabel), [store.name, zoneLabel, store.samplesVersion.value]);
   const total = counted(store.table.members.size, "member");
   return (
     <div class="full-height">
@@ -54,12 +60,16 @@ export default function Members({ store, route }: PageProperties) {
           onText={setText} />
         <Choice<Status | ""> label="Status" class="quiet" value={status} onChoose={setStatus}
           options={[["", "all"], ...kStatuses.map((each) => [each, each] as const)]} />
+        {(zones.length > 0 || zone !== "") && (
+          <Choice label="Zone" class="quiet" value={zone} onChoose={setZone}
+            options={[["", "all"], ...zones.map((each) => [each, each] as const)]} />
+        )}
         <span class="quiet" role="status">
           {rows.length === store.table.members.size ? total : `${rows.length.toLocaleString("en")} of ${total}`}
         </span>
       </div>
       <LongTable label="Members" columns={columns} rows={rows} idOf={(member) => member.id} sort={sort}
-        onSort={(key) => setSort({ key: key as SortKey, isDown: sort.key === key && !sort.isDown })}
+        onSort={onSort}
         onOpen={(member) => go(overlayAddress(store.name, "members", member.id))}
         empty={store.isLoaded.value ? "No member matches." : "Loading …"} />
     </div>

@@ -1,23 +1,34 @@
 // The overlays that the token allows, and the forms to create or join one.
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { FormDialog } from "../common/dialog";
 import { Choice, TextArea, TextField } from "../common/form";
 import { useLoaded } from "../common/requests";
 import { go, overlayAddress } from "../common/router";
+import { levelOf, useTabProblems } from "../common/tab";
 import { ageText, bytesText, counted } from "../common/words";
-import { request } from "../daemon/client";
+import { overlayPath, request } from "../daemon/client";
 import { may } from "../daemon/session";
 import { kStatuses } from "../daemon/members";
-import type { Info, Overlay } from "../daemon/openapi";
+import type { Info, Overlay, OverlayStatus } from "../daemon/openapi";
 import { Conditions } from "../parts/conditions";
-import { StatusBadge } from "../parts/status";
+import { Mark, StatusBadge } from "../parts/status";
+import { verdictText } from "../parts/verdict";
 
 const kPollMs = 2_000;
 
-function OverlayCard({ overlay }: { overlay: Overlay }) {
+async function load(signal: AbortSignal) {
+  const { overlays } = await request<{ overlays: Overlay[] }>("GET", "/v1/overlays", { signal });
+  // The page of an overlay says why its status is missing.
+  const statuses = await Promise.all(overlays.filter(({ protocol }) => protocol !== "gossiperl").map(({ name }) =>
+    request<OverlayStatus>("GET", overlayPath(name, "status"), { signal }).catch(() => [])));
+  return { overlays, statuses: statuses.flat(), info: await request<Info>("GET", "/v1/info", { signal }) };
+}
+
+function OverlayCard({ overlay, status }: { overlay: Overlay; status: OverlayStatus | undefined }) {
   return (
     <li class="card">
       <h2><a href={overlayAddress(overlay.name)}>{overlay.name}</a></h2>
+      {status !== undefined && <p class="overlay-verdict"><Mark tone={levelOf([status])} /> {verdictText(status)}</p>}
       <p class="quiet">
         {overlay.state === "running" ? "" : `${overlay.state}, `}
         this member is {overlay.member_name}{overlay.bind === "" ? "" : `, ${overlay.bind}`}
@@ -40,7 +51,7 @@ function CreateOverlay({ onClose }: { onClose: () => void }) {
         go(overlayAddress(name));
       }}>
       <p>A new group with its own key. Invite other hosts on its page.</p>
-      <TextField label="Name" required maxLength={64} pattern="[a-z0-9._\-]+" value={name} onText={setName} />
+      <TextField label="Name" required pattern="[a-z0-9._\-]+" value={name} onText={setName} />
       <TextField label="Address for UDP; port 0 means any free port" required value={bind} onText={setBind} />
       <Choice label="Speed of failure detection" value={profile} onChoose={setProfile} options={[
         ["lan", "lan: one network"],
@@ -63,9 +74,13 @@ function AcceptInvitation({ onClose }: { onClose: () => void }) {
 }
 
 export default function Overlays() {
-  const { value, problem } = useLoaded(async () => ({
-    ...(await request<{ overlays: Overlay[] }>("GET", "/v1/overlays")), info: await request<Info>("GET", "/v1/info"),
-  }), [], kPollMs);
+  const { value, problem } = useLoaded(load, [], kPollMs);
+  useTabProblems(value?.statuses ?? []);
+  // A reader who named no page wants the verdict. The link "Overlays" has the address "#/".
+  const only = value?.overlays.length === 1 ? value.overlays[0]?.name : undefined;
+  useEffect(() => {
+    if (only !== undefined && location.hash === "") location.replace(overlayAddress(only));
+  }, [only]);
   const [open, setOpen] = useState<"" | "create" | "accept">("");
   const close = () => setOpen("");
   return (
@@ -84,7 +99,11 @@ export default function Overlays() {
       <p class="problem" role="alert">{problem}</p>
       {value === null && problem === "" && <p role="status">Loading …</p>}
       {value?.overlays.length === 0 && <p>This daemon has no overlay yet.</p>}
-      <ul class="cards">{value?.overlays.map((each) => <OverlayCard key={each.name} overlay={each} />)}</ul>
+      <ul class="cards">
+        {value?.overlays.map((each) => (
+          <OverlayCard key={each.name} overlay={each} status={value.statuses.find(({ overlay }) => overlay === each.name)} />
+        ))}
+      </ul>
       {value !== null && (
         <p class="quiet">
           {value.info.node_name}: grapevine {value.info.version}, running for {ageText(value.info.uptime_ms)},

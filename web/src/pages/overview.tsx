@@ -1,4 +1,4 @@
-// The state of an overlay at a glance: members, health, changes, and rates.
+// The state of an overlay at a glance: the verdict, problems, services and history; then the gossip.
 import { useMemo } from "preact/hooks";
 import { LineChart, type Line } from "../charts/line_chart";
 import type { PageProperties } from "../common/page";
@@ -11,9 +11,11 @@ import { OverlayActions } from "../parts/actions";
 import { Conditions } from "../parts/conditions";
 import { GraphCard } from "../parts/graph_card";
 import { HealthCard } from "../parts/health_card";
-import { ReconfigurationsCard } from "../parts/reconfigurations_card";
+import { HistoryCard } from "../parts/history_card";
+import { Drains, Problems } from "../parts/problems";
+import { ServiceTiles } from "../parts/service_parts";
 import { StatusBadge } from "../parts/status";
-import { TimelineCard } from "../parts/timeline_card";
+import { Verdict } from "../parts/verdict";
 
 function Counts({ store }: { store: OverlayStore }) {
   void store.membersVersion.value;
@@ -60,25 +62,54 @@ function RateChart({ chart, store }: { chart: (typeof kCharts)[number]; store: O
   return <div class="card"><LineChart {...chart} data={data} /></div>;
 }
 
-export default function Overview({ store }: PageProperties) {
+function Triage({ store }: { store: OverlayStore }) {
+  const status = store.status.value;
+  if (status === null) {
+    return (
+      <>
+        <h1>{store.name}</h1>
+        {store.isGossiperl ? <Conditions overlay={store.name} />
+          : store.problem.value + store.statusProblem.value === "" && <p class="quiet" role="status">Loading …</p>}
+      </>
+    );
+  }
+  const hasSide = status.drains.length + status.services.length > 0;
   return (
     <>
-      <div class="row title">
-        <h1>{store.name}</h1>
+      <Verdict status={status} />
+      {(hasSide || !status.is_ok) && (
+        <div class={hasSide && !status.is_ok ? "triage troubled" : "triage"}>
+          <Problems store={store} problems={status.problems} total={status.problem_count} />
+          {hasSide && (
+            <div class="sections">
+              <Drains store={store} drains={status.drains} />
+              <ServiceTiles overlay={store.name} services={status.services} />
+            </div>
+          )}
+        </div>
+      )}
+    </>
+  );
+}
+
+export default function Overview({ store }: PageProperties) {
+  return (
+    <div class="sections">
+      <Triage store={store} />
+      <HistoryCard store={store} />
+      <div class="row title gossip">
+        <h2>Gossip</h2>
         <Counts store={store} />
         <span class="spring" />
         <OverlayActions store={store} />
       </div>
-      <Conditions overlay={store.name} />
       <div class="overview">
         <GraphCard store={store} />
         <HealthCard store={store} />
-        <ReconfigurationsCard store={store} />
-        <TimelineCard store={store} />
         <section class="charts" aria-label="Rates of this member">
           {kCharts.map((chart) => <RateChart key={chart.title} chart={chart} store={store} />)}
         </section>
       </div>
-    </>
+    </div>
   );
 }

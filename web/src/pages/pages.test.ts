@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { marksOf } from "../charts/timeline";
 import type { KnownMember } from "../daemon/members";
 import { positionOf } from "../daemon/overlay_store";
 import type { RecordItem } from "../daemon/openapi";
@@ -7,13 +6,11 @@ import { ageText, bytesText, microsText } from "../common/words";
 import { qrPath } from "../parts/invitation";
 import { kPatternsMax, patternsOf } from "./events";
 import { contentOf, labelKeys } from "../parts/graph_card";
-import { agreementText, differencesOf } from "../parts/health_card";
+import { agreementOf, agreementText, kDisagreementSamples } from "../parts/health_card";
 import { observersOf, roundTripText } from "./member";
 import { memberRows } from "../parts/member_rows";
 import { withChange, withHeld } from "../parts/record_card";
-import { serviceRows } from "./services";
 import { entryText } from "./state";
-import { shownStatus } from "../parts/status";
 import { eventAddress, parseEventAddress } from "../parts/trace_card";
 
 function member(id: string, more: Partial<KnownMember> = {}): KnownMember {
@@ -74,6 +71,12 @@ test("members are grouped by zone, or by a label", () => {
   expect(labelKeys(members)).toEqual(["rack"]);
 });
 
+test("a dead member stays in its zone, although the topology lacks it", () => {
+  const members = [member("a", { status: "dead", labels: { dc: "ams" } })];
+  const topology = { members: [], links: [], links_left_out: 0 };
+  expect(contentOf(members, topology, "none", "zone", "dc").members[0]?.group).toBe("ams");
+});
+
 test("the page of a member shows observers in both directions", () => {
   const topology = { members: ["a", "b", "c"].map((id) => ({ id, x_us: 1, y_us: 2, zone: "" })),
     links: [[0, 1], [2, 1], [1, 0]] as [number, number][], links_left_out: 0 };
@@ -97,17 +100,13 @@ test("a change that arrives before the record is applied only if it is newer", (
   expect(withHeld(record, [change(6, null)])).toEqual([]);
 });
 
-test("marks that would overlap become one with a number", () => {
-  const change = (at_ms: number, kind = "joined") => ({ at_ms, kind, id: `m${at_ms}`, name: "m" });
-  const marks = marksOf([change(99), change(100), change(101), change(900), change(500, "died"), change(1_101)],
-    "joined", 100, 1_100);
-  expect(marks.map((mark) => mark.count)).toEqual([2, 1]);
-});
-
-test("agreement is shown only after enough seconds", () => {
-  expect(differencesOf([0, 0, 0])).toBeNull();
-  expect(differencesOf(Array.from({ length: 5 }, () => 0))).toBe(0);
-  expect(differencesOf(Array.from({ length: 12 }, () => 0.6))).toBe(3);
+test("views that differ after a join are no warning, unless it lasts", () => {
+  const rates = (count: number, rate: number) => Array.from({ length: count }, () => rate);
+  expect(agreementOf(rates(4, 0))).toBe("unknown");
+  expect(agreementOf([1, ...rates(5, 0)])).toBe("equal");
+  expect(agreementOf([...rates(60, 0), 1, 2, 0])).toBe("changing");
+  expect(agreementOf(rates(kDisagreementSamples - 1, 1))).toBe("changing");
+  expect(agreementOf(rates(kDisagreementSamples, 1))).toBe("different");
 });
 
 test("answers about settings have a text", () => {
@@ -126,24 +125,6 @@ test("entries of the shared map are shown in one line", () => {
   expect(entryText({ ...base, type: "value", value_base64: "AAAA" })).toBe("3 B, no text");
   expect(entryText({ ...base, type: "counter", count: -2 })).toBe("-2");
   expect(entryText({ ...base, type: "set", elements: ["a", "b"], element_count: 5 })).toBe("{a, b, and 3 more}");
-});
-
-test("services are searched by name and tag, and sorted by the share of available instances", () => {
-  const service = (name: string, available: number, ...tags: string[]) => ({ name, available, instances: 4, index: 1, tags });
-  const services = [service("web", 4, "blue"), service("api", 4), service("job", 1, "blue")];
-  const namesOf = (text: string, key: string, isDown = false) =>
-    serviceRows(services, text, { key, isDown }).map(({ name }) => name);
-  expect(namesOf("", "name")).toEqual(["api", "job", "web"]);
-  expect(namesOf("", "available")).toEqual(["job", "api", "web"]);
-  expect(namesOf("BLUE w", "name", true)).toEqual(["web"]);
-  expect(services.map(({ name }) => name)).toEqual(["web", "api", "job"]);
-});
-
-test("an instance on a dead host is not shown as passing", () => {
-  const instance = { id: "a", name: "a", address: "", port: 0, tags: [], status_age_ms: 0, host: "", host_id: "", is_own: false };
-  expect(shownStatus({ ...instance, status: "passing", is_available: false })).toBe("unavailable");
-  expect(shownStatus({ ...instance, status: "critical", is_available: false })).toBe("critical");
-  expect(shownStatus({ ...instance, status: "warning", is_available: true })).toBe("warning");
 });
 
 test("a round trip has its source", () => {

@@ -48,9 +48,9 @@ export default function Queries({ store }: PageProperties) {
           Every daemon answers {kKnownQueries.join(", ")}. Applications can answer other queries.
         </p>
         <div class="row bottom">
-          <TextField label="Name" required maxLength={64} list="known-queries" value={name} onText={setName} />
+          <TextField label="Name" required list="known-queries" value={name} onText={setName} />
           <datalist id="known-queries">{kKnownQueries.map((each) => <option key={each} value={each} />)}</datalist>
-          <TextField label="Payload" maxLength={896} value={payload} onText={setPayload} />
+          <TextField label="Payload" value={payload} onText={setPayload} />
           <TextField label="Only members with these labels" placeholder="rack=r1 dc!=ams" value={filter} onText={setFilter} />
           <button type="submit" class="primary" disabled={isRunning || !may("publish")}>{isRunning ? "Asking …" : "Ask"}</button>
         </div>

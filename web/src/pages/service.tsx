@@ -1,62 +1,73 @@
-// One service: its instances, and the checks of those on the host of this daemon.
-import type { ComponentChildren } from "preact";
+// One service: its problems, its instances on all hosts with their checks, and its history.
 import { useState } from "preact/hooks";
 import type { PageProperties } from "../common/page";
 import { overlayAddress } from "../common/router";
 import { counted } from "../common/words";
-import { instanceKey, type KnownInstance } from "../daemon/instances";
+import type { InstanceState, Service, ServiceInstance, ServiceStatus } from "../daemon/openapi";
 import type { OverlayStore } from "../daemon/overlay_store";
-import type { ServiceInstance } from "../daemon/openapi";
-import { useInstances } from "../parts/follow_services";
-import { AvailableCount, InstanceLine } from "../parts/instance_parts";
-import { OwnInstance } from "../parts/own_instance";
+import { useFollowed } from "../parts/follow";
+import { HistoryCard } from "../parts/history_card";
+import { addressText, Checks, kOpenChecksMax, Tags } from "../parts/instance_parts";
+import { Problems } from "../parts/problems";
+import { availableText, othersText } from "../parts/service_parts";
+import { kTones, Since, StatusBadge } from "../parts/status";
 
-/** More instances of other hosts are shown on request. */
+/** More instances are shown on request. */
 const kShownMax = 200;
-/** The checks of more instances are loaded when the reader opens them: each needs a request. */
-const kOpenMax = 5;
+const kToneRanks = { error: 0, warning: 1, paused: 2, info: 3, well: 4 };
 
-async function load(store: OverlayStore, name: string, signal: AbortSignal): Promise<ServiceInstance[]> {
-  const { instances, missing } = await store.request<{ instances: ServiceInstance[]; missing: ServiceInstance[] }>(
-    "GET", ["services", name], { signal });
-  return [...instances, ...missing];
+interface Row extends InstanceState {
+  /** Missing if it is no longer registered, as after a crash. */
+  listed: ServiceInstance | undefined;
 }
 
-function Folded({ label, children }: { label: string; children: ComponentChildren }) {
-  const [isOpen, setOpen] = useState(false);
+/** The broken ones first, then those of this host, then by host and id. */
+export function instanceRows(states: readonly InstanceState[], listed: readonly ServiceInstance[]): Row[] {
+  const byKey = new Map(listed.map((each) => [`${each.host_id}/${each.id}`, each]));
+  const keyOf = (row: Row) => `${kToneRanks[kTones[row.state]]}${row.listed?.is_own === true ? 0 : 1}${row.host}\n${row.instance}`;
+  return states.map((each) => ({ ...each, listed: byKey.get(`${each.host_id}/${each.instance}`) }))
+    .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+}
+
+async function load(store: OverlayStore, name: string, signal: AbortSignal) {
+  const [state, { instances, missing }] = await Promise.all([
+    store.request<ServiceStatus>("GET", ["status", "services", name], { signal }),
+    store.request<Service>("GET", ["services", name], { signal }),
+  ]);
+  return { state, rows: instanceRows(state.instances, [...instances, ...missing]) };
+}
+
+function Instance({ store, row, isWanted }: { store: OverlayStore; row: Row; isWanted: boolean }) {
+  const { listed, state } = row;
   return (
-    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary aria-label={label}>Checks and actions</summary>
-      {isOpen && <div class="stack">{children}</div>}
-    </details>
+    <li class="instance" aria-label={`${row.instance} on ${row.host}`}>
+      <StatusBadge status={state} />
+      <span class="wrap">
+        <strong>{row.instance}</strong> on <a href={overlayAddress(store.name, "members", row.host_id)}>{row.host}</a>
+        {row.zone !== undefined && ` in ${row.zone}`}{" "}
+        {listed !== undefined && <><span class="mono quiet">{addressText(listed)}</span> <Tags tags={listed.tags} /></>}
+      </span>
+      <Since store={store} at_ms={row.since_ms} />
+      {row.reason !== undefined && <p class="wrap">{row.reason}</p>}
+      {listed?.is_unwatched === true && <p>Its daemon has ended, so nobody checks it now.</p>}
+      {listed !== undefined && state !== "lost" && state !== "stopped" && listed.is_unwatched !== true && (
+        <Checks store={store} instance={listed} isWanted={isWanted} />
+      )}
+    </li>
   );
 }
 
-function OwnInstances({ store, instances }: { store: OverlayStore; instances: KnownInstance[] }) {
-  return (
-    <section class="group" aria-labelledby="own-title">
-      <h2 id="own-title">On this host</h2>
-      {instances.map((instance) => (
-        <article key={instanceKey(instance)} class="card stack" aria-label={instance.id}>
-          <InstanceLine overlay={store.name} instance={instance} />
-          {instances.length <= kOpenMax ? <OwnInstance store={store} instance={instance} /> : (
-            <Folded label={`Checks and actions of ${instance.id}`}><OwnInstance store={store} instance={instance} /></Folded>
-          )}
-        </article>
-      ))}
-    </section>
-  );
-}
-
-function OtherInstances({ store, instances }: { store: OverlayStore; instances: KnownInstance[] }) {
+function Instances({ store, rows }: { store: OverlayStore; rows: Row[] }) {
   const [shownMax, setShownMax] = useState(kShownMax);
-  const left = instances.length - shownMax;
+  const left = rows.length - shownMax;
+  const opened = rows.filter(({ state, listed }) => listed?.is_own === true || ["failing", "flapping", "warning"].includes(state))
+    .slice(0, kOpenChecksMax);
   return (
-    <section class="group" aria-labelledby="others-title">
-      <h2 id="others-title">On other hosts</h2>
-      <ul class="card instances">
-        {instances.slice(0, shownMax).map((instance) => (
-          <li key={instanceKey(instance)}><InstanceLine overlay={store.name} instance={instance} /></li>
+    <section class="card" aria-labelledby="instances-title">
+      <h2 id="instances-title">Instances</h2>
+      <ul class="instances">
+        {rows.slice(0, shownMax).map((row) => (
+          <Instance key={`${row.host_id}/${row.instance}`} store={store} row={row} isWanted={opened.includes(row)} />
         ))}
       </ul>
       {left > 0 && (
@@ -70,28 +81,30 @@ function OtherInstances({ store, instances }: { store: OverlayStore; instances: 
 }
 
 export default function ServicePage({ store, route: { entry: name } }: PageProperties) {
-  const { instances, problem } = useInstances(store,
-    { service: name, load: (signal) => load(store, name, signal) }, [name]);
-  void store.samplesVersion.value; // Once a second, for the ages.
-  const own = instances?.filter((each) => each.is_own) ?? [];
-  const others = instances?.filter((each) => !each.is_own) ?? [];
-  const available = instances?.filter((each) => each.is_available).length ?? 0;
+  const { value, problem } = useFollowed(store, (signal) => load(store, name, signal), [name],
+    { events: false, services: [name] });
+  const problems = store.status.value?.problems.filter((each) =>
+    each.service === name || each.consequences.some(({ service }) => service === name)) ?? [];
   return (
-    <>
+    <div class="sections">
       <div class="row title">
         <h1 class="wrap">{name}</h1>
-        {instances !== null && instances.length > 0 && (
-          <span role="status"><AvailableCount available={available} instances={instances.length} /> available</span>
+        {value !== null && value.rows.length > 0 && (
+          <p class="row" role="status">
+            <StatusBadge status={value.state.state} />
+            <span>{availableText(value.state)} available</span><span class="quiet">{othersText(value.state)}</span>
+          </p>
         )}
       </div>
       <p class="problem" role="alert">{problem}</p>
-      {instances === null && problem === "" && <p role="status">Loading …</p>}
-      {instances?.length === 0 && (
+      <Problems store={store} problems={problems} isWhole />
+      {value === null && problem === "" && <p role="status">Loading …</p>}
+      {value?.rows.length === 0 && (
         <p role="status">No instance of this service is registered.{" "}
           <a href={overlayAddress(store.name, "services")}>All services</a></p>
       )}
-      {own.length > 0 && <OwnInstances store={store} instances={own} />}
-      {others.length > 0 && <OtherInstances store={store} instances={others} />}
-    </>
+      {value !== null && value.rows.length > 0 && <Instances store={store} rows={value.rows} />}
+      <HistoryCard store={store} subject={name} />
+    </div>
   );
 }

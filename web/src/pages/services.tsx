@@ -1,51 +1,51 @@
 // All services of an overlay, with the number of instances that are available.
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { TextField } from "../common/form";
 import type { PageProperties } from "../common/page";
-import { go, overlayAddress } from "../common/router";
+import { filter, go, overlayAddress, sortFilter } from "../common/router";
 import { counted } from "../common/words";
-import type { ServiceSummary } from "../daemon/openapi";
+import type { ServiceList, ServiceState } from "../daemon/openapi";
 import { LongTable, type Column } from "../drawing/long_table";
-import { useSummaries } from "../parts/follow_services";
-import { AvailableCount, Tags } from "../parts/instance_parts";
+import { useFollowed } from "../parts/follow";
+import { Tags } from "../parts/instance_parts";
+import { availableText, byTrouble, othersText } from "../parts/service_parts";
+import { StatusBadge } from "../parts/status";
 
-interface Sort {
-  key: string;
-  isDown: boolean;
-}
+type Row = ServiceState & { tags: string[] };
 
 /** All words of the search must occur in the name or a tag. */
-export function serviceRows(services: readonly ServiceSummary[], text: string, sort: Sort): ServiceSummary[] {
+export function serviceRows(services: readonly Row[], text: string, sort: { key: "state" | "name"; isDown: boolean }): Row[] {
   const words = text.toLowerCase().split(/\s+/);
-  const sign = sort.isDown ? -1 : 1;
-  const shareOf = ({ available, instances }: ServiceSummary) => available / Math.max(instances, 1);
-  const order = (a: ServiceSummary, b: ServiceSummary) => {
-    const byKey = sort.key === "available" ? shareOf(a) - shareOf(b) : 0;
-    return sign * (byKey === 0 ? (a.name < b.name ? -1 : 1) : byKey);
-  };
+  const order = (a: Row, b: Row) => (sort.key === "state" ? byTrouble(a, b) : a.name < b.name ? -1 : 1);
   return services.filter(({ name, tags }) => {
     const all = `${name} ${tags.join(" ")}`.toLowerCase();
     return words.every((word) => all.includes(word));
-  }).sort(order);
+  }).sort((a, b) => (sort.isDown ? order(b, a) : order(a, b)));
 }
 
-function columnsOf(overlay: string): Column<ServiceSummary>[] {
+function columnsOf(overlay: string): Column<Row>[] {
   return [
     { key: "name", title: "Name", width: "minmax(0, 2fr)", isSortable: true,
       cell: ({ name }) => <a href={overlayAddress(overlay, "services", name)} title={name}>{name}</a> },
-    { key: "available", title: "Available", width: "9.5rem", isSortable: true,
-      cell: (service) => <AvailableCount {...service} /> },
-    { key: "tags", title: "Tags", width: "minmax(0, 3fr)", isExtra: true, cell: ({ tags }) => <Tags tags={tags} /> },
+    { key: "state", title: "State", width: "8.5rem", isSortable: true, cell: ({ state }) => <StatusBadge status={state} /> },
+    { key: "available", title: "Available", width: "8rem", cell: availableText },
+    { key: "others", title: "Others", width: "minmax(0, 2fr)", isExtra: true, cell: othersText },
+    { key: "tags", title: "Tags", width: "minmax(0, 2fr)", isExtra: true, cell: ({ tags }) => <Tags tags={tags} /> },
   ];
 }
 
 export default function Services({ store }: PageProperties) {
-  const [text, setText] = useState("");
-  const [sort, setSort] = useState<Sort>({ key: "name", isDown: false });
-  const { services, problem } = useSummaries(store);
-  const rows = useMemo(() => serviceRows(services ?? [], text, sort), [services, text, sort]);
+  const [text, setText] = filter("search");
+  const { sort, onSort } = sortFilter(["state", "name"]);
+  const states = store.status.value?.services;
+  const { value: list, problem } = useFollowed(store,
+    (signal) => store.request<ServiceList>("GET", ["services"], { signal }), [], { events: false, services: ["*"] });
+  const rows = useMemo(() => {
+    const tags = new Map(list?.services.map((each) => [each.name, each.tags]));
+    return serviceRows(states?.map((each) => ({ ...each, tags: tags.get(each.name) ?? [] })) ?? [], text, sort);
+  }, [states, list, text, sort.key, sort.isDown]);
   const columns = useMemo(() => columnsOf(store.name), [store.name]);
-  const count = services?.length ?? 0;
+  const count = states?.length ?? 0;
   const total = counted(count, "service");
   const empty = count > 0 ? "No service matches."
     : "No service is registered. Add one on its host: grapevine service register NAME";
@@ -55,14 +55,13 @@ export default function Services({ store }: PageProperties) {
         <h1>Services</h1>
         <TextField label="Search" class="quiet" type="search" placeholder="name, tag" value={text} onText={setText} />
         <span class="quiet" role="status">
-          {services !== null && (rows.length === count ? total : `${rows.length.toLocaleString("en")} of ${total}`)}
+          {states !== undefined && (rows.length === count ? total : `${rows.length.toLocaleString("en")} of ${total}`)}
         </span>
       </div>
       <p class="problem" role="alert">{problem}</p>
-      <LongTable label="Services" columns={columns} rows={rows} idOf={({ name }) => name} sort={sort}
-        onSort={(key) => setSort({ key, isDown: sort.key === key && !sort.isDown })}
+      <LongTable label="Services" columns={columns} rows={rows} idOf={({ name }) => name} sort={sort} onSort={onSort}
         onOpen={({ name }) => go(overlayAddress(store.name, "services", name))}
-        empty={services !== null ? empty : problem === "" ? "Loading …" : ""} />
+        empty={states !== undefined ? empty : problem === "" ? "Loading …" : ""} />
     </div>
   );
 }

@@ -28,8 +28,8 @@ export default function Sql({ store }: PageProperties) {
     <>
       <h1>SQL</h1>
       <Form class="card stack" onSubmit={() => select(sql)}>
-        <TextArea label="One SELECT over members, labels, records, events, metrics, state, services and checks" rows={4}
-          maxLength={4096} required spellcheck={false} value={sql} onText={setSql} />
+        <TextArea label="One SELECT over members, labels, records, events, metrics, state, services, checks and history" rows={4}
+          required spellcheck={false} value={sql} onText={setSql} />
         <div class="row">
           <button type="submit" class="primary" disabled={isRunning}>Run</button>
           {Object.entries(kExamples).map(([title, text]) => (

@@ -3,7 +3,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { confirmAndDo, FormDialog } from "../common/dialog";
 import { Choice, TextArea, TextField } from "../common/form";
 import type { PageProperties } from "../common/page";
-import { clockText, counted, listOf, valueText } from "../common/words";
+import { filter } from "../common/router";
+import { counted, listOf, momentText, valueText } from "../common/words";
 import { asMessage } from "../daemon/client";
 import type { OverlayStore } from "../daemon/overlay_store";
 import { may } from "../daemon/session";
@@ -109,7 +110,7 @@ function WriteKey({ store, entry, onClose, onDone }: {
   return (
     <FormDialog title={entry === null ? "Write a key" : `Change ${entry.key}`} button="Write" onClose={onClose}
       done={`${key} is written.`} action={write}>
-      <TextField label="Key" required maxLength={256} readOnly={entry !== null} value={key} onText={setKey} />
+      <TextField label="Key" required readOnly={entry !== null} value={key} onText={setKey} />
       <Choice label="Type" disabled={entry !== null} value={kind} onChoose={setKind} options={[
         ["value", "value: the latest write replaces it"],
         ["counter", "counter: all writes are added"],
@@ -126,27 +127,27 @@ function WriteKey({ store, entry, onClose, onDone }: {
   );
 }
 
-async function remove(store: OverlayStore, key: string, onDone: () => void): Promise<void> {
+function remove(store: OverlayStore, key: string, onDone: () => void): void {
   const question = { title: `Delete ${key}?`, text: "The key is deleted on all members.", button: "Delete" };
-  if (await confirmAndDo(question, `${key} is deleted.`, () => store.request("DELETE", ["state", key]))) onDone();
+  confirmAndDo(question, `${key} is deleted.`, () => store.request("DELETE", ["state", key]).then(onDone));
 }
 
 function columnsOf(store: OverlayStore, onEdit: (entry: StateEntry) => void, onDone: () => void): Column<StateEntry>[] {
   return [
     { key: "key", title: "Key", width: "2fr", cell: (entry) => <span class="mono">{entry.key}</span> },
-    { key: "type", title: "Type", width: "5.5rem", cell: (entry) => entry.type },
+    { key: "type", title: "Type", width: "5.5rem", isExtra: true, cell: (entry) => entry.type },
     { key: "value", title: "Value", width: "3fr", cell: (entry) => entryText(entry) },
     { key: "writer", title: "Written by", width: "1.2fr", isExtra: true,
       cell: (entry) => store.table.members.get(entry.writer ?? "")?.name ?? entry.writer ?? "" },
-    { key: "ends", title: "Expires", width: "8.6rem", isExtra: true,
-      cell: (entry) => (entry.expires_at_ms === undefined ? "" : clockText(entry.expires_at_ms)) },
+    { key: "ends", title: "Expires", width: "13.5rem", isExtra: true,
+      cell: (entry) => (entry.expires_at_ms === undefined ? "" : momentText(entry.expires_at_ms)) },
     ...(may("publish") ? [{
       key: "do", title: "Actions", width: "13rem",
       cell: (entry: StateEntry) => (
         <>
           <button type="button" class="plain" aria-label={`Change ${entry.key}`} onClick={() => onEdit(entry)}>Change …</button>
           <button type="button" class="plain" aria-label={`Delete ${entry.key}`}
-            onClick={() => void remove(store, entry.key, onDone)}>Delete …</button>
+            onClick={() => remove(store, entry.key, onDone)}>Delete …</button>
         </>
       ),
     }] : []),
@@ -154,7 +155,7 @@ function columnsOf(store: OverlayStore, onEdit: (entry: StateEntry) => void, onD
 }
 
 export default function State({ store }: PageProperties) {
-  const [prefix, setPrefix] = useState("");
+  const [prefix, setPrefix] = filter("prefix");
   const [edited, setEdited] = useState<StateEntry | "new" | null>(null);
   const { entries, next, problem, more, again } = useEntries(store, prefix);
   void store.membersVersion.value;
@@ -162,7 +163,7 @@ export default function State({ store }: PageProperties) {
     <div class="full-height">
       <div class="row title">
         <h1>Shared map</h1>
-        <TextField label="Keys that start with" class="quiet" type="search" maxLength={256} value={prefix} onText={setPrefix} />
+        <TextField label="Keys that start with" class="quiet" type="search" value={prefix} onText={setPrefix} />
         <span class="quiet" role="status">{counted(entries.length, "key")}{next !== null ? ", and more" : ""}</span>
         {next !== null && <button type="button" onClick={more}>Show more</button>}
         <span class="spring" />

@@ -6,8 +6,8 @@ import { may } from "../daemon/session";
 import { Invitation } from "./invitation";
 import { SetRecord } from "./set_record";
 
-function leave(store: OverlayStore): Promise<boolean> {
-  return confirmAndDo({
+function leave(store: OverlayStore): void {
+  confirmAndDo({
     title: `Leave ${store.name}?`,
     text: `This daemon tells all members that it leaves ${store.name}. It joins again when it is restarted.`,
     button: "Leave",
@@ -29,7 +29,7 @@ export function OverlayActions({ store }: { store: OverlayStore }) {
       {may("admin") && (
         <>
           <button type="button" onClick={() => setOpen("invite")}>Invite …</button>
-          <button type="button" class="danger" onClick={() => void leave(store)}>Leave …</button>
+          <button type="button" class="danger" onClick={() => leave(store)}>Leave …</button>
         </>
       )}
       {open === "invite" && <Invitation store={store} onClose={close} />}

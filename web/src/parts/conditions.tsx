@@ -1,18 +1,18 @@
 // What is wrong with the daemon or with what it looks after, and how to end it.
 import { useLoaded } from "../common/requests";
-import { ageText } from "../common/words";
+import { momentText } from "../common/words";
 import { request } from "../daemon/client";
 import type { Condition, Info } from "../daemon/openapi";
+import { Mark } from "./status";
 
 const kPollMs = 5_000;
 
 function ConditionItem({ condition }: { condition: Condition }) {
-  const isError = condition.severity === "error";
   return (
     <li>
-      <span class={`status ${isError ? "dead" : "suspect"}`}>{isError ? "✕" : "▲"} {condition.text}</span>
+      <span class={`status tone-${condition.severity}`}><Mark tone={condition.severity} /> {condition.text}</span>
       {condition.subject !== undefined && <> ({condition.subject})</>}
-      <span class="quiet">, for {ageText(Date.now() - condition.since_ms)}. {condition.cure}</span>
+      <span class="quiet">, since {momentText(condition.since_ms)}. {condition.cure}</span>
     </li>
   );
 }
@@ -30,8 +30,8 @@ export function Conditions({ overlay = "" }: { overlay?: string }) {
   if (conditions.length === 0) return null;
   return (
     <section class="card" aria-labelledby="conditions-title">
-      <h2 id="conditions-title">Needs attention</h2>
-      <ul role="status">
+      <h2 id="conditions-title">This daemon needs attention</h2>
+      <ul class="conditions" aria-live="polite">
         {conditions.map((each) => <ConditionItem key={`${each.name} ${each.subject ?? ""}`} condition={each} />)}
       </ul>
     </section>

@@ -1,7 +1,7 @@
 // The graph of all members, with the choice of its lines and groups.
 import { useMemo, useState } from "preact/hooks";
 import { Choice } from "../common/form";
-import { go, overlayAddress } from "../common/router";
+import { choiceFilter, filter, go, overlayAddress } from "../common/router";
 import { counted, microsText } from "../common/words";
 import type { KnownMember } from "../daemon/members";
 import type { OverlayStore } from "../daemon/overlay_store";
@@ -27,11 +27,14 @@ export function labelKeys(members: Iterable<KnownMember>): string[] {
   return [...keys].sort();
 }
 
-/** The members, links and groups that the graph draws. */
+/**
+ * The members, links and groups that the graph draws. The topology has only living members, so the
+ * zone of a member is the value of its label `zoneLabel`, if there is one: the dead keep it.
+ */
 export function contentOf(members: readonly KnownMember[], topology: Topology | null, links: Links,
-                          arrangement: Arrangement): GraphContent {
+                          arrangement: Arrangement, zoneLabel = ""): GraphContent {
   const places = new Map(topology?.members.map((each) => [each.id, each]));
-  const label = arrangement.startsWith("label:") ? arrangement.slice(6) : "";
+  const label = arrangement.startsWith("label:") ? arrangement.slice(6) : zoneLabel;
   const drawn = members.map((member): LayoutMember => {
     const place = places.get(member.id);
     const group = label === "" ? (place?.zone ?? "") : (member.labels[label] ?? "");
@@ -54,7 +57,7 @@ function linksOf(members: readonly KnownMember[], topology: Topology | null, lin
 
 function Description({ member, isChosen }: { member: KnownMember | undefined; isChosen: boolean }) {
   if (member === undefined) {
-    return <span class="quiet">Point at a member, or choose one with the arrow keys.</span>;
+    return <span class="quiet">The purple ring marks this member. Ctrl and the wheel zoom; arrow keys choose a member.</span>;
   }
   return (
     <>
@@ -67,22 +70,24 @@ function Description({ member, isChosen }: { member: KnownMember | undefined; is
 }
 
 export function GraphCard({ store }: { store: OverlayStore }) {
-  const [links, setLinks] = useState<Links | "">("");
-  const [arrangement, setArrangement] = useState<Arrangement>("zone");
+  const [links, setLinks] = choiceFilter<Links | "">("lines", ["", "observers", "measured", "none"]);
+  const [arrangement, setArrangement] = filter("group", "zone");
   const [selected, setSelected] = useState("");
   const [hovered, setHovered] = useState("");
   const version = store.membersVersion.value;
   const topology = store.topology.value;
-  const shownLinks = links === "" ? (topology === null ? "measured" : "observers") : links;
+  // Only the detector with rings has observers.
+  const shownLinks = links === "" ? ((topology?.links.length ?? 0) === 0 ? "measured" : "observers") : links;
   const members = useMemo(() => [...store.table.members.values()], [version]);
-  const content = useMemo(() => contentOf(members, topology, shownLinks, arrangement),
-    [members, topology, shownLinks, arrangement]);
+  const content = useMemo(() => contentOf(members, topology, shownLinks, arrangement, store.zoneLabel),
+    [members, topology, shownLinks, arrangement, store.zoneLabel]);
   const shown = store.table.members.get(hovered === "" ? selected : hovered);
   const open = (id: string) => go(overlayAddress(store.name, "members", id));
   return (
     <section class="card graph-card" aria-labelledby="graph-title">
-      <div class="row">
-        <h2 id="graph-title">Members</h2>
+      <div class="row title">
+        <h3 id="graph-title">Members</h3>
+        <span class="spring" />
         <Choice label="Grouped by" class="quiet" value={arrangement} onChoose={setArrangement} options={[
           ["zone", "zone"],
           ...labelKeys(members).map((key) => [`label:${key}`, `label ${key}`] as const),

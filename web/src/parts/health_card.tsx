@@ -4,11 +4,12 @@ import { useAction } from "../common/requests";
 import { ageText, bytesText, counted, valueText } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
 import type { Overlay, QueryResult } from "../daemon/openapi";
+import { Mark } from "./status";
 
-/**
- * The differences between views are summed over this many of the newest samples, one per second.
- */
+/** The views agree if this many of the newest samples, one per second, have no difference. */
 const kAgreementSamples = 5;
+/** After each join or change the views differ for a moment. That is a warning only if it lasts this many samples. */
+export const kDisagreementSamples = 30;
 
 /** Lifeguard's local health: 0 is healthy. */
 function healthText(localHealth: number): string {
@@ -17,11 +18,14 @@ function healthText(localHealth: number): string {
   return "slow: it suspects no other member";
 }
 
-/** How many comparisons of views found a difference; null if too few samples are known. */
-export function differencesOf(syncRates: (number | null)[]): number | null {
-  const known = syncRates.slice(-kAgreementSamples).filter((rate): rate is number => rate !== null);
-  if (known.length < kAgreementSamples) return null;
-  return Math.round(known.reduce((sum, rate) => sum + rate, 0));
+/** From the rates at which comparisons of views found a difference. */
+export function agreementOf(syncRates: (number | null)[]): "unknown" | "equal" | "changing" | "different" {
+  const isEqualAt = (back: number) =>
+    syncRates.slice(-back - kAgreementSamples, syncRates.length - back).every((rate) => !rate);
+  if (syncRates.length < kAgreementSamples || syncRates.slice(-kAgreementSamples).includes(null)) return "unknown";
+  if (isEqualAt(0)) return "equal";
+  const backs = Array.from({ length: kDisagreementSamples - kAgreementSamples + 1 }, (_, back) => back);
+  return syncRates.length < kDisagreementSamples || backs.some(isEqualAt) ? "changing" : "different";
 }
 
 /** Which members answered a query for their settings, and whether these are equal. */
@@ -38,7 +42,7 @@ function Agreement({ store, overlay }: { store: OverlayStore; overlay: Overlay }
   const { isRunning, problem, run } = useAction();
   void store.samplesVersion.value;
   const view = store.view.value;
-  const differences = differencesOf(store.rates.columns(["syncs"])[1] ?? []);
+  const agreement = agreementOf(store.rates.columns(["syncs"])[1] ?? []);
   const ask = async () => {
     setAnswer(agreementText(await store.request<QueryResult>("POST", ["queries"], { body: { name: "config" } })));
   };
@@ -46,12 +50,11 @@ function Agreement({ store, overlay }: { store: OverlayStore; overlay: Overlay }
     <>
       <dt>Agreement</dt>
       <dd>
-        {differences === null && <span class="quiet">comparing …</span>}
-        {differences === 0 && <span class="status alive">✓ no view differed in the last {kAgreementSamples} s</span>}
-        {differences !== null && differences > 0 && (
-          <span class="status suspect">
-            ▲ views differed in {counted(differences, "comparison")} in the last {kAgreementSamples} s
-          </span>
+        {agreement === "unknown" && <span class="quiet">comparing …</span>}
+        {agreement === "equal" && <>no view differed in the last {kAgreementSamples} s</>}
+        {agreement === "changing" && <>a change is spreading</>}
+        {agreement === "different" && (
+          <span class="status tone-warning"><Mark tone="warning" /> views have differed for {kDisagreementSamples} s or more</span>
         )}
         <div class="quiet">
           View fingerprint <code>{overlay.view_fingerprint}</code>
@@ -69,41 +72,51 @@ function Agreement({ store, overlay }: { store: OverlayStore; overlay: Overlay }
 function Pressure({ pressure }: Overlay) {
   if (pressure === undefined) return <>no member is behind</>;
   return (
-    <span class="status suspect">
-      ▲ limited to {pressure.limit} events/s for {ageText(pressure.since_ms)}, because {pressure.member_name} is
+    <span class="status tone-warning">
+      <Mark tone="warning" /> limited to {pressure.limit} events/s for {ageText(pressure.since_ms)}, because {pressure.member_name} is
       {" "}{counted(pressure.backlog, "event")} behind
     </span>
+  );
+}
+
+/** The protocol of gossiperl has none of these. */
+function NativeFacts({ store, overlay }: { store: OverlayStore; overlay: Overlay }) {
+  const count = (name: string, one: string, many?: string) => counted(overlay.counters[name] ?? 0, one, many);
+  return (
+    <>
+      <dt>Detector</dt>
+      <dd>
+        {overlay.detector} ({overlay.profile}), {healthText(overlay.local_health)}
+        <div class="quiet">
+          {count("suspicions_total", "suspicion")}, {count("deaths_total", "death")} found by this member,{" "}
+          {count("last_chances_saved_total", "false death")} prevented by a last probe,{" "}
+          {count("refutations_total", "accusation")} of this member refuted
+        </div>
+      </dd>
+      <Agreement store={store} overlay={overlay} />
+      <dt>Publishing</dt><dd><Pressure {...overlay} /></dd>
+      <dt>Events</dt>
+      <dd>
+        sent by {overlay.dissemination}; {bytesText(overlay.counters["retained_event_bytes"] ?? 0)} kept for members
+        that were unreachable
+        <div class="quiet">{count("event_gaps_total", "gap")}, {count("event_requests_total", "request")} for missing events</div>
+      </dd>
+      <dt>Encryption</dt><dd>{overlay.cipher}, keys {overlay.key_ids.join(", ")}</dd>
+      <dt>Paths</dt><dd>{count("paths_troubled", "member")} not reached directly, {count("sessions", "session")}</dd>
+    </>
   );
 }
 
 export function HealthCard({ store }: { store: OverlayStore }) {
   const overlay = store.overlay.value;
   if (overlay === null) return <section class="card"><p role="status">Loading …</p></section>;
-  const count = (name: string, one: string, many?: string) => counted(overlay.counters[name] ?? 0, one, many);
   return (
     <section class="card" aria-labelledby="health-title">
-      <h2 id="health-title">This member</h2>
+      <h3 id="health-title">This member</h3>
       <dl class="facts">
         <dt>Name</dt><dd>{overlay.member_name}, {overlay.bind}, incarnation {overlay.incarnation}</dd>
-        <dt>Detector</dt>
-        <dd>
-          {overlay.detector} ({overlay.profile}), {healthText(overlay.local_health)}
-          <div class="quiet">
-            {count("suspicions_total", "suspicion")}, {count("deaths_total", "death")} found by this member,{" "}
-            {count("last_chances_saved_total", "false death")} prevented by a last probe,{" "}
-            {count("refutations_total", "accusation")} of this member refuted
-          </div>
-        </dd>
-        <Agreement store={store} overlay={overlay} />
-        <dt>Publishing</dt><dd><Pressure {...overlay} /></dd>
-        <dt>Events</dt>
-        <dd>
-          sent by {overlay.dissemination}; {bytesText(overlay.counters["retained_event_bytes"] ?? 0)} kept for members
-          that were unreachable
-          <div class="quiet">{count("event_gaps_total", "gap")}, {count("event_requests_total", "request")} for missing events</div>
-        </dd>
-        <dt>Encryption</dt><dd>{overlay.cipher}, keys {overlay.key_ids.join(", ")}</dd>
-        <dt>Paths</dt><dd>{count("paths_troubled", "member")} not reached directly, {count("sessions", "session")}</dd>
+        {store.isGossiperl ? <><dt>Protocol</dt><dd>gossiperl, {overlay.cipher}</dd></>
+          : <NativeFacts store={store} overlay={overlay} />}
       </dl>
     </section>
   );

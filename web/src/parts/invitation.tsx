@@ -2,7 +2,7 @@ import { encode } from "uqr";
 import { useState } from "preact/hooks";
 import { Dialog } from "../common/dialog";
 import { Form, TextField } from "../common/form";
-import { attempt, notify } from "../common/notices";
+import { useAction } from "../common/requests";
 import { listOf } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
 
@@ -27,15 +27,17 @@ function QrCode({ text }: { text: string }) {
 
 async function copy(text: string): Promise<void> {
   // Browsers allow the clipboard only on https and localhost.
-  if ("clipboard" in navigator) await attempt("Copied.", () => navigator.clipboard.writeText(text));
-  else notify("problem", "This browser allows copying only on pages with https. Select the text instead.");
+  if (!("clipboard" in navigator)) throw new Error("This browser allows copying only on pages with https. Select the text instead.");
+  await navigator.clipboard.writeText(text);
 }
 
 /** The dialog that makes an invitation and shows it. */
 export function Invitation({ store, onClose }: { store: OverlayStore; onClose: () => void }) {
   const [seeds, setSeeds] = useState("");
   const [token, setToken] = useState("");
-  const invite = () => attempt("", async () => {
+  const [isCopied, setCopied] = useState(false);
+  const { problem, run } = useAction();
+  const invite = () => run(async () => {
     const body = seeds.trim() === "" ? {} : { seeds: listOf(seeds) };
     setToken((await store.request<{ token: string }>("POST", ["invite"], { body })).token);
   });
@@ -45,6 +47,7 @@ export function Invitation({ store, onClose }: { store: OverlayStore; onClose: (
         Everybody who has the invitation can join: it contains the key of the overlay, and is valid as long as
         that key. Keep it as secret as a password.
       </p>
+      <p class="problem" role="alert">{problem}</p>
       {token === "" ? (
         <Form onSubmit={invite}>
           <TextField label="Addresses at which the new host reaches members, if they differ from this member's"
@@ -61,7 +64,9 @@ export function Invitation({ store, onClose }: { store: OverlayStore; onClose: (
           <textarea readOnly rows={4} aria-label="Invitation" value={token}
             onFocus={(event) => event.currentTarget.select()} />
           <div class="row end">
-            <button type="button" onClick={() => void copy(token)}>Copy</button>
+            <button type="button" onClick={() => void run(() => copy(token).then(() => setCopied(true)))}>
+              {isCopied ? "Copied" : "Copy"}
+            </button>
             <button type="button" class="primary" onClick={onClose}>Done</button>
           </div>
         </div>

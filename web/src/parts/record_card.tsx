@@ -5,6 +5,7 @@ import { valueText } from "../common/words";
 import { asMessage } from "../daemon/client";
 import type { KnownMember } from "../daemon/members";
 import type { OverlayStore } from "../daemon/overlay_store";
+import { returnCount } from "../daemon/presence";
 import { may } from "../daemon/session";
 import { pushBounded } from "../daemon/stream";
 import type { KeyValue, MemberRecord, RecordItem } from "../daemon/openapi";
@@ -44,6 +45,7 @@ function useRecord(store: OverlayStore, id: string) {
     store.request<MemberRecord>("GET", ["members", id, "record"], { signal: controller.signal }).then(
       (record) => {
         setItems(withHeld(record, held ?? []));
+        setProblem("");
         held = null;
       },
       (error: unknown) => {
@@ -54,12 +56,12 @@ function useRecord(store: OverlayStore, id: string) {
       store.recordListeners.delete(listener);
       controller.abort();
     };
-  }, [store, id]);
+  }, [store, id, returnCount.value]);
   return { items, problem };
 }
 
-function removeKey(store: OverlayStore, key: string): Promise<boolean> {
-  return confirmAndDo({ title: `Delete ${key}?`, text: "The key is deleted from this member's record.", button: "Delete" },
+function removeKey(store: OverlayStore, key: string): void {
+  confirmAndDo({ title: `Delete ${key}?`, text: "The key is deleted from this member's record.", button: "Delete" },
     `${key} is deleted.`, () => store.request("DELETE", ["record", key]));
 }
 
@@ -84,7 +86,7 @@ export function RecordCard({ store, member }: { store: OverlayStore; member: Kno
                 <td class="number">
                   <button type="button" onClick={() => setEdited({ key: item.key, value: item.value ?? "" })}
                     aria-label={`Change ${item.key}`}>Change …</button>{" "}
-                  <button type="button" class="danger" onClick={() => void removeKey(store, item.key)}
+                  <button type="button" class="danger" onClick={() => removeKey(store, item.key)}
                     aria-label={`Delete ${item.key}`}>Delete …</button>
                 </td>
               )}

@@ -13,8 +13,8 @@ export function SetRecord({ store, onClose, first = { key: "", value: "" } }: {
     <FormDialog title="Set a key of this member's record" button="Set" onClose={onClose} done={`${key} is set.`}
       action={() => store.request("PUT", ["record", key], { body: { value } })}>
       <p>All members can read it.</p>
-      <TextField label="Key" required maxLength={64} value={key} onText={setKey} />
-      <TextArea label="Value" rows={3} maxLength={768} value={value} onText={setValue} />
+      <TextField label="Key" required value={key} onText={setKey} />
+      <TextArea label="Value" rows={3} value={value} onText={setValue} />
     </FormDialog>
   );
 }

@@ -1,29 +1,48 @@
+// States by shape, word and colour, and the times at which they began.
 import type { ComponentChildren } from "preact";
+import { kShapes, type Tone } from "../common/shapes";
+import { ageText, momentText } from "../common/words";
 import type { Status } from "../daemon/members";
-import type { ServiceInstance } from "../daemon/openapi";
+import type { InstanceState, ServiceInstance, ServiceState } from "../daemon/openapi";
+import type { OverlayStore } from "../daemon/overlay_store";
 
-type ServiceStatus = ServiceInstance["status"];
+export type State = Status | ServiceInstance["status"] | InstanceState["state"] | ServiceState["state"];
 
-const kServiceMarks = {
-  passing: "●", warning: "▲", critical: "✖", starting: "○", flapping: "◆", maintenance: "■", unavailable: "✖",
+export const kTones: Record<State, Tone> = {
+  alive: "well", passing: "well", ok: "well",
+  suspect: "warning", warning: "warning", flapping: "warning", degraded: "warning",
+  dead: "error", critical: "error", failing: "error", crashed: "error", lost: "error", short: "error", down: "error",
+  drained: "paused", maintenance: "paused",
+  left: "info", starting: "info", stopping: "info", stopped: "info", idle: "info",
 };
-const kMarks = { alive: "●", suspect: "▲", dead: "✖", left: "○" };
 
-/** A status by shape, word and colour, or the number of members that have it. */
-export function StatusBadge({ status, count }: { status: Status; count?: ComponentChildren }) {
+/** `label` is for a mark that has no word beside it. */
+export function Mark({ tone, label }: { tone: Tone; label?: string }) {
   return (
-    <span class={`status ${status}`}>
-      <span aria-hidden="true">{kMarks[status]}</span> {count !== undefined && <><strong>{count}</strong> </>}{status}
+    <svg class={`mark tone-${tone}`} viewBox="-6 -6 12 12"
+      {...(label === undefined ? { "aria-hidden": true } : { role: "img", "aria-label": label })}>
+      <path d={kShapes[tone]} />
+    </svg>
+  );
+}
+
+/** A state, or the number of things that have it. None of a bad kind is no warning. */
+export function StatusBadge({ status, count }: { status: State; count?: ComponentChildren }) {
+  const tone = count === 0 ? "info" : kTones[status];
+  return (
+    <span class={`status tone-${tone}`}>
+      <Mark tone={tone} /> {count !== undefined && <><strong>{count}</strong> </>}{status}
     </span>
   );
 }
 
-/** The status of a service or check, by shape, word and colour. */
-export function ServiceBadge({ status }: { status: ServiceStatus | "unavailable" }) {
-  return <span class={`status ${status}`}><span aria-hidden="true">{kServiceMarks[status]}</span> {status}</span>;
-}
-
-/** An instance is not shown as passing if its host is gone, although the host said so last. */
-export function shownStatus({ status, is_available }: Pick<ServiceInstance, "status" | "is_available">): ServiceStatus | "unavailable" {
-  return !is_available && (status === "passing" || status === "warning") ? "unavailable" : status;
+/** `at_ms` is in the time of the overlay. */
+export function Since({ store, at_ms }: { store: OverlayStore; at_ms: number }) {
+  void store.samplesVersion.value; // Once a second, for the age.
+  return (
+    <span class="since">
+      since <time dateTime={new Date(at_ms).toISOString()}>{momentText(at_ms)}</time>{" "}
+      <strong>{ageText(store.now() - at_ms)}</strong>
+    </span>
+  );
 }

@@ -1,20 +1,21 @@
 // The frame of all pages: the header with its links, and the page that the address names.
 import type { ComponentChildren } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import { Confirmation } from "../common/dialog";
 import { Choice } from "../common/form";
-import { later } from "../common/later";
-import { Notices } from "../common/notices";
+import { Notices, notify } from "../common/notices";
 import { kOverlayPages, overlayAddress, route, type OverlayPage, type OverlayRoute, type Route } from "../common/router";
+import { Tab } from "../common/tab";
 import { chooseTheme, theme } from "../common/theme";
+import { momentText } from "../common/words";
 import { logOut } from "../daemon/login";
-import { session } from "../daemon/session";
+import { silentSince } from "../daemon/presence";
+import { loginProblem, session } from "../daemon/session";
+import Lab from "../lab/index";
+import Overlays from "../pages/overlays";
+import Walk from "../walk/index";
 import { Login } from "./login";
 import { OverlayFrame } from "./overlay";
-
-const Overlays = later(() => import("../pages/overlays"));
-const Lab = later<{ link: string }>(() => import("../lab/index"));
-const Walk = later<{ chapter: string }>(() => import("../walk/index"));
 
 function Place({ address, isCurrent, children }: { address: string; isCurrent: boolean; children: ComponentChildren }) {
   return <a href={address} {...(isCurrent ? { "aria-current": "page" as const } : {})}>{children}</a>;
@@ -27,6 +28,20 @@ function OverlayTabs({ overlay, part }: OverlayRoute) {
         <Place key={name} address={overlayAddress(overlay, name as OverlayPage)} isCurrent={name === part}>{title}</Place>
       ))}
     </nav>
+  );
+}
+
+function Silence() {
+  const since_ms = silentSince.value;
+  return (
+    <div class="silence" role="alert">
+      {since_ms !== null && (
+        <p>
+          <strong>The daemon has not answered since {momentText(since_ms)}.</strong> You see what was known then. This page
+          keeps trying.
+        </p>
+      )}
+    </div>
   );
 }
 
@@ -51,6 +66,7 @@ function Header({ now }: { now: Route }) {
         options={[["system", "System colours"], ["light", "Light"], ["dark", "Dark"]]} />
       {session.value !== null && <button type="button" onClick={() => void logOut()}>Log out</button>}
       {shown !== null && <OverlayTabs {...shown} />}
+      <Silence />
     </header>
   );
 }
@@ -83,15 +99,25 @@ function titleOf(now: Route): string {
 
 export function Layout() {
   const now = route.value;
+  const title = titleOf(now);
+  const isFirst = useRef(true);
+  // A new page begins at its top, and has the focus if the link to it is gone.
   useEffect(() => {
-    document.title = titleOf(now);
-  }, [now]);
+    window.scrollTo(0, 0);
+    if (document.activeElement === document.body && !isFirst.current) document.getElementById("content")?.focus({ preventScroll: true });
+    isFirst.current = false;
+  }, [title]);
+  // With a login there is no form that could show why a link has failed.
+  useEffect(() => {
+    if (session.value !== null && loginProblem.value !== "") notify("problem", loginProblem.value);
+  }, [loginProblem.value]);
   return (
-    <>
+    <div class={silentSince.value === null ? "" : "silent"}>
+      <Tab title={title} />
       <Header now={now} />
       <Page now={now} />
       <Notices />
       <Confirmation />
-    </>
+    </div>
   );
 }

@@ -1,22 +1,24 @@
 // The frame of all pages of one overlay. They share a store, which is open while one of them is
 // shown.
 import type { ComponentType } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { later } from "../common/later";
+import { useLayoutEffect, useState } from "preact/hooks";
 import type { PageProperties } from "../common/page";
 import { kEntryPages, type OverlayRoute } from "../common/router";
+import { useTabProblems } from "../common/tab";
 import { counted } from "../common/words";
 import { OverlayStore } from "../daemon/overlay_store";
+import { silentSince } from "../daemon/presence";
 
 type PageFile = { default: ComponentType<PageProperties> };
-const kFiles = import.meta.glob<PageFile>(["../pages/*.tsx", "!../pages/overlays.tsx"]);
+const kFiles = import.meta.glob<PageFile>(["../pages/*.tsx", "!../pages/overlays.tsx"], { eager: true });
 /** The pages by the names of their files. */
-const kPages = new Map(Object.entries(kFiles).map(([path, load]) =>
-  [path.replace(/^.*\/|\.tsx$/g, ""), later(load)]));
+const kPages = new Map(Object.entries(kFiles).map(([path, file]) => [path.replace(/^.*\/|\.tsx$/g, ""), file.default]));
 
 function Connection({ store }: { store: OverlayStore }) {
-  const problem = store.problem.value;
+  const problem = store.problem.value || store.statusProblem.value;
   const missed = store.missed.value;
+  useTabProblems(store.status.value === null ? [] : [store.status.value]);
+  if (silentSince.value !== null) return null; // The header says it.
   return (
     <div role="status" class="connection">
       {problem !== "" && <p class="banner problem">{problem}</p>}
@@ -44,7 +46,7 @@ function Connection({ store }: { store: OverlayStore }) {
 
 export function OverlayFrame({ route }: { route: OverlayRoute }) {
   const [store, setStore] = useState<OverlayStore | null>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const made = new OverlayStore(route.overlay);
     made.start();
     setStore(made);
@@ -56,7 +58,7 @@ export function OverlayFrame({ route }: { route: OverlayRoute }) {
       {store?.name !== route.overlay || Page === undefined ? <p role="status">Loading …</p> : (
         <>
           <Connection store={store} />
-          <Page store={store} route={route} />
+          <Page key={route.entry} store={store} route={route} />
         </>
       )}
     </main>

@@ -1,0 +1,124 @@
+// What is wrong, since when, why, and what to do; and what operators have taken out on purpose.
+import { useId, useState } from "preact/hooks";
+import { confirmAndDo } from "../common/dialog";
+import { overlayAddress } from "../common/router";
+import { counted, momentText } from "../common/words";
+import type { OverlayStore } from "../daemon/overlay_store";
+import type { Drain, OverlayProblem } from "../daemon/openapi";
+import { may } from "../daemon/session";
+import { Mark, Since } from "./status";
+
+/** The page that explains a problem: that of its service, of its first host, or the list of members. */
+export function causeAddress(overlay: string, { kind, service, zone, details }: OverlayProblem): string {
+  if (service !== undefined) return overlayAddress(overlay, "services", service);
+  const members = overlayAddress(overlay, "members");
+  if (kind === "zone_unreachable") return `${members}?zone=${encodeURIComponent(zone ?? "")}`;
+  return kind === "isolated" ? members : overlayAddress(overlay, "members", details[0]?.host_id);
+}
+
+function dismiss(store: OverlayStore, { id, text }: OverlayProblem): void {
+  confirmAndDo({ title: "Dismiss this problem?", button: "Dismiss",
+    text: `"${text}" is removed from the list on all hosts. It stays in the history.` },
+  "The problem is dismissed.", () => store.request("POST", ["status", "dismissals"], { body: { problem: id } }));
+}
+
+/** A command at the end of a cure is selected with one click. */
+function Cure({ text }: { text: string }) {
+  const [, words = text, command] = /^(.*: |)(grapevine [^;,]*)$/s.exec(text) ?? [];
+  return (
+    <p class="cure">
+      {text !== "" && <span class="visually-hidden">What to do: </span>}{words}{command !== undefined && <code>{command}</code>}
+    </p>
+  );
+}
+
+function Details({ overlay, problem: { details, count } }: { overlay: string; problem: OverlayProblem }) {
+  return (
+    <ul class="details">
+      {details.map(({ host, host_id, instance, reason, since_ms }) => (
+        <li key={`${host_id} ${instance ?? ""}`}>
+          {instance !== undefined && `${instance} on `}<a href={overlayAddress(overlay, "members", host_id)}>{host}</a>{" "}
+          <span class="quiet">since {momentText(since_ms)}</span>
+          <pre>{reason}</pre>
+        </li>
+      ))}
+      {count > details.length && <li class="quiet">and {(count - details.length).toLocaleString("en")} more</li>}
+    </ul>
+  );
+}
+
+function ProblemItem({ store, problem, isWhole }: { store: OverlayStore; problem: OverlayProblem; isWhole: boolean }) {
+  const [isOpen, setOpen] = useState(false);
+  const titleId = useId();
+  const { severity, consequences } = problem;
+  return (
+    <li class={isOpen || isWhole ? "fault" : "fault short"} aria-labelledby={titleId}>
+      <Mark tone={severity} label={severity} />
+      <div class="line">
+        <h3 id={titleId}><a href={causeAddress(store.name, problem)}>{problem.text}</a></h3>
+        <Since store={store} at_ms={problem.since_ms} />
+      </div>
+      <p class="why">{problem.reason}</p>
+      {consequences.length > 0 && (
+        <ul class="consequences" aria-label="Consequences">
+          {consequences.map(({ text, severity, service }) => (
+            <li key={text} class={`tone-${severity}`}>
+              <Mark tone={severity} label={severity} />{" "}
+              {service === undefined ? text : <a href={overlayAddress(store.name, "services", service)}>{text}</a>}
+            </li>
+          ))}
+        </ul>
+      )}
+      <div class="line">
+        <Cure text={problem.cure} />
+        <span class="tools">
+          {problem.is_dismissable && may("publish") && (
+            <button type="button" class="plain" aria-describedby={titleId} onClick={() => dismiss(store, problem)}>Dismiss …</button>
+          )}
+          <button type="button" class="plain" aria-describedby={titleId} aria-expanded={isOpen}
+            onClick={() => setOpen(!isOpen)}>Details</button>
+        </span>
+      </div>
+      {isOpen && <Details overlay={store.name} problem={problem} />}
+    </li>
+  );
+}
+
+/**
+ * Nothing if there are none. `total` is the number of all problems, of which the daemon may list
+ * only a part. Unless `isWhole`, a long reason is cut until the reader opens the details.
+ */
+export function Problems({ store, problems, total = 0, isWhole = false }: {
+  store: OverlayStore; problems: readonly OverlayProblem[]; total?: number; isWhole?: boolean;
+}) {
+  if (problems.length === 0) return null;
+  return (
+    <section class="card problems" aria-labelledby="problems-title">
+      <h2 id="problems-title" class="visually-hidden">Problems</h2>
+      <ol>{problems.map((each) => <ProblemItem key={each.id} store={store} problem={each} isWhole={isWhole} />)}</ol>
+      {total > problems.length && <p class="quiet">{counted(total - problems.length, "more problem is", "more problems are")} not listed.</p>}
+    </section>
+  );
+}
+
+/** Nothing if there are none. */
+export function Drains({ store, drains }: { store: OverlayStore; drains: readonly Drain[] }) {
+  if (drains.length === 0) return null;
+  return (
+    <section class="card drains" aria-labelledby="drains-title">
+      <h2 id="drains-title">Drained on purpose</h2>
+      <ul>
+        {drains.map(({ host, host_id, service, instance, reason, since_ms }) => (
+          <li key={`${host_id} ${instance ?? ""}`}>
+            <Mark tone="paused" />
+            {service === undefined
+              ? <a href={overlayAddress(store.name, "members", host_id)}>All services on {host}</a>
+              : <a href={overlayAddress(store.name, "services", service)}>{instance ?? service} on {host}</a>}
+            {reason !== "" && <p>{reason}</p>}
+            <Since store={store} at_ms={since_ms} />
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
