@@ -5,9 +5,10 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import type { Page, Request } from "playwright-core";
 import { expect, test } from "vitest";
+import { violations } from "./support/axe.ts";
 import { Bed } from "./support/bed.ts";
-import { closeClean, openPage, picture } from "./support/browser.ts";
-import { nameless, unreached } from "./support/keyboard.ts";
+import { closeClean, openPage, picture, sticksOut } from "./support/browser.ts";
+import { unreached } from "./support/keyboard.ts";
 import { kDist } from "./support/page_server.ts";
 
 const kWeightMaxBytes = 500_000;
@@ -34,7 +35,8 @@ const open = (options = {}) => openPage(bed.browser, bed.server.url, bed.daemon.
 /** Opens a page of the overlay in the same document, and waits for its first requests. */
 async function goTo(page: Page, part: string): Promise<void> {
   const requests: Request[] = [];
-  const note = (request: Request) => requests.push(request);
+  // The daemon holds a request for the status until something changes.
+  const note = (request: Request) => /[?&]wait_ms=|\/health$/.test(request.url()) || requests.push(request);
   page.on("request", note);
   await page.evaluate((hash) => {
     location.hash = hash;
@@ -50,12 +52,12 @@ async function goTo(page: Page, part: string): Promise<void> {
   page.off("request", note);
 }
 
-test("every control is reached by Tab and has a name", async () => {
+test("every control is reached by Tab, and axe-core finds nothing", async () => {
   const seen = await open();
   for (const part of [...kPages, "/events?follow=" + followed]) {
     await goTo(seen.page, part);
     await expect.poll(() => unreached(seen.page), { message: `of demo${part}` }).toEqual([]);
-    await expect.poll(() => nameless(seen.page), { message: `of demo${part}` }).toEqual([]);
+    expect(await violations(seen.page), `of demo${part}`).toEqual([]);
   }
   await closeClean(seen);
 });
@@ -71,6 +73,24 @@ test("the graph is walked through and opened with keys", async () => {
   await page.getByText("Press Enter to open its page").waitFor();
   await page.keyboard.press("Enter");
   await page.getByRole("heading", { name: "Facts" }).waitFor();
+  await closeClean(seen);
+});
+
+test("the wheel scrolls the page over the graph, and zooms with Ctrl", async () => {
+  const seen = await open({ viewport: { width: 1280, height: 500 } });
+  const { page } = seen;
+  const canvas = page.locator(".graph canvas");
+  const scale = () => canvas.evaluate((element) => (element as unknown as { __zoom: { k: number } }).__zoom.k);
+  await page.getByText("2 alive").waitFor();
+  await page.getByRole("region", { name: "History" }).getByRole("listitem").first().waitFor();
+  await canvas.hover();
+  const [before, top] = [await scale(), await page.evaluate(() => scrollY)];
+  await page.mouse.wheel(0, -60);
+  await expect.poll(() => page.evaluate(() => scrollY)).toBeLessThan(top);
+  expect(await scale()).toBe(before);
+  await page.keyboard.down("Control");
+  await page.mouse.wheel(0, -60);
+  await expect.poll(scale).toBeGreaterThan(before);
   await closeClean(seen);
 });
 
@@ -94,14 +114,6 @@ test("a dialog keeps the focus, and gives it back when it is closed", async () =
   await expect.poll(() => button.evaluate((element) => element === document.activeElement)).toBe(true);
   await closeClean(seen);
 });
-
-/** Elements that are too wide. */
-function sticksOut(page: Page, width: number): Promise<string[]> {
-  return page.evaluate((limit) => document.documentElement.scrollWidth <= limit ? []
-    : [...document.querySelectorAll("main *, header *")]
-      .filter((element) => element.getBoundingClientRect().right > limit)
-      .map((element) => `${element.tagName} ${element.className.toString()}`).slice(0, 12), width);
-}
 
 test("every page fits a screen of 360 pixels", async () => {
   const seen = await open({

@@ -1,14 +1,15 @@
 // The dashboard with real daemons: it shows every change soon.
 import type { Page } from "playwright-core";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { Bed } from "./support/bed.ts";
 import { closeClean, isTimed, openPage, picture, type Seen } from "./support/browser.ts";
 import { kPatienceMs, type Daemon } from "./support/daemons.ts";
+import { pageOf } from "./support/page_server.ts";
 
 /** The documented limit: from the daemon to the screen. */
 const kSeenWithinMs = 200;
-/** A single sample on a busy machine; otherwise it takes 50 to 80 ms. */
-const kDeathSeenWithinMs = 1_000;
+/** The page asks for the status at most once a second. */
+const kDeathSeenWithinMs = 2_000;
 
 let alpha: Daemon;
 let beta: Daemon;
@@ -60,35 +61,6 @@ function delayOf(page: Page, selector: string, shown: string, words: string[]): 
     look();
   }), [selector, shown, words, kPatienceMs] as const);
 }
-
-test("without a token nothing is shown but a form", async () => {
-  const seen = await openPage(bed.browser, bed.server.url, "", "#/o/demo");
-  await seen.page.getByRole("button", { name: "Log in" }).waitFor();
-  expect(await seen.page.textContent("body")).not.toMatch(/alpha|demo/);
-  await picture(seen.page, "login");
-  await seen.page.getByLabel("Token").fill(alpha.token);
-  await seen.page.getByRole("button", { name: "Log in" }).click();
-  await seen.page.getByRole("heading", { name: "demo", level: 1 }).waitFor();
-  expect(seen.page.url()).not.toContain(alpha.token);
-  await closeClean(seen);
-});
-
-test("the link of the daemon logs in, once, and its token ends when the reader logs out", async ({ skip }) => {
-  const known = await fetch(`${alpha.url}/v1/logins`, { method: "POST" });
-  if (known.status === 404) skip("this daemon has no logins");
-  const { path } = await alpha.ask<{ path: string }>("POST", "/v1/logins", {});
-  const seen = await openPage(bed.browser, bed.server.url, "", path.slice(path.indexOf("#")));
-  await seen.page.getByRole("heading", { name: "demo" }).waitFor();
-  expect(seen.page.url()).not.toContain("login");
-  const token = await seen.page.evaluate(() =>
-    (JSON.parse(sessionStorage.getItem("grapevine.token") ?? "{}") as { token: string }).token);
-  const asked = () => fetch(`${alpha.url}/v1/overlays`, { headers: { Authorization: `Bearer ${token}` } });
-  expect((await asked()).status).toBe(200);
-  await seen.page.getByRole("button", { name: "Log out" }).click();
-  await seen.page.getByText("You have logged out.").waitFor();
-  expect((await asked()).status).toBe(401);
-  await closeClean(seen);
-});
 
 test("an event published at another member appears on the page", async () => {
   const seen = await open("#/o/demo/events");
@@ -144,6 +116,7 @@ test("only topics that fit the pattern are shown", async () => {
   await seen.page.getByRole("button", { name: "Show", exact: true }).click();
   await seen.page.getByRole("gridcell", { name: "page.says", exact: true }).waitFor({ state: "detached" });
   await seen.page.getByRole("gridcell", { name: "claim.0", exact: true }).waitFor();
+  expect(seen.page.url()).toMatch(/events\?topic=claim\.\*$/);
   await closeClean(seen);
 });
 
@@ -206,6 +179,32 @@ test("a record that is set is on the page of the member", async () => {
   await closeClean(seen);
 });
 
+test("a value that is too long is not cut, and its error stands in the dialog", async () => {
+  const seen = await open("#/o/demo", ["/topology", "/record/long"]);
+  const dialog = seen.page.getByRole("dialog");
+  await seen.page.getByRole("button", { name: "Set record …" }).click();
+  await dialog.getByLabel("Key").fill("long");
+  await dialog.getByLabel("Value").focus();
+  await seen.page.keyboard.insertText("v".repeat(769));
+  await dialog.getByRole("button", { name: "Set", exact: true }).click();
+  await dialog.getByRole("alert").getByText("768").waitFor();
+  expect(await dialog.getByLabel("Value").inputValue()).toHaveLength(769);
+  await closeClean(seen);
+});
+
+test("a gossiperl overlay has an overview without a verdict", async () => {
+  const old = await bed.daemons.start("old", ["--overlay", "old", "--protocol", "gossiperl", "--symmetric-key", "key", "--secret", "s"]);
+  const server = await pageOf(old.url);
+  onTestFinished(() => server.stop());
+  const seen = await openPage(bed.browser, server.url, old.token, "#/o/old");
+  await seen.page.getByText("1 alive").waitFor();
+  await seen.page.getByRole("region", { name: "This member", exact: true }).waitFor();
+  await seen.page.getByText("Nothing is recorded for this time.").waitFor();
+  expect(await seen.page.locator("main").getByText(/Loading/).or(seen.page.locator(".problem:visible")).allTextContents()).toEqual([]);
+  await picture(seen.page, "gossiperl");
+  await closeClean(seen);
+});
+
 test("an invitation is shown as text and as a QR code", async () => {
   const seen = await open("#/o/demo");
   const { page } = seen;
@@ -248,7 +247,7 @@ test("a killed member is soon shown as dead, and can be forgotten", async () => 
   await page.getByText("5 alive").waitFor();
   const gamma = bed.daemons.all.find((daemon) => daemon.name === "gamma");
   gamma?.kill();
-  const delay = await delayOf(page, "li[data-kind=died]", "gamma", ['"kind":"died"', '"gamma"']);
+  const delay = await delayOf(page, ".fault h3", "gamma", ['"kind":"died"', '"gamma"']);
   console.log(`from a death in the daemon to its frame: ${delay} ms`);
   if (isTimed) expect(delay).toBeLessThan(kDeathSeenWithinMs);
   await page.getByText("1 dead").waitFor();
@@ -256,7 +255,7 @@ test("a killed member is soon shown as dead, and can be forgotten", async () => 
   await picture(page, "overview");
   await page.locator(".charts").scrollIntoViewIfNeeded();
   await picture(page, "overview-charts");
-  await page.getByRole("list", { name: "Newest changes" }).getByRole("link", { name: "gamma" }).first().click();
+  await page.getByRole("region", { name: "History" }).getByRole("link", { name: "gamma died" }).click();
   await page.getByRole("button", { name: "Forget …" }).click();
   await page.getByRole("button", { name: "Forget", exact: true }).click();
   await page.getByText("gamma is forgotten.").waitFor();

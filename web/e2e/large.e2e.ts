@@ -53,7 +53,7 @@ function framesWhile(page: Page, work: "nothing" | "move the graph" | "scroll th
       before = now;
       turn += 1;
       if (what === "move the graph") {
-        canvas?.dispatchEvent(new WheelEvent("wheel", { deltaY: turn % 60 < 30 ? -20 : 20, cancelable: true }));
+        canvas?.dispatchEvent(new WheelEvent("wheel", { deltaY: turn % 60 < 30 ? -20 : 20, ctrlKey: true, cancelable: true }));
       } else if (what === "scroll the table" && scroller !== null) {
         scroller.scrollTop = (turn * 397) % (scroller.scrollHeight - scroller.clientHeight);
       }
@@ -118,6 +118,7 @@ test("1,000 members are drawn while the picture moves", async () => {
   await seen.page.getByText(/9\d\d alive/).waitFor();
   const started = Date.now();
   if (isTimed) await pause(2_000); // The layout needs 160 steps of some milliseconds.
+  await seen.page.locator(".graph-card").scrollIntoViewIfNeeded();
   await picture(seen.page, "overview-1000");
   await expectFullRate(seen.page, "move the graph");
   console.log(`measured ${Date.now() - started} ms after the members were there`);
@@ -187,29 +188,59 @@ test("a page that cannot keep up drops items and reports it", async () => {
   expect(seen.errors).toEqual([]);
 });
 
-test("a one-time link logs in once, and leaves the address at once", async () => {
+test("lists that are too long say what they leave out, and the texts of users stay text", async () => {
   const fake = await fakeOf(3);
-  fake.loginCode = "once-only";
-  const seen = await openPage(browser, fake.server.url, "", "#login=once-only", {}, ["/redeem"]);
-  await seen.page.getByRole("heading", { name: "Overlays" }).waitFor();
-  await seen.page.getByRole("heading", { name: "big" }).waitFor();
-  expect(seen.page.url()).not.toContain("once-only");
-  expect(await seen.page.evaluate(() => JSON.stringify({ ...localStorage }))).not.toContain("gv_");
-  await seen.page.getByRole("button", { name: "Log out" }).click();
-  await seen.page.getByText("You have logged out.").waitFor();
-  expect(fake.endedLogins).toBe(1);
-  await seen.page.goto("about:blank");
-  await seen.page.goto(`${fake.server.url}/ui/#login=once-only`);
-  await seen.page.getByText("The login link was already used").waitFor();
+  const [text, now] = ["<b>bold</b>", Date.now()];
+  fake.trouble = {
+    is_ok: false, problem_count: 2,
+    problems: [{ id: "a", kind: "condition", severity: "error", text, reason: text, cure: text, since_ms: now, is_dismissable: false,
+      count: 2, details: [{ host: text, host_id: "a", reason: text, since_ms: now }], consequences: [{ text, severity: "error" }] }],
+    services: Array.from({ length: 13 }, (_, index) => ({ name: `s${index}`, state: index === 9 ? "down" : "ok", needs: 0,
+      available: 25, starting: 0, drained: 0, failing: 0, crashed: 0, flapping: 0, lost: 0 })),
+  };
+  fake.history = { is_cut: true, entries: Array.from({ length: 11 }, (_, index) => ({
+    at_ms: now - index, last_at_ms: now - index,
+    kind: "member", event: "died", severity: "error", host: "a", text, reason: text, count: 1 })) };
+  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
+  const { page } = seen;
+  await page.getByText("1 more problem is not listed.").waitFor();
+  await page.getByRole("button", { name: "Details" }).click();
+  await page.getByRole("list").getByText("and 1 more", { exact: true }).waitFor();
+  const tiles = page.getByRole("region", { name: "Services" });
+  await tiles.getByRole("link", { name: "All 13 services" }).waitFor();
+  const names = await tiles.getByRole("listitem").getByRole("link").allTextContents();
+  expect([names.length, names[0]]).toEqual([12, "s9"]);
+  await page.getByRole("button", { name: "Show 1 more" }).click();
+  const older = page.waitForRequest(new RegExp(`history.*until_ms=${now - 10}`));
+  await page.getByRole("button", { name: "Show older ones" }).click();
+  await older;
+  expect(await page.locator("main b").count()).toBe(0);
   await closeClean(seen);
 });
 
-test("a death and a return are listed", async () => {
+test("while the daemon is stopped, pages open that were not open before", async () => {
+  const fake = await fakeOf(3);
+  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
+  const { page } = seen;
+  await page.getByText("3 alive").waitFor();
+  fake.stop();
+  await page.getByText("The daemon has not answered since").waitFor();
+  await page.getByRole("link", { name: "Members", exact: true }).click();
+  await page.getByRole("row", { name: /cph-00001/ }).waitFor();
+  for (const [link, name] of [["Services", "Services"], ["State", "Shared map"], ["Overlays", "Overlays"]] as const) {
+    await page.getByRole("link", { name: link, exact: true }).click();
+    await page.getByRole("heading", { name, level: 1 }).waitFor();
+  }
+  await seen.close();
+});
+
+test("a gossiperl overlay lists deaths and returns from the stream", async () => {
   const fake = await fakeOf(20);
+  fake.overlay.protocol = "gossiperl";
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");
   await seen.page.getByText(/\d+ alive/).first().waitFor();
   await fake.subscribed("members");
-  const changes = seen.page.getByRole("list", { name: "Newest changes" });
+  const changes = seen.page.getByRole("region", { name: "History" }).getByRole("link");
   const member = fake.members[5];
   fake.send({ type: "members", kind: "died", members: [{ ...member, status: "dead" }] });
   await changes.getByText("died").waitFor();

@@ -1,11 +1,10 @@
 // Services of real daemons: the page shows each change without a reload.
-import { spawn, type ChildProcess } from "node:child_process";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, expect, test } from "vitest";
 import { Bed } from "./support/bed.ts";
 import { closeClean, openPage, picture, type Seen } from "./support/browser.ts";
-import { programPath, type Daemon } from "./support/daemons.ts";
+import type { Daemon } from "./support/daemons.ts";
 
 const kOddText = `"><img src=x onerror=alert(1)>`;
 
@@ -13,7 +12,6 @@ let alpha: Daemon;
 let beta: Daemon;
 let isWorking = true;
 let application: Server;
-const programs: ChildProcess[] = [];
 const bed = new Bed(async (daemons) => {
   [alpha, beta] = await daemons.group(["alpha", "beta"]) as [Daemon, Daemon];
 }, async () => {
@@ -26,20 +24,11 @@ const bed = new Bed(async (daemons) => {
     "--interval", "1s", "--tag", "blue");
 });
 afterAll(() => {
-  programs.forEach((program) => program.kill("SIGKILL"));
   application?.close();
 });
 
-/** Starts `grapevine service ...` for a daemon. */
-function start(daemon: Daemon, ...words: string[]): ChildProcess {
-  const program = spawn(programPath(), ["service", ...words], { stdio: "ignore",
-    env: { ...process.env, GRAPEVINE_URL: daemon.url, GRAPEVINE_TOKEN: daemon.token } });
-  programs.push(program);
-  return program;
-}
-
 async function grapevine(daemon: Daemon, ...words: string[]): Promise<void> {
-  const program = start(daemon, ...words);
+  const program = daemon.run("service", ...words);
   expect(await new Promise((resolve) => program.on("exit", resolve)), words.join(" ")).toBe(0);
 }
 
@@ -50,16 +39,17 @@ test("the end of a program is on all pages without a reload", async () => {
   const member = await open("#/o/demo/members/beta");
   await list.page.getByRole("row", { name: /^web/ }).getByText("1 of 1").waitFor();
   await member.page.getByText("No service is registered on this host.").waitFor();
-  const program = start(beta, "run", "job", "--", "sleep", "1000");
+  const program = beta.run("service", "run", "job", "--", "sleep", "1000");
   await list.page.getByRole("row", { name: /^job/ }).getByText("1 of 1").waitFor();
-  await member.page.getByRole("listitem").filter({ hasText: "job" }).getByText("passing").waitFor();
+  await member.page.getByRole("region", { name: "Services" }).getByText("passing").waitFor();
   await picture(member.page, "member-services");
   const service = await open("#/o/demo/services/job");
-  await service.page.getByText("passing").waitFor();
+  const job = service.page.getByRole("listitem", { name: "job on beta", exact: true });
+  await job.getByText("passing").waitFor();
   program.kill("SIGKILL");
-  await service.page.getByText("Not available: its checks fail.").waitFor();
+  await job.getByText("crashed", { exact: true }).waitFor();
   await list.page.getByRole("row", { name: /^job/ }).getByText("0 of 1").waitFor();
-  await member.page.getByRole("listitem").filter({ hasText: "job" }).getByText("critical").waitFor();
+  await member.page.getByRole("region", { name: "Problems" }).getByText("job crashed on beta").waitFor();
   await beta.ask("DELETE", "/v1/overlays/demo/services/job");
   await service.page.getByText("No instance of this service is registered.").waitFor();
   await list.page.getByRole("row", { name: /^job/ }).waitFor({ state: "detached" });
@@ -71,18 +61,18 @@ test("checks show their last output and their history", async () => {
   const seen = await open("#/o/demo/services");
   const { page } = seen;
   await page.getByRole("link", { name: "web", exact: true }).click();
-  const instance = page.getByRole("article", { name: "web-1" });
+  const instance = page.getByRole("listitem", { name: "web-1 on alpha", exact: true });
   await instance.getByText("HTTP 200 OK: fine").first().waitFor();
   isWorking = false;
-  await instance.getByText("Not available: its checks fail.").waitFor();
+  await instance.getByText("failing", { exact: true }).waitFor();
   await instance.getByLabel("Last output of http").getByText("disk full").waitFor();
   await instance.getByText(/changes of its status/).click();
   await instance.getByLabel("History of http").getByText("disk full").waitFor();
   await picture(page, "service");
   isWorking = true;
-  await instance.getByText("passing for").waitFor();
+  await page.getByText("1 of 1 available").waitFor();
   await instance.getByLabel("Last output of http").getByText("fine").waitFor();
-  await instance.getByRole("button", { name: "Run the checks of web-1 now" }).click();
+  await instance.getByRole("button", { name: "Run the checks now: web-1" }).click();
   await page.getByText("The checks of web-1 have run.").waitFor();
   await closeClean(seen);
 });
@@ -93,14 +83,15 @@ test("an operator drains an instance and restores it", async () => {
   await page.getByRole("button", { name: "Drain web-1 …" }).click();
   await page.getByLabel("Reason").fill("new disk");
   await page.getByRole("button", { name: "Drain", exact: true }).click();
-  await page.getByText("Not available: it is drained, or it is stopping.").waitFor();
-  await page.getByText("Reason of the operator: new disk").waitFor();
+  const instances = page.getByRole("region", { name: "Instances" });
+  await instances.getByText("drained", { exact: true }).waitFor();
+  await instances.getByText("new disk").waitFor();
   await page.getByText("0 of 1").waitFor();
   await page.getByRole("button", { name: "Restore web-1" }).click();
   await page.getByText("1 of 1").waitFor();
-  await page.getByText("Reason of the operator").waitFor({ state: "detached" });
+  await instances.getByText("new disk").waitFor({ state: "detached" });
   await alpha.ask("PUT", "/v1/overlays/demo/maintenance", { reason: "new kernel" });
-  await page.getByText("Reason of the operator: new kernel").waitFor();
+  await instances.getByText("new kernel").waitFor();
   await page.getByRole("button", { name: "Restore web-1" }).click();
   await page.getByText("All services of this host are taken out.").waitFor();
   await alpha.ask("DELETE", "/v1/overlays/demo/maintenance");
@@ -110,11 +101,9 @@ test("an operator drains an instance and restores it", async () => {
 
 test("who may only read sees no buttons for operators", async () => {
   const { path } = await alpha.ask<{ path: string }>("POST", "/v1/logins", { scopes: ["read"] });
-  const seen = await openPage(bed.browser, bed.server.url, "", path.slice(path.indexOf("#")));
-  await seen.page.getByRole("heading", { name: "demo" }).waitFor();
-  await seen.page.goto(`${bed.server.url}/ui/#/o/demo/services/web`);
+  const seen = await openPage(bed.browser, bed.server.url, "", `${path.slice(path.indexOf("#"))}&to=/o/demo/services/web`);
   await seen.page.getByText("HTTP 200 OK: fine").first().waitFor();
-  expect(await seen.page.getByRole("main").getByRole("button").count()).toBe(0);
+  expect(await seen.page.getByRole("region", { name: "Instances" }).getByRole("button").count()).toBe(0);
   await closeClean(seen);
 });
 
@@ -124,11 +113,25 @@ test("the texts of users are shown as text", async () => {
   const seen = await open("#/o/demo/services");
   await seen.page.getByText("<b>bold</b>").waitFor();
   await seen.page.getByRole("link", { name }).click();
-  await seen.page.getByRole("article", { name: kOddText }).getByText(kOddText).waitFor();
+  await seen.page.getByRole("region", { name: "Instances" }).getByText(kOddText, { exact: true }).waitFor();
   await seen.page.getByRole("button", { name: `Drain ${kOddText} …` }).click();
   await seen.page.getByRole("button", { name: "Drain", exact: true }).click();
-  await seen.page.getByText("it is drained, or it is stopping").waitFor();
+  await seen.page.getByRole("region", { name: "History" }).locator("li[data-event=drained]").waitFor();
   expect(await seen.page.locator("main img, main b").count()).toBe(0);
+  await closeClean(seen);
+});
+
+test("many changes of one instance are one entry of the history", async () => {
+  await grapevine(alpha, "register", "restless");
+  const seen = await open("#/o/demo/services/restless");
+  const folded = seen.page.getByRole("region", { name: "History" }).getByText(/\d+ changes until/);
+  let turn = 0;
+  await expect.poll(async () => {
+    turn += 1;
+    await alpha.ask(turn % 2 === 1 ? "PUT" : "DELETE", "/v1/overlays/demo/services/restless/maintenance", turn % 2 === 1 ? {} : undefined);
+    return folded.count();
+  }).toBeGreaterThan(0);
+  expect(await seen.page.locator(".timeline .fold").count()).toBeGreaterThan(0);
   await closeClean(seen);
 });
 
@@ -137,9 +140,9 @@ test("the death of a host is the end of its services", async () => {
   const seen = await open("#/o/demo/services/web");
   await seen.page.getByText("2 of 2").waitFor();
   beta.kill();
-  await seen.page.getByText("1 of 2").waitFor();
-  await seen.page.getByText("Not available: its host is dead.").waitFor();
-  await seen.page.getByRole("listitem").filter({ hasText: "web-2" }).getByText("critical").waitFor();
+  await seen.page.getByText("1 of 2 available").waitFor();
+  await seen.page.getByRole("region", { name: "Problems" }).getByText("beta is dead").waitFor();
+  await seen.page.getByRole("listitem", { name: "web-2 on beta" }).getByText("lost", { exact: true }).waitFor();
   await closeClean(seen);
 });
 
@@ -148,9 +151,9 @@ test("the overview shows earlier and new reconfigurations", async () => {
     topic: "render.template.web", payload: JSON.stringify({ host: "alpha", action, cause: kOddText }),
   });
   await announce("wrote first.conf");
-  const seen = await open("#/o/demo");
-  const newest = seen.page.getByRole("region", { name: "Reconfigurations" }).getByRole("listitem").first();
-  await newest.getByText(`wrote first.conf, because ${kOddText}`).waitFor();
+  const seen = await open("#/o/demo?kind=reconfiguration");
+  const newest = seen.page.getByRole("region", { name: "History" }).getByRole("listitem").first();
+  await newest.getByText(`wrote first.conf because ${kOddText}`).waitFor();
   await announce("wrote second.conf");
   await newest.getByText("wrote second.conf").waitFor();
   await picture(seen.page, "reconfigurations");

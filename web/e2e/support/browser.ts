@@ -49,8 +49,8 @@ export async function openPage(browser: Browser, url: string, token: string, has
     if (!target.startsWith(url) && !target.startsWith("data:")) errors.push(`asked another host: ${target}`);
   });
   if (token !== "") {
-    const session = JSON.stringify({ token, scopes: ["read", "publish", "admin"], overlays: ["*"] });
-    await page.addInitScript((text) => sessionStorage.setItem("grapevine.token", text), session);
+    const session = JSON.stringify({ token, scopes: ["read", "publish", "admin"] });
+    await page.addInitScript((text) => localStorage.setItem("grapevine.token", text), session);
   }
   await page.goto(`${url}/ui/${hash}`);
   return { page, errors, close: () => context.close() };
@@ -61,12 +61,20 @@ export async function closeClean(seen: Seen): Promise<void> {
   expect(seen.errors, "errors on the console of the page").toEqual([]);
 }
 
+/** Elements that are too wide. */
+export function sticksOut(page: Page, width: number): Promise<string[]> {
+  return page.evaluate((limit) => document.documentElement.scrollWidth <= limit ? []
+    : [...document.querySelectorAll("main *, header *")]
+      .filter((element) => element.getBoundingClientRect().right > limit)
+      .map((element) => `${element.tagName} ${element.className.toString()}`).slice(0, 12), width);
+}
+
 /** Saves a screenshot in build/screenshots, in `npm run bench` only, after animations had `afterMs`. */
-export async function picture(page: Page, name: string, afterMs = 0): Promise<void> {
+export async function picture(page: Page, name: string, afterMs = 0, options: { fullPage?: boolean } = {}): Promise<void> {
   if (!isTimed) return;
   await page.waitForTimeout(afterMs);
   mkdirSync(kScreenshots, { recursive: true });
-  await page.screenshot({ path: join(kScreenshots, `${name}.png`) });
+  await page.screenshot({ path: join(kScreenshots, `${name}.png`), ...options });
 }
 
 /** Whether times are judged: `npm run bench`, on a machine that does nothing else. */

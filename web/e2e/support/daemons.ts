@@ -1,5 +1,6 @@
 // Real daemons on loopback, each with its own folder and with free ports.
 import { spawn, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,7 +8,7 @@ import { join } from "node:path";
 /** The wait for something that must happen. Only a failing test waits this long. */
 export const kPatienceMs = 60_000;
 const kStepMs = 50;
-const kSlowDeaths = ["--profile", "fast", "--detector", "phi", "--phi-pause", "3s"];
+export const kSlowDeaths = ["--profile", "fast", "--detector", "phi", "--phi-pause", "3s"];
 
 export function programPath(): string {
   const path = process.env["GRAPEVINE"] ?? "";
@@ -35,13 +36,39 @@ export class Daemon {
   url = "";
   token = "";
   private log = "";
+  private process!: ChildProcess;
+  private readonly commands: ChildProcess[] = [];
 
-  constructor(readonly name: string, readonly folder: string, private readonly process: ChildProcess) {
+  constructor(readonly name: string, readonly folder: string, private readonly flags: string[]) {
+    this.spawn();
+  }
+
+  private spawn(): void {
+    this.process = spawn(programPath(), [
+      "agent", "--name", this.name, "--state", this.folder, "--http-bind", "127.0.0.1:0", "--bind", "127.0.0.1:0", ...this.flags,
+    ], { stdio: ["ignore", "pipe", "pipe"] });
     const note = (text: Buffer) => {
       this.log = (this.log + text.toString()).slice(-8_000);
     };
-    process.stderr?.on("data", note);
-    process.stdout?.on("data", note);
+    this.process.stderr?.on("data", note);
+    this.process.stdout?.on("data", note);
+  }
+
+  /** Stops it cleanly, waits for `meanwhile`, and starts it with other ports. */
+  async restart(meanwhile: () => Promise<unknown>): Promise<void> {
+    this.signal("SIGTERM");
+    await Promise.all([once(this.process, "exit"), meanwhile()]);
+    rmSync(join(this.folder, "run.json"), { force: true });
+    this.spawn();
+    await this.ready();
+  }
+
+  /** Starts `grapevine WORDS` as a client of this daemon. */
+  run(...words: string[]): ChildProcess {
+    const command = spawn(programPath(), words, { stdio: ["ignore", "pipe", "ignore"],
+      env: { ...process.env, GRAPEVINE_URL: this.url, GRAPEVINE_TOKEN: this.token } });
+    this.commands.push(command);
+    return command;
   }
 
   async ready(): Promise<void> {
@@ -67,9 +94,13 @@ export class Daemon {
     return (text === "" ? undefined : JSON.parse(text)) as T;
   }
 
-  /** Like a crash. */
+  signal(name: NodeJS.Signals): void {
+    this.process.kill(name);
+  }
+
+  /** Like a crash of its host. */
   kill(): void {
-    if (this.process.exitCode === null) this.process.kill("SIGKILL");
+    [this.process, ...this.commands].forEach((each) => each.kill("SIGKILL"));
   }
 }
 
@@ -79,11 +110,7 @@ export class Daemons {
   readonly all: Daemon[] = [];
 
   async start(name: string, flags: string[]): Promise<Daemon> {
-    const folder = join(this.root, name);
-    const child = spawn(programPath(), [
-      "agent", "--name", name, "--state", folder, "--http-bind", "127.0.0.1:0", "--bind", "127.0.0.1:0", ...flags,
-    ], { stdio: ["ignore", "pipe", "pipe"] });
-    const daemon = new Daemon(name, folder, child);
+    const daemon = new Daemon(name, join(this.root, name), flags);
     this.all.push(daemon);
     await daemon.ready();
     return daemon;

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import type { Member, Overlay, Topology, Trace } from "../../src/daemon/openapi.ts";
+import type { History, Member, Overlay, OverlayStatus, Topology, Trace } from "../../src/daemon/openapi.ts";
 import { kPatienceMs, until } from "./daemons.ts";
 import { listen, serveDist, type PageServer } from "./page_server.ts";
 
@@ -92,9 +92,9 @@ export class FakeDaemon {
   readonly members: Member[];
   readonly overlay: Overlay;
   server: PageServer = { url: "", stop: () => undefined };
-  /** A code that can be used once; empty: none. */
-  loginCode = "";
-  endedLogins = 0;
+  /** Fields that replace those of a quiet overlay. */
+  trouble: Partial<OverlayStatus> = {};
+  history: Partial<History> = {};
   private readonly sockets = new Set<Duplex>();
   private readonly subscriptions: { socket: Duplex; id: string; events: boolean; members: boolean }[] = [];
   private position = 1;
@@ -144,37 +144,18 @@ export class FakeDaemon {
 
   private answer(incoming: IncomingMessage, response: ServerResponse): void {
     const path = (incoming.url ?? "").split("?")[0];
-    if (path === "/v1/logins/redeem") {
-      this.redeem(incoming, response);
-      return;
-    }
-    if (path === "/v1/logins" && incoming.method === "DELETE") {
-      this.endedLogins += 1;
-      response.writeHead(204).end();
-      return;
-    }
+    // The status never changes, so a request that waits for a change gets no answer.
+    if (incoming.url?.includes("wait_ms=") === true) return;
     const body = this.bodyOf(path ?? "");
     response.writeHead(body === null ? 404 : 200, { "Content-Type": "application/json" });
     response.end(JSON.stringify(body ?? { status: 404, detail: `the fake daemon does not know ${path}` }));
   }
 
-  private redeem(incoming: IncomingMessage, response: ServerResponse): void {
-    let text = "";
-    incoming.on("data", (data: Buffer) => {
-      text += data.toString();
-    });
-    incoming.on("end", () => {
-      const isRight = this.loginCode !== "" && (JSON.parse(text) as { code: string }).code === this.loginCode;
-      this.loginCode = "";
-      response.writeHead(isRight ? 200 : 401, { "Content-Type": "application/json" });
-      response.end(JSON.stringify(isRight
-        ? { token: "gv_made_up", scopes: ["read", "publish", "admin"], overlays: ["*"], expires_in_s: 43_200 }
-        : { status: 401, detail: "no such code" }));
-    });
-  }
-
   private bodyOf(path: string): unknown {
     switch (path) {
+      case "/v1/health": return {};
+      case "/v1/overlays/big/status": return this.overlay.protocol === "gossiperl" ? null : this.status();
+      case "/v1/overlays/big/history": return { now_ms: Date.now(), complete_since_ms: 0, is_cut: false, entries: [], ...this.history };
       case "/v1/overlays": return { overlays: [this.overlay] };
       case "/v1/info": return { version: "0", node_name: "fake", uptime_ms: 1, resident_bytes: 1, overlays: 1, is_ready: true };
       case "/v1/overlays/big": return { ...this.overlay, counters: this.counters() };
@@ -188,6 +169,13 @@ export class FakeDaemon {
       case `/v1/overlays/big/events/${madeUpId(0)}/1/1/trace`: return madeUpTrace(this.members);
       default: return path.endsWith("/record") ? { member: madeUpId(0), version: 0, items: [] } : null;
     }
+  }
+
+  private status(): OverlayStatus {
+    const { member_name: host, members_alive: members, members_dead } = this.overlay;
+    return { overlay: "big", host, index: 1, now_ms: Date.now(), is_ok: true, members, members_dead, zones: kZones.length,
+      zone_label: "dc", instances: 0, available: 0, problem_count: 0, problems: [], drains: [], services: [],
+      ...this.trouble };
   }
 
   private counters(): Record<string, number> {

@@ -1,4 +1,4 @@
-import type { Page } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 
 /** More presses than any page has controls. */
 const kTabsMax = 150;
@@ -28,14 +28,12 @@ function notYetReached(page: Page): Promise<string[]> {
     .map((element) => `${element.tagName} ${element.getAttribute("aria-label") ?? element.textContent}`), kControls);
 }
 
-/** Visible controls without a name for screen readers. */
-export function nameless(page: Page): Promise<string[]> {
-  return page.evaluate((selector) => [...document.querySelectorAll<HTMLElement>(selector)]
-    .filter((element) => element.offsetParent !== null)
-    .filter((element) => {
-      const labels = (element as HTMLInputElement).labels;
-      const text = `${element.getAttribute("aria-label") ?? ""}${element.textContent}${labels?.[0]?.textContent ?? ""}`;
-      return text.trim() === "" && element.querySelector("img[alt]:not([alt=''])") === null;
-    })
-    .map((element) => element.outerHTML.slice(0, 120)), kControls);
+/** Presses Tab until the control has the focus. */
+export async function tabTo(control: Locator): Promise<void> {
+  const handle = await control.elementHandle();
+  for (let press = 0; press < kTabsMax; press += 1) {
+    if (await handle?.evaluate((element) => element === document.activeElement) === true) return;
+    await control.page().keyboard.press("Tab");
+  }
+  throw new Error(`Tab does not reach ${await control.textContent() ?? ""}`);
 }

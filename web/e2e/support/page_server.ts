@@ -48,11 +48,13 @@ function passOn(target: URL, incoming: IncomingMessage, response: ServerResponse
     if (!response.headersSent) response.writeHead(502);
     response.end();
   });
+  response.on("close", () => onward.destroy());
   incoming.pipe(onward);
 }
 
-function passOnSocket(server: Server, target: URL): void {
+function passOnSocket(server: Server, daemonUrl: () => string): void {
   server.on("upgrade", (incoming, socket, head) => {
+    const target = new URL(daemonUrl());
     const onward = connect(Number(target.port), target.hostname, () => {
       const headers = incoming.rawHeaders.reduce((text, part, index) =>
         text + part + (index % 2 === 0 ? ": " : "\r\n"), "");
@@ -86,10 +88,14 @@ export function listen(server: Server): Promise<PageServer> {
 export async function pageOf(daemonUrl: string): Promise<PageServer> {
   const own = await fetch(`${daemonUrl}/ui/`);
   if (process.env["PAGE"] !== "dist" && own.ok && (await own.text()).includes('id="page"')) return { url: daemonUrl, stop: () => undefined };
-  const target = new URL(daemonUrl);
+  return proxyOf(() => daemonUrl);
+}
+
+/** Dist in front of a daemon, whose address may change. */
+export function proxyOf(daemonUrl: () => string): Promise<PageServer> {
   const server = createServer((incoming, response) => {
-    if (!serveDist(incoming, response)) passOn(target, incoming, response);
+    if (!serveDist(incoming, response)) passOn(new URL(daemonUrl()), incoming, response);
   });
-  passOnSocket(server, target);
+  passOnSocket(server, daemonUrl);
   return listen(server);
 }
