@@ -45,7 +45,9 @@ Outcome<HostedOverlay*> OverlayTable::find_native(const std::string& overlay) {
     HostedOverlay* const entry = GV_TRY(find(overlay));
     if (!is_gossiperl(entry->spec)) return entry;
     return refuse(Refusal::Code::conflict, fmt::format("'{}' is a gossiperl overlay", overlay),
-                  "change it in the configuration file, or over the old REST API", "overlay");
+                  "only native overlays have this; its settings are changed in the configuration "
+                  "file, or over the old REST API",
+                  "overlay");
 }
 
 Outcome<HostedOverlay*> OverlayTable::find_changeable(const std::string& overlay,
