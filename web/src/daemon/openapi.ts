@@ -41,6 +41,7 @@ export interface components {
             state_folder: string;
             config_file: string;
             is_ready: boolean;
+            not_ready?: string[];
             conditions: components["schemas"]["Condition"][];
             dns_address?: string;
             dns_domains: string[];
