@@ -16,9 +16,9 @@ void instance_fields(auto& coder, Of<control::ServiceInstance> auto& instance) {
     // A new member of ServiceInstance does not compile until it is listed here.
     auto& [id, name, address, port, tags, metadata, weight, status, status_age_ms, is_available,
            reason, is_unwatched, host_id, host, host_status, labels, is_own, rtt_us,
-           has_own_address] = instance;
+           has_own_address, policy, is_external] = instance;
     const auto text = [&](auto& value) { coder.sized(kField, value, kNoCountMax); };
-    for (auto* each : {&name, &id, &address, &reason, &host_id, &host}) text(*each);
+    for (auto* each : {&name, &id, &address, &reason, &host_id, &host, &policy}) text(*each);
     coder.fixed(kField, status);
     bool is_known = host_status.has_value();
     auto known_status = host_status.value_or(control::MemberStatus::alive);
@@ -35,7 +35,7 @@ void instance_fields(auto& coder, Of<control::ServiceInstance> auto& instance) {
     coder.varint(kField, port);
     coder.varint(kField, weight);
     coder.varint(kField, status_age_ms);
-    for (auto* each : {&is_available, &is_unwatched, &is_own, &has_own_address})
+    for (auto* each : {&is_available, &is_unwatched, &is_own, &has_own_address, &is_external})
         coder.flag(kField, *each);
     assert(!rtt_us);  // Only answers with `near` have it.
 }

@@ -63,6 +63,16 @@ inline constexpr std::size_t kDrainReasonBytesMax = 1024;
 /// Instances that a service can say it needs.
 /// At the limit: refused.
 inline constexpr std::size_t kServiceNeedsMax = 10'000;
+/// Bytes of the policy of a service or an overlay.
+/// At the limit: refused.
+inline constexpr std::size_t kPolicyBytesMax = 256;
+/// Services for which one host watches paths and remembers failovers.
+/// At the limit: further ones follow their policy and what is known of the hosts, and return
+/// without a calm time.
+inline constexpr std::size_t kChosenServicesMax = 512;
+/// Zones whose distance one host remembers, for the policy `near`.
+/// At the limit: the farthest is forgotten, and comes after all others.
+inline constexpr std::size_t kOrderedZonesMax = 256;
 /// Bytes of a check's output that other hosts get as the reason of a problem.
 /// At the limit: it is cut; `grapevine service show` fetches the rest.
 inline constexpr std::size_t kNoteTextBytesMax = 200;

@@ -139,6 +139,11 @@ const std::array kOverlaySettings = {
         "Zones: how often each representative contacts each other zone. A zone that is silent for "
         "ten intervals has failed.",
         {.default_words = "1s"}),
+    row("overlay.service_policy", &Spec::service_policy, Type::text, {0, kPolicyBytesMax},
+        "Which instances this host uses, unless the service has a policy: all; near, which is the "
+        "own zone and the nearest ones when too few are left; local; or an order such as "
+        "zone:fra,zone:ams or tag:primary,tag:standby.",
+        {.default_words = "all", .change = kAtReload}),
     row("overlay.summary_path", &Spec::summary_path, Type::text, {},
         "Labels that define zones within zones, from the top, such as \"region/dc\". Members "
         "outside of a zone receive a summary of it. Set the same on all members.",

@@ -45,6 +45,7 @@ struct OverlaySpec {
     std::optional<std::string> zone_label;
     std::optional<std::int64_t> zone_representatives;
     std::optional<std::int64_t> zone_interval_ms;
+    std::optional<std::string> service_policy;
     std::optional<std::string> summary_path;
     std::optional<std::int64_t> summary_interval_ms;
 

@@ -27,6 +27,22 @@ ServiceList::Answer ServiceList::answer(Instant now, const std::string& question
     return answer;
 }
 
+std::shared_ptr<const ServiceList> ServiceList::part(
+    const std::vector<std::string>& key,
+    const std::function<std::vector<const ServiceRow*>()>& choose) const {
+    std::erase_if(parts_, [](const auto& kept) { return kept.second.expired(); });
+    if (auto kept = parts_[key].lock()) return kept;
+    ServiceRows rows;
+    auto next = rows_.begin();
+    for (const ServiceRow* chosen : choose()) {
+        while (next->get() != chosen) ++next;
+        rows.push_back(*next);
+    }
+    auto made = std::make_shared<const ServiceList>(name_, index_, std::move(rows));
+    parts_[key] = made;
+    return made;
+}
+
 const ServiceList::Difference& ServiceList::since(
     const std::shared_ptr<const ServiceList>& older) const {
     if (compared_.lock() == older) return difference_;

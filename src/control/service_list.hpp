@@ -83,6 +83,11 @@ public:
     /// connection sends it, so lists hold no memory for answers.
     [[nodiscard]] Answer answer(Instant now, const std::string& question,
                                 const std::function<std::string()>& make) const;
+    /// A list of the rows that `choose` returns, in their order. Callers with the same `key` share
+    /// it while one of them holds it.
+    [[nodiscard]] std::shared_ptr<const ServiceList> part(
+        const std::vector<std::string>& key,
+        const std::function<std::vector<const ServiceRow*>()>& choose) const;
     /// Valid until the next call.
     [[nodiscard]] const Difference& since(const std::shared_ptr<const ServiceList>& older) const;
 
@@ -96,6 +101,7 @@ private:
     std::uint64_t index_;
     ServiceRows rows_;
     mutable std::map<std::string, Kept> answers_;
+    mutable std::map<std::vector<std::string>, std::weak_ptr<const ServiceList>> parts_;
     mutable std::weak_ptr<const ServiceList> compared_;
     mutable Difference difference_;
 };

@@ -8,6 +8,7 @@
 #include "base/endpoint.hpp"
 #include "base/nearest.hpp"
 #include "base/text.hpp"
+#include "control/choice/policy.hpp"
 #include "control/services_lookup.hpp"
 
 namespace grapevine::control {
@@ -297,6 +298,12 @@ std::string address_of(const ServiceInstance& instance) {
 Outcome<ServiceSpec> completed(ServiceSpec spec) {
     spec = GV_TRY(completed_as_stored(std::move(spec)));
     GV_TRY_VOID(check_address(spec.address));
+    if (!spec.policy.empty()) spec.policy = to_string(GV_TRY(Policy::parse(spec.policy, "policy")));
+    if (spec.is_external && spec.address.empty()) {
+        return refuse(Refusal::Code::invalid, "an external service has no address",
+                      "give the address at which it runs, the same on all hosts that check it",
+                      "address");
+    }
     for (std::size_t index = 0; index < spec.checks.size(); ++index)
         GV_TRY_VOID(check_target(spec.checks[index], fmt::format("checks[{}].target", index)));
     return spec;

@@ -59,6 +59,10 @@ struct ServiceSpec {
     std::uint64_t weight = 1;
     std::vector<ServiceCheck> checks{};  ///< None: it works while its host does.
     std::uint64_t needs = 0;  ///< Available instances that the service needs; 0: it does not say.
+    std::string policy{};     ///< See control::Policy. Empty: that of the overlay.
+    /// It runs elsewhere, and this host only checks it. Hosts that check the same name, address and
+    /// port are listed as one instance.
+    bool is_external = false;
     friend bool operator==(const ServiceSpec&, const ServiceSpec&) = default;
 };
 
@@ -118,6 +122,8 @@ struct ServiceInstance {
     bool is_own = false;
     std::optional<std::int64_t> rtt_us{};  ///< To the host; only where `near` is asked for.
     bool has_own_address = false;
+    std::string policy{};  ///< As in its ServiceSpec, like the next.
+    bool is_external = false;
     friend bool operator==(const ServiceInstance&, const ServiceInstance&) = default;
 };
 
@@ -210,6 +216,7 @@ inline constexpr std::string_view kStoppingReason = "it is being stopped";
 class OverlayStatus;
 class ServiceLookup;
 class ServiceReaders;
+struct Outlook;
 struct ServiceView;
 
 /// The services of one overlay, and those of this host in it. Lives on the thread of the API.
@@ -224,6 +231,10 @@ public:
     [[nodiscard]] virtual std::vector<ServiceSummary> list() const = 0;
     /// Also of names that do not exist (yet).
     [[nodiscard]] virtual ServiceView find(const std::string& name) const = 0;
+    /// What control::Choice needs beside the list. This host then watches the paths to the
+    /// instances for a minute, and for as long as somebody waits for their changes. Call it before
+    /// `find`: the index may rise, as it does with each change of the outlook.
+    [[nodiscard]] virtual std::shared_ptr<const Outlook> outlook(const std::string& name) = 0;
     /// Calls `wake` (on this thread) after each change of instances of `name`, until the handle is
     /// destroyed. Empty: of any.
     [[nodiscard]] virtual std::shared_ptr<void> on_change(const std::string& name,

@@ -45,6 +45,10 @@ public:
     /// The names of the services that have this `dns_label`.
     [[nodiscard]] virtual std::vector<std::string> names_like(const std::string& label) const = 0;
 
+    /// Empty if the overlay has no zones.
+    [[nodiscard]] virtual const std::string& zone_label() const = 0;
+    /// The names of the zones that have listed hosts, sorted.
+    [[nodiscard]] virtual const std::vector<std::string>& zones() const = 0;
     /// By id.
     [[nodiscard]] virtual std::vector<ServiceHost> hosts() const = 0;
     /// Names are compared by their `dns_label`.

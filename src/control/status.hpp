@@ -72,13 +72,15 @@ enum class HistoryEvent : std::uint8_t {
     reconfigured,
     stopped,   ///< This daemon did not follow the overlay.
     vanished,  ///< The same, but since when is not known: the entry has the earliest time.
+    failed_over,
+    failed_back,
 };
-inline constexpr std::array<std::string_view, 18> kHistoryEventNames = {
-    "joined",  "died",    "returned", "left",         "passing", "warning",
-    "failing", "crashed", "flapping", "lost",         "removed", "began",
-    "ended",   "drained", "restored", "reconfigured", "stopped", "vanished"};
-inline constexpr std::array<std::string_view, 6> kHistoryKindNames = {
-    "member", "instance", "condition", "drain", "reconfiguration", "away"};
+inline constexpr std::array<std::string_view, 20> kHistoryEventNames = {
+    "joined",   "died",         "returned", "left",     "passing",     "warning",    "failing",
+    "crashed",  "flapping",     "lost",     "removed",  "began",       "ended",      "drained",
+    "restored", "reconfigured", "stopped",  "vanished", "failed_over", "failed_back"};
+inline constexpr std::array<std::string_view, 7> kHistoryKindNames = {
+    "member", "instance", "condition", "drain", "reconfiguration", "away", "failover"};
 
 [[nodiscard]] constexpr std::string_view to_string(Severity severity) {
     return kSeverityNames.at(static_cast<std::size_t>(severity));
@@ -98,7 +100,8 @@ inline constexpr std::array<std::string_view, 6> kHistoryKindNames = {
 /// One of kHistoryKindNames.
 [[nodiscard]] constexpr std::string_view kind_of(HistoryEvent event) {
     using enum HistoryEvent;
-    constexpr std::array kLastOfKind = {left, removed, ended, restored, reconfigured, vanished};
+    constexpr std::array kLastOfKind = {left,         removed,  ended,      restored,
+                                        reconfigured, vanished, failed_back};
     std::size_t kind = 0;
     while (event > kLastOfKind.at(kind)) ++kind;
     return kHistoryKindNames.at(kind);
@@ -167,6 +170,14 @@ struct ServiceTally {
     [[nodiscard]] std::uint64_t total() const { return available + starting + drained + broken(); }
 };
 
+/// This host sends the requests for a service beyond the instances that it prefers.
+struct FailoverView {
+    std::string service;
+    std::string reason;
+    std::int64_t since_ms = 0;
+    friend bool operator==(const FailoverView&, const FailoverView&) = default;
+};
+
 struct StatusView {
     std::string overlay;
     std::string host;
@@ -177,6 +188,7 @@ struct StatusView {
     std::string zone_label{};
     std::vector<ProblemView> problems{};  ///< Errors first, then the oldest.
     std::vector<DrainView> drains{};
+    std::vector<FailoverView> failovers{};
     std::vector<ServiceTally> services{};  ///< By name.
     friend bool operator==(const StatusView&, const StatusView&) = default;
 };

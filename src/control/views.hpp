@@ -119,6 +119,8 @@ struct OverlayView {
     std::string dissemination;  ///< tree or rumor; empty likewise.
     /// Patterns whose events this daemon sends to their subscribers only.
     std::vector<std::string> subscriber_topics;
+    std::string zone_label{};
+    std::string service_policy{};  ///< Empty: none is set.
     std::string cipher;
     Labels labels;
     std::string origin;            ///< file or api: who defined it, and so who may change it.

@@ -29,6 +29,7 @@ Outcome<std::unique_ptr<ConsulListener>> ConsulListener::open(runtime::Loop& loo
     options.on_due = [self] { self->timer_.arm(self->loop_.now()); };
     if (config.consul.anonymous != "refused") options.anonymous.push_back(api::Scope::read);
     if (config.consul.anonymous == "publish") options.anonymous.push_back(api::Scope::publish);
+    options.are_zones_datacenters = config.consul.datacenters == "zones";
     options.allowed_hosts = config.http.host_names;
     // A fifth of the connections is left for registrations and the reports of checks.
     options.waiting_max = std::min(kConsulWaitingMax, connections_max - connections_max / 5);

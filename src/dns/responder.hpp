@@ -82,6 +82,7 @@ private:
         /// With addresses of host names it holds only so long, and for this version of them.
         Instant until = kNever;
         std::uint64_t version = 0;
+        std::shared_ptr<const control::Outlook> outlook{};
     };
     /// The search for one answer.
     struct Search {
@@ -94,6 +95,7 @@ private:
         Subject subject;
         std::shared_ptr<control::Services> services{};
         std::string service{};  ///< The one that the subject means, if it is of that kind.
+        std::shared_ptr<const control::Outlook> outlook{};  ///< Of that service.
     };
 
     [[nodiscard]] bool is_this_host(const Endpoint& from) const;
@@ -105,6 +107,10 @@ private:
     /// Of the domain itself, and of its name server. Nothing for other names.
     [[nodiscard]] std::optional<Records> zone_records(const Question& question, std::size_t labels,
                                                       const Endpoint& from) const;
+    /// The overlay and the subject of a name. Fails with no_such_name or server_failure.
+    std::expected<Place, Code> overlay_of(const Name& name, std::size_t labels);
+    /// The same for a name whose first label behind the form is no overlay, but may be a zone.
+    std::expected<Place, Code> zone_of(Subject subject, std::size_t labels);
     /// Fails with no_such_name or server_failure. Notes the reader of a service.
     std::expected<Place, Code> place_of(const Name& name, std::size_t labels);
     /// Of a name that has no records: it exists if it has names below it (RFC 8020).

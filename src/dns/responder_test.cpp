@@ -55,6 +55,34 @@ TEST_F(Dns, a_service_has_each_address_of_its_available_instances_once) {
     }
 }
 
+TEST_F(Dns, names_select_a_zone_the_nearest_or_all_and_the_plain_one_follows_the_policy) {
+    services->add("web", 1).labels = {{"dc", "fra"}};
+    services->add("web", 2).labels = {{"dc", "Ams_1"}};
+    services->all_zones = {"Ams_1", "fra"};
+    services->present_outlook = std::make_shared<control::Outlook>(
+        control::Outlook{control::Policy::of_zone("Ams_1"), "dc", "fra"});
+    for (const char* name : {"web.query.consul", "web.query.prod.consul", "web.service.fra.consul",
+                             "_web._tcp.service.fra.prod.consul"})
+        EXPECT_EQ(found(name), Texts{"10.0.0.1"}) << name;
+    for (const char* name : {"web.service.consul", "web.service.ams-1.consul"})
+        EXPECT_EQ(found(name), Texts{"10.0.0.2"}) << name;
+    EXPECT_EQ(found("web.all.consul"), (Texts{"10.0.0.1", "10.0.0.2"}));
+    for (const char* name : {"query.consul", "all.consul", "fra.consul", "service.fra.consul"})
+        EXPECT_EQ(found(name), Texts()) << name;
+    for (const char* name : {"web.service.lon.consul", "db.query.consul", "web.query.fra.consul"})
+        EXPECT_EQ(ask(name).code, Code::no_such_name) << name;
+}
+
+TEST_F(Dns, an_instance_in_doubt_is_left_out_unless_it_is_the_last_with_its_tag) {
+    services->add("web", 1);
+    services->add("web", 2).tags = {"primary"};
+    EXPECT_EQ(found("web.service.consul").size(), 2U);
+    services->present_outlook = std::make_shared<control::Outlook>(
+        control::Outlook{.doubts = {{"0000000000000002", control::Doubt::silent}}});
+    EXPECT_EQ(found("web.service.consul"), Texts{"10.0.0.1"});
+    EXPECT_EQ(found("primary.web.service.consul"), Texts{"10.0.0.2"});
+}
+
 TEST_F(Dns, a_tag_selects_instances) {
     services->add("web", 1).tags = {"V1.2"};
     services->add("web", 2);

@@ -170,19 +170,39 @@ Subject subject_of(NameView name, std::size_t domain_labels) {
     return subject;
 }
 
-Records service_records(const control::ServiceView& service, const Subject& subject, Type type,
-                        const InstanceRules& rules) {
+std::optional<Subject> subject_with_policy(NameView name, std::size_t domain_labels) {
+    const NameView own = name.first(name.size() - domain_labels);
+    std::size_t end = own.size();
+    while (end > 0 && own[end - 1] != "query" && own[end - 1] != "all") --end;
+    if (end == 0) return std::nullopt;
+    using enum control::Policy::Kind;
+    Subject subject{.kind = end == 1 ? Kind::parent : Kind::service,
+                    .overlay = to_text(own.subspan(end)),
+                    .suffix = name.subspan(end),
+                    .policy = control::Policy{own[end - 1] == "query" ? near : all}};
+    if (end > 1) read_service(own.first(end - 1), subject);
+    return subject;
+}
+
+Records service_records(const control::ServiceView& service, const control::Outlook& outlook,
+                        const Subject& subject, Type type, const InstanceRules& rules) {
     const control::ServiceRows& rows = service.list->rows();
     const auto tags = subject.tag.empty() ? std::set<std::string>() : tags_meant(rows, subject.tag);
     const auto is_tag = [&](const std::string& own) { return tags.contains(own); };
     const bool needs_addresses =
         Collector::is_address(type) || type == Type::any || type == Type::srv;
-    Collector records(type);
+    std::vector<const control::ServiceRow*> wanted;
     for (const auto& row : rows) {
         const control::ServiceInstance& instance = row->instance;
-        if (!instance.is_available) continue;
-        if (rules.is_only_passing && instance.status != control::ServiceStatus::passing) continue;
-        if (!subject.tag.empty() && std::ranges::none_of(instance.tags, is_tag)) continue;
+        if (rules.is_only_passing && instance.status == control::ServiceStatus::warning) continue;
+        if (subject.tag.empty() || std::ranges::any_of(instance.tags, is_tag))
+            wanted.push_back(row.get());
+    }
+    const control::Choice choice(outlook, subject.policy.value_or(outlook.policy),
+                                 std::move(wanted));
+    Collector records(type);
+    for (const control::ServiceRow* row : choice.used()) {
+        const control::ServiceInstance& instance = row->instance;
         auto location = locate(*row, subject.suffix, type == Type::srv);
         if (!location) continue;
         if (location->is_host_name && needs_addresses) {

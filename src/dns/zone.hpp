@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/endpoint.hpp"
+#include "control/choice/choice.hpp"
 #include "control/services.hpp"
 #include "dns/host_addresses.hpp"
 #include "dns/message.hpp"
@@ -30,10 +31,14 @@ struct Subject {
     std::string tag{};      ///< Empty: any.
     std::string overlay{};  ///< Stands between these forms and the domain. Empty: the default.
     NameView suffix{};      ///< Overlay and domain; a view into the name.
+    /// In the place of that of the service: NAME.query, NAME.all and NAME.service.ZONE.
+    std::optional<control::Policy> policy{};
 };
 
 /// The last `domain_labels` labels of `name` are the domain.
 [[nodiscard]] Subject subject_of(NameView name, std::size_t domain_labels);
+/// The same for [TAG.]NAME.query and [TAG.]NAME.all. Nothing if it has neither word.
+[[nodiscard]] std::optional<Subject> subject_with_policy(NameView name, std::size_t domain_labels);
 
 /// Chooses among the services that have the `dns_label` of `label`. An exact match wins, then a
 /// match that ignores case. A single service always fits. Null if the choice is ambiguous.
@@ -58,7 +63,8 @@ struct InstanceRules {
 };
 
 /// A service exists even if no instance is available, or has the tag.
-[[nodiscard]] Records service_records(const control::ServiceView& service, const Subject& subject,
+[[nodiscard]] Records service_records(const control::ServiceView& service,
+                                      const control::Outlook& outlook, const Subject& subject,
                                       Type type, const InstanceRules& rules);
 
 /// Of a subject that is no service. Nothing if there is no such member or address.

@@ -129,4 +129,18 @@ std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant
     return found;
 }
 
+void watch_paths(Overlay& overlay, Instant now, const std::vector<MemberId>& hosts) {
+    overlay.node(now)->path_watch(now)->watch(now, hosts);
+}
+
+std::optional<std::vector<service::PathVerdict>> path_verdicts(const Overlay& overlay,
+                                                               std::uint64_t& version) {
+    const protocol::PathWatch& watch = overlay.node().path_watch();
+    if (std::exchange(version, watch.version()) == watch.version()) return std::nullopt;
+    std::vector<service::PathVerdict> verdicts;
+    for (const protocol::PathWatch::Verdict& each : watch.verdicts())
+        verdicts.push_back({each.member, each.is_silent, each.round_trip});
+    return verdicts;
+}
+
 }  // namespace grapevine::overlay

@@ -8,6 +8,7 @@
 #include "control/log.hpp"
 #include "overlay/overlay.hpp"
 #include "service/publication.hpp"
+#include "service/selector.hpp"
 
 // What service::Registry needs from its overlay. Both drivers call these on the overlay's thread.
 namespace grapevine::overlay {
@@ -23,5 +24,11 @@ Outcome<void> write_services(Overlay& overlay, Instant now, const service::Entry
 
 /// What is wrong with clocks and dates, and so perhaps with the map and the lists of services.
 [[nodiscard]] std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant now);
+
+/// Watches the paths to these hosts, and to no others.
+void watch_paths(Overlay& overlay, Instant now, const std::vector<MemberId>& hosts);
+/// Nothing if they have not changed since `version`, which it updates.
+[[nodiscard]] std::optional<std::vector<service::PathVerdict>> path_verdicts(
+    const Overlay& overlay, std::uint64_t& version);
 
 }  // namespace grapevine::overlay

@@ -100,6 +100,7 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
       detector_(make_detector(self.member, config, random_.next())),
       coordinates_(self.member, random_.next()),
       paths_(self.member, config, zones_, random_.next()),
+      path_watch_(config, zones_, membership_, mix64(seed)),
       records_(self.member, std::move(own), config),
       rumors_(
           config, zones_, [this](const RumorKey& key) { return render(key); }, random_.next()),
@@ -178,6 +179,7 @@ void Node::advance(Instant now) {
     advance(membership_, now);
     advance(*detector_, now);
     advance(paths_, now);
+    if (now >= path_watch_.deadline()) advance(path_watch_, now);
     advance(zones_, now);
     advance(records_, now);
     advance(rumors_, now);
@@ -256,12 +258,12 @@ void Node::leave(Instant now) {
 }
 
 Instant Node::deadline() const {
-    return std::min({membership_.deadline(), telling_.deadline(), detector_->deadline(),
-                     paths_.deadline(), zones_.deadline(), records_.deadline(), rumors_.deadline(),
-                     events_.deadline(), channels_.deadline(), state_.deadline(),
-                     is_state_told() ? state_events_.deadline() : kNever, gather_.deadline(),
-                     clocks_.deadline(), aggregates_.deadline(), reach_deadline(), catch_up_,
-                     next_reconnect_});
+    return std::min(
+        {membership_.deadline(), telling_.deadline(), detector_->deadline(), paths_.deadline(),
+         path_watch_.deadline(), zones_.deadline(), records_.deadline(), rumors_.deadline(),
+         events_.deadline(), channels_.deadline(), state_.deadline(),
+         is_state_told() ? state_events_.deadline() : kNever, gather_.deadline(),
+         clocks_.deadline(), aggregates_.deadline(), reach_deadline(), catch_up_, next_reconnect_});
 }
 
 void Node::check_invariants() const {

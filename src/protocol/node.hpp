@@ -17,6 +17,7 @@
 #include "base/time.hpp"
 #include "protocol/aggregate/aggregates.hpp"
 #include "protocol/coordinates/coordinates.hpp"
+#include "protocol/coordinates/path_watch.hpp"
 #include "protocol/coordinates/paths.hpp"
 #include "protocol/detection/detector.hpp"
 #include "protocol/events/channels.hpp"
@@ -126,7 +127,6 @@ public:
     void introduce(Instant now, MemberId peer);
     /// A signed record of ourselves from a sender that is not authenticated.
     void hear_own_record(Instant now, const wire::SharedRecord& record);
-    void unreachable(Instant now, MemberId member);
     void advance(Instant now);
 
     Outcome<EventSequence> publish(Instant now, WallTime wall, std::string topic, Bytes payload,
@@ -169,6 +169,7 @@ public:
     using InputTo = Input<Machine, Node>;
     InputTo<Membership> membership(Instant now) { return {membership_, *this, now}; }
     InputTo<Detector> detector(Instant now) { return {*detector_, *this, now}; }
+    InputTo<PathWatch> path_watch(Instant now) { return {path_watch_, *this, now}; }
     InputTo<Channels> channels(Instant now) { return {channels_, *this, now}; }
     InputTo<SharedMap> state(Instant now) { return {state_, *this, now}; }
     InputTo<Gather> gather(Instant now) { return {gather_, *this, now}; }
@@ -193,6 +194,7 @@ public:
     [[nodiscard]] const ProtocolConfig& config() const { return config_; }
     [[nodiscard]] const Coordinates& coordinates() const { return coordinates_; }
     [[nodiscard]] const Paths& paths() const { return paths_; }
+    [[nodiscard]] const PathWatch& path_watch() const { return path_watch_; }
     [[nodiscard]] const Zones& zones() const { return zones_; }
     /// The epoch of the stream that we publish in since this start.
     [[nodiscard]] Epoch epoch() const { return epoch_; }
@@ -340,6 +342,7 @@ private:
     std::unique_ptr<Detector> detector_;
     Coordinates coordinates_;
     Paths paths_;
+    PathWatch path_watch_;
     Instant late_at_{};  ///< When our driver was last found to be late.
     Instant next_near_{};
     Records records_;

@@ -31,6 +31,7 @@ void Node::configure(Instant now, const ProtocolConfig& config) {
     zones_.configure(config_);
     detector_->configure(config_);
     paths_.configure(config_);
+    path_watch_.configure(config_);
     rumors_.configure(config_);
     events_.configure(now, config_);
     channels_.configure(now, config_);

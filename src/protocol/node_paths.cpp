@@ -52,6 +52,8 @@ void Node::handle_answer(Instant now, MemberId from, const ProbeMessage& message
         ack != nullptr ? ack->sequence : std::get<wire::Nack>(message).sequence;
     if (Paths::is_ours(sequence)) {
         paths_.handle(now, from, message);
+    } else if (PathWatch::is_ours(sequence)) {
+        path_watch_.handle(now, from, message);
     } else if (Zones::is_ours(sequence)) {
         zones_.handle(now, from, message);
     } else {
@@ -60,13 +62,13 @@ void Node::handle_answer(Instant now, MemberId from, const ProbeMessage& message
 }
 
 bool Node::settle_paths(Instant now) {
-    return drain(paths_, Overloaded{
-                             [&](Paths::SendProbe& probe) { send_probe(probe.to, probe.message); },
-                             [&](const Paths::Measured& sample) {
-                                 measured(now, sample.member, sample.round_trip);
-                             },
-                             [&](const Paths::Changed& changed) { outbox_.push(changed); },
-                         });
+    const Overloaded visitor{
+        [&](Paths::SendProbe& probe) { send_probe(probe.to, probe.message); },
+        [&](const Paths::Measured& sample) { measured(now, sample.member, sample.round_trip); },
+        [&](const Paths::Changed& changed) { outbox_.push(changed); },
+    };
+    const bool has_examined = drain(paths_, visitor);
+    return drain(path_watch_, visitor) || has_examined;
 }
 
 void Node::follow_paths(Instant now, const MemberChange& change) {

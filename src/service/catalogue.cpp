@@ -3,9 +3,11 @@
 #include "service/catalogue.hpp"
 
 #include <algorithm>
+#include <fmt/core.h>
 #include <utility>
 
 #include "base/mutant.hpp"
+#include "base/text.hpp"
 
 namespace grapevine::service {
 namespace {
@@ -82,7 +84,12 @@ void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& en
     const bool is_valid = entry.content && published;
     // Another service under the same id leaves the list of its old name.
     const auto old = instances.find(id);
-    if (old != instances.end() && (!is_valid || *old->second.name != published->name))
+    const std::string external =
+        is_valid && published->is_external
+            ? fmt::format("{} {}", to_lower(published->address), published->port)
+            : "";
+    if (old != instances.end() &&
+        (!is_valid || *old->second.name != published->name || old->second.external != external))
         remove(now, host, id);
     if (!is_valid) {
         if (instances.empty()) derive(now, host);
@@ -94,7 +101,9 @@ void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& en
     instance.held.digest = entry.digest;
     if (std::ranges::equal(instance.held.content, *entry.content)) return;
     if (is_new) {
-        ++size_;
+        instance.external = external;
+        instance.is_hidden = !external.empty();
+        if (!instance.is_hidden) ++size_;
         wake(published->name).instances[{host->first, found->first}] = &instance;
         instance.name = &names_.find(published->name)->first;
     }
@@ -109,12 +118,18 @@ void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& en
 void Catalogue::remove(Instant now, Hosts::iterator host, const std::string& id) {
     const auto found = host->second.instances.find(id);
     const Instance& instance = found->second;
-    outbox_.push(Removed{view_of(host->first, host->second, id, instance, now)});
+    std::vector<Place> checkers =
+        instance.external.empty() ? std::vector<Place>() : checkers_of(instance);
+    std::erase(checkers, Place(host->first, id));
+    merge(now, checkers, &instance);
+    if (!instance.is_hidden) {
+        outbox_.push(Removed{view_of(host->first, host->second, id, instance, now)});
+        --size_;
+    }
     wake(*instance.name).instances.erase({host->first, id});
     registrations_index_ = index_;
     host->second.instances.erase(found);
     unsaved_.insert(host->first);
-    --size_;
 }
 
 bool Catalogue::confirm(const EntryName& name, std::uint64_t digest) {

@@ -40,6 +40,10 @@ namespace grapevine::service {
 ///
 /// In that time its instances stay, and are marked: nobody watches them.
 ///
+/// An *external* instance runs elsewhere, and every host that has it only checks it. Those with one
+/// name, address and port are listed once, under the first of these hosts that is there. It is
+/// available while at least half of the hosts that are up and have a result say so.
+///
 /// Inputs only set facts about one host. All that readers see of that host is then derived from its
 /// facts again, so the order of inputs does not matter. The simulator compares the result with a
 /// slow twin that has no indexes (sim/testing/service_twin.hpp).
@@ -139,8 +143,20 @@ public:
 
     /// The hosts whose facts may have changed since the last call.
     [[nodiscard]] std::set<MemberId> take_touched() { return std::exchange(touched_, {}); }
+    /// With what this host says of the external instances that it checks.
     [[nodiscard]] std::optional<HostFacts> facts_of(MemberId id) const;
+    /// With external instances as they are listed.
     [[nodiscard]] std::vector<HostFacts> facts() const;
+    [[nodiscard]] const HostDescription* description_of(MemberId id) const;
+    /// Its host says that it has ended on purpose.
+    [[nodiscard]] bool has_stopped(MemberId host, const std::string& id) const;
+    /// Of a listed external instance.
+    [[nodiscard]] std::set<std::string> zones_checking(MemberId host, const std::string& id,
+                                                       std::string_view zone_label) const;
+    /// Gives a service a new index, because its readers should get another answer.
+    void renew_index(const std::string& name) {
+        if (names_.contains(name)) wake(name);
+    }
     [[nodiscard]] std::size_t host_count() const { return hosts_.size(); }
 
     struct Reading {
@@ -179,6 +195,8 @@ private:
         Held held;
         std::uint32_t number = 0;
         std::uint32_t needs = 0;
+        std::string external{};             ///< Its address and port, if it is external.
+        bool is_hidden = false;             ///< It is external, and listed under another host.
         const std::string* name = nullptr;  ///< A key of `names_`.
         Standing standing;
         std::uint64_t index = 0;  ///< 0 until it is first derived.
@@ -213,11 +231,12 @@ private:
         Instant due = kNever;
         mutable std::shared_ptr<const control::ServiceHost> shown;
     };
+    /// A host and an id, whose text belongs to `Host::instances`.
+    using Place = std::pair<MemberId, std::string_view>;
     struct Name {
         std::uint64_t index = 0;
         bool is_woken = false;  ///< A `Woken` waits to be polled.
-        /// By host and id; the text and the instance belong to `Host::instances`.
-        std::map<std::pair<MemberId, std::string_view>, const Instance*> instances;
+        std::map<Place, const Instance*> instances;
         mutable std::shared_ptr<const control::ServiceList> list;
         mutable bool is_read = false;
     };
@@ -237,12 +256,22 @@ private:
     void derive(Instant now, Hosts::iterator found, const HostDescription* description = nullptr);
     void derive(Instant now, Hosts::iterator host, const std::string& id, Instance& instance,
                 bool is_changed);
+    void stand(Instant now, Hosts::iterator host, const std::string& id, Instance& instance,
+               Status status, bool is_changed);
+    [[nodiscard]] static std::optional<InstanceNote> note_of(const Host& host, std::string_view id);
     void show(MemberId id, Host& host, Face face);
     void wake_namesakes(std::string_view name);
     Name& wake(const std::string& name);
     void drop_rows(const Host& host);
     [[nodiscard]] std::shared_ptr<const control::ServiceHost> shown(MemberId id,
                                                                     const Host& host) const;
+
+    // catalogue_external.cpp
+    [[nodiscard]] std::vector<Place> checkers_of(const Instance& external) const;
+    [[nodiscard]] Status vote_of(const std::vector<Place>& checkers) const;
+    /// Lists one of them, and hides the others.
+    void merge(Instant now, const std::vector<Place>& checkers, const Instance* changed);
+    void merge_facts(HostFacts& facts) const;
 
     // catalogue_lists.cpp: reading
     [[nodiscard]] control::ServiceInstance view_of(MemberId host_id, const Host& host,
@@ -260,8 +289,8 @@ private:
     HostNames host_names_;
     std::map<std::string, Name, std::less<>> names_;
     std::set<std::pair<std::string, std::string>> labels_;  ///< DNS label and key of `names_`.
-    std::size_t size_ = 0;
-    std::set<std::pair<Instant, MemberId>> timers_;  ///< `Host::due`, unless that is never.
+    std::size_t size_ = 0;                                  ///< Without those that are hidden.
+    std::set<std::pair<Instant, MemberId>> timers_;         ///< `Host::due`, unless that is never.
     bool is_settled_ = false;
     /// Until then: how instances stood before the daemon started, by host and number.
     std::map<std::pair<MemberId, std::uint32_t>, Standing> remembered_;

@@ -57,10 +57,17 @@ void Catalogue::derive(Instant now, Hosts::iterator found, const HostDescription
 
 void Catalogue::derive(Instant now, Hosts::iterator host, const std::string& id, Instance& instance,
                        bool is_changed) {
+    if (!instance.external.empty())
+        return merge(now, checkers_of(instance), is_changed ? &instance : nullptr);
+    const Status published = host->second.statuses.status_of(instance.number);
+    const bool is_lost = !host->second.face.is_up && published != Status::maintenance;
+    stand(now, host, id, instance, is_lost ? Status::critical : published, is_changed);
+}
+
+void Catalogue::stand(Instant now, Hosts::iterator host, const std::string& id, Instance& instance,
+                      Status status, bool is_changed) {
     const Host& facts = host->second;
-    Standing standing{.status = facts.statuses.status_of(instance.number), .since = now};
-    if (!facts.face.is_up && standing.status != Status::maintenance)
-        standing.status = Status::critical;
+    Standing standing{.status = status, .since = now};
     const auto is_like = [&](const Standing& other) { return other.status == standing.status; };
     if (instance.index != 0 && is_like(instance.standing)) {
         if (!is_changed) return;
@@ -181,6 +188,26 @@ std::vector<control::ServiceHost> Catalogue::hosts() const {
     return all;
 }
 
+const HostDescription* Catalogue::description_of(MemberId id) const {
+    const auto found = hosts_.find(id);
+    return found == hosts_.end() ? nullptr : &found->second.face.description;
+}
+
+std::optional<InstanceNote> Catalogue::note_of(const Host& host, std::string_view id) {
+    const auto held = host.notes.find(id);
+    if (held == host.notes.end()) return std::nullopt;
+    auto note = decode_note(held->second.content);
+    const std::uint32_t number = host.instances.find(id)->second.number;
+    if (!note || note->number != number || note->status != host.statuses.status_of(number))
+        return std::nullopt;
+    return *std::move(note);
+}
+
+bool Catalogue::has_stopped(MemberId host, const std::string& id) const {
+    const auto note = note_of(hosts_.at(host), id);
+    return note && note->kind == NoteKind::stopped;
+}
+
 std::optional<HostFacts> Catalogue::facts_of(MemberId id) const {
     const auto found = hosts_.find(id);
     if (found == hosts_.end()) return std::nullopt;
@@ -207,14 +234,9 @@ std::optional<HostFacts> Catalogue::facts_of(MemberId id) const {
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
     facts.instances.reserve(host.instances.size());
     for (const auto& [instance_id, instance] : host.instances) {
-        InstanceFacts& added = facts.instances.emplace_back(
-            InstanceFacts{instance_id, *instance.name, instance.needs,
-                          host.statuses.status_of(instance.number), instance.standing.since});
-        const auto held = host.notes.find(instance_id);
-        if (held == host.notes.end()) continue;
-        auto note = decode_note(held->second.content);
-        if (note && note->number == instance.number && note->status == added.status)
-            added.note = *std::move(note);
+        facts.instances.push_back(InstanceFacts{
+            instance_id, *instance.name, instance.needs, host.statuses.status_of(instance.number),
+            instance.standing.since, note_of(host, instance_id)});
     }
     return facts;
 }
@@ -222,7 +244,7 @@ std::optional<HostFacts> Catalogue::facts_of(MemberId id) const {
 std::vector<HostFacts> Catalogue::facts() const {
     std::vector<HostFacts> all;
     all.reserve(hosts_.size());
-    for (const auto& [id, unused] : hosts_) all.push_back(facts_of(id).value());
+    for (const auto& [id, unused] : hosts_) merge_facts(all.emplace_back(facts_of(id).value()));
     return all;
 }
 

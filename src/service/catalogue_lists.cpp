@@ -63,6 +63,8 @@ control::ServiceInstance Catalogue::view_of(MemberId host_id, const Host& host, 
     view.tags = std::move(published.tags);
     view.metadata = std::move(published.metadata);
     view.weight = published.weight;
+    view.policy = std::move(published.policy);
+    view.is_external = published.is_external;
     view.status = instance.standing.status;
     view.status_age_ms =
         std::max<std::int64_t>((now - instance.standing.since) / std::chrono::milliseconds(1), 0);
@@ -80,8 +82,9 @@ control::ServiceInstance Catalogue::view_of(MemberId host_id, const Host& host, 
 void Catalogue::visit(Instant now,
                       const std::function<void(const control::ServiceInstance&)>& visit) const {
     for (const auto& [host_id, host] : hosts_) {
-        for (const auto& [id, instance] : host.instances)
-            visit(view_of(host_id, host, id, instance, now));
+        for (const auto& [id, instance] : host.instances) {
+            if (!instance.is_hidden) visit(view_of(host_id, host, id, instance, now));
+        }
     }
 }
 
@@ -89,8 +92,10 @@ std::vector<control::ServiceInstance> Catalogue::find_on(MemberId id, Instant no
     std::vector<control::ServiceInstance> all;
     const auto found = hosts_.find(id);
     if (found == hosts_.end()) return all;
-    for (const auto& [instance_id, instance] : found->second.instances)
-        all.push_back(view_of(id, found->second, instance_id, instance, now));
+    for (const auto& [instance_id, instance] : found->second.instances) {
+        if (!instance.is_hidden)
+            all.push_back(view_of(id, found->second, instance_id, instance, now));
+    }
     return all;
 }
 
@@ -98,9 +103,11 @@ std::vector<control::ServiceSummary> Catalogue::list() const {
     std::vector<control::ServiceSummary> list;
     for (const auto& [name, entry] : names_) {
         if (entry.instances.empty()) continue;
-        control::ServiceSummary summary{name, entry.index, entry.instances.size(), 0, {}};
+        control::ServiceSummary summary{name, entry.index, 0, 0, {}};
         std::set<std::string> tags;
         for (const auto& [key, instance] : entry.instances) {
+            if (instance->is_hidden) continue;
+            ++summary.instances;
             if (is_available(instance->standing.status)) ++summary.available;
             const auto published = decode_instance(instance->held.content).value();
             tags.insert(published.tags.begin(), published.tags.end());
@@ -131,6 +138,7 @@ std::shared_ptr<const control::ServiceList> Catalogue::find(const std::string& n
         for (auto each = entry.instances.lower_bound({host_id, ""});
              each != entry.instances.end() && each->first.first == host_id; ++each) {
             const Instance& instance = *each->second;
+            if (instance.is_hidden) continue;
             if (!instance.row) {
                 const Host& host = hosts_.at(host_id);
                 const Instant since = instance.standing.since;

@@ -94,6 +94,46 @@ struct CatalogueTest : testing::Test {
 
 using Texts = std::vector<std::string>;
 
+TEST_F(CatalogueTest, an_external_instance_is_listed_once_and_outlives_each_of_its_checkers) {
+    using enum control::MemberStatus;
+    const PublishedInstance db{
+        .number = 1, .name = "db", .address = "db.example", .port = 5432, .is_external = true};
+    for (const std::uint64_t host : {5U, 4U, 6U}) {
+        member(MemberId(host), alive);
+        say(MemberId(host), {{1, Status::passing}});
+        put(MemberId(host), fmt::format("on-{}", host), db);
+    }
+    EXPECT_EQ(drain(),
+              (std::vector<std::string>{"on-5 passing +", "on-4 passing +", "on-5 removed"}));
+    EXPECT_EQ(catalogue.list().at(0).instances, 1U);
+    member(MemberId(4), dead);
+    take(MemberId(5), "on-5", std::nullopt);
+    EXPECT_EQ(drain(), (std::vector<std::string>{"on-5 passing +", "on-4 removed", "on-6 passing +",
+                                                 "on-5 removed"}));
+    member(MemberId(6), dead);
+    ASSERT_EQ(all("db").size(), 1U);
+    EXPECT_FALSE(all("db").front().is_available);
+    EXPECT_EQ(catalogue.size(), 1U);
+}
+
+TEST_F(CatalogueTest, an_external_instance_is_available_while_half_of_its_checkers_say_so) {
+    const PublishedInstance db{
+        .number = 1, .name = "db", .address = "db.example", .is_external = true};
+    const auto status_with = [&](std::vector<Status> results) {
+        for (std::uint64_t host = 0; host < results.size(); ++host) {
+            member(MemberId(host + 4), control::MemberStatus::alive);
+            put(MemberId(host + 4), "db", db);
+            say(MemberId(host + 4), {{1, results[host]}});
+        }
+        return all("db").at(0).status;
+    };
+    using enum control::ServiceStatus;
+    EXPECT_EQ(status_with({critical, passing, passing}), passing);
+    EXPECT_EQ(status_with({passing, critical, critical}), critical);
+    EXPECT_EQ(status_with({critical, maintenance, passing}), passing);
+    EXPECT_EQ(status_with({maintenance, maintenance, maintenance}), maintenance);
+}
+
 TEST_F(CatalogueTest, an_instance_is_available_when_its_host_says_that_it_passes) {
     member(kOther, control::MemberStatus::alive);
     put(kOther, "web-1", {1, "web", "", 8080, 1, {}, {}});

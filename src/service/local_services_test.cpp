@@ -106,6 +106,8 @@ TEST_F(LocalServicesTest, every_field_of_a_registration_outlives_the_daemon) {
     wanted.spec.metadata = {{"path", "/api"}};
     wanted.spec.weight = 3;
     wanted.spec.needs = 2;
+    wanted.spec.policy = "near";
+    wanted.spec.is_external = true;
     wanted.spec.checks.push_back({"script",
                                   "own",
                                   "target",

@@ -38,7 +38,11 @@ void fields(auto& coder, Of<PublishedInstance> auto& instance) {
         coder.sized("service.key", entry.first, kTextMax);
         coder.sized("service.value", entry.second, kServiceValueBytesMax);
     });
-    if (coder.has_rest(instance.needs != 0)) coder.varint("service.needs", instance.needs);
+    if (!coder.has_rest(instance.needs != 0 || !instance.policy.empty() || instance.is_external))
+        return;
+    coder.varint("service.needs", instance.needs);
+    coder.sized("service.policy", instance.policy, kPolicyBytesMax);
+    coder.flag("service.is_external", instance.is_external);
 }
 
 void fields(auto& coder, Of<PublishedStatuses> auto& published) {
@@ -104,7 +108,9 @@ PublishedInstance publication_of(const control::ServiceSpec& spec, std::uint32_t
             static_cast<std::uint16_t>(spec.weight),
             spec.tags,
             spec.metadata,
-            static_cast<std::uint32_t>(spec.needs)};
+            static_cast<std::uint32_t>(spec.needs),
+            spec.policy,
+            spec.is_external};
 }
 
 Bytes encode(const PublishedInstance& instance) {

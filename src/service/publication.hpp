@@ -45,6 +45,8 @@ struct PublishedInstance {
     std::vector<std::string> tags;
     control::Labels metadata;
     std::uint32_t needs = 0;
+    std::string policy{};
+    bool is_external = false;
     friend bool operator==(const PublishedInstance&, const PublishedInstance&) = default;
 };
 

@@ -46,6 +46,8 @@ TEST(Publication, a_status_of_a_later_release_is_critical) {
 TEST(Publication, fields_of_a_later_release_are_ignored) {
     PublishedInstance all = sample();
     all.needs = 2;
+    all.policy = "near";
+    all.is_external = true;
     Bytes bytes = encode(all);
     bytes.push_back(7);
     ASSERT_TRUE(decode_instance(bytes));

@@ -24,6 +24,7 @@ void Registry::start(Instant now, MemberId self, bool has_seeds) {
     // The overlay may have ended before it answered the last write.
     if (std::exchange(has_left_, false)) publisher_.written(now, {});
     catalogue_.set_self(self);
+    selector_.start();
     follower_.start(now, has_seeds);
     published_at_start_ = publisher_.counters().publications;
 }
@@ -79,6 +80,7 @@ void Registry::advance(Moment moment) {
         if (publisher_.counters().publications > *published_at_start_) publisher_.repeat();
         published_at_start_.reset();
     }
+    selector_.advance(moment.now);
     time_.follow(moment);
     if (follower_.is_loaded() && !fed_.is_loaded)
         notes_.adopt(moment.now, catalogue_.own_entries());
@@ -125,7 +127,7 @@ void Registry::save_hosts(Moment moment) {
 
 Instant Registry::deadline() const {
     return std::min({local_.deadline(), follower_.deadline(), publisher_.deadline(),
-                     notes_.deadline(), save_at_});
+                     notes_.deadline(), selector_.deadline(), save_at_});
 }
 
 std::optional<Registry::Action> Registry::poll() {
@@ -137,6 +139,7 @@ std::optional<Registry::Action> Registry::poll() {
     if (auto action = local_.poll()) return widen(*std::move(action));
     if (auto action = catalogue_.poll()) return widen(*std::move(action));
     if (auto action = follower_.poll()) return widen(*std::move(action));
+    if (auto action = selector_.poll()) return widen(*std::move(action));
     if (!to_remember_.writes.empty()) return Remember{std::exchange(to_remember_, {})};
     return std::nullopt;
 }

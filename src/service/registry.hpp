@@ -15,6 +15,7 @@
 #include "service/note_writer.hpp"
 #include "service/overlay_time.hpp"
 #include "service/publisher.hpp"
+#include "service/selector.hpp"
 #include "service/stored.hpp"
 
 namespace grapevine::service {
@@ -36,11 +37,11 @@ public:
     struct Remember {
         storage::Batch batch;
     };
-    using Action =
-        std::variant<LocalServices::Store, LocalServices::Watch, LocalServices::Tell,
-                     LocalServices::Judged, Health::Run, Publisher::Write, Follower::ReadMembers,
-                     Follower::ReadEntries, Follower::Erase, Follower::Turned, Catalogue::Changed,
-                     Catalogue::Removed, Catalogue::Woken, Remember>;
+    using Action = std::variant<LocalServices::Store, LocalServices::Watch, LocalServices::Tell,
+                                LocalServices::Judged, Health::Run, Publisher::Write,
+                                Follower::ReadMembers, Follower::ReadEntries, Follower::Erase,
+                                Follower::Turned, Catalogue::Changed, Catalogue::Removed,
+                                Catalogue::Woken, Selector::WatchPaths, Selector::Shift, Remember>;
 
     Registry(Moment moment, std::string overlay, const ServiceStore& store,
              const StoredServices& stored, std::uint64_t seed);
@@ -65,6 +66,7 @@ public:
     [[nodiscard]] LocalServices& local() { return local_; }
     [[nodiscard]] Follower& follower() { return follower_; }
     [[nodiscard]] Publisher& publisher() { return publisher_; }
+    [[nodiscard]] Selector& selector() { return selector_; }
     [[nodiscard]] NoteWriter& notes() { return notes_; }
     [[nodiscard]] OverlayTime& time() { return time_; }
     /// See Catalogue::take_touched.
@@ -77,6 +79,7 @@ public:
     [[nodiscard]] const LocalServices& local() const { return local_; }
     [[nodiscard]] const Follower& follower() const { return follower_; }
     [[nodiscard]] const Publisher& publisher() const { return publisher_; }
+    [[nodiscard]] const Selector& selector() const { return selector_; }
     [[nodiscard]] const Catalogue& catalogue() const { return catalogue_; }
     [[nodiscard]] MemberId self() const { return self_; }
     /// Whether the map has had the instances of this host as they were at this version of
@@ -109,6 +112,7 @@ private:
     NoteWriter notes_;
     Catalogue catalogue_;
     Follower follower_{overlay_, catalogue_};
+    Selector selector_{catalogue_};
     Publisher publisher_;
     MemberId self_ = kNobody;
     bool is_restarting_ = false;

@@ -124,12 +124,16 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
     });
     if (!instance.registration) return;
     auto& by = instance.registration->by;
-    auto& needs = instance.registration->spec.needs;
-    if (!coder.has_rest(by != control::Applicant() || instance.is_stopping || needs != 0)) return;
+    auto& spec = instance.registration->spec;
+    const bool has_wishes = spec.needs != 0 || !spec.policy.empty() || spec.is_external;
+    if (!coder.has_rest(by != control::Applicant() || instance.is_stopping || has_wishes)) return;
     optional_field(coder, by.user, [&](auto& user) { coder.varint("service.user", user); });
     text_field(coder, by.token);
     coder.flag("service.is_stopping", instance.is_stopping);
-    if (coder.has_rest(needs != 0)) coder.varint("service.needs", needs);
+    if (!coder.has_rest(has_wishes)) return;
+    coder.varint("service.needs", spec.needs);
+    text_field(coder, spec.policy);
+    coder.flag("service.is_external", spec.is_external);
 }
 
 void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& host) {

@@ -21,6 +21,7 @@ constexpr char kInstanceSubject = 'i';
 constexpr char kDrainSubject = 'd';  ///< Without an id: of the host.
 constexpr char kConditionSubject = 'c';
 constexpr char kTemplateSubject = 't';
+constexpr char kFailoverSubject = 'f';
 
 std::string condition_key(const control::Condition& condition) {
     return fmt::format("{}{} {}", kConditionSubject, condition.name, condition.subject);
@@ -30,7 +31,7 @@ control::Severity severity_of(Event event) {
     using enum control::HistoryEvent;
     if (event == died || event == crashed) return control::Severity::error;
     const bool is_bad = event == warning || event == failing || event == flapping ||
-                        event == lost || event == vanished;
+                        event == lost || event == vanished || event == failed_over;
     return is_bad ? control::Severity::warning : control::Severity::info;
 }
 
@@ -254,6 +255,17 @@ void Chronicle::add(std::int64_t now_ms, const HostView& host,
             .reason = line(reconfiguration.cause)});
 }
 
+void Chronicle::add(std::int64_t now_ms, const HostView& self,
+                    const service::Selector::Shift& shift) {
+    record({now_ms, self, Look::later, hosts_[self.id]}, kFailoverSubject + shift.service,
+           {.event = shift.is_failover ? Event::failed_over : Event::failed_back,
+            .service = shift.service,
+            .text = fmt::format("{} {} for {}", self.name,
+                                shift.is_failover ? "failed over" : "ended its failover",
+                                shift.service),
+            .reason = shift.reason});
+}
+
 void Chronicle::add_absence(const HostView& self, Event event, std::int64_t from_ms,
                             std::int64_t until_ms) {
     const bool is_known = event == Event::stopped;
@@ -314,7 +326,8 @@ void Chronicle::sweep(std::int64_t now_ms) {
                                           calm_ms > History::kAgeMax.count() &&
                                           !subjects.contains(kInstanceSubject + key.substr(1));
             const bool is_over = event == Event::removed || event == Event::ended ||
-                                 event == Event::restored || is_drain_of_gone;
+                                 event == Event::restored || key.front() == kFailoverSubject ||
+                                 is_drain_of_gone;
             return is_over && calm_ms > kCalmMs;
         });
     }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "service/selector.hpp"
 #include "status/history.hpp"
 #include "status/picture.hpp"
 
@@ -50,6 +51,7 @@ public:
     }
     /// Ignores one that is not newer than the last: a restarted daemon gets old events again.
     void add(std::int64_t now_ms, const HostView& host, const Reconfiguration& reconfiguration);
+    void add(std::int64_t now_ms, const HostView& self, const service::Selector::Shift& shift);
     /// This daemon has not followed the overlay in this time.
     void add_absence(const HostView& self, control::HistoryEvent event, std::int64_t from_ms,
                      std::int64_t until_ms);

@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "control/choice/choice.hpp"
+
 namespace grapevine::status {
 namespace {
 
@@ -76,9 +78,7 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
                   .since_ms = time.ms_of(facts.since),
                   .is_seen_going = facts.is_seen_going,
                   .bulletin = std::move(facts.bulletin)};
-    for (const auto& [key, value] : facts.labels) {
-        if (key == zone_label) host.zone = value;
-    }
+    host.zone = control::zone_of(facts.labels, zone_label);
     const auto& drain = host.bulletin.drain;
     for (service::InstanceFacts& each : facts.instances) {
         const InstanceState state = state_of(each, drain.has_value());

@@ -60,7 +60,15 @@ Overview Watch::overview(Instant now) {
 
 const control::StatusView& Watch::view(Instant now) {
     if (!std::exchange(is_view_old_, false)) return view_;
-    control::StatusView next = find_problems(overview(now));
+    const Overview all = overview(now);
+    control::StatusView next = find_problems(all);
+    for (const service::Selector::Failover& each : registry_.selector().failovers())
+        next.failovers.push_back({each.service, each.reason, ms_of(each.since)});
+    std::set<std::string> retired;
+    for (const HostView& host : all.hosts) {
+        if (host.presence >= service::Presence::left) retired.insert(control::id_text(host.id));
+    }
+    registry_.selector().set_retired_hosts(std::move(retired));
     std::erase_if(short_since_ms_, [&](const auto& entry) {
         return std::ranges::count(next.problems, "short:" + entry.first,
                                   &control::ProblemView::id) == 0;
@@ -128,10 +136,9 @@ void Watch::begin(Instant now) {
 void Watch::settle(Instant now) {
     is_settled_ = is_view_old_ = are_dismissals_old_ = true;
     std::set<MemberId> known;
-    for (service::HostFacts& facts : registry_.catalogue().facts()) {
+    for (const service::HostFacts& facts : registry_.catalogue().facts()) {
         known.insert(facts.id);
-        chronicle_.compare(ms_of(now), view_of(std::move(facts), registry_.time(), zone_label_),
-                           Chronicle::Look::first);
+        chronicle_.compare(ms_of(now), host_of(facts.id).value(), Chronicle::Look::first);
     }
     chronicle_.keep(known);
     for (auto& [publisher, announced] : std::exchange(early_, {}))
@@ -190,6 +197,14 @@ void Watch::add(Instant now, MemberId publisher, Chronicle::Reconfiguration reco
     take_changes(now);
 }
 
+void Watch::add(Instant now, const service::Selector::Shift& shift) {
+    is_view_old_ = true;
+    const auto self = is_recording_ ? host_of(registry_.self()) : std::nullopt;
+    if (!self) return;
+    chronicle_.add(ms_of(now), *self, shift);
+    take_changes(now);
+}
+
 void Watch::take_changes(Instant now) {
     for (Chronicle::Change& change : chronicle_.take_changes()) {
         save_at_ = std::min(save_at_, now + (change.is_folded ? kFoldedSavePause : kSavePause));
@@ -229,6 +244,8 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
     take(conditions_, registry_.notes().conditions());
     take(host_name_, surroundings.host_name);
     take(zone_label_, surroundings.zone_label);
+    // The reason of a failover changes with its numbers.
+    is_view_old_ = is_view_old_ || !view_.failovers.empty();
     take(zero_ms_, ms_of(Instant()));
     if (is_settled_) {
         const auto self = now - before > kStallMin ? host_of(registry_.self()) : std::nullopt;

@@ -59,6 +59,7 @@ public:
     /// Returns the ids of the problems.
     Outcome<std::vector<std::string>> dismiss(Instant now, const std::string& problem);
     void add(Instant now, MemberId publisher, Chronicle::Reconfiguration reconfiguration);
+    void add(Instant now, const service::Selector::Shift& shift);
     void advance(Instant now);
     /// The daemon ends. Nothing is recorded after that.
     void close(Instant now);

@@ -77,7 +77,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             case 3: {
                 // Valid ones too, which random bytes rarely are.
                 const service::PublishedInstance instance{
-                    what, "s" + std::to_string(what % 4), "", 80, 1, {}, {}};
+                    what, "s" + std::to_string(what % 4), "", 80, 1, {}, {}, 0, "", what > 128};
                 catalogue.take_entry(moment, {name, encode(instance)});
                 break;
             }

@@ -27,7 +27,7 @@ json::object member_of(const Call& call, const control::ServiceHost& host) {
     constexpr int kFailed = 4;
     json::object tags = object_of(host.labels);
     tags["role"] = "node";
-    tags["dc"] = call.overlay;
+    tags["dc"] = call.datacenters.of(host);
     tags["id"] = node_id_of(host);
     json::object member;
     member["Name"] = host.name;
@@ -46,8 +46,8 @@ Attempt<void> show_self(const Call& call) {
     const control::ServiceHost host = GV_TRY(call.own_host());
     json::object self;
     json::object& config = self["Config"].emplace_object();
-    config["Datacenter"] = call.overlay;
-    config["PrimaryDatacenter"] = call.overlay;
+    config["Datacenter"] = call.datacenters.of(host);
+    config["PrimaryDatacenter"] = call.datacenters.of(host);
     config["NodeName"] = host.name;
     config["NodeID"] = node_id_of(host);
     config["Server"] = false;
@@ -62,7 +62,9 @@ Attempt<void> show_self(const Call& call) {
 
 Attempt<void> list_members(const Call& call) {
     json::array members;
-    for (const auto& host : call.lookup().hosts()) members.push_back(member_of(call, host));
+    for (const auto& host : call.lookup().hosts()) {
+        if (call.datacenters.has(host)) members.push_back(member_of(call, host));
+    }
     call.reply.document(std::move(members));
     return {};
 }
@@ -71,7 +73,8 @@ Attempt<void> list_members(const Call& call) {
 
 Attempt<Documents> own_documents(const Call& call) {
     // The agent routes of Consul have no indexes.
-    return Documents{GV_TRY(call.own_host()), call.overlay, 0};
+    const control::ServiceHost host = GV_TRY(call.own_host());
+    return Documents{host, call.datacenters.of(host), 0};
 }
 
 control::ServiceInstance instance_of(const OwnService& service) {

@@ -71,6 +71,7 @@ struct Api::State {
         control::Registrar by;
         std::uint64_t index = 0;
         bool must_wait = false;
+        Datacenters datacenters{};
     };
 
     // -- One request --
@@ -102,27 +103,47 @@ struct Api::State {
             "create one that has it");
     }
 
+    [[nodiscard]] Attempt<Datacenters> datacenters_of(const Query& query,
+                                                      const Situation& found) const {
+        const control::ServiceLookup& lookup = found.services->lookup();
+        Datacenters all{found.overlay, options.are_zones_datacenters ? lookup.zone_label() : ""};
+        const std::string dc = to_lower(query.value("dc"));
+        if (!all.zone_label.empty()) {
+            const auto own = lookup.own_host();
+            if (dc.empty() && own) all.asked = all.of(*own);
+            for (const std::string& zone : lookup.zones()) {
+                if (to_lower(zone) == dc) all.asked = zone;
+            }
+            // The zone may only not have been found yet, and the request waits for that.
+            if (!all.asked.empty() || !lookup.is_settled()) return all;
+        }
+        if (dc.empty() || dc == found.overlay) return all;
+        const bool is_zone = std::ranges::count(lookup.zones(), dc, to_lower) > 0;
+        return fail(500,
+                    fmt::format("No path to datacenter \"{}\"; {}", dc,
+                                is_zone ? "set consul.datacenters = \"zones\" for this daemon"
+                                        : fmt::format("leave it out, or name the overlay \"{}\"",
+                                                      found.overlay)));
+    }
+
     Attempt<Situation> look(Instant now, const Pending& pending) {
         const Query& query = pending.query;
         Situation found;
         found.overlay = GV_TRY(options.overlay());
         found.by = GV_TRY(authorize(pending, found.overlay));
-        if (const std::string dc = to_lower(query.value("dc"));
-            !dc.empty() && dc != found.overlay) {
-            return fail(
-                500, fmt::format(
-                         "No path to datacenter \"{}\"; leave it out, or name the overlay \"{}\"",
-                         dc, found.overlay));
-        }
         auto services = control.services(found.overlay);
         // Never 404, which clients take for a key that was deleted.
         if (!services) return fail(503, describe(services.error()));
         found.services = *std::move(services);
+        found.datacenters = GV_TRY(datacenters_of(query, found));
         if (!query.is_read()) return found;
         follow_services(found.services);
         if (query.route->follows == Follows::keys) follow_keys(control.log(found.overlay));
         const control::ServiceLookup& lookup = found.services->lookup();
         if (const auto obstacle = lookup.obstacle()) return fail(503, describe(*obstacle));
+        // A change of the choice must end the wait, so the paths are watched from now on.
+        if (lookup.is_settled() && query.route->follows == Follows::service && query.has("passing"))
+            (void)found.services->outlook(query.argument);
         found.index = index_of(query, lookup);
         const bool is_known =
             query.route->follows != Follows::nothing && query.index == found.index;
@@ -194,7 +215,7 @@ struct Api::State {
         const Reply reply = reply_to(exchanges, found.index);
         const auto handled =
             query.route->handler({query, body, control, found.overlay, found.services, keys,
-                                  found.by, found.index, reply});
+                                  found.by, found.index, reply, found.datacenters});
         if (!handled) reply.refuse(handled.error());
     }
 

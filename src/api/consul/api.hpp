@@ -24,6 +24,7 @@ struct Options {
     /// What programs of this host may do without a token.
     std::vector<Scope> anonymous;
     std::vector<std::string> allowed_hosts;  ///< As in api::Options.
+    bool are_zones_datacenters = false;
     std::size_t waiting_max = kConsulWaitingMax;
     WallTime started;
     std::uint64_t seed = 0;

@@ -13,6 +13,7 @@
 #include "api/consul/filter.hpp"
 #include "api/consul/key_indexes.hpp"
 #include "api/http.hpp"
+#include "control/choice/choice.hpp"
 #include "control/control.hpp"
 #include "control/services_lookup.hpp"
 
@@ -90,6 +91,22 @@ struct Reply {
     std::function<void(const Failure&)> count;
 };
 
+/// What a request sees as datacenters.
+struct Datacenters {
+    std::string overlay;
+    std::string zone_label{};  ///< Empty: the overlay is the only one.
+    std::string asked{};       ///< The one that the request is about; empty: all.
+
+    /// Hosts without a zone are in the datacenter of the overlay's name.
+    [[nodiscard]] std::string of(const control::ServiceHost& host) const {
+        const std::string_view zone = control::zone_of(host.labels, zone_label);
+        return zone.empty() ? overlay : std::string(zone);
+    }
+    [[nodiscard]] bool has(const control::ServiceHost& host) const {
+        return asked.empty() || of(host) == asked;
+    }
+};
+
 /// One request, while its handler runs.
 struct Call {
     [[nodiscard]] const control::ServiceLookup& lookup() const { return services->lookup(); }
@@ -104,6 +121,7 @@ struct Call {
     const control::Registrar& by;
     std::uint64_t index = 0;  ///< Of the answer.
     Reply reply;
+    Datacenters datacenters{};
 };
 
 }  // namespace grapevine::api::consul

@@ -27,8 +27,9 @@ bool is_wanted(const ServiceHost& host, const std::vector<std::string>& node_met
 }
 
 std::optional<Documents> documents_of(const Call& call, std::optional<ServiceHost> host) {
-    if (!host || !is_wanted(*host, call.query.values("node-meta"))) return std::nullopt;
-    return Documents{*std::move(host), call.overlay, call.index};
+    if (!host || !call.datacenters.has(*host) || !is_wanted(*host, call.query.values("node-meta")))
+        return std::nullopt;
+    return Documents{*host, call.datacenters.of(*host), call.index};
 }
 
 void visit_hosts(const Call& call, const std::function<void(const Documents&)>& visit) {
@@ -110,43 +111,65 @@ bool has_tags(const ServiceInstance& instance, const std::vector<std::string>& w
     });
 }
 
-/// The rows that the query asks for, apart from its filter, by the name of their host.
-Attempt<std::vector<const ServiceRow*>> wanted_rows(const Call& call, Describe form,
-                                                    const control::ServiceList& list) {
-    const bool must_pass = form == &Documents::health_entry && GV_TRY(call.query.truth("passing"));
+/// The rows that the query asks for, by the name of their host.
+std::vector<const ServiceRow*> wanted_rows(
+    const Call& call, const control::ServiceList& list,
+    const std::function<json::object(const ServiceRow&)>& entry_of) {
     const std::vector<std::string> tags = call.query.values("tag");
     const std::vector<std::string> node_meta = call.query.values("node-meta");
+    const bool has_filter = !call.query.value("filter").empty();
     std::vector<const ServiceRow*> rows;
     for (const auto& row : list.rows()) {
-        const bool is_passing =
-            row->instance.is_available && row->instance.status == control::ServiceStatus::passing;
-        if (must_pass && !is_passing) continue;
-        if (row->host && is_wanted(*row->host, node_meta) && has_tags(row->instance, tags))
-            rows.push_back(row.get());
+        if (!row->host || !is_wanted(*row->host, node_meta) || !has_tags(row->instance, tags))
+            continue;
+        // An external instance is listed under any one of the hosts that check it.
+        if (!call.datacenters.has(*row->host) && !row->instance.is_external) continue;
+        if (!has_filter || call.query.filter.keeps(entry_of(*row))) rows.push_back(row.get());
     }
     return rows;
 }
 
+/// Those who ask for passing instances will send requests there. A datacenter replaces the policy.
+std::vector<const ServiceRow*> chosen_rows(const Call& call, const control::Outlook& outlook,
+                                           std::vector<const ServiceRow*> rows) {
+    std::erase_if(rows, [](const ServiceRow* row) {
+        return row->instance.status == control::ServiceStatus::warning;
+    });
+    const Datacenters& datacenters = call.datacenters;
+    control::Policy policy = outlook.policy;
+    const bool is_by_tags = std::ranges::count(policy.order, control::Policy::Tier::By::tag,
+                                               &control::Policy::Tier::by) > 0;
+    if (!datacenters.asked.empty() && !is_by_tags) {
+        const bool is_zone = std::ranges::count(call.lookup().zones(), datacenters.asked) > 0;
+        policy = control::Policy::of_zone(is_zone ? datacenters.asked : "");
+    }
+    return control::Choice(outlook, policy, std::move(rows)).used();
+}
+
 Attempt<void> list_instances(const Call& call, Describe form) {
+    const bool must_pass = form == &Documents::health_entry && GV_TRY(call.query.truth("passing"));
+    const auto outlook = must_pass ? call.services->outlook(call.query.argument) : nullptr;
     const control::ServiceView view = call.services->find(call.query.argument);
-    const std::vector<const ServiceRow*> rows = GV_TRY(wanted_rows(call, form, *view.list));
     const auto entry_of = [&](const ServiceRow& row) {
-        return (Documents{*row.host, call.overlay, row.index}.*form)(row.instance);
+        return (Documents{*row.host, call.datacenters.of(*row.host), row.index}.*
+                form)(row.instance);
+    };
+    const auto rows = [&] {
+        std::vector<const ServiceRow*> wanted = wanted_rows(call, *view.list, entry_of);
+        return outlook ? chosen_rows(call, *outlook, std::move(wanted)) : wanted;
     };
     if (!call.query.value("near").empty()) {
         Entries entries(call);
-        for (const ServiceRow* row : rows) entries.add(*row->host, entry_of(*row));
+        for (const ServiceRow* row : rows()) entries.add(*row->host, entry_of(*row));
         return entries.reply();
     }
     const auto kept_as = form == &Documents::health_entry    ? ServiceRow::Form::consul_health
                          : form == &Documents::service_check ? ServiceRow::Form::consul_check
                                                              : ServiceRow::Form::consul_catalog;
-    const bool has_filter = !call.query.value("filter").empty();
     call.reply.shared(view.list->answer(view.now, call.query.subject(), [&] {
         std::vector<const std::string*> texts;
         std::size_t size = 2;
-        for (const ServiceRow* row : rows) {
-            if (has_filter && !call.query.filter.keeps(entry_of(*row))) continue;
+        for (const ServiceRow* row : rows()) {
             texts.push_back(&row->text(kept_as, [&] { return text_of(entry_of(*row)); }));
             size += texts.back()->size() + 1;
         }
@@ -234,7 +257,13 @@ Attempt<void> list_state_checks(const Call& call) {
 }
 
 Attempt<void> list_datacenters(const Call& call) {
-    call.reply.document(json::array(1, json::value(call.overlay)));
+    // As in Consul, the own one comes first.
+    const std::string own = call.datacenters.of(GV_TRY(call.own_host()));
+    json::array names(1, json::value(own));
+    for (const std::string& zone : call.lookup().zones()) {
+        if (!call.datacenters.zone_label.empty() && zone != own) names.emplace_back(zone);
+    }
+    call.reply.document(std::move(names));
     return {};
 }
 

@@ -37,7 +37,7 @@ struct Documents {
     [[nodiscard]] json::object service_check(const control::ServiceInstance& instance) const;
 
     control::ServiceHost host;
-    std::string_view datacenter;
+    std::string datacenter;
     std::uint64_t index = 0;
 };
 

@@ -62,6 +62,15 @@ void add_fields(BodyFields& from, ServiceSpec& spec) {
                       {.about = "Fewer available instances of the service are a problem. The "
                                 "highest number of its instances counts.",
                        .max = kServiceNeedsMax});
+    from.add_optional(
+        "policy", spec.policy,
+        {.about = "Which instances readers use: all, near, local, or an order such as "
+                  "tag:primary,tag:standby. Default: that of the reader's overlay.",
+         .max = kPolicyBytesMax});
+    from.add_optional(
+        "external", spec.is_external,
+        {"It runs at `address`, and this host only checks it. Hosts that check the same "
+         "name, address and port are listed as one instance."});
     from.add_objects(
         "checks", spec.checks,
         {.about = "None: it passes as long as its host is there.", .max = kServiceChecksMax});
@@ -139,6 +148,8 @@ void add_fields(AnswerFields& to, const ServiceSpec& spec) {
     to.add("metadata", spec.metadata);
     to.add("weight", spec.weight);
     to.add_optional("needs", spec.needs);
+    to.add_optional("policy", spec.policy);
+    to.add_optional("external", spec.is_external);
     to.add("checks", spec.checks);
 }
 

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <array>
+#include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 #include <map>
 #include <ranges>
@@ -11,6 +12,7 @@
 #include "api/text.hpp"
 #include "base/nearest.hpp"
 #include "base/size.hpp"
+#include "control/choice/choice.hpp"
 #include "control/service_readers.hpp"
 
 // Services of an overlay: what runs where, and whether it works.
@@ -49,6 +51,10 @@ void add_fields(AnswerFields& to, const ServiceInstance& instance) {
            {.one_of = {"alive", "suspect", "dead", "left", "unknown"}});
     to.add("labels", instance.labels, {"Of the host."});
     to.add("is_own", instance.is_own, {"It is on the host of this daemon."});
+    to.add_optional("policy", instance.policy);
+    to.add_optional("is_external", instance.is_external,
+                    {"Its host is one of those that check it."});
+    to.add_if(false, "choice", std::string(), {"In a lookup: why this host uses or avoids it."});
     to.add_optional("rtt_us", instance.rtt_us, {"The round trip to its host, with near=1."});
 }
 
@@ -71,6 +77,8 @@ namespace {
 struct ServiceAnswer {
     std::string name;
     std::uint64_t index = 0;
+    std::string policy{};
+    std::string failover{};
     std::vector<ServiceInstance> instances{};
     std::vector<ServiceInstance> missing{};
 };
@@ -79,9 +87,14 @@ void add_fields(AnswerFields& to, const ServiceAnswer& view) {
     to.add("name", view.name);
     to.add("index", view.index,
            {"Rises with each change of this name. Never 0: give it as `after` to wait."});
+    to.add_optional("policy", view.policy,
+                    {"By which this host has chosen, unless that is `all`."});
+    to.add_optional("failover", view.failover,
+                    {"Why it has chosen beyond what the policy prefers."});
     to.add("instances", view.instances);
     to.add("missing", view.missing,
-           {"Instances that match, but are not available, each with a reason."});
+           {"Instances that match, but are not available, each with a reason; and those that this "
+            "host avoids, each with `choice`."});
 }
 
 // -- Reading --
@@ -96,6 +109,9 @@ struct InstanceFilter {
     control::Labels labels;
     std::size_t limit = 0;
     bool is_near = false;
+    /// The list is the same on all hosts: this host does not choose.
+    bool is_agreed = false;
+    std::optional<control::Policy> policy;  ///< In the place of that of the service.
 
     /// Whatever its status is.
     [[nodiscard]] bool matches(const ServiceInstance& instance) const {
@@ -135,22 +151,57 @@ Outcome<InstanceFilter> read_filter(const Call& call) {
     filter.limit = to_size(GV_TRY(call.query_number("limit")).value_or(SIZE_MAX));
     const auto near = call.query_value("near");
     filter.is_near = near && *near != "0" && *near != "false";
+    const auto policy = call.query_value("policy");
+    const bool is_agreed_by_name = policy == "none";
+    filter.is_agreed =
+        is_agreed_by_name || (!policy && (!filter.statuses.empty() || call.query_value("want")));
+    if (filter.is_agreed || !policy) return filter;
+    if (!filter.statuses.empty()) {
+        return refuse(Refusal::Code::invalid, "a policy chooses among the available instances only",
+                      "leave out either status or policy", "policy");
+    }
+    filter.policy = GV_TRY(control::Policy::parse(*policy, "policy"));
     return filter;
 }
 
-/// The rows of `instances`, and those of `missing`.
-std::array<std::vector<const ServiceRow*>, 2> choose_rows(const InstanceFilter& filter,
-                                                          const control::ServiceList& list) {
-    std::array<std::vector<const ServiceRow*>, 2> chosen;
+/// An instance in an answer.
+struct Listed {
+    const ServiceRow* row = nullptr;
+    std::string choice{};
+    std::optional<std::int64_t> rtt_us{};
+};
+struct Lookup {
+    ServiceAnswer head;
+    std::vector<Listed> instances{};
+    std::vector<Listed> missing{};
+};
+
+/// Without an outlook it is the list that all hosts agree on.
+Lookup look_up(const InstanceFilter& filter, const control::ServiceList& list,
+               const control::Outlook* outlook) {
+    Lookup found{{list.name(), list.index()}};
+    std::vector<const ServiceRow*> rows;
     for (const auto& row : list.rows()) {
-        if (!filter.matches(row->instance)) continue;
-        if (filter.is_listed(row->instance)) {
-            chosen[0].push_back(row.get());
-        } else if (!row->instance.is_available) {
-            chosen[1].push_back(row.get());
-        }
+        if (filter.matches(row->instance)) rows.push_back(row.get());
     }
-    return chosen;
+    if (outlook == nullptr) {
+        for (const ServiceRow* row : rows) {
+            if (filter.is_listed(row->instance)) {
+                found.instances.push_back({row});
+            } else if (!row->instance.is_available) {
+                found.missing.push_back({row});
+            }
+        }
+        return found;
+    }
+    const control::Policy& policy = filter.policy ? *filter.policy : outlook->policy;
+    const control::Choice choice(*outlook, policy, rows);
+    if (policy != control::Policy()) found.head.policy = to_string(policy);
+    found.head.failover = choice.failover();
+    for (std::size_t row = 0; row < rows.size(); ++row)
+        (is_used(choice.pick(row)) ? found.instances : found.missing)
+            .push_back({rows[row], choice.reason(row)});
+    return found;
 }
 
 /// The JSON of an instance without its age and without the closing brace.
@@ -164,67 +215,67 @@ std::string ageless_json(const ServiceInstance& instance) {
 }
 
 /// As `encode(ServiceAnswer)`, but only the instances that have changed are encoded again.
-std::string answer_json(const InstanceFilter& filter, const control::ServiceView& view) {
-    auto [instances, missing] = choose_rows(filter, *view.list);
-    if (instances.size() > filter.limit) instances.resize(filter.limit);
-    std::string json = encode(ServiceAnswer{view.list->name(), view.list->index()});
+std::string answer_json(Lookup found, std::size_t limit, Instant now) {
+    if (found.instances.size() > limit) found.instances.resize(limit);
+    std::string json = encode(found.head);
     json.erase(json.rfind(R"("instances":[])"));
-    const auto append = [&](std::string_view head, const std::vector<const ServiceRow*>& rows) {
+    const auto append = [&](std::string_view head, const std::vector<Listed>& all) {
         constexpr std::size_t kAgeBytes = 40;
         json += head;
-        for (const ServiceRow* row : rows) {
+        for (const Listed& listed : all) {
+            const ServiceRow& row = *listed.row;
             const std::string& text =
-                row->text(ServiceRow::Form::native, [&] { return ageless_json(row->instance); });
-            if (row == rows.front())
-                json.reserve(json.size() + rows.size() * (text.size() + kAgeBytes));
-            if (row != rows.front()) json += ',';
-            ((json += text) += R"(,"status_age_ms":)") +=
-                fmt::format_int(row->age_ms(view.now)).c_str();
+                row.text(ServiceRow::Form::native, [&] { return ageless_json(row.instance); });
+            if (&listed == &all.front())
+                json.reserve(json.size() + all.size() * (text.size() + kAgeBytes));
+            if (&listed != &all.front()) json += ',';
+            ((json += text) += R"(,"status_age_ms":)") += fmt::format_int(row.age_ms(now)).c_str();
+            if (listed.rtt_us) json += fmt::format(R"(,"rtt_us":{})", *listed.rtt_us);
+            if (!listed.choice.empty())
+                (json += R"(,"choice":)") +=
+                    boost::json::serialize(boost::json::string(to_utf8(listed.choice)));
             json += '}';
         }
     };
-    append(R"("instances":[)", instances);
-    append(R"(],"missing":[)", missing);
+    append(R"("instances":[)", found.instances);
+    append(R"(],"missing":[)", found.missing);
     json += "]}\n";
     return json;
 }
 
 /// With the distance to each host, and sorted by it.
-ServiceAnswer nearest_first(const InstanceFilter& filter, const control::ServiceView& view,
-                            const std::vector<control::MemberView>& members) {
+Lookup nearest_first(Lookup found, const std::vector<control::MemberView>& members) {
     std::map<std::string, std::optional<std::int64_t>> rtt_us;
     for (const control::MemberView& member : members)
         rtt_us[control::id_text(member.id)] = member.is_self ? 0 : member.rtt_us;
-    const auto sorted = [&](const std::vector<const ServiceRow*>& rows) {
-        std::vector<ServiceInstance> instances;
-        for (const ServiceRow* row : rows)
-            instances.emplace_back(row->at(view.now)).rtt_us = rtt_us[row->instance.host_id];
-        std::ranges::stable_sort(instances, {}, [](const ServiceInstance& instance) {
-            return instance.rtt_us.value_or(INT64_MAX);
-        });
-        return instances;
-    };
-    const auto [instances, missing] = choose_rows(filter, *view.list);
-    ServiceAnswer answer{view.list->name(), view.list->index(), sorted(instances), sorted(missing)};
-    if (answer.instances.size() > filter.limit) answer.instances.resize(filter.limit);
-    return answer;
+    for (std::vector<Listed>* all : {&found.instances, &found.missing}) {
+        for (Listed& listed : *all) listed.rtt_us = rtt_us[listed.row->instance.host_id];
+        std::ranges::stable_sort(
+            *all, {}, [](const Listed& listed) { return listed.rtt_us.value_or(INT64_MAX); });
+    }
+    return found;
 }
 
 void answer_view(Service& service, const CallPointer& call, const InstanceFilter& filter,
-                 const control::ServiceView& view) {
+                 const control::ServiceView& view,
+                 const std::shared_ptr<const control::Outlook>& outlook) {
     if (filter.is_near) {
         return ask(service, call, control::kListMembers,
-                   [filter, view](const Call& asked, const std::vector<control::MemberView>& all) {
-                       asked.reply(encode(nearest_first(filter, view, all)));
+                   [filter, view, outlook](const Call& asked,
+                                           const std::vector<control::MemberView>& all) {
+                       asked.reply(answer_json(
+                           nearest_first(look_up(filter, *view.list, outlook.get()), all),
+                           filter.limit, view.now));
                    });
     }
-    std::string question;
+    std::string question = outlook ? "chosen " : "";
     for (const auto& [key, value] : call->query) {
         if (key != "after" && key != "want" && key != "wait_ms")
             question += fmt::format("{} {} {}", key, value.size(), value);
     }
-    call->reply_shared(
-        view.list->answer(view.now, question, [&] { return answer_json(filter, view); }));
+    call->reply_shared(view.list->answer(view.now, question, [&] {
+        return answer_json(look_up(filter, *view.list, outlook.get()), filter.limit, view.now);
+    }));
 }
 
 void handle_show_service(Service& service, const CallPointer& call) {
@@ -238,9 +289,11 @@ void handle_show_service(Service& service, const CallPointer& call) {
     }
     const std::string& name = call->path_value("service");
     const auto is_satisfied = [name, filter = *filter, after = *after,
-                               count = *count](const control::Services& services) {
+                               count = *count](control::Services& services) {
+        const auto outlook = filter.is_agreed ? nullptr : services.outlook(name);
         if (after == services.lookup().index_of(name)) return false;
-        return !count || choose_rows(filter, *services.find(name).list)[0].size() >= *count;
+        return !count ||
+               look_up(filter, *services.find(name).list, outlook.get()).instances.size() >= *count;
     };
     const std::chrono::milliseconds timeout(wait->value_or(*after || *count ? kWaitDefaultMs : 0));
     const auto note = [who = reader_of(*call), name, is_waiting = after->has_value()](
@@ -253,9 +306,11 @@ void handle_show_service(Service& service, const CallPointer& call) {
     if (*after == services->lookup().index_of(name)) note(*services, **after, timeout);
     read_lists(service, call,
                [&service, call, note, filter = *filter](control::Services& settled) {
-                   const control::ServiceView view = settled.find(call->path_value("service"));
+                   const std::string& asked = call->path_value("service");
+                   const auto outlook = filter.is_agreed ? nullptr : settled.outlook(asked);
+                   const control::ServiceView view = settled.find(asked);
                    note(settled, view.list->index(), {});
-                   answer_view(service, call, filter, view);
+                   answer_view(service, call, filter, view, outlook);
                },
                {.name = name, .is_satisfied = is_satisfied, .timeout = timeout});
 }
@@ -350,8 +405,13 @@ Routes service_routes() {
             .answers<std::vector<control::ServiceSummary>>(),
         Route("GET /v1/overlays/{overlay}/services/{service}", "getService", handle_show_service)
             .about("Find the instances of a service",
-                   "Those that are available now: they pass their checks, and their hosts are "
-                   "here. `missing` has the others, with reasons. With `after` or `want` it waits.")
+                   "Those that this host should use now: they pass their checks, their hosts "
+                   "answer, and the policy prefers them. `missing` has the others, with reasons. "
+                   "With `after` or `want` it waits.")
+            .key("policy",
+                 "In the place of the service's: all, near, local, or an order such as "
+                 "zone:fra. none: all that are available, the same on every host, which "
+                 "is the default with `status` or `want`.")
             .keys("status", "Instances with this status instead of the available ones.")
             .keys("tag", "Only instances with this tag. All must match.")
             .keys("label", "Only instances on hosts with this label, as key=value. All must match.")

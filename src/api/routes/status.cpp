@@ -57,6 +57,13 @@ void add_fields(AnswerFields& to, const control::DrainView& drain) {
     to.add("since_ms", drain.since_ms);
 }
 
+void add_fields(AnswerFields& to, const control::FailoverView& failover) {
+    to.name("Failover", "This host sends the requests for a service beyond those that it prefers.");
+    to.add("service", failover.service);
+    to.add("reason", failover.reason);
+    to.add("since_ms", failover.since_ms);
+}
+
 namespace {
 
 void add_tally(AnswerFields& to, const control::ServiceTally& tally) {
@@ -168,6 +175,7 @@ void add_fields(AnswerFields& to, const StatusAnswer& answer) {
     to.add("problem_count", static_cast<std::uint64_t>(view.problems.size()));
     to.add("problems", first_of(view.problems), {"At most 200: errors first, then the oldest."});
     to.add("drains", first_of(view.drains), {"The oldest 200."});
+    to.add("failovers", view.failovers, {"Of this host only."});
     to.add("services", view.services);
 }
 

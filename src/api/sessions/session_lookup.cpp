@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/json/encode.hpp"
+#include "control/choice/choice.hpp"
 #include "control/services_lookup.hpp"
 
 namespace grapevine::api {
@@ -36,6 +37,21 @@ std::string key_of(const control::ServiceRow& row) {
     return row.instance.host_id + '/' + row.instance.id;
 }
 
+std::shared_ptr<const control::ServiceList> chosen_list(const control::ServiceList& list,
+                                                        const control::Outlook& outlook,
+                                                        const std::vector<std::string>& tags) {
+    return list.part(tags, [&] {
+        std::vector<const control::ServiceRow*> rows;
+        for (const auto& row : list.rows()) {
+            const auto has_tag = [&](const std::string& tag) {
+                return std::ranges::count(row->instance.tags, tag) > 0;
+            };
+            if (std::ranges::all_of(tags, has_tag)) rows.push_back(row.get());
+        }
+        return control::Choice(outlook, outlook.policy, std::move(rows)).used();
+    });
+}
+
 }  // namespace
 
 boost::json::object instances_item_schema(Schemas& schemas) {
@@ -64,14 +80,18 @@ SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control:
 std::string SessionLookup::read(std::size_t /*bytes_max*/) {
     const control::ServiceLookup& lookup = services_->lookup();
     if (!lookup.is_settled()) return {};
+    const auto outlook = services_->outlook(wanted_.name);
     const std::uint64_t index = lookup.index_of(wanted_.name);
     if (std::exchange(confirmed_index_, index) != index)
         services_->readers().has_list(attachment_.number, wanted_.name, index, {});
-    return sent_ && moved_.empty() && index == sent_->index() ? std::string() : read_difference();
+    return sent_ && moved_.empty() && index == sent_->index() ? std::string()
+                                                              : read_difference(*outlook);
 }
 
-std::string SessionLookup::read_difference() {
-    const control::ServiceView view = services_->find(wanted_.name);
+std::string SessionLookup::read_difference(const control::Outlook& outlook) {
+    control::ServiceView view = services_->find(wanted_.name);
+    whole_ = view.list;
+    view.list = chosen_list(*whole_, outlook, wanted_.tags);
     InstancesItem item{part_, !sent_};
     const control::ServiceList::Difference whole{
         {}, sent_ ? control::ServiceRows() : view.list->rows()};
@@ -83,11 +103,8 @@ std::string SessionLookup::read_difference() {
             one.is_own ? 0 : hosts_.at(one.host_id).rtt_us;
     };
     std::map<std::string, const control::ServiceRow*> gone;
-    for (const auto& row : difference.gone) {
-        if (is_wanted(*row)) gone.emplace(key_of(*row), row.get());
-    }
+    for (const auto& row : difference.gone) gone.emplace(key_of(*row), row.get());
     for (const auto& row : difference.come) {
-        if (!is_wanted(*row)) continue;
         const auto old = gone.extract(key_of(*row));
         const bool is_same =
             old && compared_fields(old.mapped()->instance) == compared_fields(row->instance);
@@ -96,7 +113,7 @@ std::string SessionLookup::read_difference() {
     for (const auto& [key, row] : gone) item.removed.push_back(key);
     if (const auto moved = std::exchange(moved_, {}); !moved.empty()) {
         for (const auto& row : view.list->rows()) {
-            if (moved.contains(row->instance.host_id) && is_wanted(*row)) add(*row);
+            if (moved.contains(row->instance.host_id)) add(*row);
         }
     }
     sent_ = view.list;
@@ -104,20 +121,14 @@ std::string SessionLookup::read_difference() {
     return session_item(encode(item));
 }
 
-bool SessionLookup::is_wanted(const control::ServiceRow& row) const {
-    return row.instance.is_available && std::ranges::all_of(wanted_.tags, [&](const auto& tag) {
-               return std::ranges::count(row.instance.tags, tag) > 0;
-           });
-}
-
 void SessionLookup::count_hosts(const control::ServiceList::Difference& difference) {
     const std::size_t known = hosts_.size();
     for (const auto& row : difference.come) {
-        if (is_wanted(*row) && !row->instance.is_own) ++hosts_[row->instance.host_id].instances;
+        if (!row->instance.is_own) ++hosts_[row->instance.host_id].instances;
     }
     const bool has_new_hosts = hosts_.size() > known;
     for (const auto& row : difference.gone) {
-        if (!is_wanted(*row) || row->instance.is_own) continue;
+        if (row->instance.is_own) continue;
         if (--hosts_.at(row->instance.host_id).instances == 0) hosts_.erase(row->instance.host_id);
     }
     if (has_new_hosts) ask_for_distances();

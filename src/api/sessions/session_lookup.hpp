@@ -16,12 +16,13 @@
 
 namespace grapevine::api {
 
-/// Keeps a client's copy of the available instances of one service current: first all of them, then
-/// the differences. It does not use the log, so it cannot miss a change. It sends nothing while the
-/// lists of a starting daemon are incomplete, so the client keeps the copy that it has.
+/// Keeps a client's copy of the instances of one service that this host chooses current: first all
+/// of them, then the differences. It does not use the log, so it cannot miss a change. It sends
+/// nothing while the lists of a starting daemon are incomplete, so the client keeps the copy that
+/// it has.
 ///
-/// Bounds: a pointer to the list that it sent last, and a distance for each host. All lookups share
-/// the comparison of two lists.
+/// Bounds: a pointer to the list that it sent last, and a distance for each host. Lookups with the
+/// same tags share that list, and the comparison of two lists.
 class SessionLookup final : public SessionPart, public std::enable_shared_from_this<SessionLookup> {
 public:
     struct Wanted {
@@ -43,8 +44,7 @@ private:
         std::optional<std::int64_t> rtt_us{};
     };
 
-    [[nodiscard]] std::string read_difference();
-    [[nodiscard]] bool is_wanted(const control::ServiceRow& row) const;
+    [[nodiscard]] std::string read_difference(const control::Outlook& outlook);
     /// Counts the instances of each host, and asks for the distance of new ones.
     void count_hosts(const control::ServiceList::Difference& difference);
     void ask_for_distances();
@@ -59,6 +59,8 @@ private:
     std::shared_ptr<void> change_handle_;
     control::ServiceReaders::Attachment attachment_;
     std::uint64_t confirmed_index_ = 0;
+    /// Held, so that the catalogue keeps the rows of `sent_` and the next list shares them.
+    std::shared_ptr<const control::ServiceList> whole_;
     std::shared_ptr<const control::ServiceList> sent_;
     std::map<std::string, Host> hosts_;  ///< By id.
     std::set<std::string> moved_;        ///< Of these, the ones with a new distance.

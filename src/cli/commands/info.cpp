@@ -40,7 +40,17 @@ std::string info_page(const json::value& info, const Paint& paint) {
     if (items_at(info, "overlays").empty()) {
         return page + "in no overlay; create one: grapevine overlay create NAME\n";
     }
-    return page + "\n" + overlays_table(info, paint);
+    page += "\n" + overlays_table(info, paint);
+    for (const json::value& overlay : items_at(info, "overlays")) {
+        if (text_at(overlay, "zone_label").empty() || !text_at(overlay, "service_policy").empty())
+            continue;
+        page += wrapped(
+            paint(Style::dim, "hint: "),
+            fmt::format("'{}' has zones and no service_policy, so lookups mix all zones; set it "
+                        "to \"near\", or to \"all\" to keep that",
+                        safe_text(text_at(overlay, "name"))));
+    }
+    return page;
 }
 
 struct Info : DaemonCommand {

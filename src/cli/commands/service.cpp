@@ -23,6 +23,11 @@ ServiceOptions::ServiceOptions(Command* command)
       weight(command, "--weight N", "Its share of requests.", Preset{1}, Range{1, 65'535}),
       needs(command, "--needs N", "With fewer available instances the service has a problem.",
             Range{0, 10'000}),
+      policy(command, "--policy POLICY",
+             "Which instances readers use: all, near, local, or an order such as "
+             "tag:primary,tag:standby."),
+      is_external(command, "--external",
+                  "It runs at --address; this host is one of those that check it."),
       http(command, "--http PATH", "Check: GET this path answers with 2xx. May be repeated."),
       has_tcp(command, "--tcp", "Check: the port accepts connections."),
       ttl(command, "--ttl DURATION", "Check: 'service report' is called this often, as 30s."),
@@ -47,6 +52,8 @@ Attempt<json::object> ServiceOptions::body(const std::string& name) const {
     json::object body{{"name", name}, {"port", *port}, {"weight", *weight}};
     if (!address->empty()) body["address"] = *address;
     if (*needs > 0) body["needs"] = *needs;
+    if (!policy->empty()) body["policy"] = *policy;
+    if (*is_external) body["external"] = true;
     if (!tags->empty()) body["tags"] = json::array(tags->begin(), tags->end());
     if (!metadata->empty()) {
         body["metadata"] = GV_TRY(object_of(*metadata, "write it as --meta path=/api"));
@@ -89,6 +96,8 @@ Texts ServiceOptions::arguments() const {
     for (const std::string& entry : *metadata) add("--meta", entry);
     add("--weight", std::to_string(*weight), "1");
     add("--needs", std::to_string(*needs), "0");
+    add("--policy", *policy);
+    if (*is_external) words.emplace_back("--external");
     for (const std::string& path : *http) add("--http", path.empty() ? "/" : path);
     if (*has_tcp) words.emplace_back("--tcp");
     add("--ttl", *ttl);

@@ -25,6 +25,8 @@ struct ServiceOptions {
     ListOption metadata;
     NumberOption weight;
     NumberOption needs;
+    TextOption policy;
+    Flag is_external;
     ListOption http;
     Flag has_tcp;
     TextOption ttl;

@@ -55,21 +55,32 @@ void ask_for_outputs(Remote remote, json::value& row) {
     }
 }
 
+std::string policy_lines(const json::value& answer) {
+    std::string lines;
+    for (const char* key : {"policy", "failover"}) {
+        const std::string text = safe_text(text_at(answer, key));
+        if (!text.empty()) lines += wrapped(fmt::format("{}: ", key), text);
+    }
+    return lines;
+}
+
 struct ServiceShow : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
     TextOption name{this, "name NAME", "The name of a service.", kRequired};
     ListOption tags{this, "--tag TAG", "Only instances with this tag. May be repeated."};
     Flag is_near{this, "--near", "The nearest hosts first."};
+    TextOption policy{this, "--policy POLICY", "Choose by this policy; none: as all hosts agree."};
 
     Attempt<void> run() override {
         std::string path = service_path(*name);
         for (const std::string& tag : *tags) add_query(path, "tag", tag);
         if (*is_near) add_query(path, "near", "1");
-        return print(GV_TRY(remote.get(path)),
-                     [this](const json::value& answer, const Paint& paint) {
-                         return instances_table(explained_rows(answer), paint);
-                     });
+        if (!policy->empty()) add_query(path, "policy", *policy);
+        return print(
+            GV_TRY(remote.get(path)), [this](const json::value& answer, const Paint& paint) {
+                return policy_lines(answer) + instances_table(explained_rows(answer), paint);
+            });
     }
 
 private:
@@ -108,7 +119,8 @@ void add_service_lists(Commands& family) {
     family.add<ServiceList>("list", "List services, and what is wrong with them.", R"(Examples:
   grapevine service list
   grapevine service list --here                    the instances of this host)");
-    family.add<ServiceShow>("show", "Show the instances of a service, and why they fail.",
+    family.add<ServiceShow>("show",
+                            "Show the instances of a service, which this host uses, and why.",
                             R"(Examples:
   grapevine service show web
   grapevine service show web --near --json | jq -r '.instances[0].address')");

@@ -166,6 +166,12 @@ std::string status_report_page(const json::value& report, const Paint& paint) {
     const std::vector<Placed> drains = all_placed(report, "drains");
     if (!drains.empty() && !problems.empty()) text += "\n";
     for (const Placed& drain : drains) text += drain_lines(drain, paint);
+    for (const Placed& failover : all_placed(report, "failovers")) {
+        text += wrapped(
+            paint(Style::warning, "failover: "),
+            fmt::format("{}{} on this host since {}: {}", failover.prefix(),
+                        failover.text("service"), since_text(failover), failover.text("reason")));
+    }
     return text;
 }
 

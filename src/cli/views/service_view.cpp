@@ -91,8 +91,15 @@ json::array instance_rows(const json::value& answer, const json::value& state) {
         states[{text_at(instance, "host_id"), text_at(instance, "instance")}] = &instance;
     }
     json::array rows = items_at(answer, "instances");
+    const std::size_t used = rows.size();
     for (const json::value& missing : items_at(answer, "missing")) rows.push_back(missing);
     for (json::value& row : rows) {
+        if (const std::string choice = safe_text(text_at(row, "choice")); !choice.empty()) {
+            row.as_object()["use"] =
+                (&row < rows.data() + used ? "used here: " : "avoided here: ") + choice;
+        } else if (truth_at(row, "is_external")) {
+            row.as_object()["use"] = "external: its host is one of those that check it";
+        }
         const auto known = states.extract({text_at(row, "host_id"), text_at(row, "id")});
         const std::string note = known ? state_note(*known.mapped()) : "";
         set_note(row, note.empty() ? safe_lines(text_at(row, "reason")) : note);
@@ -140,7 +147,8 @@ std::string instances_table(const json::array& rows, const Paint& paint) {
                      {"ADDRESS", "", {}, show_address, kFlowing},
                      {"HOST", "/host"},
                      {"TAGS", "/tags", {}, show_text, kFlowing},
-                     {"", "/note", {}, show_lines, Table::Fit::footnote}},
+                     {"", "/note", {}, show_lines, Table::Fit::footnote},
+                     {"", "/use", {}, show_lines, Table::Fit::footnote}},
                     paint);
 }
 

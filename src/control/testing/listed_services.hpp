@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <map>
 
+#include "control/choice/choice.hpp"
 #include "control/service_readers.hpp"
 #include "control/services_lookup.hpp"
 #include "control/status.hpp"
@@ -85,6 +86,11 @@ public:
         ++finds;
         return view_of(name, index_of(name), having(&ServiceInstance::name, name));
     }
+    std::shared_ptr<const Outlook> outlook(const std::string&) override { return present_outlook; }
+    const std::string& zone_label() const override { return present_outlook->zone_label; }
+    const std::vector<std::string>& zones() const override { return all_zones; }
+    std::shared_ptr<const Outlook> present_outlook = std::make_shared<Outlook>();
+    std::vector<std::string> all_zones;
     bool forget_host(const std::string& name) override { return all_hosts.erase(name) > 0; }
     std::shared_ptr<void> on_change(const std::string& name, std::function<void()> wake) override {
         auto handle = std::make_shared<std::function<void()>>(std::move(wake));

@@ -122,7 +122,7 @@ void Host::watch_conditions() {
     select_services();
     conditions_.expire_reports(loop_.now());
     conditions_.update(runtime::wall_now(), find_conditions());
-    for (const auto& [name, entry] : overlays_) launcher_.tell_status(entry);
+    for (const auto& [name, entry] : overlays_) launcher_.tell_services(entry);
     retry_failed();
     conditions_timer_.arm(loop_.now() + kLookInterval);
 }

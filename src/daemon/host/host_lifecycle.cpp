@@ -292,6 +292,7 @@ void Host::change(const std::string& name, const control::OverlaySpec& next, Sho
         if (is_gossiperl(after)) entry.log->limit(loop_.now(), retention_of(after));
         entry.company->expect(static_cast<std::size_t>(after.wait_for.value_or(1)));
         launcher_.sample(name);
+        launcher_.tell_services(entry);
         launcher_.relocate(name);
         return on(
             name,

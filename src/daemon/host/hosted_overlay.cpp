@@ -19,6 +19,8 @@ void complete_view(control::OverlayView& view, const HostedOverlay& entry, const
     view.detector = detector_of(entry.spec);
     view.dissemination = dissemination_of(entry.spec);
     view.subscriber_topics = entry.spec.subscriber_topics.value_or(std::vector<std::string>{});
+    view.zone_label = entry.spec.zone_label.value_or("");
+    view.service_policy = entry.spec.service_policy.value_or("");
     view.operators = entry.spec.operators.value_or(std::vector<std::string>{});
     view.protocol = entry.spec.protocol.value_or("");
     view.origin = entry.origin == OverlayOrigin::file  ? "file"

@@ -119,6 +119,12 @@ void add_services(MetricRegistry& registry, const control::StatusView& status) {
     add(registry, "grapevine_services_unlisted", "Services that have no series of their own",
         {{"overlay", status.overlay}},
         static_cast<double>(status.services.size() - services.size()));
+    for (const control::FailoverView& failover :
+         status.failovers | std::views::take(kProblemsMax)) {
+        add(registry, "grapevine_service_failed_over",
+            "1 while this host has failed over for a service",
+            {{"overlay", status.overlay}, {"service", with_visible_controls(failover.service)}}, 1);
+    }
     for (const control::ServiceTally& tally : services) {
         const auto labels = [&](Labels more) {
             more.insert(

@@ -240,6 +240,14 @@ OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
                                                            std::int64_t correction_ms) {
         loop.post([=, present = std::move(present)] { on_conditions(present, correction_ms); });
     };
+    const auto on_paths =
+        lifetime_.guard([this, name](const std::vector<service::PathVerdict>& verdicts) {
+            const HostedOverlay* const target = overlays_.get(name);
+            if (target != nullptr && target->services) target->services->take_paths(verdicts);
+        });
+    sinks.paths = [&loop = host_.loop, on_paths](std::vector<service::PathVerdict> verdicts) {
+        loop.post([on_paths, verdicts = std::move(verdicts)] { on_paths(verdicts); });
+    };
     sinks.query = host_.queries.make_sink(name);
     return sinks;
 }
@@ -263,7 +271,7 @@ void OverlayLauncher::on_launched(const std::string& name, std::unique_ptr<Overl
     host_.control.show_overlay(name, [this, name, reply](Outcome<control::OverlayView> view) {
         const HostedOverlay& shown = overlays_.at(name);
         if (view && shown.services) shown.services->start(*view);
-        tell_status(shown);
+        tell_services(shown);
         reply(view ? std::move(view) : stub_view(shown, host_.sampler, host_.config.name));
     });
 }
@@ -273,11 +281,15 @@ void OverlayLauncher::stop_services(const HostedOverlay& entry) const {
     // A daemon that ends has announced its restart, and answers nothing anyway.
     if (entry.services && !running && !overlays_.is_stopping())
         entry.services->stop(running.error());
-    tell_status(entry);
+    tell_services(entry);
 }
 
-void OverlayLauncher::tell_status(const HostedOverlay& entry) const {
+void OverlayLauncher::tell_services(const HostedOverlay& entry) const {
     if (!entry.services) return;
+    // Checked with the rest of the definition.
+    entry.services->tick(entry.spec.zone_label.value_or(""),
+                         control::Policy::parse(entry.spec.service_policy.value_or(""), "")
+                             .value_or(control::Policy()));
     entry.services->status().tick(
         {.host_name = entry.spec.member_name.value_or(host_.config.name),
          .zone_label = entry.spec.zone_label.value_or(""),

@@ -85,8 +85,8 @@ public:
     void sample(const std::string& name);
     /// Registers what files define for this overlay.
     void set_service_files(const std::string& name);
-    /// Passes the settings and conditions of this host to the list of problems of an overlay.
-    void tell_status(const HostedOverlay& entry) const;
+    /// Passes the settings and conditions of this host to the services of an overlay.
+    void tell_services(const HostedOverlay& entry) const;
     [[nodiscard]] DefaultOverlay& default_overlay() { return default_overlay_; }
     [[nodiscard]] const DefaultOverlay& default_overlay() const { return default_overlay_; }
 

@@ -18,6 +18,7 @@
 #include "daemon/gossiperl/statistics_feed.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "service/publication.hpp"
+#include "service/selector.hpp"
 #include "sql/snapshot.hpp"
 #include "storage/batch.hpp"
 
@@ -46,6 +47,8 @@ public:
         /// All that is wrong with the overlay now; empty: nobody reads it.
         std::function<void(std::vector<control::Condition>, std::int64_t clock_correction_ms)>
             conditions;
+        /// Whether the hosts of `watch_paths` answer; empty: nobody reads it.
+        std::function<void(std::vector<service::PathVerdict>)> paths;
     };
 
     OverlayPump() = default;
@@ -82,6 +85,7 @@ public:
     /// See overlay/services.hpp.
     virtual Outcome<void> write_services(const service::EntryWrites& entries);
     virtual Outcome<service::EntryPage> read_services(const std::string& after);
+    virtual void watch_paths(const std::vector<MemberId>& /*hosts*/) {}
     /// What an application answered to a query that was given to the sink.
     virtual void answer_query(MemberId to, std::uint64_t number, client::QueryDesk::Verdict verdict,
                               Bytes payload);

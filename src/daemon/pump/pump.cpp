@@ -9,6 +9,7 @@
 #include "daemon/pump/views.hpp"
 #include "overlay/admin/rollout.hpp"
 #include "overlay/peers/record_cache.hpp"
+#include "overlay/services.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
 
@@ -261,6 +262,13 @@ void Pump::settle() {
     socket_->flush();
     arm();
     if (!news_.empty()) sinks_.news(std::exchange(news_, {}));
+    auto verdicts = overlay::path_verdicts(*overlay_, paths_version_);
+    if (verdicts && sinks_.paths) sinks_.paths(*std::move(verdicts));
+}
+
+void Pump::watch_paths(const std::vector<MemberId>& hosts) {
+    overlay::watch_paths(*overlay_, loop_.now(), hosts);
+    drain();
 }
 
 // While events flow, each moves the deadline a little further away. To wake up a little early once

@@ -94,6 +94,7 @@ public:
     Outcome<service::EntryPage> read_services(const std::string& after) override {
         return parts_->map.read_services(after);
     }
+    void watch_paths(const std::vector<MemberId>& hosts) override;
 
 private:
     using Progress = LongTasks::Progress;
@@ -146,6 +147,7 @@ private:
     std::optional<StatisticsFeed> statistics_feed_;
     std::optional<GroupSockets> groups_;  ///< If the settings name any.
     runtime::Timer timer_;
+    std::uint64_t paths_version_ = 0;
     Instant armed_at_{};
     runtime::Timer farewell_timer_;
     std::vector<control::LogItem> news_;

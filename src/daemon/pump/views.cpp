@@ -248,6 +248,8 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
         {"path_examinations_total", node.paths().counters().examinations},
         {"path_examinations_bad_total", node.paths().counters().examinations_bad},
         {"path_changes_total", node.paths().counters().changes},
+        {"paths_watched", node.path_watch().size()},
+        {"path_watch_pings_total", node.path_watch().pings()},
         {"paths_troubled", node.paths().troubled().size()},
         {"zone_inside_datagrams_sent_total", wire.zone_inside_datagrams},
         {"zone_inside_sent_bytes_total", wire.zone_inside_bytes},

@@ -110,6 +110,21 @@ void ServiceKeeper::set_files(const std::vector<control::ServiceSpec>& specs) {
     drain();
 }
 
+void ServiceKeeper::tick(const std::string& zone_label, const control::Policy& policy) {
+    service::Selector& selector = registry_.selector();
+    if (zone_label != selector.zone_label()) zones_index_ = 0;
+    selector.configure(zone_label, policy);
+    for (const std::string& name : selector.names()) {
+        if (readers_.has(name)) (void)selector.read(host_.loop.now(), name);
+    }
+    drain();
+}
+
+void ServiceKeeper::take_paths(const std::vector<service::PathVerdict>& verdicts) {
+    registry_.selector().take_verdicts(host_.loop.now(), verdicts);
+    drain();
+}
+
 bool ServiceKeeper::forget_host(const std::string& host) {
     const bool was_known = registry_.forget_host(host_.loop.now(), host);
     drain();
@@ -226,6 +241,23 @@ void ServiceKeeper::check_now(const std::string& id, Reply<OwnService> reply) {
 
 // -- Reading --
 
+std::shared_ptr<const control::Outlook> ServiceKeeper::outlook(const std::string& name) {
+    auto outlook = registry_.selector().read(host_.loop.now(), name);
+    // Not at once: readers call this from within `drain`.
+    if (registry_.selector().has_news()) timer_.arm(host_.loop.now());
+    return outlook;
+}
+
+const std::vector<std::string>& ServiceKeeper::zones() const {
+    if (std::exchange(zones_index_, indexes().hosts) == indexes().hosts) return zones_;
+    std::set<std::string> names;
+    for (const control::ServiceHost& host : hosts()) {
+        if (host.is_listed()) names.emplace(control::zone_of(host.labels, zone_label()));
+    }
+    names.erase("");
+    return zones_ = {names.begin(), names.end()};
+}
+
 std::vector<control::ServiceInstance> ServiceKeeper::find_on(const std::string& host_id) const {
     const MemberId host(parse_number<std::uint64_t>(host_id, 16).value_or(0));
     return catalogue().find_on(host, host_.loop.now());
@@ -241,6 +273,8 @@ void ServiceKeeper::add_counters(
     counters.emplace_back("service_publications_total", publisher.publications);
     counters.emplace_back("service_repairs_total", publisher.repairs);
     counters.emplace_back("service_catalogue_repairs_total", registry_.follower().repairs());
+    counters.emplace_back("service_failovers_total", registry_.selector().failovers_begun());
+    counters.emplace_back("paths_silent", registry_.selector().silent_hosts());
     counters.emplace_back("history_entries", status_.stored().size());
     counters.emplace_back("history_bytes", status_.stored().bytes());
 }

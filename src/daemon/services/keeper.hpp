@@ -56,6 +56,9 @@ public:
     /// none were lost after them.
     void take_news(std::vector<control::LogItem>& items, bool is_whole);
     void set_files(const std::vector<control::ServiceSpec>& specs);
+    /// Once a second, and when the settings of the overlay have changed.
+    void tick(const std::string& zone_label, const control::Policy& policy);
+    void take_paths(const std::vector<service::PathVerdict>& verdicts);
 
     // -- control::Services --
     [[nodiscard]] std::vector<control::ServiceSummary> list() const override {
@@ -64,6 +67,7 @@ public:
     [[nodiscard]] control::ServiceView find(const std::string& name) const override {
         return {.list = catalogue().find(name), .now = host_.loop.now()};
     }
+    [[nodiscard]] std::shared_ptr<const control::Outlook> outlook(const std::string& name) override;
     [[nodiscard]] std::shared_ptr<void> on_change(const std::string& name,
                                                   std::function<void()> wake) override {
         return readers_.add(name, std::move(wake));
@@ -114,6 +118,10 @@ public:
     [[nodiscard]] std::vector<std::string> names_like(const std::string& label) const override {
         return catalogue().names_like(label);
     }
+    [[nodiscard]] const std::string& zone_label() const override {
+        return registry_.selector().zone_label();
+    }
+    [[nodiscard]] const std::vector<std::string>& zones() const override;
     [[nodiscard]] std::vector<control::ServiceHost> hosts() const override {
         return catalogue().hosts();
     }
@@ -172,6 +180,8 @@ private:
     std::optional<StoreNumber> last_storing_;  ///< Nothing: no write is under way.
     std::vector<Command> commands_;
     std::vector<Checking> checking_;
+    mutable std::vector<std::string> zones_;
+    mutable std::uint64_t zones_index_ = 0;  ///< Of the hosts, when `zones_` was made.
     std::uint64_t checks_ = 0;
     std::uint64_t checks_failed_ = 0;
     ReaderDesk desk_{

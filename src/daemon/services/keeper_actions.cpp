@@ -98,6 +98,17 @@ void ServiceKeeper::perform(service::Registry::Action action) {
             [&](Catalogue::Changed& changed) { report("changed", changed.instance); },
             [&](Catalogue::Removed& removed) { report("removed", removed.instance); },
             [&](const Catalogue::Woken& woken) { readers_.wake(woken.name); },
+            [&](service::Selector::WatchPaths& wanted) {
+                // Refused: the overlay does not run. It gets the hosts again when it starts.
+                host_.control.on(
+                    overlay_,
+                    [hosts = std::move(wanted.hosts)](control::Overlay& overlay) -> Outcome<void> {
+                        as_pump(overlay).watch_paths(hosts);
+                        return {};
+                    },
+                    [](const Outcome<void>&) {});
+            },
+            [&](const service::Selector::Shift& shift) { status_.note(shift); },
             [&](const service::Registry::Remember& remember) {
                 // A failure shows as the condition disk_failing.
                 host_.store.write(remember.batch, [](const Outcome<void>&) {});

@@ -28,6 +28,7 @@ public:
     /// Wakes those of this name soon. The empty name is one like any other.
     void wake(const std::string& name);
     void wake_all();
+    [[nodiscard]] bool has(const std::string& name) const { return readers_.contains(name); }
     /// Wakes all before it returns, because there will be no later turn.
     void wake_all_now();
 

@@ -63,6 +63,7 @@ struct ConsulConfig {
     std::vector<std::string> bind;  ///< "ip:port"; none: off.
     std::string overlay;            ///< Empty: the only one.
     std::string anonymous;          ///< refused, read, publish
+    std::string datacenters;        ///< overlay, zones
 };
 
 struct DnsConfig {

@@ -26,6 +26,7 @@ constexpr std::int64_t kDay = 86'400 * kSecond;
 constexpr std::array<std::string_view, 5> kLevels = {"debug", "info", "warn", "error", "off"};
 constexpr std::array<std::string_view, 2> kFormats = {"text", "json"};
 constexpr std::array<std::string_view, 2> kAnonymous = {"refused", "loopback"};
+constexpr std::array<std::string_view, 2> kConsulDatacenters = {"overlay", "zones"};
 constexpr std::array<std::string_view, 3> kConsulAnonymous = {"refused", "read", "publish"};
 constexpr std::array<std::string_view, 2> kMetrics = {"open", "token"};
 
@@ -157,6 +158,10 @@ const OwnKey kDaemonKeys[] = {
     own("consul.overlay", at<&Config::consul, &ConsulConfig::overlay>, KeyType::text, {},
         "The overlay that clients of Consul see as their datacenter.",
         {.default_words = "the only overlay"}),
+    own("consul.datacenters", at<&Config::consul, &ConsulConfig::datacenters>, kConsulDatacenters,
+        "What clients of Consul see as a datacenter: the whole overlay; or each zone, and then "
+        "requests without dc are about the zone of this host.",
+        {.default_text = "overlay"}),
     own("consul.anonymous", at<&Config::consul, &ConsulConfig::anonymous>, kConsulAnonymous,
         "What clients of Consul may do over loopback without a token: nothing; read members, "
         "services and the shared map; or also register services and write keys.",

@@ -11,6 +11,7 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "client/topic_pattern.hpp"
+#include "control/choice/policy.hpp"
 #include "crypto/key_ring.hpp"
 #include "daemon/pump/group_sockets.hpp"
 #include "daemon/settings/address_rule.hpp"
@@ -344,6 +345,8 @@ std::vector<Refusal> check_overlay_spec(const control::OverlaySpec& spec) {
     });
     check(spec.heartbeat_subnet_label, "heartbeat_subnet_label", check_label_name);
     check(spec.zone_label, "zone_label", check_label_name);
+    check(spec.service_policy, "service_policy",
+          [](const std::string& text) { return control::Policy::parse(text, ""); });
     check(spec.summary_path, "summary_path", check_summary_path);
     check(spec.member_name, "member_name", check_member_name);
     return refusals;

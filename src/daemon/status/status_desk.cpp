@@ -19,7 +19,9 @@ void log_change(const std::string& overlay, const control::HistoryEntry& entry) 
         runtime::log::warn("members", "overlay '{}': {}{}", overlay, entry.text, reason);
     } else if (entry.event == returned) {
         runtime::log::info("members", "overlay '{}': {}", overlay, entry.text);
-    } else if (entry.event == crashed) {
+    } else if (entry.event == failed_back) {
+        runtime::log::info("services", "overlay '{}': {}{}", overlay, entry.text, reason);
+    } else if (entry.event == crashed || entry.event == failed_over) {
         runtime::log::warn("services", "overlay '{}': {}{}", overlay, entry.text, reason);
     }
 }

@@ -42,6 +42,7 @@ public:
     void tick(Surroundings surroundings);
     /// Records the announcements of renderers, and ignores other events.
     void note(const control::LogItem::Event& event);
+    void note(const service::Selector::Shift& shift) { watch_.add(context_.loop.now(), shift); }
     /// After each input of the registry.
     void advance();
     /// The daemon ends.

@@ -62,9 +62,9 @@ std::string_view to_string(Path path);
 /// healthy one that was used longest ago is removed first; kExaminationsMax examinations at once.
 class Paths {
 public:
-    /// Our sequences have bit 30 set, and bits 29 and 31 clear: see ring_sequence.hpp.
+    /// Our sequences have bit 30 set, and bits 28, 29 and 31 clear: see ring_sequence.hpp.
     static constexpr std::uint32_t kSequencesFrom = 0x4000'0000;
-    static constexpr std::uint32_t kSequencesEnd = 0x6000'0000;
+    static constexpr std::uint32_t kSequencesEnd = 0x5000'0000;
     static bool is_ours(ProbeSequence sequence) {
         return sequence.value() >= kSequencesFrom && sequence.value() < kSequencesEnd;
     }

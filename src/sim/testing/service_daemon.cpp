@@ -110,6 +110,23 @@ void ServiceDaemon::take(const overlay::Overlay::Action& action) {
     }
 }
 
+std::vector<control::ServiceInstance> ServiceDaemon::choose(const std::string& name) {
+    std::vector<control::ServiceInstance> used;
+    input([&](Registry& registry, service::Moment moment) {
+        if (const auto verdicts = overlay::path_verdicts(world_.overlay(host_), paths_version_))
+            registry.selector().take_verdicts(moment.now, *verdicts);
+        registry.advance(moment);
+        const auto outlook = registry.selector().read(moment.now, name);
+        const auto list = registry.catalogue().find(name);
+        std::vector<const control::ServiceRow*> rows;
+        for (const auto& row : list->rows()) rows.push_back(row.get());
+        for (const control::ServiceRow* row :
+             control::Choice(*outlook, outlook->policy, rows).used())
+            used.push_back(row->instance);
+    });
+    return used;
+}
+
 void ServiceDaemon::post_news(LogItem::What news) {
     const bool is_lost = news_to_lose_ > 0;
     if (is_lost) --news_to_lose_;
@@ -190,6 +207,15 @@ void ServiceDaemon::perform(Registry::Action action) {
                            const Outcome<service::EntryPage>& page) {
                         registry.follower().take_page(now, read.reading, page);
                     });
+            },
+            [&](service::Selector::WatchPaths& wanted) {
+                ask<void>(
+                    [hosts = std::move(wanted.hosts)](overlay::Overlay& overlay,
+                                                      Instant now) -> Outcome<void> {
+                        overlay::watch_paths(overlay, now, hosts);
+                        return {};
+                    },
+                    [](auto&&...) {});
             },
             [](const auto& /*for readers, applications and the log*/) {},
         },

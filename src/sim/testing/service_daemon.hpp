@@ -33,6 +33,9 @@ public:
     /// Runs all that waits in the queue now.
     void catch_up();
 
+    /// A lookup. The verdicts about paths reach the registry only with it, so call it often.
+    [[nodiscard]] std::vector<control::ServiceInstance> choose(const std::string& name);
+
     /// Gives one input to the registry.
     void input(const std::function<void(service::Registry&, service::Moment)>& call);
     [[nodiscard]] const service::Registry& registry() const { return registry_; }
@@ -58,6 +61,7 @@ private:
     service::Registry registry_;
     std::deque<std::function<void()>> queue_;
     std::map<MemberId, wire::Status> told_;  ///< The last news of each member.
+    std::uint64_t paths_version_ = 0;
     std::size_t news_to_lose_ = 0;
     bool is_overlay_running_ = false;
     Moment paused_until_{};

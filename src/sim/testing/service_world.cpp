@@ -16,16 +16,15 @@ using service::LocalServices;
 constexpr Duration kLongTtl = 10h;
 
 WorldConfig service_config(std::uint64_t seed, const std::vector<std::size_t>& zones,
-                           const crypto::PublicKey& operator_key) {
-    WorldConfig config =
-        world_config(std::reduce(zones.begin(), zones.end()), protocol::Profile::fast, seed);
+                           protocol::Profile profile, const crypto::PublicKey& operator_key) {
+    WorldConfig config = world_config(std::reduce(zones.begin(), zones.end()), profile, seed);
     config.seeds = config.hosts;
     config.operators = {operator_key};
     // Other tests check the invariants of the node, which take most of the time.
     config.is_checked = false;
     if (zones.size() == 1) return config;
     config.protocol.zone_label = "dc";
-    config.protocol.zone_interval = 300ms;
+    if (profile == protocol::Profile::fast) config.protocol.zone_interval = 300ms;
     config.labels = [zones](HostIndex host) {
         std::size_t zone = 0;
         for (std::size_t end = zones[0]; host >= end;) end += zones[++zone];
@@ -47,8 +46,10 @@ control::ServiceSpec spec_of(const std::string& id, std::uint16_t port, ServiceW
 
 }  // namespace
 
-ServiceWorld::ServiceWorld(std::uint64_t seed, const std::vector<std::size_t>& zones)
-    : world_(service_config(seed, zones, operator_.public_key())), machines_(world_.size()) {
+ServiceWorld::ServiceWorld(std::uint64_t seed, const std::vector<std::size_t>& zones,
+                           protocol::Profile profile)
+    : world_(service_config(seed, zones, profile, operator_.public_key())),
+      machines_(world_.size()) {
     world_.on_act([this](HostIndex host, const overlay::Overlay::Action& action) {
         if (is_member(host)) daemon(host)->take(action);
     });

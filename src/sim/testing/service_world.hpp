@@ -26,7 +26,8 @@ public:
     static constexpr Duration kShortTtl = std::chrono::seconds(8);
 
     /// `zones`: the number of hosts in each. With one number the overlay has no zones.
-    ServiceWorld(std::uint64_t seed, const std::vector<std::size_t>& zones);
+    ServiceWorld(std::uint64_t seed, const std::vector<std::size_t>& zones,
+                 protocol::Profile profile = protocol::Profile::fast);
 
     [[nodiscard]] World& world() { return world_; }
     /// Null while none runs.

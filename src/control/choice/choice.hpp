@@ -1,0 +1,104 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "control/choice/policy.hpp"
+#include "control/service_list.hpp"
+
+// Which instances this host should use now: one function for DNS, both HTTP APIs and the libraries.
+// Whether a host is dead is agreed and careful. This is local and quick, and harmless if it is
+// wrong.
+namespace grapevine::control {
+
+/// Why this host expects requests to another host to fail.
+enum class Doubt : std::uint8_t { silent, suspected };
+
+/// What this host knows about the instances of one service, beside their list.
+struct Outlook {
+    using Key = std::pair<std::string, std::string>;  ///< The ids of a host and of its instance.
+
+    Policy policy{};  ///< Of the service, or else of the overlay.
+    std::string zone_label{};
+    std::string own_zone{};
+    std::vector<std::string> zones{};       ///< The others, nearest first, as far as that is known.
+    std::map<std::string, Doubt> doubts{};  ///< By the id of the host.
+    /// They work again, but not yet for long enough to end a failover.
+    std::set<Key> recovering{};
+    /// They are critical, but nobody expects them back: stopped, or dismissed.
+    std::set<Key> retired{};
+    /// An external instance is in each zone from which it is checked.
+    std::map<Key, std::set<std::string>> external_zones{};
+    friend bool operator==(const Outlook&, const Outlook&) = default;
+
+    [[nodiscard]] bool is_in_zone(const ServiceInstance& instance, const std::string& zone) const;
+};
+
+/// The value of the label, or nothing: hosts without it form a zone too.
+[[nodiscard]] std::string_view zone_of(const Labels& labels, std::string_view zone_label);
+
+/// What became of one instance. The first three are used.
+enum class Pick : std::uint8_t {
+    preferred,
+    failover,     ///< The tiers before its own have too few.
+    last_resort,  ///< It is in doubt, and nothing else is left.
+    in_doubt,
+    recovering,
+    later,  ///< The tiers before its own have enough.
+    no_tier,
+    unavailable,
+};
+[[nodiscard]] constexpr bool is_used(Pick pick) {
+    return pick <= Pick::last_resort;
+}
+
+/// The instances are sorted into *tiers* by a policy. The first tier that has instances is used,
+/// and further ones are added until enough *steady* instances are chosen: available, not in doubt
+/// and not recovering. Enough are half of those that each used tier should have, and two if it
+/// should have several, so that one survivor does not get the load of all. Instances that are
+/// drained, starting or retired are not missed.
+///
+/// Instances in doubt are used only if there is nothing else, so doubt never empties a list.
+class Choice {
+public:
+    /// `rows`: those that the reader would accept, also the unavailable ones. They and `outlook`
+    /// outlive it.
+    Choice(const Outlook& outlook, const Policy& policy, std::vector<const ServiceRow*> rows);
+
+    [[nodiscard]] const std::vector<const ServiceRow*>& rows() const { return rows_; }
+    [[nodiscard]] Pick pick(std::size_t row) const { return picks_.at(row); }
+    [[nodiscard]] std::vector<const ServiceRow*> used() const;
+    /// For people. Empty if there is nothing to say.
+    [[nodiscard]] std::string reason(std::size_t row) const;
+    /// "1 of 3 instances in zone fra work, so zone ams is used"; empty unless it is a failover.
+    [[nodiscard]] std::string failover() const;
+
+private:
+    struct Tier {
+        Policy::Tier rule;
+        std::size_t expected = 0;
+        std::size_t steady = 0;
+        std::size_t available = 0;
+    };
+
+    void make_tiers(const Policy& policy);
+    [[nodiscard]] std::size_t tier_of(const ServiceInstance& instance) const;
+    [[nodiscard]] Pick condition_of(const ServiceInstance& instance) const;
+    [[nodiscard]] std::size_t count_open_tiers() const;
+    void fall_back();
+    [[nodiscard]] std::string shortage() const;
+
+    const Outlook& outlook_;
+    std::vector<const ServiceRow*> rows_;
+    bool has_preference_ = false;
+    std::vector<Tier> tiers_;
+    std::size_t first_ = 0;  ///< The first tier that should have instances.
+    std::vector<std::size_t> tier_of_row_;
+    std::vector<Pick> picks_;
+};
+
+}  // namespace grapevine::control

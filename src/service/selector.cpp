@@ -1,0 +1,237 @@
+#include "service/selector.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.hpp"
+
+namespace grapevine::service {
+namespace {
+
+MemberId host_of(const control::ServiceInstance& instance) {
+    return MemberId(parse_number<std::uint64_t>(instance.host_id, 16).value_or(0));
+}
+
+}  // namespace
+
+// -- Inputs --
+
+void Selector::start() {
+    watched_.clear();
+    is_silent_.clear();
+    are_all_old_ = are_hosts_old_ = true;
+}
+
+void Selector::configure(const std::string& zone_label, const control::Policy& policy) {
+    if (zone_label_ == zone_label && policy_ == policy) return;
+    if (std::exchange(zone_label_, zone_label) != zone_label) zone_order_ = {};
+    policy_ = policy;
+    are_all_old_ = true;
+}
+
+void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdicts) {
+    std::map<MemberId, bool> is_silent;
+    std::map<std::string, std::vector<Duration>> round_trips;
+    for (const PathVerdict& verdict : verdicts) {
+        is_silent[verdict.host] = verdict.is_silent;
+        const HostDescription* const host = catalogue_.description_of(verdict.host);
+        if (host == nullptr || !verdict.round_trip || zone_label_.empty()) continue;
+        round_trips[std::string(control::zone_of(host->labels, zone_label_))].push_back(
+            *verdict.round_trip);
+    }
+    if (const HostDescription* const own = catalogue_.own_description())
+        round_trips.erase(std::string(control::zone_of(own->labels, zone_label_)));
+    if (zone_order_.take(now, std::move(round_trips))) are_all_old_ = true;
+    if (std::exchange(is_silent_, is_silent) != is_silent) are_all_old_ = true;
+}
+
+void Selector::set_retired_hosts(std::set<std::string> ids) {
+    if (ids == retired_hosts_) return;
+    retired_hosts_ = std::move(ids);
+    are_all_old_ = true;
+}
+
+std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::string& name) {
+    auto found = interests_.find(name);
+    if (found == interests_.end()) {
+        // Names that do not exist must not take the room of others.
+        const auto list = catalogue_.find(name);
+        if (interests_.size() >= kChosenServicesMax || list->rows().empty()) {
+            Interest passing;
+            return std::make_shared<const control::Outlook>(look(now, *list, passing));
+        }
+        found = interests_.try_emplace(name).first;
+    }
+    Interest& interest = found->second;
+    interest.until = now + kInterest;
+    if (interest.index != catalogue_.index_of(name)) {
+        refresh(now, name, interest);
+        has_news_ = true;
+    }
+    return interest.outlook;
+}
+
+// -- One service --
+
+/// The one that most instances name, so that a deploy can change it.
+control::Policy Selector::policy_of(const control::ServiceRows& rows) const {
+    std::map<std::string_view, std::pair<std::size_t, std::size_t>> votes;
+    for (const auto& row : rows) {
+        if (row->instance.policy.empty() || !row->host || !row->host->is_listed()) continue;
+        auto& [of_available, of_all] = votes[row->instance.policy];
+        of_available += row->instance.is_available ? 1 : 0;
+        ++of_all;
+    }
+    if (votes.empty()) return policy_;
+    const auto most =
+        std::ranges::max_element(votes, {}, [](const auto& vote) { return vote.second; });
+    // A later release may know more policies.
+    return control::Policy::parse(most->first, "policy").value_or(policy_);
+}
+
+std::optional<control::Doubt> Selector::doubt_of(MemberId id,
+                                                 const control::ServiceInstance& one) const {
+    // A daemon that restarts answers nobody, and its instances go on.
+    if (one.is_own || one.is_external || !one.is_available || one.is_unwatched) return std::nullopt;
+    // Our own pings know better than the suspicion of others whether we reach it.
+    if (const auto verdict = is_silent_.find(id); verdict != is_silent_.end())
+        return verdict->second ? std::optional(control::Doubt::silent) : std::nullopt;
+    if (one.host_status == control::MemberStatus::suspect) return control::Doubt::suspected;
+    return std::nullopt;
+}
+
+control::Outlook Selector::look(Instant now, const control::ServiceList& list,
+                                Interest& interest) const {
+    control::Outlook outlook{
+        .policy = policy_of(list.rows()), .zone_label = zone_label_, .zones = zone_order_.names()};
+    if (const HostDescription* const own = catalogue_.own_description())
+        outlook.own_zone = control::zone_of(own->labels, zone_label_);
+    std::map<control::Outlook::Key, Instant> troubles;
+    std::set<MemberId> serving;
+    interest.hosts.clear();
+    interest.calm_at = kNever;
+    for (const auto& row : list.rows()) {
+        const control::ServiceInstance& one = row->instance;
+        const MemberId host = host_of(one);
+        const auto key = [&] { return control::Outlook::Key(one.host_id, one.id); };
+        const bool is_new_host = one.is_available && serving.insert(host).second;
+        if (is_new_host && !one.is_own && !one.is_unwatched) interest.hosts.push_back(host);
+        if (one.is_external)
+            outlook.external_zones[key()] = catalogue_.zones_checking(host, one.id, zone_label_);
+        const auto doubt = doubt_of(host, one);
+        if (doubt) outlook.doubts[one.host_id] = *doubt;
+        const bool is_broken = one.status == Status::critical || one.status == Status::flapping;
+        if (is_broken &&
+            (retired_hosts_.contains(one.host_id) || catalogue_.has_stopped(host, one.id))) {
+            outlook.retired.insert(key());
+        } else if (is_broken || doubt) {
+            troubles.emplace(key(), kNever);
+        } else if (!interest.troubles.empty()) {
+            const auto before = interest.troubles.find(key());
+            if (before == interest.troubles.end() || before->second <= now) continue;
+            const Instant calm_at =
+                one.is_available ? std::min(before->second, now + kCalm) : kNever;
+            troubles.emplace(key(), calm_at);
+            interest.calm_at = std::min(interest.calm_at, calm_at);
+            outlook.recovering.insert(key());
+        }
+    }
+    interest.troubles = std::move(troubles);
+    if (serving.size() < 2) interest.hosts.clear();
+    return outlook;
+}
+
+void Selector::refresh(Instant now, const std::string& name, Interest& interest) {
+    const auto list = catalogue_.find(name);
+    const std::vector<MemberId> hosts = interest.hosts;
+    auto outlook = std::make_shared<const control::Outlook>(look(now, *list, interest));
+    are_hosts_old_ = are_hosts_old_ || hosts != interest.hosts;
+    std::vector<const control::ServiceRow*> rows;
+    rows.reserve(list->rows().size());
+    for (const auto& row : list->rows()) rows.push_back(row.get());
+    follow_failover(now, name, interest,
+                    control::Choice(*outlook, outlook->policy, rows).failover());
+    // Somebody may have an answer with this index and another choice.
+    const bool is_outdated = interest.outlook
+                                 ? interest.index == list->index() && *outlook != *interest.outlook
+                                 : !outlook->doubts.empty();
+    if (is_outdated) catalogue_.renew_index(name);
+    if (!interest.outlook || *outlook != *interest.outlook) interest.outlook = std::move(outlook);
+    interest.index = catalogue_.index_of(name);
+}
+
+void Selector::follow_failover(Instant now, const std::string& name, Interest& interest,
+                               std::string reason) {
+    if (reason.empty()) {
+        if (std::exchange(interest.failover, std::nullopt)) outbox_.push(Shift{name, false, ""});
+    } else if (interest.failover) {
+        interest.failover->reason = std::move(reason);
+    } else {
+        ++failovers_begun_;
+        interest.failover = Failover{name, reason, now};
+        outbox_.push(Shift{name, true, std::move(reason)});
+    }
+}
+
+// -- All services --
+
+void Selector::advance(Instant now) {
+    const bool is_look = now >= look_at_;
+    for (auto each = interests_.begin(); each != interests_.end();) {
+        auto& [name, interest] = *each;
+        if (now >= interest.until) {
+            if (interest.failover)
+                outbox_.push(Shift{name, false, "it is no longer looked up here"});
+            are_hosts_old_ = true;
+            each = interests_.erase(each);
+            continue;
+        }
+        const bool is_old = is_look && interest.index != catalogue_.index_of(name);
+        if (is_old || are_all_old_ || now >= interest.calm_at) refresh(now, name, interest);
+        ++each;
+    }
+    are_all_old_ = has_news_ = false;
+    if (now >= look_at_) look_at_ = kNever;
+    const std::uint64_t index = catalogue_.indexes().all;
+    if (std::exchange(looked_index_, index) != index && !is_look && !interests_.empty())
+        look_at_ = std::min(look_at_, now + kLookPause);
+    if (!std::exchange(are_hosts_old_, false)) return;
+    std::set<MemberId> hosts;
+    for (const auto& [name, interest] : interests_)
+        hosts.insert(interest.hosts.begin(), interest.hosts.end());
+    if (std::ranges::equal(hosts, watched_)) return;
+    watched_.assign(hosts.begin(), hosts.end());
+    outbox_.push(WatchPaths{watched_});
+}
+
+Instant Selector::deadline() const {
+    if (has_news_) return Instant();
+    Instant due = look_at_;
+    for (const auto& [name, interest] : interests_)
+        due = std::min({due, interest.until, interest.calm_at});
+    return due;
+}
+
+// -- Reading --
+
+std::vector<std::string> Selector::names() const {
+    std::vector<std::string> all;
+    all.reserve(interests_.size());
+    for (const auto& [name, interest] : interests_) all.push_back(name);
+    return all;
+}
+
+std::vector<Selector::Failover> Selector::failovers() const {
+    std::vector<Failover> all;
+    for (const auto& [name, interest] : interests_) {
+        if (interest.failover) all.push_back(*interest.failover);
+    }
+    return all;
+}
+
+std::size_t Selector::silent_hosts() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(is_silent_, [](const auto& host) { return host.second; }));
+}
+
+}  // namespace grapevine::service
