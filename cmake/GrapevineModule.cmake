@@ -59,7 +59,7 @@ function(grapevine_module name)
                    LINKS ${tested} LABELS ${ARG_LABELS})
     if(NOT GRAPEVINE_SANITIZE)
       grapevine_test(test_${name}_heavy PREFIX ${name} SOURCES ${heavy_tests}
-                     LINKS gv_${name} LABELS ${ARG_LABELS} heavy)
+                     LINKS ${tested} LABELS ${ARG_LABELS} heavy)
     endif()
   endif()
 endfunction()

@@ -137,8 +137,8 @@ TEST(ZoneOrder, a_zone_overtakes_another_when_it_has_been_a_fifth_nearer_for_a_w
         return order.names().front();
     };
     EXPECT_EQ(at(0s, 110ms), "lon");
-    EXPECT_EQ(at(10s, 81ms) + at(100s, 81ms), "lonlon");
-    EXPECT_EQ(at(101s, 79ms) + at(130s, 79ms), "lonlon");
+    for (const Duration time : {10s, 100s}) EXPECT_EQ(at(time, 81ms), "lon");
+    for (const Duration time : {101s, 130s}) EXPECT_EQ(at(time, 79ms), "lon");
     EXPECT_EQ(at(131s, 79ms), "ams");
 }
 
