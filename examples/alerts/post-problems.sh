@@ -11,8 +11,11 @@ message=$(jq -c '
             | "\(.severity | ascii_upcase): \(.text), since \(.since_ms / 1000 | floor | todate)",
               "  " + (.reason, .consequences[], .cure | select(. != null and . != ""))
         end;
+    # Slack and its likes take <...> for a link or a mention, and other hosts choose these texts.
+    def escaped: gsub("&"; "&amp;") | gsub("<"; "&lt;") | gsub(">"; "&gt;");
     select(.changes != [])
-    | {text: ([.changes[] | lines] + ["Problems now: \(.new.problems | length)"] | join("\n"))}')
+    | [.changes[] | lines] + ["Problems now: \(.new.problems | length)"]
+    | {text: (join("\n") | escaped)}')
 [ -n "$message" ] || exit 0
 printf '%s' "$message" | curl --config "$1" --fail --silent --show-error --max-time 20 \
     --header 'Content-Type: application/json' --data-binary @- --output /dev/null

@@ -148,8 +148,8 @@ public:
     /// With external instances as they are listed.
     [[nodiscard]] std::vector<HostFacts> facts() const;
     [[nodiscard]] const HostDescription* description_of(MemberId id) const;
-    /// Its host says that it has ended on purpose.
-    [[nodiscard]] bool has_stopped(MemberId host, const std::string& id) const;
+    /// Its host says that it has ended on purpose, or has not opened its port yet.
+    [[nodiscard]] bool is_excused(MemberId host, const std::string& id) const;
     /// Of a listed external instance.
     [[nodiscard]] std::set<std::string> zones_checking(MemberId host, const std::string& id,
                                                        std::string_view zone_label) const;

@@ -195,7 +195,7 @@ const HostDescription* Catalogue::description_of(MemberId id) const {
 
 std::optional<InstanceNote> Catalogue::note_of(const Host& host, std::string_view id) {
     const auto held = host.notes.find(id);
-    if (held == host.notes.end()) return std::nullopt;
+    if (held == host.notes.end() || !host.statuses.has_notes) return std::nullopt;
     auto note = decode_note(held->second.content);
     const std::uint32_t number = host.instances.find(id)->second.number;
     if (!note || note->number != number || note->status != host.statuses.status_of(number))
@@ -203,9 +203,9 @@ std::optional<InstanceNote> Catalogue::note_of(const Host& host, std::string_vie
     return *std::move(note);
 }
 
-bool Catalogue::has_stopped(MemberId host, const std::string& id) const {
+bool Catalogue::is_excused(MemberId host, const std::string& id) const {
     const auto note = note_of(hosts_.at(host), id);
-    return note && note->kind == NoteKind::stopped;
+    return note && (note->kind == NoteKind::stopped || note->kind == NoteKind::starting);
 }
 
 std::optional<HostFacts> Catalogue::facts_of(MemberId id) const {
@@ -230,7 +230,8 @@ std::optional<HostFacts> Catalogue::facts_of(MemberId id) const {
                     .is_up = host.face.is_up,
                     .since = host.since,
                     .is_seen_going = host.is_seen_going};
-    if (const auto held = host.notes.find(""); held != host.notes.end())
+    const bool is_older = host.reported && !host.statuses.has_notes;
+    if (const auto held = host.notes.find(""); held != host.notes.end() && !is_older)
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
     facts.instances.reserve(host.instances.size());
     for (const auto& [instance_id, instance] : host.instances) {

@@ -58,10 +58,12 @@ void Health::add(Instant now, const std::string& name, std::vector<control::Serv
                  const std::vector<Memory>& memories) {
     Service& service = services_[name];
     std::vector<Check> before = std::exchange(service.checks, {});
-    // What a process that has ended said about itself is not true of its successor.
-    if (std::exchange(service.ended_at, std::nullopt)) {
-        std::erase_if(before, [](const Check& check) { return !is_active(check.rule); });
-    }
+    // What is known of a process that has ended is not true of its successor.
+    if (std::exchange(service.ended_at, std::nullopt)) before.clear();
+    const bool is_program = std::ranges::any_of(checks, [](const control::ServiceCheck& check) {
+        return check.type == "process" || check.type == "connection";
+    });
+    if (is_program && before.empty() && memories.empty()) service.opening_until = now + kOpeningMax;
     for (control::ServiceCheck& rule : checks) {
         // To register again is harmless: a check that has not changed keeps what it knows.
         const auto same = std::ranges::find(before, rule, &Check::rule);
@@ -146,6 +148,7 @@ void Health::ran(Instant now, const Run& run, Result result) {
     Check* const ended = end_run(run);
     if (ended == nullptr) return;
     Check& check = *ended;
+    if (result.status == Status::critical && !result.is_port_closed) end_opening(run.service);
     take(now, check, std::move(result));
     // The time of the next run was set when this one began.
     if (check.count > 0)
@@ -247,11 +250,21 @@ void Health::judge(Instant now, const std::string& name, Service& service) {
         service.ended_at = now;
     }
     const bool is_good = is_available(worst);
+    const bool has_bad_report = std::ranges::any_of(service.checks, [](const Check& check) {
+        return !is_active(check.rule) && check.status == Status::critical;
+    });
+    if (is_good || has_bad_report) end_opening(name);
     const Status status = is_held(now, service, is_good) ? Status::flapping : worst;
     if (status == service.status) return;
     if (is_available(status) != is_available(service.status)) service.changes.push_back(now);
     service.status = status;
     outbox_.push(Changed{name});
+}
+
+void Health::end_opening(const std::string& name) {
+    Service& service = services_.at(name);
+    const bool was_opening = std::exchange(service.opening_until, kNever) != kNever;
+    if (was_opening && service.status == Status::critical) outbox_.push(Changed{name});
 }
 
 bool Health::is_held(Instant now, Service& service, bool is_good) {
@@ -300,6 +313,7 @@ void Health::advance(Instant now, const std::string& name, Service& service) {
         check.remove_at = kNever;
         return outbox_.push(Forgotten{name});
     }
+    if (now >= service.opening_until) end_opening(name);
     bool is_changed = service.held_until && now >= *service.held_until;
     for (std::size_t index = 0; index < service.checks.size(); ++index) {
         Check& check = service.checks[index];
@@ -321,7 +335,7 @@ Instant Health::deadline() const {
     Instant earliest = kNever;
     for (const auto& [name, service] : services_) {
         if (service.held_until) earliest = std::min(earliest, *service.held_until);
-        earliest = std::min(earliest, forget_at(service));
+        earliest = std::min({earliest, forget_at(service), service.opening_until});
         for (const Check& check : service.checks) {
             earliest = std::min(earliest, check.remove_at);
             if (check.running == 0) earliest = std::min(earliest, check.due);

@@ -50,6 +50,8 @@ public:
     static constexpr Duration kEndedMax = std::chrono::hours(24);
     /// The same if it said that it stops.
     static constexpr Duration kStoppedMax = std::chrono::minutes(10);
+    /// A program that has not opened its port for this long does not count as starting any more.
+    static constexpr Duration kOpeningMax = std::chrono::minutes(1);
     /// The output of a check that ended after the service said so. It is stored with the check.
     static constexpr std::string_view kStoppedOutput = "it has stopped";
 
@@ -59,7 +61,7 @@ public:
         std::size_t check = 0;
         std::uint64_t number = 0;
     };
-    /// Its status has changed.
+    /// Its status has changed, or it is no longer opening.
     struct Changed {
         std::string service;
     };
@@ -72,6 +74,7 @@ public:
     struct Result {
         Status status = Status::critical;  ///< passing, warning or critical
         std::string output;
+        bool is_port_closed = false;
     };
 
     /// What a check knows, as far as it outlives a restart of the daemon.
@@ -126,6 +129,10 @@ public:
     [[nodiscard]] bool has_run_since(const std::string& service, Instant since) const;
     /// Since when it cannot work again by itself; nothing: it can.
     [[nodiscard]] std::optional<Instant> ended_at(const std::string& service) const;
+    /// It is a program that has just begun, and its checks have found only closed ports so far.
+    [[nodiscard]] bool is_opening(const std::string& service) const {
+        return services_.at(service).opening_until != kNever;
+    }
     /// It has ended after it said so.
     [[nodiscard]] bool has_stopped(const std::string& service) const {
         return has_stopped(services_.at(service));
@@ -159,6 +166,7 @@ private:
         std::optional<Instant> held_until;
         std::optional<Instant> released_at;  ///< When it was last allowed to pass again.
         std::optional<Instant> ended_at;
+        Instant opening_until = kNever;  ///< kNever: it is not opening.
     };
 
     Check* find(const std::string& service, std::string_view type, const std::string& name = {});
@@ -174,6 +182,7 @@ private:
     /// A result that counts at once.
     void set(Instant now, Check& check, Status status, std::string output);
     void judge(Instant now, const std::string& name, Service& service);
+    void end_opening(const std::string& name);
     /// Whether a service that flaps must still prove itself.
     static bool is_held(Instant now, Service& service, bool is_good);
     void advance(Instant now, const std::string& name, Service& service);

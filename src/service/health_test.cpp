@@ -188,6 +188,14 @@ TEST_F(HealthTest, silence_ends_a_lifetime) {
     EXPECT_EQ(status("job"), "passing");
 }
 
+TEST_F(HealthTest, the_successor_of_a_process_must_pass_its_checks_itself) {
+    add("web", {of_type("process"), http()});
+    pass(2s);
+    health.process_ended(now, "web", "process 7 has ended");
+    add("web", {of_type("process"), http()});
+    EXPECT_EQ(status("web"), "starting");
+}
+
 TEST_F(HealthTest, the_end_of_a_process_counts_at_once) {
     add("web", {of_type("process"), http()});
     pass(2s);

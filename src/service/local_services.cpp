@@ -609,19 +609,26 @@ PublishedStatuses LocalServices::statuses() const {
     return statuses;
 }
 
-std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles() const {
+std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instant now) const {
     std::vector<std::pair<std::string, InstanceNote>> found;
     for (const auto& [id, instance] : instances_) {
         InstanceNote note{.number = instance.registration.number,
                           .status = status_of(id, instance)};
+        const std::optional<Instant> ended_at = health_.ended_at(id);
         if (own_drain_of(instance) != nullptr) {
             note.kind = NoteKind::drained;
-        } else if (note.status != Status::critical && note.status != Status::flapping) {
+        } else if (is_available(note.status) || note.status == Status::maintenance) {
             continue;
-        } else if (health_.ended_at(id)) {
-            note.kind = health_.has_stopped(id) ? NoteKind::stopped : NoteKind::crashed;
-        } else if (note.status == Status::flapping) {
+        } else if (health_.has_stopped(id)) {
+            note.kind = NoteKind::stopped;
+        } else if (note.status == Status::flapping &&
+                   !(ended_at && now >= *ended_at + Health::kFlapHoldMin)) {
+            // A program that crashes again and again flaps, also while it is down.
             note.kind = NoteKind::flapping;
+        } else if (ended_at) {
+            note.kind = NoteKind::crashed;
+        } else if (note.status == Status::starting || health_.is_opening(id)) {
+            note.kind = NoteKind::starting;
         }
         found.emplace_back(id, std::move(note));
     }

@@ -120,8 +120,8 @@ public:
     /// What host `self` must publish about each instance.
     [[nodiscard]] Entries entries(MemberId self) const;
     [[nodiscard]] PublishedStatuses statuses() const;
-    /// The instances that need a note, which has no time and no text yet.
-    [[nodiscard]] std::vector<std::pair<std::string, InstanceNote>> troubles() const;
+    /// The instances that may need a note, which has no time and no text yet.
+    [[nodiscard]] std::vector<std::pair<std::string, InstanceNote>> troubles(Instant now) const;
     /// The text for the note of such an instance, without secrets.
     [[nodiscard]] std::string reason_of(Instant now, const std::string& id) const;
     /// Rises whenever `entries`, `statuses` or `troubles` may have changed.

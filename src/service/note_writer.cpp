@@ -45,8 +45,13 @@ void NoteWriter::postpone_refresh(Instant now, Age& age) const {
 void NoteWriter::look_at_instances(Instant now) {
     std::map<std::string, Note> next;
     bool is_changed = false;
-    for (const auto& [id, trouble] : local_.troubles()) {
+    for (auto [id, trouble] : local_.troubles(now)) {
         const auto old = notes_.find(id);
+        // A crash is over when the program works again, and not when it is started.
+        const bool is_returning = trouble.kind == NoteKind::starting && old != notes_.end() &&
+                                  old->second.note.kind == NoteKind::crashed;
+        if (is_returning) trouble.kind = NoteKind::crashed;
+        if (trouble.status == Status::starting && !is_returning) continue;
         const bool is_same = old != notes_.end() && old->second.note.number == trouble.number &&
                              old->second.note.kind == trouble.kind;
         Note note = is_same ? old->second : Note{.note = {}, .age = {now, std::nullopt, now}};
@@ -54,9 +59,12 @@ void NoteWriter::look_at_instances(Instant now) {
         note.note.status = trouble.status;
         note.note.kind = trouble.kind;
         note.note.since_ms = since_ms(note.age);
-        if (now >= note.age.refresh_at || trouble.kind == NoteKind::drained) {
+        if (!is_returning && (now >= note.age.refresh_at || trouble.kind == NoteKind::drained)) {
             std::string text = local_.reason_of(now, id);
             if (trouble.kind != NoteKind::drained) text = one_line(text, kNoteTextBytesMax);
+            // A program that flaps has no result just after it was started again.
+            if (text.empty() && trouble.kind == NoteKind::flapping && old != notes_.end())
+                text = old->second.note.text;
             if (!is_same || text != note.note.text) postpone_refresh(now, note.age);
             note.note.text = std::move(text);
         }

@@ -104,6 +104,48 @@ TEST_F(NoteWriterTest, a_crash_has_its_reason_and_a_clean_stop_is_none) {
     EXPECT_EQ(note().kind, NoteKind::stopped);
 }
 
+TEST_F(NoteWriterTest, a_crash_lasts_until_the_program_works_and_a_loop_of_crashes_flaps) {
+    const auto run = [&](bool does_work) {
+        const control::ServiceSpec spec{
+            .id = "web", .name = "web", .checks = {{.type = "process"}, {.type = "ttl"}}};
+        ASSERT_TRUE(local.put(moment, {.spec = control::completed(spec).value()}));
+        if (does_work) report(Status::passing, "");
+        pass(1s);
+        local.process_ended(moment, "web", "ended with exit code 3");
+        pass(1s);
+    };
+    for (int count = 0; count < 3; ++count) run(/*does_work=*/false);
+    EXPECT_EQ(note().kind, NoteKind::crashed);
+    EXPECT_EQ(note().since_ms, kStartMs + 1000);
+    for (int count = 0; count < 4; ++count) run(/*does_work=*/true);
+    const InstanceNote flapping = note();
+    EXPECT_EQ(flapping.kind, NoteKind::flapping);
+    EXPECT_EQ(flapping.text, "ended with exit code 3");
+    run(/*does_work=*/true);
+    EXPECT_EQ(note(), flapping);
+    pass(Health::kFlapHoldMin + NoteWriter::kPauseMin);
+    EXPECT_EQ(note().kind, NoteKind::crashed);
+}
+
+TEST_F(NoteWriterTest, a_program_whose_port_is_still_closed_counts_as_starting_for_a_minute) {
+    const control::ServiceSpec spec{
+        .id = "web", .name = "web", .port = 80, .checks = {{.type = "process"}, {.type = "tcp"}}};
+    ASSERT_TRUE(local.put(moment, {.spec = control::completed(spec).value()}));
+    const auto refuse_for = [&](Duration duration) {
+        for (const Instant end = moment.now + duration; moment.now < end; pass(100ms)) {
+            local.advance(moment);
+            while (const auto action = local.poll()) {
+                if (const auto* const run = std::get_if<Health::Run>(&*action))
+                    local.ran(moment, *run, Health::Result{Status::critical, "closed", true});
+            }
+        }
+    };
+    refuse_for(Health::kOpeningMax);
+    EXPECT_EQ(note().kind, NoteKind::starting);
+    refuse_for(100ms);
+    EXPECT_EQ(note().kind, NoteKind::failing);
+}
+
 TEST_F(NoteWriterTest, a_program_that_returns_on_another_port_of_the_system_ends_its_crash) {
     for (const std::uint64_t port : {8001U, 40001U}) {
         const std::string id = fmt::format("web-{}", port);
@@ -112,8 +154,8 @@ TEST_F(NoteWriterTest, a_program_that_returns_on_another_port_of_the_system_ends
     }
     put("process", "web-8002", 8002);
     put("process", "web-40002", 40002);
-    ASSERT_EQ(local.troubles().size(), 1U);
-    EXPECT_EQ(local.troubles().front().first, "web-8001");
+    ASSERT_EQ(local.troubles(moment.now).size(), 1U);
+    EXPECT_EQ(local.troubles(moment.now).front().first, "web-8001");
 }
 
 TEST_F(NoteWriterTest, troubles_keep_their_times_over_a_restart_of_the_daemon) {

@@ -26,7 +26,7 @@ void fields(auto& coder, Of<InstanceNote> auto& note) {
     coder.fixed("note.status", note.status);
     coder.fixed("note.kind", note.kind);
     coder.require("note.kind",
-                  note.status <= Status::maintenance && note.kind <= NoteKind::drained);
+                  note.status <= Status::maintenance && note.kind <= NoteKind::starting);
     time_field(coder, note.since_ms);
     coder.sized("note.text", note.text, kDrainReasonBytesMax);
 }

@@ -22,7 +22,7 @@
 namespace grapevine::service {
 
 /// The numbers are published.
-enum class NoteKind : std::uint8_t { failing, crashed, stopped, flapping, drained };
+enum class NoteKind : std::uint8_t { failing, crashed, stopped, flapping, drained, starting };
 
 struct InstanceNote {
     /// The note counts only while the statuses of its host give this status to this number.

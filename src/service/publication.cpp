@@ -13,6 +13,7 @@ namespace {
 constexpr std::uint8_t kFormat = 1;
 constexpr std::uint8_t kRestartingFlag = 1;
 constexpr std::uint8_t kLeftFlag = 2;
+constexpr std::uint8_t kNotesFlag = 4;
 constexpr std::size_t kMemberLetters = 11;  ///< 8 bytes in base64url.
 /// 0.2.0 ignores keys of these forms.
 constexpr std::string_view kHostMark = ".";
@@ -47,10 +48,12 @@ void fields(auto& coder, Of<PublishedInstance> auto& instance) {
 
 void fields(auto& coder, Of<PublishedStatuses> auto& published) {
     auto flags = static_cast<std::uint8_t>((published.is_restarting ? kRestartingFlag : 0) |
-                                           (published.has_left ? kLeftFlag : 0));
+                                           (published.has_left ? kLeftFlag : 0) |
+                                           (published.has_notes ? kNotesFlag : 0));
     coder.fixed("services.flags", flags);
     coder.store(published.is_restarting, (flags & kRestartingFlag) != 0);
     coder.store(published.has_left, (flags & kLeftFlag) != 0);
+    coder.store(published.has_notes, (flags & kNotesFlag) != 0);
     coder.varint("services.next", published.next_number);
     coder.long_list("services.exceptions", published.exceptions, kServicesMax, [&](auto& entry) {
         coder.varint("services.number", entry.first);

@@ -61,6 +61,8 @@ struct PublishedStatuses {
     std::optional<std::vector<std::uint32_t>> reads{};
     /// The host has left the overlay on purpose. For members that did not see it go.
     bool has_left = false;
+    /// Its daemon writes notes. An older one would leave those of its successor as they are.
+    bool has_notes = false;
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 
     void add(std::uint32_t number, Status status);

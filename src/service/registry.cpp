@@ -110,6 +110,7 @@ void Registry::feed_publisher() {
     if (has_services_) {
         PublishedStatuses statuses = local_.statuses();
         statuses.reads = reads_;
+        statuses.has_notes = true;
         statuses.has_left = has_left_ && local_.size() > 0;
         statuses.is_restarting =
             is_restarting_ && (local_.size() > 0 || (reads_ && !reads_->empty()));

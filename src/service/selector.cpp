@@ -122,7 +122,7 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
         if (doubt) outlook.doubts[one.host_id] = *doubt;
         const bool is_broken = one.status == Status::critical || one.status == Status::flapping;
         if (is_broken &&
-            (retired_hosts_.contains(one.host_id) || catalogue_.has_stopped(host, one.id))) {
+            (retired_hosts_.contains(one.host_id) || catalogue_.is_excused(host, one.id))) {
             outlook.retired.insert(key());
         } else if (is_broken || doubt) {
             troubles.emplace(key(), kNever);

@@ -97,6 +97,7 @@ void Chronicle::compare(std::int64_t now_ms, const HostView& host, Look look) {
     if (host.presence == service::Presence::forgotten) return;
     const Turn turn{now_ms, host, look, hosts_[host.id]};
     compare_member(turn);
+    if (is_catching_up(now_ms, host.id)) return;
     for (const InstanceView& instance : host.instances) {
         if (host.is_present()) compare_drain(turn, instance);
         compare_instance(turn, instance);
@@ -104,6 +105,16 @@ void Chronicle::compare(std::int64_t now_ms, const HostView& host, Look look) {
     // What a host that has gone said last is not known to be true or over.
     if (host.is_present()) compare_bulletin(turn);
     end_absent(turn);
+}
+
+bool Chronicle::is_catching_up(std::int64_t now_ms, MemberId host) const {
+    const auto known = hosts_.find(host);
+    if (known == hosts_.end()) return false;
+    const auto member = known->second.find(std::string(1, kMemberSubject));
+    if (member == known->second.end() || member->second.event != Event::returned) return false;
+    const std::int64_t back_ms = now_ms - member->second.recorded_ms;
+    const auto is_lost = [](const auto& subject) { return subject.second.event == Event::lost; };
+    return back_ms >= 0 && back_ms < kCatchUpMs && std::ranges::any_of(known->second, is_lost);
 }
 
 void Chronicle::compare_member(const Turn& turn) {
@@ -146,18 +157,20 @@ void Chronicle::compare_instance(const Turn& turn, const InstanceView& instance)
     } else {
         const bool is_again = event == Event::crashed && instance.since_ms > before->at_ms;
         if (before->event == event && !is_again) return;
+        const bool was_broken = before->event == Event::failing ||
+                                before->event == Event::crashed || before->event == Event::flapping;
         // The note of a new status arrives a moment before that status does.
-        const bool was_available =
-            before->event == Event::passing || before->event == Event::warning;
         const bool is_guess =
             !instance.has_note && (event == Event::failing || event == Event::flapping);
-        if (is_guess && !was_available && before->event != Event::lost) return;
+        // What was broken before its host went would be recorded again when the host returns.
+        if (was_broken && (is_guess || !turn.host.is_present())) return;
+        if (is_guess && before->event == Event::removed) return;
     }
+    std::int64_t at_ms = instance.has_note || event == Event::lost ? instance.since_ms : 0;
+    if (before != nullptr && before->event == Event::lost && !instance.has_note)
+        at_ms = turn.host.since_ms;
     record(turn, key,
-           {.at_ms = instance.has_note && before == nullptr ? instance.since_ms
-                     : instance.has_note    ? std::max(instance.since_ms, before->at_ms)
-                     : event == Event::lost ? instance.since_ms
-                                            : 0,
+           {.at_ms = at_ms,
             .event = event,
             .service = instance.service,
             .name = instance.id,

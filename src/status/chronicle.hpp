@@ -28,6 +28,8 @@ public:
     static constexpr std::uint32_t kReconfigurationStreakMax = 40;
     static constexpr std::int64_t kCalmMs = 10LL * 60 * 1000;
     static constexpr std::int64_t kFoldMs = 60LL * 60 * 1000;
+    /// After a partition, the entries of a host arrive up to this much later than its return.
+    static constexpr std::int64_t kCatchUpMs = 5000;
 
     /// What a renderer has announced.
     struct Reconfiguration {
@@ -43,6 +45,8 @@ public:
     explicit Chronicle(History& history);
 
     void compare(std::int64_t now_ms, const HostView& host, Look look);
+    /// It has just returned, so `compare` leaves out its instances and must be called again.
+    [[nodiscard]] bool is_catching_up(std::int64_t now_ms, MemberId host) const;
     /// The host is not known any more.
     void forget(MemberId host) { hosts_.erase(host); }
     /// No other hosts than these are known.

@@ -81,6 +81,33 @@ TEST_F(HistoryTest, a_restart_repeats_nothing_and_finds_what_has_changed_meanwhi
                               "disk_failing on a is over"}));
 }
 
+TEST_F(HistoryTest, an_outage_of_a_host_does_not_repeat_the_failure_of_its_instance) {
+    set(InstanceState::failing);
+    const InstanceView failing = host.instances.at(0);
+    host.presence = service::Presence::dead;
+    host.since_ms = now_ms + 1000;
+    set(InstanceState::lost);
+    host.presence = service::Presence::alive;
+    host.instances = {failing};
+    now_ms += Chronicle::kCatchUpMs;
+    look();
+    EXPECT_EQ(texts(), (Texts{"web on a fails its checks", "a died", "a returned"}));
+}
+
+TEST_F(HistoryTest,
+       what_crashed_behind_a_partition_has_its_own_time_and_was_not_available_between) {
+    host.presence = service::Presence::dead;
+    host.since_ms = now_ms + 1000;
+    set(InstanceState::lost);
+    const std::int64_t crashed_ms = now_ms + 1;
+    host.presence = service::Presence::alive;
+    set(InstanceState::passing);
+    host.instances.at(0) = {"web", "web", 0, InstanceState::crashed, "why", crashed_ms, true};
+    now_ms += Chronicle::kCatchUpMs;
+    look();
+    EXPECT_EQ(texts(), (Texts{"a died", "web on a is lost", "web on a crashed", "a returned"}));
+}
+
 TEST_F(HistoryTest, a_drain_is_recorded_apart_from_the_health_of_its_instance) {
     set(InstanceState::drained);
     set(InstanceState::passing);

@@ -17,7 +17,7 @@ InstanceState state_of(const service::InstanceFacts& instance, bool is_host_drai
     if (instance.note) {
         constexpr std::array kOfKind = {InstanceState::failing, InstanceState::crashed,
                                         InstanceState::stopped, InstanceState::flapping,
-                                        InstanceState::drained};
+                                        InstanceState::drained, InstanceState::starting};
         return kOfKind.at(static_cast<std::size_t>(instance.note->kind));
     }
     switch (instance.status) {
@@ -96,7 +96,10 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
             instance.reason = drain->reason;
             instance.since_ms = drain->since_ms;
         }
-        if (facts.is_up || state == InstanceState::stopped) continue;
+        // A crash is no less true because its host has gone since.
+        const bool is_crash_kept =
+            state == InstanceState::crashed && host.presence != Presence::forgotten;
+        if (facts.is_up || state == InstanceState::stopped || is_crash_kept) continue;
         if (!host.has_failed()) {
             set_gone(instance, InstanceState::stopped, "its host has left", host.since_ms);
         } else if (each.status != Status::maintenance) {

@@ -79,7 +79,7 @@ TEST_F(ProblemsTest, drains_stops_starts_and_suspicions_are_no_problems) {
     add(1, "stopped", NoteKind::stopped);
     add(1, "stopping", Status::maintenance);
     add(1, "starting", Status::starting);
-    add(2, "left", NoteKind::crashed);
+    add(2, "left", NoteKind::failing);
     set(2, Presence::left);
     set(3, Presence::suspect);
     add(4, "of-drained-host", Status::maintenance);
@@ -88,6 +88,12 @@ TEST_F(ProblemsTest, drains_stops_starts_and_suspicions_are_no_problems) {
     EXPECT_EQ(view().drains, (std::vector<control::DrainView>{
                                  {"h1", "0000000000000001", "drained", "drained", "why", 5},
                                  {"h4", "0000000000000004", "", "", "new disk", 9}}));
+}
+
+TEST_F(ProblemsTest, a_crash_stays_when_its_host_stops) {
+    add(2, "db", NoteKind::crashed);
+    set(2, Presence::left);
+    EXPECT_EQ(texts(), (Texts{"db crashed on h2", "- db has no available instance"}));
 }
 
 TEST_F(ProblemsTest, a_zone_in_which_nobody_answers_is_one_problem) {

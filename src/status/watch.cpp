@@ -138,6 +138,7 @@ void Watch::settle(Instant now) {
     std::set<MemberId> known;
     for (const service::HostFacts& facts : registry_.catalogue().facts()) {
         known.insert(facts.id);
+        catching_up_.insert(facts.id);
         chronicle_.compare(ms_of(now), host_of(facts.id).value(), Chronicle::Look::first);
     }
     chronicle_.keep(known);
@@ -178,6 +179,7 @@ void Watch::look_at(Instant now, MemberId id) {
                           (host && !host->bulletin.dismissals.empty());
     if (!host) return chronicle_.forget(id);
     chronicle_.compare(ms_of(now), *host, Chronicle::Look::later);
+    if (chronicle_.is_catching_up(ms_of(now), id)) catching_up_.insert(id);
 }
 
 void Watch::add(Instant now, MemberId publisher, Chronicle::Reconfiguration reconfiguration) {
@@ -254,6 +256,8 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
                                    ms_of(now));
             take_changes(now);
         }
+        for (const MemberId id : std::exchange(catching_up_, {})) look_at(now, id);
+        take_changes(now);
         if (std::exchange(are_dismissals_old_, false)) follow_dismissals(moment);
     }
     if (now >= save_at_ && is_recording_ && !is_saving_) save(now);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -25,7 +26,7 @@ public:
     static constexpr Duration kSavePause = std::chrono::seconds(1);
     static constexpr Duration kFoldedSavePause = std::chrono::seconds(30);
     /// A longer time between two ticks means that the daemon did not run.
-    static constexpr Duration kStallMin = std::chrono::seconds(10);
+    static constexpr Duration kStallMin = std::chrono::seconds(5);
     /// Old entries are removed this often, and not before: a clock is often wrong just after a
     /// boot.
     static constexpr Duration kSweepPause = std::chrono::minutes(10);
@@ -102,6 +103,7 @@ private:
     Instant sweep_at_;
     Instant save_at_ = kNever;
     bool is_saving_ = false;
+    std::set<MemberId> catching_up_;  ///< Compared again at the next tick.
     /// Announcements that came before the hosts were known, at most kProblemsMax.
     std::vector<std::pair<MemberId, Chronicle::Reconfiguration>> early_;
 

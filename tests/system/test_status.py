@@ -11,7 +11,7 @@ import threading
 import time
 
 import clocks
-from daemons import NO_DEATHS, PATIENCE, SLOW_DEATHS, until
+from daemons import NO_DEATHS, PATIENCE, SLOW_DEATHS, taken_port, until
 from harness import check, main
 from test_drains import Program, spawn
 from test_lists import Overlay, becomes, run_in_parallel
@@ -115,7 +115,7 @@ def test_history_outlives_the_retention_of_events_and_restarts():
         all_list([one], "crashed:web")
         since = problems(one)["crashed:web"]["since_ms"]
         two.kill()
-        all_list([one], "member:two")
+        all_list([one], "member:two", "crashed:web")
         two.start()
         all_list([one, two], "crashed:web")
         check(problems(one)["crashed:web"]["since_ms"] == since, "the crash has kept its time")
@@ -163,11 +163,25 @@ def test_a_service_that_needs_two_instances_and_a_wait_for_the_next_change():
         all_list([one, two])
 
 
+def test_a_slow_start_is_no_problem_and_a_program_that_cannot_start_says_why():
+    with Overlay() as overlay:
+        one, two = overlay.add("one"), overlay.add("two")
+        closed, port = taken_port()
+        overlay.callback(closed.close)
+        spawn(overlay, one, "service", "run", "slow", "--port", port, "--tcp", "--", "sleep", "600")
+        becomes(lambda: [each["status"] for each in two.get("/services/slow")["missing"]],
+                ["critical"], "its check fails")
+        spawn(overlay, one, "service", "run", "typo", "--", "no-such-program")
+        all_list([two], "crashed:typo")
+        check("no-such-program" in problems(two)["crashed:typo"]["reason"], "the reason names it",
+              problems(two))
+
+
 def test_times_are_right_although_the_clock_of_a_host_is_wrong():
     with Overlay(NO_DEATHS) as overlay:
         one = overlay.add("one")
         overlay.add("two")
-        wrong = overlay.add("wrong", shift_seconds=-clocks.HOUR)
+        wrong = overlay.add("wrong", shift_seconds=-72 * clocks.HOUR)
         wrong.register("web", 1, "--ttl", "1h")
         wrong.ok("service", "report", "web", "--status", "critical")
         all_list([one, wrong], "failing:web", "condition:clock_wrong")

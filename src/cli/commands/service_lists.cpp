@@ -91,6 +91,7 @@ private:
         while (!tags->empty() && !rows.empty() && truth_at(rows.back(), "is_unlisted")) {
             rows.pop_back();
         }
+        if (rows.empty()) console.err << "no instance is known; see: grapevine service list\n";
         // All at once: the daemon waits two seconds for a silent host. Each thread has its own
         // copy of `remote` and its own row.
         std::vector<std::jthread> askers;

@@ -257,9 +257,11 @@ struct ServiceRun : OverlayCommand {
                 << "the daemon does not answer yet: the service is registered when it does\n"
                 << std::flush;
         }
-        auto child = GV_TRY(
-            attempt(runtime::ChildProcess::spawn({.arguments = *program, .is_guarded = true})));
+        auto spawned =
+            attempt(runtime::ChildProcess::spawn({.arguments = *program, .is_guarded = true}));
         registration.start();
+        if (!spawned && !report(registration, spawned.error().message)) deregister(registration);
+        auto child = GV_TRY(std::move(spawned));
         const runtime::ExitStatus status =
             watch(child, signals, registration, std::chrono::milliseconds(drain_ms));
         const auto crash = is_asked_to_end_ ? std::nullopt : crash_of(status);

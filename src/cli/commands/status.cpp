@@ -91,7 +91,7 @@ struct HistoryCommand : OverlayCommand {
     TextOption until{this, "--until TIME", "The same for the end. Default: now.", NotEmpty{}};
     ListOption kinds{
         this, "--kind KIND", "Only entries of this kind. May be repeated.",
-        Choices{"member", "instance", "condition", "drain", "reconfiguration", "away"}};
+        Choices{"member", "instance", "condition", "drain", "reconfiguration", "failover", "away"}};
     NumberOption limit{this, "-n,--limit N", "Only the newest entries.", Preset{200},
                        Range{1, 10'000}};
 

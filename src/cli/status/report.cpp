@@ -107,29 +107,16 @@ std::string overlay_of_condition(const json::value& condition) {
     return subject.substr(0, subject.find('/'));
 }
 
-/// Hosts share their conditions, so an overlay's status usually has those of this daemon.
-bool has_condition(const json::value& status, const json::value& condition) {
-    const auto is_here = [&](const json::value& detail) {
-        return text_at(detail, "host") == text_at(status, "host");
-    };
-    return std::ranges::any_of(items_at(status, "problems"), [&](const json::value& problem) {
-        const json::array& details = items_at(problem, "details");
-        return text_at(problem, "condition") == text_at(condition, "name") &&
-               (std::ranges::any_of(details, is_here) ||
-                std::cmp_greater(number_at(problem, "count"), details.size()));
-    });
-}
-
+/// A status that the daemon has made has the conditions of its overlay and of the daemon, some of
+/// them as a consequence or as the problem of a service.
 bool is_in_statuses(const json::array& statuses, const json::value& condition) {
-    // A status has these as a problem of the service, and as a drain.
-    const std::string name = text_at(condition, "name");
-    if (name == "service_failing" || name == "host_in_maintenance") return true;
+    const auto is_of_daemon = [](const json::value& status) {
+        return !value_at(status, "index").is_null();
+    };
     const auto own =
         std::ranges::find(statuses, overlay_of_condition(condition),
                           [](const json::value& status) { return text_at(status, "overlay"); });
-    if (own != statuses.end()) return has_condition(*own, condition);
-    return std::ranges::any_of(
-        statuses, [&](const json::value& status) { return has_condition(status, condition); });
+    return own != statuses.end() ? is_of_daemon(*own) : std::ranges::any_of(statuses, is_of_daemon);
 }
 
 json::object condition_problem(const json::value& condition, const json::value& info) {

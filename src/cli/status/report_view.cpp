@@ -172,6 +172,8 @@ std::string status_report_page(const json::value& report, const Paint& paint) {
             fmt::format("{}{} on this host since {}: {}", failover.prefix(),
                         failover.text("service"), since_text(failover), failover.text("reason")));
     }
+    // The first line has left the screen.
+    if (problems.size() > kDetailsShownMax) text += "\n" + verdict_line(report, paint);
     return text;
 }
 

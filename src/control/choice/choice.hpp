@@ -29,7 +29,7 @@ struct Outlook {
     std::map<std::string, Doubt> doubts{};  ///< By the id of the host.
     /// They work again, but not yet for long enough to end a failover.
     std::set<Key> recovering{};
-    /// They are critical, but nobody expects them back: stopped, or dismissed.
+    /// They are critical, but not missed: stopped, dismissed, or with a port that is not open yet.
     std::set<Key> retired{};
     /// An external instance is in each zone from which it is checked.
     std::map<Key, std::set<std::string>> external_zones{};

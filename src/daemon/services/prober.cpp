@@ -20,7 +20,8 @@ constexpr unsigned kTooManyRequests = 429;
 Prober::Result failed(const Refusal& refusal) {
     const bool is_our_doing =
         refusal.code == Refusal::Code::forbidden || refusal.code == Refusal::Code::invalid;
-    return {Status::critical, is_our_doing ? describe(refusal) : refusal.message};
+    return {Status::critical, is_our_doing ? describe(refusal) : refusal.message,
+            refusal.message.starts_with("nothing listens on")};
 }
 
 Prober::Result result_of(const Outcome<runtime::HttpResponse>& answer) {
