@@ -12,10 +12,20 @@
 namespace grapevine::api {
 namespace {
 
+struct LookedUp {
+    control::ServiceInstance instance;
+    bool is_avoided = false;
+};
+void add_fields(AnswerFields& to, const LookedUp& looked_up) {
+    api::add_fields(to, looked_up.instance);
+    to.name("LookedUpInstance");
+    to.add_optional("is_avoided", looked_up.is_avoided, {"This host sends no requests there now."});
+}
+
 struct InstancesItem {
     std::string_view subscription;
     bool is_whole = false;
-    std::vector<control::ServiceInstance> changed{};
+    std::vector<LookedUp> changed{};
     std::vector<std::string> removed{};
 };
 void add_fields(AnswerFields& to, const InstancesItem& item) {
@@ -37,19 +47,20 @@ std::string key_of(const control::ServiceRow& row) {
     return row.instance.host_id + '/' + row.instance.id;
 }
 
-std::shared_ptr<const control::ServiceList> chosen_list(const control::ServiceList& list,
-                                                        const control::Outlook& outlook,
-                                                        const std::vector<std::string>& tags) {
-    return list.part(tags, [&] {
-        std::vector<const control::ServiceRow*> rows;
-        for (const auto& row : list.rows()) {
-            const auto has_tag = [&](const std::string& tag) {
-                return std::ranges::count(row->instance.tags, tag) > 0;
-            };
-            if (std::ranges::all_of(tags, has_tag)) rows.push_back(row.get());
-        }
-        return control::Choice(outlook, outlook.policy, std::move(rows)).used();
-    });
+using RowsByKey = std::map<std::string, const control::ServiceRow*>;
+
+RowsByKey by_key(const control::ServiceRows& rows) {
+    RowsByKey all;
+    for (const auto& row : rows) all.emplace(key_of(*row), row.get());
+    return all;
+}
+
+bool has_instance(const control::ServiceList& list, const control::ServiceRow& row) {
+    const auto place = [](const control::ServiceRow& each) {
+        return std::tie(each.instance.host, each.instance.host_id, each.instance.id);
+    };
+    return std::ranges::binary_search(list.rows(), place(row), {},
+                                      [&](const auto& each) { return place(*each); });
 }
 
 }  // namespace
@@ -89,46 +100,88 @@ std::string SessionLookup::read(std::size_t /*bytes_max*/) {
 }
 
 std::string SessionLookup::read_difference(const control::Outlook& outlook) {
-    control::ServiceView view = services_->find(wanted_.name);
-    whole_ = view.list;
-    view.list = chosen_list(*whole_, outlook, wanted_.tags);
+    const control::ServiceView view = services_->find(wanted_.name);
     InstancesItem item{part_, !sent_};
     const control::ServiceList::Difference whole{
         {}, sent_ ? control::ServiceRows() : view.list->rows()};
     const auto& difference = sent_ ? view.list->since(sent_) : whole;
     count_hosts(difference);
-    const auto add = [&](const control::ServiceRow& row) {
-        const control::ServiceInstance& one = row.instance;
-        item.changed.emplace_back(row.at(view.now)).rtt_us =
-            one.is_own ? 0 : hosts_.at(one.host_id).rtt_us;
-    };
-    std::map<std::string, const control::ServiceRow*> gone;
-    for (const auto& row : difference.gone) gone.emplace(key_of(*row), row.get());
-    for (const auto& row : difference.come) {
-        const auto old = gone.extract(key_of(*row));
-        const bool is_same =
-            old && compared_fields(old.mapped()->instance) == compared_fields(row->instance);
-        if (!is_same && !moved_.contains(row->instance.host_id)) add(*row);
-    }
-    for (const auto& [key, row] : gone) item.removed.push_back(key);
-    if (const auto moved = std::exchange(moved_, {}); !moved.empty()) {
-        for (const auto& row : view.list->rows()) {
-            if (moved.contains(row->instance.host_id)) add(*row);
+    const auto avoided = avoided_of(*view.list, outlook);
+    RowsByKey changed;
+    if (avoided_) {
+        // Those whose own row has changed too are corrected below.
+        const auto& turned = avoided->since(avoided_);
+        changed = by_key(turned.come);
+        for (const auto& [key, row] : by_key(turned.gone)) {
+            if (changed.erase(key) == 0) changed.emplace(key, row);
         }
     }
+    RowsByKey gone = by_key(difference.gone);
+    std::erase_if(gone, [&](const auto& entry) { return !is_wanted(*entry.second); });
+    for (const auto& row : difference.come) {
+        if (!is_wanted(*row)) continue;
+        std::string key = key_of(*row);
+        const auto old = gone.extract(key);
+        const bool is_same =
+            old && compared_fields(old.mapped()->instance) == compared_fields(row->instance);
+        if (!is_same || changed.contains(key)) changed[std::move(key)] = row.get();
+    }
+    for (const auto& [key, row] : gone) {
+        changed.erase(key);
+        item.removed.push_back(key);
+    }
+    if (const auto moved = std::exchange(moved_, {}); !moved.empty()) {
+        for (const auto& row : view.list->rows()) {
+            if (moved.contains(row->instance.host_id) && is_wanted(*row))
+                changed[key_of(*row)] = row.get();
+        }
+    }
+    for (const auto& [key, row] : changed) {
+        const control::ServiceInstance& one = row->instance;
+        item.changed.emplace_back(LookedUp{row->at(view.now), has_instance(*avoided, *row)})
+            .instance.rtt_us = one.is_own ? 0 : hosts_.at(one.host_id).rtt_us;
+    }
     sent_ = view.list;
+    avoided_ = avoided;
     if (!item.is_whole && item.changed.empty() && item.removed.empty()) return {};
     return session_item(encode(item));
+}
+
+std::shared_ptr<const control::ServiceList> SessionLookup::avoided_of(
+    const control::ServiceList& list, const control::Outlook& outlook) const {
+    return list.part(wanted_.tags, [&] {
+        std::vector<const control::ServiceRow*> rows;
+        for (const auto& row : list.rows()) {
+            if (has_tags(*row)) rows.push_back(row.get());
+        }
+        const control::Choice choice(outlook, outlook.policy, rows);
+        std::vector<const control::ServiceRow*> avoided;
+        for (std::size_t row = 0; row < rows.size(); ++row) {
+            if (rows[row]->instance.is_available && !is_used(choice.pick(row)))
+                avoided.push_back(rows[row]);
+        }
+        return avoided;
+    });
+}
+
+bool SessionLookup::has_tags(const control::ServiceRow& row) const {
+    return std::ranges::all_of(wanted_.tags, [&](const auto& tag) {
+        return std::ranges::count(row.instance.tags, tag) > 0;
+    });
+}
+
+bool SessionLookup::is_wanted(const control::ServiceRow& row) const {
+    return row.instance.is_available && has_tags(row);
 }
 
 void SessionLookup::count_hosts(const control::ServiceList::Difference& difference) {
     const std::size_t known = hosts_.size();
     for (const auto& row : difference.come) {
-        if (!row->instance.is_own) ++hosts_[row->instance.host_id].instances;
+        if (is_wanted(*row) && !row->instance.is_own) ++hosts_[row->instance.host_id].instances;
     }
     const bool has_new_hosts = hosts_.size() > known;
     for (const auto& row : difference.gone) {
-        if (row->instance.is_own) continue;
+        if (!is_wanted(*row) || row->instance.is_own) continue;
         if (--hosts_.at(row->instance.host_id).instances == 0) hosts_.erase(row->instance.host_id);
     }
     if (has_new_hosts) ask_for_distances();

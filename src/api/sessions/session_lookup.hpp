@@ -16,13 +16,15 @@
 
 namespace grapevine::api {
 
-/// Keeps a client's copy of the instances of one service that this host chooses current: first all
-/// of them, then the differences. It does not use the log, so it cannot miss a change. It sends
-/// nothing while the lists of a starting daemon are incomplete, so the client keeps the copy that
-/// it has.
+/// Keeps a client's copy of the available instances of one service current: first all of them, then
+/// the differences. It does not use the log, so it cannot miss a change. It sends nothing while the
+/// lists of a starting daemon are incomplete, so the client keeps the copy that it has.
 ///
-/// Bounds: a pointer to the list that it sent last, and a distance for each host. Lookups with the
-/// same tags share that list, and the comparison of two lists.
+/// Instances that this host avoids (control::Choice) are marked, and not left out: the owners of
+/// keys must be the same on all hosts.
+///
+/// Bounds: a pointer to the list that it sent last, and a distance for each host. All lookups share
+/// the comparison of two lists.
 class SessionLookup final : public SessionPart, public std::enable_shared_from_this<SessionLookup> {
 public:
     struct Wanted {
@@ -45,6 +47,10 @@ private:
     };
 
     [[nodiscard]] std::string read_difference(const control::Outlook& outlook);
+    [[nodiscard]] std::shared_ptr<const control::ServiceList> avoided_of(
+        const control::ServiceList& list, const control::Outlook& outlook) const;
+    [[nodiscard]] bool has_tags(const control::ServiceRow& row) const;
+    [[nodiscard]] bool is_wanted(const control::ServiceRow& row) const;
     /// Counts the instances of each host, and asks for the distance of new ones.
     void count_hosts(const control::ServiceList::Difference& difference);
     void ask_for_distances();
@@ -59,11 +65,10 @@ private:
     std::shared_ptr<void> change_handle_;
     control::ServiceReaders::Attachment attachment_;
     std::uint64_t confirmed_index_ = 0;
-    /// Held, so that the catalogue keeps the rows of `sent_` and the next list shares them.
-    std::shared_ptr<const control::ServiceList> whole_;
     std::shared_ptr<const control::ServiceList> sent_;
-    std::map<std::string, Host> hosts_;  ///< By id.
-    std::set<std::string> moved_;        ///< Of these, the ones with a new distance.
+    std::shared_ptr<const control::ServiceList> avoided_;  ///< A part of `sent_`.
+    std::map<std::string, Host> hosts_;                    ///< By id.
+    std::set<std::string> moved_;  ///< Of these, the ones with a new distance.
     bool is_asking_ = false;
 };
 
