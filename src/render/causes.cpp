@@ -12,6 +12,8 @@ std::string changed_subject(const Change& change) {
     const json::value& row = change.after.is_null() ? change.before : change.after;
     if (change.kind == Kind::keys) return fmt::format("the key {}", string_at(row, "key"));
     if (change.kind == Kind::problems) return "the problems";
+    if (change.choice && row.is_null())
+        return fmt::format("the choice of {}", change.choice->service);
     if (change.kind == Kind::members) return string_at(row, "name");
     return fmt::format("{} on {}", string_at(row, "name"), string_at(row, "host"));
 }

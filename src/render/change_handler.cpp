@@ -16,7 +16,7 @@ constexpr Duration kMissedRunDelay = std::chrono::seconds(15);
 
 json::value compared_lists(const Selections& reads, json::value lists) {
     for (const Selection& read : reads) {
-        if (read.kind != Kind::problems || !value_at(lists, read.name).is_array()) continue;
+        if (!value_at(lists, read.name).is_array()) continue;
         for (json::value& row : lists.get_object()[read.name].get_array()) {
             row = compared_part(read.kind, row);
         }
@@ -82,6 +82,7 @@ public:
     void note(const Change& change) override {
         if (!concerns(change, spec_.reads)) return;
         pace_.note_change(context_.moment.now);
+        if (change.is_shift()) pace_.hurry();
         causes_.note(change);
     }
 

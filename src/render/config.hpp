@@ -15,6 +15,14 @@ namespace grapevine::render {
 
 enum class Kind : std::uint8_t { members, service, keys, problems };
 
+/// The instances among which the daemon chooses those that this host should use.
+struct Choice {
+    std::string service;
+    Texts tags{};
+    Texts labels{};  ///< Of the hosts, as "KEY=VALUE".
+    friend auto operator<=>(const Choice&, const Choice&) = default;
+};
+
 /// One list of the model.
 struct Selection {
     std::string name;
@@ -27,8 +35,9 @@ struct Selection {
     std::size_t minimum = 0;
     std::size_t maximum = SIZE_MAX;
     std::size_t slots = 0;
-    std::string numbers;      ///< The series from which the hosts get stable numbers.
-    bool is_grouped = false;  ///< One entry for each service, with its `instances`.
+    std::string numbers;             ///< The series from which the hosts get stable numbers.
+    bool is_grouped = false;         ///< One entry for each service, with its `instances`.
+    std::optional<Choice> choice{};  ///< Absent: the list that all hosts agree on.
 };
 using Selections = std::vector<Selection>;
 
@@ -47,7 +56,7 @@ struct Timing {
     Duration quiet_max = std::chrono::seconds(10);
     Duration interval{};
     Duration splay{};
-    /// While a drain waits. What the configuration has given stays; the defaults are shorter.
+    /// For a drain or a failover. What the configuration has given stays; the defaults are shorter.
     Duration urgent_quiet{};
     Duration urgent_interval = std::chrono::seconds(1);
 };

@@ -30,6 +30,7 @@ Request page_of_keys(const std::string& prefix, const std::string& after) {
 void Feed::want(const Selections& reads) {
     for (const Selection& read : reads) {
         if (read.kind == Kind::service) want_service(read.subject);
+        if (read.choice) choices_.want(*read.choice);
         if (read.kind == Kind::keys) want_keys(read.subject);
         if (!read.numbers.empty()) want_keys(numbers_prefix(read.numbers));
         wants_records_ |= !read.records.empty();
@@ -63,6 +64,7 @@ void Feed::begin_reading() {
     expects_others_ |= context_.view.count(Kind::members) > 1;
     context_.view = {};
     problems_ = {};
+    choices_.reset();
     unread_ = {{"GET", ""}, {"GET", "/v1/info"}, {"GET", "/members"}};
     if (!services_.empty()) unread_.push_back({"GET", "/services"});
     for (const std::string& prefix : prefixes_) unread_.push_back(page_of_keys(prefix, ""));
@@ -108,7 +110,9 @@ Outcome<void> Feed::take(const Request& request, const json::value& answer) {
         for (const json::value& service : items_at(answer, "services")) {
             const std::string name = string_at(service, "name");
             if (!services_.contains(name) && !services_.contains("*")) continue;
-            unread_.push_back({"GET", "/services", name});
+            // With `want` the daemon does not choose, and so pings nobody. Older daemons would
+            // refuse `policy=none`.
+            unread_.push_back({"GET", "/services", name, {{"want", "1"}, {"wait_ms", "0"}}});
         }
     } else if (request.path == "/services") {
         for (const auto& instance : items_at(answer, "instances")) view.put_instance(instance);
@@ -193,7 +197,14 @@ Outcome<void> Feed::step() {
 }
 
 std::vector<json::value> Feed::take_demands() {
-    return is_settled() ? std::exchange(demands_, {}) : std::vector<json::value>();
+    std::vector<json::value> due;
+    if (!is_settled()) return due;
+    for (json::value& demand : std::exchange(demands_, {})) {
+        const bool is_early =
+            choices_.is_behind(string_at(demand, "service"), number_at(demand, "index"));
+        (is_early ? demands_ : due).push_back(std::move(demand));
+    }
+    return due;
 }
 
 bool Feed::misses_others() const {
@@ -213,6 +224,8 @@ void Feed::settle() {
         is_second_reading_ = !services_.empty();
         if (is_second_reading_) return open();
     }
+    choices_.advance(context_);
+    if (!choices_.is_read()) return;
     stage_ = Stage::settled;
     if (wants_problems_) problems_.advance(context_);
     failure_.reset();
@@ -226,6 +239,7 @@ std::vector<Change> Feed::advance() {
         context_.reports.raise("render_waiting", "daemon", *failure_);
         stream_.reset();
         reading_.reset();
+        choices_.reset();
         stage_ = Stage::away;
         is_second_reading_ = false;
         // Reading too much is expensive for the daemon.
@@ -234,6 +248,7 @@ std::vector<Change> Feed::advance() {
         moment.wake_at(open_at_);
     }
     if (wants_problems_ && stage_ == Stage::settled) problems_.advance(context_);
+    if (stage_ == Stage::settled) choices_.advance(context_);
     std::vector<Change> changes = context_.view.take_changes();
     if (stage_ == Stage::settled) return changes;
     if (stage_ != Stage::settling) return {};

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "render/choices/choice_feed.hpp"
 #include "render/context.hpp"
 #include "render/problems/problem_feed.hpp"
 
@@ -55,6 +56,7 @@ private:
     bool wants_records_ = false;
     bool wants_problems_ = false;
     ProblemFeed problems_;
+    ChoiceFeed choices_;
     std::string renderer_;
     std::vector<json::value> demands_;
 

@@ -66,6 +66,7 @@ void Group::note(const Change& change) {
                          value_at(change.after, "is_self") == true;
     if (!is_self && !concerns(change, reads_)) return;
     pace_.note_change(context_.moment.now);
+    if (change.is_shift()) pace_.hurry();
     causes_.note(change);
 }
 

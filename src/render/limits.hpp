@@ -10,6 +10,10 @@ inline constexpr std::size_t kTemplatesMax = 4096;
 /// Handlers of one renderer. Each that waits for events or queries has a connection and a thread.
 /// At the limit: refused.
 inline constexpr std::size_t kHandlersMax = 64;
+/// Lists with `choose` of one renderer that differ in service, tags or hosts. Each has a connection
+/// and a thread.
+/// At the limit: refused.
+inline constexpr std::size_t kChoicesMax = 256;
 /// Bytes of a template, and of a configuration file of the renderer.
 /// At the limit: refused.
 inline constexpr std::size_t kSourceBytesMax = std::size_t{1024} * 1024;

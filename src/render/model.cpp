@@ -58,13 +58,21 @@ Outcome<void> add_numbers(Context& context, const Selection& read, json::array& 
     return {};
 }
 
-/// By names before ids: a host that is installed again has a new id, and keeps its place.
+/// What a row keeps its slot by. An external instance is the same whichever host lists it.
+std::string identity_of(Kind kind, const json::value& row) {
+    if (value_at(row, "is_external") != true) return id_of(kind, row);
+    return fmt::format("{}//{}", string_at(row, "name"), string_at(row, "endpoint"));
+}
+
+/// By names before ids: a host that is installed again has a new id, and keeps its place. While an
+/// external instance moves, two hosts list it, and one of these rows is dropped.
 void sort_rows(Kind kind, json::array& list) {
     std::map<std::string, json::value> sorted;
     for (json::value& row : list) {
+        const bool is_external = value_at(row, "is_external") == true;
         const std::string place =
             fmt::format("{:019}{}\n{}\n{}", number_at(row, "number"), string_at(row, "name"),
-                        string_at(row, "host"), id_of(kind, row));
+                        is_external ? "" : string_at(row, "host"), identity_of(kind, row));
         sorted[place] = std::move(row);
     }
     list.clear();
@@ -83,7 +91,7 @@ json::array in_slots(const Selection& read, json::array list, json::value& saved
     }
     json::array slots(size);
     for (json::value& row : list) {
-        const json::value* place = places.if_contains(id_of(read.kind, row));
+        const json::value* place = places.if_contains(identity_of(read.kind, row));
         if (place != nullptr) slots[to_size(place->get_uint64())].swap(row);
     }
     std::size_t next = 0;
@@ -95,7 +103,7 @@ json::array in_slots(const Selection& read, json::array list, json::value& saved
     owners.clear();
     for (json::value& slot : slots) {
         const bool is_free = slot.is_null();
-        owners.push_back(is_free ? json::value() : json::value(id_of(read.kind, slot)));
+        owners.push_back(is_free ? json::value() : json::value(identity_of(read.kind, slot)));
         json::object& row = is_free ? slot.emplace_object() : slot.get_object();
         row["slot"] = owners.size();
         row["is_free"] = is_free;
@@ -127,7 +135,9 @@ Outcome<json::array> list_of(Context& context, const Selection& read, const Faul
     if (read.kind == Kind::service) prefix = prefix == "*" ? std::string() : prefix + '/';
     json::array list;
     std::size_t minimum = read.minimum;
-    for (const json::value* row : context.view.rows(read.kind, prefix)) {
+    const View::Rows rows = read.choice ? GV_TRY(context.view.rows_of(*read.choice))
+                                        : context.view.rows(read.kind, prefix);
+    for (const json::value* row : rows) {
         if (!selects(read, *row)) continue;
         if (read.kind == Kind::service && left_out.contains(id_of(read.kind, *row))) {
             // If no instance fits, the template is more likely at fault than all of them.
@@ -137,6 +147,7 @@ Outcome<json::array> list_of(Context& context, const Selection& read, const Faul
         }
     }
     if (!read.numbers.empty()) GV_TRY_VOID(add_numbers(context, read, list));
+    if (!GV_NAIVE(skip_sorting)) sort_rows(read.kind, list);
     const bool is_short = list.size() < minimum && !GV_NAIVE(render_empty_lists);
     if (is_short || list.size() > read.maximum) {
         const std::string_view bound = is_short ? "minimum" : "maximum";
@@ -157,7 +168,6 @@ Outcome<json::array> list_of(Context& context, const Selection& read, const Faul
             if (!value_at(all, key).is_null()) record[key] = value_at(all, key);
         }
     }
-    if (!GV_NAIVE(skip_sorting)) sort_rows(read.kind, list);
     return list;
 }
 
@@ -168,6 +178,8 @@ bool concerns_list(const Change& change, const Selection& read) {
     }
     if (read.kind == Kind::problems) return change.kind == Kind::problems;
     if (change.kind == read.kind) {
+        if (change.choice != read.choice) return false;
+        if (change.before.is_null() && change.after.is_null()) return true;
         // A numbered member that the daemon does not know is listed as dead.
         const bool is_new_or_gone = change.before.is_null() || change.after.is_null();
         return selects(read, change.before) || selects(read, change.after) ||

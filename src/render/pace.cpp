@@ -65,7 +65,7 @@ void Pace::note_done(std::string refusal) {
 }
 
 std::uint64_t Pace::await(bool is_urgent) {
-    if (is_urgent) urgent_ = changes_;
+    if (is_urgent) hurry();
     return changes_;
 }
 

@@ -36,6 +36,8 @@ public:
     [[nodiscard]] Instant due(std::string_view seed) const;
 
     void note_change(Instant now);
+    /// The changes so far get the urgent timing.
+    void hurry() { urgent_ = changes_; }
     /// Makes it due at this time at the latest, within the rate limit.
     void look_at(Instant at);
     /// All changes so far are taken care of.
@@ -62,7 +64,7 @@ private:
     Instant look_at_ = kNever;
     std::vector<Instant> runs_;  ///< The last kLoopRunsMax.
     unsigned failures_ = 0;
-    // Counts of changes: all, and those up to `clear`, `note_done` and an urgent `await`.
+    // Counts of changes: all, and those up to `clear`, `note_done` and `hurry`.
     std::uint64_t changes_ = 0;
     std::uint64_t taken_ = 0;
     std::uint64_t done_ = 0;

@@ -25,6 +25,7 @@ struct Overlay {
     Instant now = Instant(1h);
     json::object members;
     json::object instances;
+    std::int64_t index = 1;  ///< Of the instances.
     std::map<std::string, json::value> keys;
     json::object problems;
     std::vector<Item> events;
@@ -49,6 +50,7 @@ struct Overlay {
         instances[host] = json_or_null(fmt::format(
             R"({{"id":"web","name":"web","host":"{0}","host_id":"{0}","is_available":{1}}})", host,
             is_available));
+        ++index;
         tell({"service", "", json::object{{"instance", instances[host]}}});
     }
     void set_problem(const std::string& id, const char* text = "it is broken") {
@@ -63,7 +65,7 @@ struct Overlay {
         keys.erase(key);
     }
     void demand(bool is_urgent, const char* service = "web") {
-        tell({"confirm", "", {{"service", service}, {"index", 9}, {"is_urgent", is_urgent}}});
+        tell({"confirm", "", {{"service", service}, {"index", index}, {"is_urgent", is_urgent}}});
     }
     void publish(const std::string& publisher = "p") {
         const std::size_t next = events.size() + 1;
@@ -168,6 +170,19 @@ struct Host : System {
         return refuse(Refusal::Code::invalid, "none", "");
     }
 
+    std::unique_ptr<Job> choose() {
+        ++choices_asked;
+        if (is_choice_failing) return job(1ms, refuse(Refusal::Code::invalid, "no answer", ""));
+        json::array used;
+        json::array missing;
+        for (const auto& [key, instance] : overlay.instances) {
+            const bool is_used =
+                value_at(instance, "is_available") == true && !avoided.contains(std::string(key));
+            (is_used ? used : missing).emplace_back(instance).as_object()["status"] = "passing";
+        }
+        return job(choice_time,
+                   to_json({{"index", overlay.index}, {"instances", used}, {"missing", missing}}));
+    }
     json::object answer(const Request& request) {
         json::array list;
         if (request.path == "/members") {
@@ -205,6 +220,8 @@ struct Host : System {
     std::unique_ptr<Job> ask(const Request& request) override {
         if (request.path == failing_path)
             return job(1ms, refuse(Refusal::Code::invalid, "no answer", ""));
+        const bool is_agreed = !request.query.empty() && request.query[0].first == "want";
+        if (request.path == "/services" && !request.name.empty() && !is_agreed) return choose();
         return job(1ms, to_json(answer(request)));
     }
     std::unique_ptr<Job> follow(const Request& request) override {
@@ -270,6 +287,10 @@ struct Host : System {
     std::size_t writes_left = SIZE_MAX;
     std::string mount_point;
     std::string failing_path = "none";
+    std::set<std::string> avoided;  ///< The hosts of the instances that its daemon does not choose.
+    Duration choice_time = 1ms;
+    bool is_choice_failing = false;
+    std::size_t choices_asked = 0;
     Instant daemon_since{};
     std::vector<std::shared_ptr<Stream>> streams;
     std::set<Instant> wakes;

@@ -7,6 +7,8 @@
 namespace grapevine::render {
 namespace {
 
+constexpr const char* kAvoided = "avoided";
+
 json::object copy_of(const json::value& from, std::initializer_list<std::string_view> keys) {
     json::object row;
     for (const std::string_view key : keys) row[key] = value_at(from, key);
@@ -21,7 +23,37 @@ json::object sorted_by_key(const json::object& table) {
     return sorted;
 }
 
+json::object instance_row(const json::value& instance) {
+    json::object row = copy_of(instance, {"id", "name", "address", "port", "weight", "status",
+                                          "is_available", "host", "host_id"});
+    const std::string address = string_at(instance, "address");
+    const std::int64_t port = number_at(instance, "port");
+    row["endpoint"] = address.contains(':') ? fmt::format("[{}]:{}", address, port)
+                                            : fmt::format("{}:{}", address, port);
+    row["last_status"] = value_at(instance, "status");
+    row["is_self"] = value_at(instance, "is_own");
+    json::object has_tag;
+    for (const json::value& tag : items_at(instance, "tags")) {
+        if (tag.is_string()) has_tag[tag.get_string()] = true;
+    }
+    has_tag = sorted_by_key(has_tag);
+    json::array& tags = row["tags"].emplace_array();
+    for (const auto& tag : has_tag) tags.emplace_back(tag.key());
+    row["has_tag"] = std::move(has_tag);
+    row["metadata"] = sorted_by_key(table_at(instance, "metadata"));
+    row["labels"] = sorted_by_key(table_at(instance, "labels"));
+    row["is_external"] = value_at(instance, "is_external") == true;
+    return row;
+}
+
 }  // namespace
+
+bool Change::is_shift() const {
+    const auto is_from = [](const json::value& avoided, const json::value& used) {
+        return value_at(avoided, "status") == kAvoided && value_at(used, "is_available") == true;
+    };
+    return is_from(before, after) || is_from(after, before);
+}
 
 std::string id_of(Kind kind, const json::value& row) {
     if (kind != Kind::service) return string_at(row, kind == Kind::keys ? "key" : "id");
@@ -30,6 +62,11 @@ std::string id_of(Kind kind, const json::value& row) {
 }
 
 json::value compared_part(Kind kind, const json::value& row) {
+    if (kind == Kind::service && value_at(row, "is_external") == false) {
+        json::object rest = row.get_object();
+        rest.stable_erase("is_external");
+        return rest;
+    }
     if (kind != Kind::problems || row.is_null()) return row;
     return copy_of(row, {"id", "severity", "text"});
 }
@@ -59,34 +96,61 @@ void View::put_member(const json::value& member) {
 }
 
 void View::put_instance(const json::value& instance) {
-    json::object row = copy_of(instance, {"id", "name", "address", "port", "weight", "status",
-                                          "is_available", "host", "host_id"});
-    const std::string address = string_at(instance, "address");
-    const std::int64_t port = number_at(instance, "port");
-    row["endpoint"] = address.contains(':') ? fmt::format("[{}]:{}", address, port)
-                                            : fmt::format("{}:{}", address, port);
-    row["last_status"] = value_at(instance, "status");
-    row["is_self"] = value_at(instance, "is_own");
-    json::object has_tag;
-    for (const json::value& tag : items_at(instance, "tags")) {
-        if (tag.is_string()) has_tag[tag.get_string()] = true;
-    }
-    has_tag = sorted_by_key(has_tag);
-    json::array& tags = row["tags"].emplace_array();
-    for (const auto& tag : has_tag) tags.emplace_back(tag.key());
-    row["has_tag"] = std::move(has_tag);
-    row["metadata"] = sorted_by_key(table_at(instance, "metadata"));
-    row["labels"] = sorted_by_key(table_at(instance, "labels"));
-    set_instance(std::move(row));
+    set_instance(instance_row(instance));
 }
 
 /// The last report of a host that is gone says nothing about the present.
-void View::set_instance(json::value row) {
+json::value View::with_status(json::value row) const {
     const bool is_gone =
         value_at(row, "is_available") != true && !is_alive(string_at(row, "host_id"));
     row.get_object()["status"] = is_gone ? "gone" : string_at(row, "last_status");
+    return row;
+}
+
+void View::set_instance(json::value row) {
     const std::string id = id_of(Kind::service, row);
-    set(Kind::service, id, std::move(row));
+    set(Kind::service, id, with_status(std::move(row)));
+}
+
+void View::put_choice(const Choice& choice, const json::value& answer) {
+    Table after;
+    for (const std::string_view list : {"instances", "missing"}) {
+        for (const json::value& instance : items_at(answer, list)) {
+            json::value row = with_status(instance_row(instance));
+            if (list == "missing" && value_at(row, "is_available") == true) {
+                row.get_object()["is_available"] = false;
+                row.get_object()["status"] = kAvoided;
+            }
+            const std::string id = id_of(Kind::service, row);
+            after[id] = std::move(row);
+        }
+    }
+    const auto [known, is_first] = choices_.try_emplace(choice);
+    Outcome<Table> before = std::exchange(known->second, std::move(after));
+    if (is_first) return;
+    if (!before) return changes_.push_back({Kind::service, {}, {}, {}, choice});
+    for (const auto& [id, row] : *known->second) {
+        const json::value& old = (*before)[id];
+        if (old != row) changes_.push_back({Kind::service, old, row, {}, choice});
+        before->erase(id);
+    }
+    for (const auto& [id, row] : *before) changes_.push_back({Kind::service, row, {}, {}, choice});
+}
+
+void View::lose_choice(const Choice& choice, Refusal why) {
+    Outcome<Table>& known = choices_[choice];
+    if (known) changes_.push_back({Kind::service, {}, {}, {}, choice});
+    known = std::unexpected(std::move(why));
+}
+
+Outcome<View::Rows> View::rows_of(const Choice& choice) const {
+    if (!choices_.contains(choice))
+        return refuse(Refusal::Code::busy, "the chosen instances are not read yet", "");
+    const Outcome<Table>& known = choices_.at(choice);
+    if (!known) return std::unexpected(known.error());
+    Rows found;
+    for (const auto& [id, row] : *known) found.push_back(&row);
+    return found;
 }
 
 void View::put_key(const json::value& entry) {

@@ -15,6 +15,10 @@ struct Change {
     json::value before;
     json::value after;
     std::string record_key;  ///< Not empty: only this key of the member's record has changed.
+    std::optional<Choice> choice{};  ///< Present: only lists with this choice have changed.
+
+    /// This host begins or ceases to avoid the instance.
+    [[nodiscard]] bool is_shift() const;
 };
 
 /// The renderer's copy of what its daemon knows, in the form that templates see. It leaves out what
@@ -36,6 +40,16 @@ public:
     /// Refuses as `busy` before the first answer of the daemon, and after a failure with that.
     [[nodiscard]] const Outcome<void>& problems_known() const { return problems_known_; }
 
+    /// Replaces the rows of a choice with those of the daemon's answer; the first is no change.
+    /// They are kept apart from the agreed ones, because the stream can report that the last chosen
+    /// instance has failed before an answer names its successor. An avoided instance has the status
+    /// "avoided", and is not available.
+    void put_choice(const Choice& choice, const json::value& answer);
+    /// This is a change without rows, and so is the next `put_choice`.
+    void lose_choice(const Choice& choice, Refusal why);
+    /// Refuses as `busy` before the first answer of the daemon, and after a failure with that.
+    [[nodiscard]] Outcome<Rows> rows_of(const Choice& choice) const;
+
     /// Since the last call.
     std::vector<Change> take_changes() { return std::exchange(changes_, {}); }
 
@@ -56,9 +70,11 @@ private:
     using Table = std::map<std::string, json::value>;
     [[nodiscard]] const Table& table(Kind kind) const { return tables_[std::to_underlying(kind)]; }
     void set(Kind kind, const std::string& id, json::value row);
+    [[nodiscard]] json::value with_status(json::value row) const;
     void set_instance(json::value row);
 
     std::array<Table, 4> tables_;
+    std::map<Choice, Outcome<Table>> choices_;
     Outcome<void> problems_known_ =
         refuse(Refusal::Code::busy, "the problems are not read yet", "");
     json::value records_ = json::object();
@@ -70,7 +86,8 @@ private:
 std::string id_of(Kind kind, const json::value& row);
 
 /// What decides whether a row has changed. Of a problem that is only what all hosts agree on: each
-/// host has its own time for a death, and the output of a check can differ with each run.
+/// host has its own time for a death, and the output of a check can differ with each run. An
+/// instance that is not external is equal to its row in the lists that 0.2.0 has saved.
 json::value compared_part(Kind kind, const json::value& row);
 
 }  // namespace grapevine::render

@@ -267,6 +267,7 @@ class Templates(RenderTest):
 
     def test_wrong_configurations_are_refused_with_cause_and_cure(self):
         good, handler = of_key("k"), '[handler.h]\ncommand = ["true"]\n'
+        chosen = 'read.w.service = "w"\nread.w.choose = true\n'
         for config, said in (
                 (good.replace("target", "traget"), "toml:2: template.out.traget: unknown key"),
                 (good.replace('format = "text"', ""), "format: is missing"),
@@ -282,6 +283,13 @@ class Templates(RenderTest):
                 (good + "read.x = {}", "what it reads"), ("[[template]]", "template.NAME"),
                 (good + "read.p.problems = true", "only for handlers"),
                 (handler + 'read.p = { problems = true, hosts = ["a=b"] }', "not for problems"),
+                (good + "read.k.choose = true", "only for services"),
+                (good + chosen.replace('"w"', '"*"'), "one list for each service"),
+                (good + chosen + 'read.w.status = ["passing"]', "either choose or status"),
+                (good + chosen + 'read.w.numbers = "n"', "either choose or numbers"),
+                *((good + chosen + f'read.w.hosts = ["{each}"]', f"cannot choose by '{each}'")
+                  for each in ("a!=b", "a=b*", "name=a", "id=a")),
+                (handler + chosen + 'run = "one"', "either run or choose"),
                 (handler, "would never run"), (handler + 'events = ["a*"]', "handler.h.events"),
                 (handler + 'query = "version"', "built-in"),
                 (handler + 'style = "serf"\non = ["member-jion"]', "member-join?")):
@@ -295,7 +303,10 @@ class Templates(RenderTest):
 
     def test_limits_of_the_configuration(self):
         handler = '[handler.h{}]\ncommand = ["true"]\nquery = "q"\n'.format
+        chosen = ('[template.t{0}]\ntarget = "t{0}"\nformat = "text"\ntext = "x"\n'
+                  'read.w = {{ service = "w{0}", choose = true }}\n').format
         for limit, config in (
+                (256, lambda count: "".join(map(chosen, range(count)))),
                 (4096, lambda count: "".join(of_key("k", f"t{each}") for each in range(count))),
                 (64, lambda count: "".join(map(handler, range(count)))),
                 (64, lambda count: of_key("k", "n" * count)),

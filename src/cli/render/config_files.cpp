@@ -58,6 +58,33 @@ void check_service_name(Settings& from, std::string_view key, const std::string&
     if (const auto valid = control::completed(service); !valid) from.refuse(key, valid.error());
 }
 
+/// The daemon must apply all filters, because one that is applied after its choice can empty a
+/// list.
+render::Choice read_choice(Settings& from, const render::Selection& read) {
+    if (read.subject == "*") {
+        from.refuse("choose", "does not work with all services", "make one list for each service");
+    }
+    if (from.has("status")) {
+        from.refuse("choose", "takes only available instances", "remove either choose or status");
+    }
+    if (from.has("numbers")) {
+        from.refuse("choose", "differs between hosts, and numbers need one list on all",
+                    "remove either choose or numbers");
+    }
+    render::Choice choice{.service = read.subject, .tags = read.tags};
+    for (std::string label : from.texts("hosts")) {
+        const std::string key = label.substr(0, label.find('='));
+        if (key == "name" || key == "id" || key.ends_with('!') || label.contains('*')) {
+            from.refuse("hosts", fmt::format("the daemon cannot choose by '{}'", label),
+                        "give exact labels such as dc=fra, use tags, or remove choose");
+        }
+        constexpr std::string_view kPrefix = "label:";
+        if (label.starts_with(kPrefix)) label.erase(0, kPrefix.size());
+        choice.labels.push_back(std::move(label));
+    }
+    return choice;
+}
+
 render::Selection read_selection(Settings& from, std::size_t minimum) {
     render::Selection read{.name = from.title()};
     if (read.name == "self") from.refuse("", "this name is taken by this host", "choose another");
@@ -79,7 +106,7 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
         read.kind = from.has("keys") ? Kind::keys : Kind::members;
         if (is_problems) read.kind = Kind::problems;
         read.subject = prefix;
-        from.forbid({"tags", "group_by"}, "is only for services");
+        from.forbid({"tags", "group_by", "choose"}, "is only for services");
     }
     if (is_problems) from.forbid({"status", "hosts", "records", "numbers"}, "is not for problems");
     if (read.kind == Kind::keys) {
@@ -94,6 +121,7 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
     const auto hosts = control::MemberFilter::parse(from.texts("hosts"), "hosts");
     if (!hosts) from.refuse("hosts", hosts.error());
     if (hosts) read.hosts = *hosts;
+    if (from.flag("choose")) read.choice = read_choice(from, read);
     read.records = from.texts("records");
     read.numbers = from.name("numbers");
     static constexpr std::string_view kGroupings[] = {"service"};
@@ -277,6 +305,11 @@ std::vector<HandlerSpec> read_handlers(Settings& from) {
     spec.topics = from.texts("events");
     spec.query = from.text("query");
     spec.is_on_one_host = from.choice("run", kHosts) == 1;
+    const auto is_chosen = [](const render::Selection& read) { return read.choice.has_value(); };
+    if (spec.is_on_one_host && std::ranges::any_of(spec.reads, is_chosen)) {
+        from.refuse("run", "needs the same lists on all hosts, and those with choose differ",
+                    "remove either run or choose");
+    }
     spec.is_run_at_start = from.flag("at_start");
     spec.is_announced = from.flag("announce");
     spec.is_serf = from.choice("style", kStyles) == 1;
@@ -362,9 +395,22 @@ private:
         return config_.groups.emplace_back(read_group(from));
     }
 
+    void add_choices(Settings& from, const render::Selections& reads) {
+        for (const render::Selection& read : reads) {
+            if (read.choice) choices_.insert(*read.choice);
+        }
+        if (choices_.size() <= render::kChoicesMax) return;
+        from.refuse(
+            "", "too many different lists have choose",
+            fmt::format("at most {} are possible; run a second renderer", render::kChoicesMax));
+    }
+
     void add_handler(Settings& from) {
         reserve(from, "handler", from.title());
-        for (const HandlerSpec& each : read_handlers(from)) config_.handlers.push_back(each);
+        for (const HandlerSpec& each : read_handlers(from)) {
+            add_choices(from, each.reads);
+            config_.handlers.push_back(each);
+        }
         if (config_.handlers.size() <= render::kHandlersMax) return;
         from.refuse("", "there are too many handlers",
                     fmt::format("at most {} are possible", render::kHandlersMax));
@@ -374,6 +420,7 @@ private:
         render::TemplateSpec spec = read_template(from, texts_.at(from.file()));
         reserve(from, "template", from.title());
         reserve(from, "target", spec.target.path);
+        add_choices(from, spec.reads);
         const std::string group = from.name("group");
         if (group.empty()) {
             add_group(from).templates.push_back(std::move(spec));
@@ -397,6 +444,7 @@ private:
     std::vector<Settings> groups_;  ///< In the order of the first of `config_.groups`.
     std::vector<Settings> templates_;
     std::map<std::string, Settings> taken_;
+    std::set<render::Choice> choices_;
     std::optional<Refusal> failure_;
     render::Config config_;
 };
