@@ -29,6 +29,10 @@ type Service struct {
 	Checks   []Check           `json:"checks,omitempty"` // Empty in an Instance.
 	// Needs makes it a problem if the service has fewer available instances.
 	Needs int `json:"needs,omitempty"`
+	// Policy says which instances readers use, such as "near" or "tag:primary,tag:standby".
+	Policy string `json:"policy,omitempty"`
+	// External says that it runs at Address. All hosts that register it are listed as one instance.
+	External bool `json:"external,omitempty"` // False in an Instance.
 }
 
 // Registration is an instance that is listed until it is closed, or this process ends.

@@ -257,6 +257,8 @@ public final class Driver {
     if (more.metadata != null) service.metadata(more.metadata);
     if (more.weight != null) service.weight(more.weight);
     if (number("needs") != 0) service.needs(number("needs"));
+    if (!line.text("policy").isEmpty()) service.policy(line.text("policy"));
+    if (line.is("external")) service.external().address(line.text("address"));
     if (more.status != null) service.status(health());
     service.checks(line.each("checks").map(Driver::check).toArray(Check[]::new));
     return service.tags(texts("tags"));

@@ -118,10 +118,14 @@ class Client:
         status: Health = "passing",
         checks: Sequence[Check] = (),
         needs: int = 0,
+        policy: str = "",
+        external: bool = False,
     ) -> Registration:
         """Lists an instance while this process runs. Its id is NAME-PORT unless given.
 
-        With `needs`, it is a problem if the service has fewer available instances.
+        With `needs`, it is a problem if the service has fewer available instances. `policy` says
+        which instances readers use, such as "near" or "tag:primary,tag:standby". With `external`
+        it runs at `address`, and all hosts that register it are listed as one instance.
         """
         wanted: Json = {
             "name": name,
@@ -134,8 +138,9 @@ class Client:
             "status": status,
             "checks": [check_body(each) for each in checks],
         }
-        if needs:  # An older daemon refuses the field.
-            wanted["needs"] = needs
+        # An older daemon refuses these fields.
+        newer = {"needs": needs, "policy": policy, "external": external}
+        wanted |= {key: value for key, value in newer.items() if value}
         self._session.add(registration := Registration(self._session, wanted))
         return registration
 

@@ -130,7 +130,7 @@ const commands: Record<string, (l: Line) => unknown> = {
   tally,
   cursor: (l) => subscription(l).cursor,
   async register(l) {
-    const { name, id, port, tags, metadata, weight, status, needs } = l;
+    const { name, id, address, port, tags, metadata, weight, status, needs, policy, external } = l;
     const checks = l.checks?.map(
       ({ interval_ms, timeout_ms, ttl_ms, remove_after_ms, ...rest }) => ({
         ...rest,
@@ -141,7 +141,7 @@ const commands: Record<string, (l: Line) => unknown> = {
       }),
     );
     const service = { name, id, port, tags, metadata, weight, status, checks, needs };
-    keep(l, await client.register(service));
+    keep(l, await client.register({ ...service, address, policy, external }));
   },
   report: (l) => registration(l).report(l.status, l.output),
   wait_for_drain: (l) => registration(l).waitForDrain(),

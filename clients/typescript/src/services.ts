@@ -16,7 +16,14 @@ export class Registration extends Part {
 
   /** @internal */
   constructor(session: Session, service: Service) {
-    super(session, "registrations", { ...service, checks: service.checks?.map(checkBody) });
+    const { policy, external, ...rest } = service;
+    super(session, "registrations", {
+      ...rest,
+      checks: service.checks?.map(checkBody),
+      // An older daemon refuses these fields.
+      ...(policy && { policy }),
+      ...(external && { external }),
+    });
     this.#serviceName = service.name;
   }
 

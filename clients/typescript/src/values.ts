@@ -48,6 +48,10 @@ export interface Service {
   checks?: Check[];
   /** Makes it a problem if the service has fewer available instances. */
   needs?: number;
+  /** Which instances readers use, such as "near" or "tag:primary,tag:standby". */
+  policy?: string;
+  /** It runs at `address`. All hosts that register it are listed as one instance. */
+  external?: boolean;
 }
 
 /** A test that the daemon repeats. What is left out has the daemon's default. */
@@ -90,7 +94,8 @@ export interface DrainResult {
   behind: Reader[];
 }
 
-export interface Instance extends Required<Omit<Service, "status" | "checks" | "needs">> {
+export interface Instance
+  extends Required<Omit<Service, "status" | "checks" | "needs" | "policy" | "external">> {
   /** Such as 10.0.0.7:80 or [fd00::7]:80. Without a port it is the address. */
   endpoint: string;
   /** Such as http://[fd00::7]:80, without a path. A zone id is escaped as in RFC 6874. */

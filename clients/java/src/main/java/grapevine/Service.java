@@ -43,6 +43,16 @@ public final class Service {
     return with("needs", count);
   }
 
+  /** Which instances readers use, such as "near" or "tag:primary,tag:standby". */
+  public Service policy(String policy) {
+    return with("policy", policy);
+  }
+
+  /** It runs at its address. All hosts that register it are listed as one instance. */
+  public Service external() {
+    return with("external", true);
+  }
+
   public Service status(Health status) {
     return with("status", status.text());
   }
