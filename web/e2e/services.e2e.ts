@@ -135,6 +135,32 @@ test("many changes of one instance are one entry of the history", async () => {
   await closeClean(seen);
 });
 
+test("a failover is on the overview and in the history, and its service says which instance is used", async () => {
+  const path = "/v1/overlays/demo/services";
+  const common = { name: "db", policy: "tag:primary,tag:standby" };
+  await alpha.ask("PUT", `${path}/db-1`, { ...common, tags: ["primary"], checks: [{ type: "ttl", ttl_ms: 3_600_000 }] });
+  await alpha.ask("POST", `${path}/db-1/report`, { status: "passing" });
+  await beta.ask("PUT", `${path}/db-2`, { ...common, tags: ["standby"], address: "127.0.0.1", external: true });
+  const service = await open("#/o/demo/services/db");
+  const standby = service.page.getByRole("listitem", { name: "db-2 on beta", exact: true });
+  await standby.getByText("Avoided by this host: enough instances come before those of tag standby").waitFor();
+  await standby.getByText("external, checked on beta").waitFor();
+  await service.page.getByText("Used by this host: tag primary comes first").waitFor();
+  await service.page.getByText("2 of 2 available").waitFor();
+  const overview = await open("#/o/demo?kind=failover");
+  await alpha.ask("POST", `${path}/db-1/report`, { status: "critical" });
+  await standby.getByText("Used by this host: tag primary has 0 of 1").waitFor();
+  await picture(service.page, "service-failover");
+  await overview.page.getByRole("region", { name: "Failovers of this host" }).getByText("requests go to tag standby").waitFor();
+  await overview.page.getByRole("region", { name: "History" }).getByRole("link", { name: "alpha failed over for db" }).waitFor();
+  await overview.page.locator(".timeline").getByText("Failovers").waitFor();
+  await picture(overview.page, "failover");
+  await alpha.ask("DELETE", `${path}/db-1`);
+  await overview.page.getByRole("region", { name: "Failovers of this host" }).waitFor({ state: "detached" });
+  await beta.ask("DELETE", `${path}/db-2`);
+  for (const seen of [service, overview]) await closeClean(seen);
+});
+
 test("the death of a host is the end of its services", async () => {
   await grapevine(beta, "register", "web", "--id", "web-2");
   const seen = await open("#/o/demo/services/web");

@@ -174,7 +174,7 @@ export class FakeDaemon {
   private status(): OverlayStatus {
     const { member_name: host, members_alive: members, members_dead } = this.overlay;
     return { overlay: "big", host, index: 1, now_ms: Date.now(), is_ok: true, members, members_dead, zones: kZones.length,
-      zone_label: "dc", instances: 0, available: 0, problem_count: 0, problems: [], drains: [], services: [],
+      zone_label: "dc", instances: 0, available: 0, problem_count: 0, problems: [], drains: [], failovers: [], services: [],
       ...this.trouble };
   }
 

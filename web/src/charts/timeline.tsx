@@ -7,7 +7,8 @@ import type { HistoryEntry } from "../daemon/openapi";
 import "./charts.css";
 
 export const kLanes = {
-  member: "Members", instance: "Instances", condition: "Conditions", drain: "Drains", reconfiguration: "Reconfigurations",
+  member: "Members", instance: "Instances", condition: "Conditions", drain: "Drains", failover: "Failovers",
+  reconfiguration: "Reconfigurations",
 } satisfies Partial<Record<HistoryEntry["kind"], string>>;
 
 /** In pixels. Marks of one lane that are nearer become one. */
@@ -21,7 +22,7 @@ const kToneRanks: Tone[] = ["info", "well", "paused", "warning", "error"];
 
 export function toneOf({ severity, event }: HistoryEntry): Tone {
   if (severity !== "info") return severity;
-  return event === "drained" ? "paused" : ["returned", "passing", "ended", "restored"].includes(event) ? "well" : "info";
+  return event === "drained" ? "paused" : ["returned", "passing", "ended", "restored", "failed_back"].includes(event) ? "well" : "info";
 }
 
 interface Mark {

@@ -96,6 +96,8 @@ export interface components {
             profile: string;
             detector: "rings" | "swim" | "heartbeat" | "phi" | "";
             dissemination: "tree" | "rumor" | "";
+            zone_label?: string;
+            service_policy?: string;
             subscriber_topics?: string[];
             cipher: string;
             labels: components["schemas"]["Labels"];
@@ -145,6 +147,7 @@ export interface components {
             zone_label?: string;
             zone_representatives?: number;
             zone_interval_ms?: number;
+            service_policy?: string;
             summary_path?: string;
             summary_interval_ms?: number;
             dissemination?: "tree" | "rumor";
@@ -186,6 +189,7 @@ export interface components {
             zone_label?: string;
             zone_representatives?: number;
             zone_interval_ms?: number;
+            service_policy?: string;
             summary_path?: string;
             summary_interval_ms?: number;
             dissemination?: "tree" | "rumor";
@@ -425,6 +429,9 @@ export interface components {
                 [key: string]: string;
             };
             is_own: boolean;
+            policy?: string;
+            is_external?: boolean;
+            choice?: string;
             rtt_us?: number;
         };
         ServiceItem: {
@@ -554,6 +561,8 @@ export interface components {
         Service: {
             name: string;
             index: number;
+            policy?: string;
+            failover?: string;
             instances: components["schemas"]["ServiceInstance"][];
             missing: components["schemas"]["ServiceInstance"][];
         };
@@ -592,6 +601,8 @@ export interface components {
             };
             weight?: number;
             needs?: number;
+            policy?: string;
+            external?: boolean;
             checks?: components["schemas"]["ServiceCheck"][];
         };
         ServiceCheckView: {
@@ -622,6 +633,8 @@ export interface components {
             };
             weight: number;
             needs?: number;
+            policy?: string;
+            external?: boolean;
             checks: components["schemas"]["ServiceCheckView"][];
         };
         CheckChange: {
@@ -718,6 +731,11 @@ export interface components {
             reason: string;
             since_ms: number;
         };
+        Failover: {
+            service: string;
+            reason: string;
+            since_ms: number;
+        };
         ServiceState: {
             name: string;
             state: "ok" | "degraded" | "short" | "down" | "idle";
@@ -745,6 +763,7 @@ export interface components {
             problem_count: number;
             problems: components["schemas"]["OverlayProblem"][];
             drains: components["schemas"]["Drain"][];
+            failovers: components["schemas"]["Failover"][];
             services: components["schemas"]["ServiceState"][];
         };
         InstanceState: {
@@ -777,8 +796,8 @@ export interface components {
         };
         HistoryEntry: {
             at_ms: number;
-            kind: "member" | "instance" | "condition" | "drain" | "reconfiguration" | "away";
-            event: "joined" | "died" | "returned" | "left" | "passing" | "warning" | "failing" | "crashed" | "flapping" | "lost" | "removed" | "began" | "ended" | "drained" | "restored" | "reconfigured" | "stopped" | "vanished";
+            kind: "member" | "instance" | "condition" | "drain" | "reconfiguration" | "away" | "failover";
+            event: "joined" | "died" | "returned" | "left" | "passing" | "warning" | "failing" | "crashed" | "flapping" | "lost" | "removed" | "began" | "ended" | "drained" | "restored" | "reconfigured" | "stopped" | "vanished" | "failed_over" | "failed_back";
             severity: "info" | "warning" | "error";
             host: string;
             zone?: string;
@@ -840,6 +859,8 @@ export interface components {
             };
             weight?: number;
             needs?: number;
+            policy?: string;
+            external?: boolean;
             checks?: components["schemas"]["ServiceCheck"][];
             status?: "passing" | "warning" | "critical";
             output?: string;
@@ -1233,6 +1254,7 @@ export type ProblemDetail = components['schemas']['ProblemDetail'];
 export type Consequence = components['schemas']['Consequence'];
 export type OverlayProblem = components['schemas']['OverlayProblem'];
 export type Drain = components['schemas']['Drain'];
+export type Failover = components['schemas']['Failover'];
 export type ServiceState = components['schemas']['ServiceState'];
 export type OverlayStatus = components['schemas']['OverlayStatus'];
 export type InstanceState = components['schemas']['InstanceState'];

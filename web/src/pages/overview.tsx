@@ -12,7 +12,7 @@ import { Conditions } from "../parts/conditions";
 import { GraphCard } from "../parts/graph_card";
 import { HealthCard } from "../parts/health_card";
 import { HistoryCard } from "../parts/history_card";
-import { Drains, Problems } from "../parts/problems";
+import { Drains, Failovers, Problems } from "../parts/problems";
 import { ServiceTiles } from "../parts/service_parts";
 import { StatusBadge } from "../parts/status";
 import { Verdict } from "../parts/verdict";
@@ -73,7 +73,7 @@ function Triage({ store }: { store: OverlayStore }) {
       </>
     );
   }
-  const hasSide = status.drains.length + status.services.length > 0;
+  const hasSide = status.drains.length + status.failovers.length + status.services.length > 0;
   return (
     <>
       <Verdict status={status} />
@@ -82,6 +82,7 @@ function Triage({ store }: { store: OverlayStore }) {
           <Problems store={store} problems={status.problems} total={status.problem_count} />
           {hasSide && (
             <div class="sections">
+              <Failovers store={store} failovers={status.failovers} />
               <Drains store={store} drains={status.drains} />
               <ServiceTiles overlay={store.name} services={status.services} />
             </div>

@@ -8,7 +8,7 @@ import type { OverlayStore } from "../daemon/overlay_store";
 import { useFollowed } from "../parts/follow";
 import { HistoryCard } from "../parts/history_card";
 import { addressText, Checks, kOpenChecksMax, Tags } from "../parts/instance_parts";
-import { Problems } from "../parts/problems";
+import { Failovers, Problems } from "../parts/problems";
 import { availableText, othersText } from "../parts/service_parts";
 import { kTones, Since, StatusBadge } from "../parts/status";
 
@@ -16,13 +16,16 @@ import { kTones, Since, StatusBadge } from "../parts/status";
 const kShownMax = 200;
 const kToneRanks = { error: 0, warning: 1, paused: 2, info: 3, well: 4 };
 
+/** An avoided instance works, but this host sends its requests to others. */
+type Listed = ServiceInstance & { isAvoided: boolean };
+
 interface Row extends InstanceState {
   /** Missing if it is no longer registered, as after a crash. */
-  listed: ServiceInstance | undefined;
+  listed: Listed | undefined;
 }
 
 /** The broken ones first, then those of this host, then by host and id. */
-export function instanceRows(states: readonly InstanceState[], listed: readonly ServiceInstance[]): Row[] {
+export function instanceRows(states: readonly InstanceState[], listed: readonly Listed[]): Row[] {
   const byKey = new Map(listed.map((each) => [`${each.host_id}/${each.id}`, each]));
   const keyOf = (row: Row) => `${kToneRanks[kTones[row.state]]}${row.listed?.is_own === true ? 0 : 1}${row.host}\n${row.instance}`;
   return states.map((each) => ({ ...each, listed: byKey.get(`${each.host_id}/${each.instance}`) }))
@@ -30,11 +33,13 @@ export function instanceRows(states: readonly InstanceState[], listed: readonly 
 }
 
 async function load(store: OverlayStore, name: string, signal: AbortSignal) {
-  const [state, { instances, missing }] = await Promise.all([
+  const [state, { instances, missing, policy }] = await Promise.all([
     store.request<ServiceStatus>("GET", ["status", "services", name], { signal }),
     store.request<Service>("GET", ["services", name], { signal }),
   ]);
-  return { state, rows: instanceRows(state.instances, [...instances, ...missing]) };
+  const listed = [...instances.map((each) => ({ ...each, isAvoided: false })),
+    ...missing.map((each) => ({ ...each, isAvoided: each.is_available }))];
+  return { state, policy, rows: instanceRows(state.instances, listed) };
 }
 
 function Instance({ store, row, isWanted }: { store: OverlayStore; row: Row; isWanted: boolean }) {
@@ -43,12 +48,14 @@ function Instance({ store, row, isWanted }: { store: OverlayStore; row: Row; isW
     <li class="instance" aria-label={`${row.instance} on ${row.host}`}>
       <StatusBadge status={state} />
       <span class="wrap">
-        <strong>{row.instance}</strong> on <a href={overlayAddress(store.name, "members", row.host_id)}>{row.host}</a>
+        <strong>{row.instance}</strong>{listed?.is_external === true ? ", external, checked on " : " on "}
+        <a href={overlayAddress(store.name, "members", row.host_id)}>{row.host}</a>
         {row.zone !== undefined && ` in ${row.zone}`}{" "}
         {listed !== undefined && <><span class="mono quiet">{addressText(listed)}</span> <Tags tags={listed.tags} /></>}
       </span>
       <Since store={store} at_ms={row.since_ms} />
       {row.reason !== undefined && <p class="wrap">{row.reason}</p>}
+      {listed?.choice !== undefined && <p class="wrap quiet">{listed.isAvoided ? "Avoided" : "Used"} by this host: {listed.choice}</p>}
       {listed?.is_unwatched === true && <p>Its daemon has ended, so nobody checks it now.</p>}
       {listed !== undefined && state !== "lost" && state !== "stopped" && listed.is_unwatched !== true && (
         <Checks store={store} instance={listed} isWanted={isWanted} />
@@ -93,11 +100,13 @@ export default function ServicePage({ store, route: { entry: name } }: PagePrope
           <p class="row" role="status">
             <StatusBadge status={value.state.state} />
             <span>{availableText(value.state)} available</span><span class="quiet">{othersText(value.state)}</span>
+            {value.policy !== undefined && <span class="quiet wrap">policy {value.policy}</span>}
           </p>
         )}
       </div>
       <p class="problem" role="alert">{problem}</p>
       <Problems store={store} problems={problems} isWhole />
+      <Failovers store={store} failovers={store.status.value?.failovers.filter(({ service }) => service === name) ?? []} />
       {value === null && problem === "" && <p role="status">Loading …</p>}
       {value?.rows.length === 0 && (
         <p role="status">No instance of this service is registered.{" "}

@@ -1,10 +1,10 @@
-// What is wrong, since when, why, and what to do; and what operators have taken out on purpose.
+// What is wrong, since when, why, and what to do. Also what operators have taken out on purpose, and failovers.
 import { useId, useState } from "preact/hooks";
 import { confirmAndDo } from "../common/dialog";
 import { overlayAddress } from "../common/router";
 import { counted, momentText } from "../common/words";
 import type { OverlayStore } from "../daemon/overlay_store";
-import type { Drain, OverlayProblem } from "../daemon/openapi";
+import type { Drain, Failover, OverlayProblem } from "../daemon/openapi";
 import { may } from "../daemon/session";
 import { Mark, Since } from "./status";
 
@@ -115,6 +115,26 @@ export function Drains({ store, drains }: { store: OverlayStore; drains: readonl
               ? <a href={overlayAddress(store.name, "members", host_id)}>All services on {host}</a>
               : <a href={overlayAddress(store.name, "services", service)}>{instance ?? service} on {host}</a>}
             {reason !== "" && <p>{reason}</p>}
+            <Since store={store} at_ms={since_ms} />
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+/** Nothing if there are none. */
+export function Failovers({ store, failovers }: { store: OverlayStore; failovers: readonly Failover[] }) {
+  if (failovers.length === 0) return null;
+  return (
+    <section class="card drains" aria-labelledby="failovers-title">
+      <h2 id="failovers-title">Failovers of this host</h2>
+      <ul>
+        {failovers.map(({ service, reason, since_ms }) => (
+          <li key={service}>
+            <Mark tone="warning" />
+            <a href={overlayAddress(store.name, "services", service)}>{service}</a>
+            <p>{reason}</p>
             <Since store={store} at_ms={since_ms} />
           </li>
         ))}
