@@ -21,7 +21,8 @@ type Instance struct {
 	Host        string
 	HostID      string `json:"host_id"`
 	Labels      map[string]string
-	RTTMicros   *int64 `json:"rtt_us"` // Nil: unknown.
+	RTTMicros   *int64 `json:"rtt_us"`     // Nil: unknown.
+	IsAvoided   bool   `json:"is_avoided"` // By this host. Only Owner returns such an instance.
 }
 
 // Endpoint is such as 10.0.0.7:80 or [fd00::7]:80. Without a port it is the address.
@@ -40,12 +41,13 @@ func (i Instance) URL() *url.URL {
 
 func (i *Instance) key() string { return i.HostID + "/" + i.ID }
 
-// Lookup is a copy of the available instances of a service. Pickers return nil if it is empty.
+// Lookup is a copy of the chosen instances of a service. Pickers return nil if it is empty.
 type Lookup struct {
 	part
-	wanted  object
-	sorted  []Instance // Replaced, never changed.
-	version int
+	wanted    object
+	sorted    []Instance // Replaced, never changed.
+	available []Instance // The same, also with those that this host avoids.
+	version   int
 }
 
 // Lookup keeps a copy of the available instances that have all these tags, until ctx ends.
@@ -89,7 +91,9 @@ func (l *Lookup) Nearest() *Instance {
 // Owner picks the same as `grapevine owners KEY --service NAME`, in every language.
 func (l *Lookup) Owner(key string) (owner *Instance) {
 	wanted, best := hashOf(key), uint64(0)
-	for _, each := range l.shared() {
+	var available []Instance
+	l.read(func() { available = l.available })
+	for _, each := range available {
 		own := hashOf(each.key())
 		for draw := 0; draw < each.Weight && draw < ownerWeightMax; draw++ {
 			if score := scatter(wanted ^ scatter(own+uint64(draw))); score >= best {
@@ -150,13 +154,18 @@ func (l *Lookup) take(item *wireItem, line []byte) error {
 	for _, each := range news.Changed {
 		isOld[each.key()] = true
 	}
-	for _, each := range l.sorted {
+	for _, each := range l.available {
 		if !news.IsWhole && !isOld[each.key()] {
 			now = append(now, each)
 		}
 	}
 	sort.Slice(now, func(a, b int) bool { return now[a].key() < now[b].key() })
-	l.sorted = now
+	l.available, l.sorted = now, nil
+	for _, each := range now {
+		if !each.IsAvoided {
+			l.sorted = append(l.sorted, each)
+		}
+	}
 	l.version++
 	return nil
 }

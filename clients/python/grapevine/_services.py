@@ -80,7 +80,7 @@ class Registration(Part):
 
 
 class Lookup(Part):
-    """A copy of the available instances of a service. Pickers return None if it is empty."""
+    """A copy of the chosen instances of a service. Pickers return None if it is empty."""
 
     _route = "lookups"
     _continues_in_child = True
@@ -88,6 +88,7 @@ class Lookup(Part):
     def __init__(self, session: Session, wanted: Json) -> None:
         super().__init__(session, wanted)
         self._by_key: dict[str, Instance] = {}  # Replaced, never changed: readers need no lock.
+        self._available: dict[str, Instance] = {}  # Also those that this host avoids.
         self._version = 0
 
     @property
@@ -106,7 +107,8 @@ class Lookup(Part):
 
     def owner(self, key: str) -> Instance | None:
         """The same as `grapevine owners KEY --service NAME`, in every language."""
-        found, wanted = self._current(), _hash(key)
+        self._current()
+        found, wanted = self._available, _hash(key)
 
         def score(name: str) -> int:
             own, draws = _hash(name), min(found[name].weight, _OWNER_WEIGHT_MAX)
@@ -145,10 +147,16 @@ class Lookup(Part):
         if item["type"] != "instances":
             return
         found = {} if item["is_whole"] else dict(self._by_key)
+        available = {} if item["is_whole"] else dict(self._available)
         for key in item["removed"]:
             found.pop(key, None)
+            available.pop(key, None)
         for data in item["changed"]:
-            found[f"{data['host_id']}/{data['id']}"] = read(Instance, data)
+            key = f"{data['host_id']}/{data['id']}"
+            found[key] = available[key] = read(Instance, data)
+            if data.get("is_avoided"):
+                del found[key]
+        self._available = available
         self._by_key = dict(sorted(found.items()))
         self._version += 1
         self._is_inherited = False

@@ -88,14 +88,15 @@ export class Registration extends Part {
   }
 }
 
-/** A copy of the available instances of a service. Pickers return undefined if it is empty. */
+/** A copy of the chosen instances of a service. Pickers return undefined if it is empty. */
 export class Lookup extends Part implements AsyncIterable<Instance[]> {
   /** @internal */
   version = 0;
+  /** Also those that this host avoids. */
   #byKey = new Map<string, Instance>();
 
   get instances(): Instance[] {
-    return [...this.#byKey.values()];
+    return [...this.#byKey.values()].filter((each) => !each.is_avoided);
   }
 
   /** By their weights. */
@@ -127,7 +128,7 @@ export class Lookup extends Part implements AsyncIterable<Instance[]> {
 
   /** Waits for at least `count` instances. False after the timeout, or when it is closed. */
   wait(count = 1, timeoutMs?: number): Promise<boolean> {
-    return this.until(() => this.#byKey.size >= count, timeoutMs);
+    return this.until(() => this.instances.length >= count, timeoutMs);
   }
 
   /** The instances now, and after each change. */

@@ -102,6 +102,8 @@ export interface Instance
   url: string;
   status: string;
   is_available: boolean;
+  /** By this host. Only `owner` returns such an instance. */
+  is_avoided?: boolean;
   host: string;
   host_id: string;
   labels: Record<string, string>;

@@ -3,18 +3,22 @@ package grapevine;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** A copy of the available instances of a service. */
+/** A copy of the chosen instances of a service. */
 public final class Lookup extends Part {
   private static final int OWNER_WEIGHT_MAX = 100;
   private final Map<String, Instance> byKey = new TreeMap<>();
+  private final Set<String> avoided = new HashSet<>();
   private volatile List<Instance> instances = List.of();
+  private volatile List<Instance> available = List.of();
   volatile long version;
 
   Lookup(Session session, String name, List<String> tags) {
@@ -42,7 +46,7 @@ public final class Lookup extends Part {
     long hashed = hash(key);
     long best = 0;
     Instance owner = null;
-    for (Instance each : instances) {
+    for (Instance each : available) {
       long own = hash(keyOf(each));
       for (int draw = 0; draw < Math.min(each.weight(), OWNER_WEIGHT_MAX); draw++) {
         long score = scatter(hashed ^ scatter(own + draw));
@@ -74,10 +78,15 @@ public final class Lookup extends Part {
     if (!item.text("type").equals("instances")) return;
     if (item.is("is_whole")) byKey.clear();
     item.each("removed").forEach(key -> byKey.remove(key.text()));
-    item.each("changed")
-        .map(each -> each.as(Instance.class))
-        .forEach(each -> byKey.put(keyOf(each), each));
-    instances = List.copyOf(byKey.values());
+    for (Json changed : item.each("changed").toList()) {
+      Instance instance = changed.as(Instance.class);
+      byKey.put(keyOf(instance), instance);
+      if (changed.is("is_avoided")) avoided.add(keyOf(instance));
+      else avoided.remove(keyOf(instance));
+    }
+    avoided.retainAll(byKey.keySet());
+    available = List.copyOf(byKey.values());
+    instances = available.stream().filter(each -> !avoided.contains(keyOf(each))).toList();
     version++;
   }
 
