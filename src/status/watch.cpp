@@ -1,6 +1,7 @@
 #include "status/watch.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "control/limits.hpp"
@@ -114,7 +115,7 @@ void Watch::follow_dismissals(service::Moment moment) {
             if (!is_ours || !is_in_force(each, all)) continue;
             // Refused for an instance of a file, which stays dismissed until it returns.
             if (!registry_.local().is_living_program(each.instance))
-                (void)registry_.local().erase(moment, each.instance);
+                std::ignore = registry_.local().erase(moment, each.instance);
         }
     }
 }

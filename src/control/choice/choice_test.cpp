@@ -27,6 +27,7 @@ struct ChoiceTest : testing::Test {
     }
     [[nodiscard]] Choice choice(std::string_view policy) const {
         std::vector<const ServiceRow*> all;
+        all.reserve(rows.size());
         for (const ServiceRow& row : rows) all.push_back(&row);
         return {outlook, Policy::parse(policy, "").value(), all};
     }

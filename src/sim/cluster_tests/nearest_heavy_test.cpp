@@ -4,6 +4,7 @@
 #include <numeric>
 #include <set>
 
+#include "sim/testing.hpp"
 #include "sim/testing/service_world.hpp"
 #include "support/seeds.hpp"
 
