@@ -433,6 +433,7 @@ export interface components {
             is_external?: boolean;
             choice?: string;
             rtt_us?: number;
+            is_avoided?: boolean;
         };
         ServiceItem: {
             type: "service";
