@@ -286,6 +286,31 @@ def test_drains_and_programs_work_across_releases(release):
 
 
 @with_each_release
+def test_policies_and_external_services_leave_a_release_its_lists(release):
+    if release.commit == RELEASE_WITHOUT_SERVICES:
+        return
+    with mixture(release.program) as members:
+        olds, news = ({name: members[name] for name in (f"{age}1", f"{age}2")}
+                      for age in ("old", "new"))
+        reader = members["new1"]
+        members["old1"].ok("service", "register", "web", "--port", "80", "--tag", "primary")
+        for member in news.values():
+            member.ok("service", "register", "web", "--port", "80", "--tag", "standby",
+                      "--policy", "tag:primary,tag:standby")
+            member.ok("service", "register", "db", "--port", "81", "--address", "127.0.0.1",
+                      "--external")
+        wait_for_instances(olds, "web", ["old1", "new1", "new2"])
+        wait_for_instances(olds, "db", ["new1", "new2"])
+        check(True, "the release lists all instances, and an external one for each checker")
+        wait_until(lambda: len(reader.ask_overlay("GET", "/services/db").json["instances"]) == 1,
+                   20, "today's program lists it once")
+        wait_for_instances(news, "web", ["old1"], {"new1": "passing", "new2": "passing"})
+        # A host is silent after 15 pings without an answer, and 8 to a witness.
+        wait_until(lambda: reader.counters()["path_watch_pings_total"] > 30, 40, "it pings")
+        check(reader.metrics()["grapevine_paths_silent"] == 0, "the release answers these pings")
+
+
+@with_each_release
 def test_each_notices_the_death_of_the_other(release):
     def wait_for_death(members, victim):
         for name, member in members.items():
