@@ -70,6 +70,8 @@ INSTEAD = (
             r"systemctl)", _INSTALLS, r"grep -r '\1' ~/grapevine/tests/packaging"),
     Instead("docs/guide/alerts.md", r"cp /usr/share/doc/grapevine/(\S+) (\S+)", _INSTALLS,
             r"install -D -t \2 ~/grapevine/\1"),
+    Instead("docs/guide/datacenters.md", r"GRAPEVINE_BINARY=\S+ (\S+/demo\.py)",
+            "test_datacenters.py runs it", r"test -x \1"),
     Instead("docs/guide/templates.md", r"\./examples/haproxy/demo\.py",
             "test_render_examples.py runs it", r"test -x \g<0>"),
 )
@@ -82,6 +84,8 @@ BEFORE = {
     "docs/guide/configuration-management.md": Before(),
     "docs/guide/configuration-rollout.md": Before(has_operator=True),
     "docs/guide/dashboard.md": Before(),
+    "docs/guide/datacenters.md": Before("demo", (("alpha", 'dc = "fra"'), ("beta", 'dc = "ams"')),
+                                        'zone_label = "dc"'),
     "docs/guide/handlers.md": Before(),
     "docs/guide/lab.md": Before(),
     "docs/guide/operations.md": Before("prod", _WEB),
