@@ -56,8 +56,14 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
                     .written = now - entry.age};
     }
     if (entry.name.is_trouble()) {
-        host.notes.erase(entry.name.id);
-        if (held) host.notes.emplace(entry.name.id, *std::move(held));
+        const std::string& id = entry.name.id;
+        const auto instance = host.instances.find(id);
+        const bool is_listed = instance != host.instances.end();
+        const bool was_excused = is_listed && is_excused(found->first, id);
+        host.notes.erase(id);
+        if (held) host.notes.emplace(id, *std::move(held));
+        // Its status is the same, but readers may have to fail over now.
+        if (is_listed && is_excused(found->first, id) != was_excused) wake(*instance->second.name);
         return derive(now, found);
     }
     if (entry.name.kind == EntryKind::host) {

@@ -63,7 +63,11 @@ void Health::add(Instant now, const std::string& name, std::vector<control::Serv
     const bool is_program = std::ranges::any_of(checks, [](const control::ServiceCheck& check) {
         return check.type == "process" || check.type == "connection";
     });
-    if (is_program && before.empty() && memories.empty()) service.opening_until = now + kOpeningMax;
+    const auto has_no_result = [](const Memory& memory) {
+        return memory.status == Status::starting;
+    };
+    const bool is_new = memories.empty() || std::ranges::any_of(memories, has_no_result);
+    if (is_program && before.empty() && is_new) service.opening_until = now + kOpeningMax;
     for (control::ServiceCheck& rule : checks) {
         // To register again is harmless: a check that has not changed keeps what it knows.
         const auto same = std::ranges::find(before, rule, &Check::rule);

@@ -47,6 +47,13 @@ void NoteWriter::look_at_instances(Instant now) {
     bool is_changed = false;
     for (auto [id, trouble] : local_.troubles(now)) {
         const auto old = notes_.find(id);
+        // The checks do not know over a restart of the daemon that the program has just begun.
+        const bool is_still_opening =
+            trouble.kind == NoteKind::failing && old != notes_.end() &&
+            old->second.note.kind == NoteKind::starting && old->second.age.adopted_ms &&
+            std::chrono::milliseconds(time_.ms_of(now) - since_ms(old->second.age)) <
+                Health::kOpeningMax;
+        if (is_still_opening) trouble.kind = NoteKind::starting;
         // A crash is over when the program works again, and not when it is started.
         const bool is_returning = trouble.kind == NoteKind::starting && old != notes_.end() &&
                                   old->second.note.kind == NoteKind::crashed;

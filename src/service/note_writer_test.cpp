@@ -146,6 +146,17 @@ TEST_F(NoteWriterTest, a_program_whose_port_is_still_closed_counts_as_starting_f
     EXPECT_EQ(note().kind, NoteKind::failing);
 }
 
+TEST_F(NoteWriterTest, a_slow_start_keeps_its_minute_over_a_restart_of_the_daemon) {
+    put("ttl");
+    report(Status::critical, "closed");
+    start({{{kSelf, EntryKind::note, "web"},
+            encode(InstanceNote{1, Status::critical, NoteKind::starting, kStartMs})}});
+    pass(Health::kOpeningMax - 1s);
+    EXPECT_EQ(note().kind, NoteKind::starting);
+    pass(NoteWriter::kPauseMin);
+    EXPECT_EQ(note().kind, NoteKind::failing);
+}
+
 TEST_F(NoteWriterTest, a_program_that_returns_on_another_port_of_the_system_ends_its_crash) {
     for (const std::uint64_t port : {8001U, 40001U}) {
         const std::string id = fmt::format("web-{}", port);

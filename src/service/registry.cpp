@@ -165,6 +165,12 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
              "other hosts do not see the services of this host as they are: " + failure->message,
              failure->cure});
     }
+    for (const auto& [name, policy] : selector_.unmatched()) {
+        found.push_back({"policy_unmatched", overlay_ + "/" + name, "error",
+                         fmt::format("lookups are empty, because no instance fits the policy {}",
+                                     to_string(policy)),
+                         "correct its zones or tags; see: grapevine service show " + name});
+    }
     for (const std::string& id : damaged_) {
         found.push_back({"service_damaged", overlay_ + "/" + id, "error",
                          "what was stored about this service is damaged, so it is not registered",

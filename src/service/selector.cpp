@@ -12,6 +12,15 @@ MemberId host_of(const control::ServiceInstance& instance) {
     return MemberId(parse_number<std::uint64_t>(instance.host_id, 16).value_or(0));
 }
 
+/// An order that fits no instance, whatever its status, is most likely misspelt.
+bool is_unmatched(const control::Outlook& outlook, const control::ServiceRows& rows) {
+    if (outlook.policy.kind != control::Policy::Kind::order || rows.empty()) return false;
+    return std::ranges::none_of(outlook.policy.order, [&](const control::Policy::Tier& tier) {
+        return std::ranges::any_of(
+            rows, [&](const auto& row) { return outlook.is_in_tier(row->instance, tier); });
+    });
+}
+
 }  // namespace
 
 // -- Inputs --
@@ -151,6 +160,7 @@ void Selector::refresh(Instant now, const std::string& name, Interest& interest)
     for (const auto& row : list->rows()) rows.push_back(row.get());
     follow_failover(now, name, interest,
                     control::Choice(*outlook, outlook->policy, rows).failover());
+    interest.is_unmatched = is_unmatched(*outlook, list->rows());
     // Somebody may have an answer with this index and another choice.
     const bool is_outdated = interest.outlook
                                  ? interest.index == list->index() && *outlook != *interest.outlook
@@ -225,6 +235,14 @@ std::vector<Selector::Failover> Selector::failovers() const {
     std::vector<Failover> all;
     for (const auto& [name, interest] : interests_) {
         if (interest.failover) all.push_back(*interest.failover);
+    }
+    return all;
+}
+
+std::vector<std::pair<std::string, control::Policy>> Selector::unmatched() const {
+    std::vector<std::pair<std::string, control::Policy>> all;
+    for (const auto& [name, interest] : interests_) {
+        if (interest.is_unmatched) all.emplace_back(name, interest.outlook->policy);
     }
     return all;
 }

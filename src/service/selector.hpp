@@ -79,6 +79,8 @@ public:
     [[nodiscard]] const std::string& zone_label() const { return zone_label_; }
     /// By service.
     [[nodiscard]] std::vector<Failover> failovers() const;
+    /// The services that have instances, but none in any tier of their policy; with that policy.
+    [[nodiscard]] std::vector<std::pair<std::string, control::Policy>> unmatched() const;
     [[nodiscard]] std::uint64_t failovers_begun() const { return failovers_begun_; }
     [[nodiscard]] std::size_t silent_hosts() const;
 
@@ -92,6 +94,7 @@ private:
         Instant calm_at = kNever;  ///< The earliest of these.
         std::vector<MemberId> hosts{};
         std::optional<Failover> failover{};
+        bool is_unmatched = false;
     };
 
     [[nodiscard]] control::Policy policy_of(const control::ServiceRows& rows) const;

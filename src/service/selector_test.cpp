@@ -121,6 +121,31 @@ TEST_F(SelectorTest, the_policy_that_most_instances_name_wins_over_that_of_the_o
     EXPECT_EQ(used(), "h3");
 }
 
+TEST_F(SelectorTest, a_start_that_has_taken_too_long_begins_a_failover_without_another_change) {
+    put(1, "web");
+    const auto note = [&](NoteKind kind) {
+        catalogue.take_entry(now, {{MemberId(2), EntryKind::note, "web"},
+                                   encode(InstanceNote{0, Status::critical, kind})});
+    };
+    note(NoteKind::starting);
+    PublishedStatuses statuses;
+    statuses.has_notes = true;
+    statuses.add(0, Status::critical);
+    catalogue.take_entry(now, {{MemberId(2), EntryKind::statuses}, encode(statuses)});
+    EXPECT_EQ(used(), "h1");
+    note(NoteKind::failing);
+    EXPECT_EQ(used(), "h1h3");
+}
+
+TEST_F(SelectorTest, an_order_that_fits_no_instance_is_reported) {
+    selector.configure("dc", control::Policy::of_zone("far"));
+    EXPECT_EQ(used(), "");
+    EXPECT_EQ(selector.unmatched().size(), 1U);
+    selector.configure("dc", control::Policy::of_zone("fra"));
+    pass();
+    EXPECT_EQ(selector.unmatched().size(), 0U);
+}
+
 TEST_F(SelectorTest, one_service_more_than_the_limit_still_follows_its_policy) {
     for (std::size_t number = 0; number < kChosenServicesMax; ++number) {
         put(1, std::to_string(number));

@@ -279,6 +279,14 @@ void Chronicle::add(std::int64_t now_ms, const HostView& self,
             .reason = shift.reason});
 }
 
+void Chronicle::end_failovers(std::int64_t now_ms, const HostView& self) {
+    for (const auto& [key, subject] : hosts_[self.id]) {
+        if (subject.event == Event::failed_over)
+            add(now_ms, self,
+                service::Selector::Shift{subject.service, false, "this daemon has restarted"});
+    }
+}
+
 void Chronicle::add_absence(const HostView& self, Event event, std::int64_t from_ms,
                             std::int64_t until_ms) {
     const bool is_known = event == Event::stopped;

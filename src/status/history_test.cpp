@@ -108,6 +108,14 @@ TEST_F(HistoryTest,
     EXPECT_EQ(texts(), (Texts{"a died", "web on a is lost", "web on a crashed", "a returned"}));
 }
 
+TEST_F(HistoryTest, a_failover_ends_with_its_daemon) {
+    chronicle->add(now_ms, host, service::Selector::Shift{"web", true, "why"});
+    save();
+    start();
+    for (int count = 0; count < 2; ++count) chronicle->end_failovers(++now_ms, host);
+    EXPECT_EQ(texts(), (Texts{"a failed over for web", "a ended its failover for web"}));
+}
+
 TEST_F(HistoryTest, a_drain_is_recorded_apart_from_the_health_of_its_instance) {
     set(InstanceState::drained);
     set(InstanceState::passing);

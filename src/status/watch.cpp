@@ -129,6 +129,7 @@ void Watch::begin(Instant now) {
         using enum control::HistoryEvent;
         chronicle_.add_absence(*self, run->is_closed ? stopped : vanished, run->written_ms,
                                ms_of(now));
+        if (registry_.selector().failovers().empty()) chronicle_.end_failovers(ms_of(now), *self);
     }
     take_changes(now);
     save(now);

@@ -193,12 +193,16 @@ constexpr Route instances_route(std::string_view path) {
 Attempt<void> list_services(const Call& call) {
     const bool has_filter = call.query.has("filter");
     std::map<std::string, std::set<std::string>> tags;
-    visit_hosts(call, [&](const Documents& documents) {
-        for (const ServiceInstance& instance : call.lookup().find_on(documents.host.id)) {
+    const std::vector<std::string> node_meta = call.query.values("node-meta");
+    for (const ServiceHost& host : call.lookup().hosts()) {
+        if (!is_wanted(host, node_meta)) continue;
+        const Documents documents{host, call.datacenters.of(host), call.index};
+        for (const ServiceInstance& instance : call.lookup().find_on(host.id)) {
+            if (!call.datacenters.has(host) && !instance.is_external) continue;
             if (has_filter && !call.query.filter.keeps(documents.catalog_entry(instance))) continue;
             tags[instance.name].insert(instance.tags.begin(), instance.tags.end());
         }
-    });
+    }
     json::object services;
     for (const auto& [name, own] : tags) services[name] = json::array(own.begin(), own.end());
     call.reply.document(std::move(services));

@@ -42,8 +42,16 @@ std::string info_page(const json::value& info, const Paint& paint) {
     }
     page += "\n" + overlays_table(info, paint);
     for (const json::value& overlay : items_at(info, "overlays")) {
-        if (text_at(overlay, "zone_label").empty() || !text_at(overlay, "service_policy").empty())
-            continue;
+        const std::string label = text_at(overlay, "zone_label");
+        if (!label.empty() && text_at(overlay, "state") == "running" &&
+            value_at(value_at(overlay, "labels"), label).is_null()) {
+            page += wrapped(
+                paint(Style::dim, "hint: "),
+                fmt::format(
+                    "this host has no label '{}', so it is in none of the named zones of '{}'",
+                    safe_text(label), safe_text(text_at(overlay, "name"))));
+        }
+        if (label.empty() || !text_at(overlay, "service_policy").empty()) continue;
         page += wrapped(
             paint(Style::dim, "hint: "),
             fmt::format("'{}' has zones and no service_policy, so lookups mix all zones; set it "

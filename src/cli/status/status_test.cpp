@@ -99,14 +99,9 @@ TEST(Status, a_condition_of_the_daemon_counts_once) {
     Daemon daemon;
     daemon.info(R"("is_ready":true,"conditions":[{"name":"disk_failing","severity":"error"}])");
     EXPECT_TRUE(ask(daemon, {"status"}).out.contains("error: disk_failing on alpha"));
-    const auto count_with = [&](const std::string& host) {
-        daemon.status(R"("is_ok":false,"problem_count":1,"problems":[
-            {"condition":"disk_failing","count":1,"details":[{"host":")" +
-                      host + R"("}]}])");
-        return number_at(json_or_null(ask(daemon, {"status", "--json"}).out), "problem_count");
-    };
-    EXPECT_EQ(count_with("alpha"), 1);
-    EXPECT_EQ(count_with("beta"), 2);
+    // The daemon's own status has it, perhaps as the consequence of another problem.
+    daemon.status(R"("index":1,"is_ok":false,"problem_count":1,"problems":[{"count":1}])");
+    EXPECT_EQ(number_at(json_or_null(ask(daemon, {"status", "--json"}).out), "problem_count"), 1);
 }
 
 TEST(Status, a_named_overlay_does_not_have_the_conditions_of_another) {

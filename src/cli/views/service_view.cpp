@@ -121,8 +121,10 @@ json::array instance_rows(const json::value& answer, const json::value& state) {
 
 void add_check_outputs(json::value& row, const json::value& local) {
     std::string note = text_at(row, "note");
-    // The output of the checks says why it fails, but not that it flaps or has crashed.
-    if (!note.starts_with("flapping") && !note.starts_with("crashed")) note.clear();
+    // The output of the checks says why it fails, but not that it flaps, has crashed or starts.
+    if (!note.starts_with("flapping") && !note.starts_with("crashed") &&
+        !note.starts_with("starting"))
+        note.clear();
     bool has_output = false;
     for (const json::value& check : items_at(local, "checks")) {
         const std::string output = safe_lines(text_at(check, "output"));

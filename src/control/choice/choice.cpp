@@ -36,11 +36,13 @@ std::string_view zone_of(const Labels& labels, std::string_view zone_label) {
     return {};
 }
 
-bool Outlook::is_in_zone(const ServiceInstance& instance, const std::string& zone) const {
+bool Outlook::is_in_tier(const ServiceInstance& instance, const Policy::Tier& tier) const {
+    if (tier.by == By::anything) return true;
+    if (tier.by == By::tag) return std::ranges::count(instance.tags, tier.name) > 0;
     const auto checked =
         instance.is_external ? external_zones.find(key_of(instance)) : external_zones.end();
-    if (checked != external_zones.end()) return checked->second.contains(zone);
-    return zone_of(instance.labels, zone_label) == zone;
+    if (checked != external_zones.end()) return checked->second.contains(tier.name);
+    return zone_of(instance.labels, zone_label) == tier.name;
 }
 
 Choice::Choice(const Outlook& outlook, const Policy& policy, std::vector<const ServiceRow*> rows)
@@ -97,11 +99,8 @@ void Choice::make_tiers(const Policy& policy) {
 }
 
 std::size_t Choice::tier_of(const ServiceInstance& instance) const {
-    const auto found = std::ranges::find_if(tiers_, [&](const Tier& tier) {
-        if (tier.rule.by == By::zone) return outlook_.is_in_zone(instance, tier.rule.name);
-        return tier.rule.by == By::anything ||
-               std::ranges::count(instance.tags, tier.rule.name) > 0;
-    });
+    const auto found = std::ranges::find_if(
+        tiers_, [&](const Tier& tier) { return outlook_.is_in_tier(instance, tier.rule); });
     return static_cast<std::size_t>(found - tiers_.begin());
 }
 

@@ -35,7 +35,7 @@ struct Outlook {
     std::map<Key, std::set<std::string>> external_zones{};
     friend bool operator==(const Outlook&, const Outlook&) = default;
 
-    [[nodiscard]] bool is_in_zone(const ServiceInstance& instance, const std::string& zone) const;
+    [[nodiscard]] bool is_in_tier(const ServiceInstance& instance, const Policy::Tier& tier) const;
 };
 
 /// The value of the label, or nothing: hosts without it form a zone too.
