@@ -93,6 +93,7 @@ BEFORE = {
     "docs/guide/security.md": Before("prod"),
     "docs/guide/services.md": Before(),
     "docs/guide/state.md": Before(),
+    "docs/guide/status.md": Before(),
     "docs/guide/summaries.md": Before("demo", _FOUR, 'summary_path = "region/dc"', True),
     "docs/guide/templates.md": Before(),
     "docs/guide/upgrading.md": Before(),
