@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/nearest.hpp"
+#include "base/text/shell.hpp"
 #include "control/limits.hpp"
 
 namespace grapevine::status {
@@ -23,16 +24,6 @@ using control::ServiceVerdict;
 using control::Severity;
 using Tallies = std::map<std::string, ServiceTally>;
 using Hosts = std::vector<const HostView*>;
-
-/// `text` as one word of a command that a user can paste.
-std::string shell_word(const std::string& text) {
-    constexpr std::string_view kPlain =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.:/@-";
-    if (text.find_first_not_of(kPlain) == std::string::npos) return text;
-    std::string word = "'";
-    for (const char letter : text) word += letter == '\'' ? "'\\''" : std::string(1, letter);
-    return word + "'";
-}
 
 // -- Services --
 

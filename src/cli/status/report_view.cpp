@@ -1,10 +1,10 @@
 #include "cli/status/report_view.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <fmt/core.h>
 #include <vector>
 
+#include "base/text/shell.hpp"
 #include "cli/json.hpp"
 #include "cli/limits.hpp"
 
@@ -108,13 +108,7 @@ std::string detail_lines(const Placed& problem) {
 /// The reader pastes it into a shell, and another host has chosen the id.
 std::string dismiss_command(const Placed& problem) {
     const std::string id = safe_text(text_at(*problem.item, "id"));
-    const bool is_plain = std::ranges::all_of(id, [](char letter) {
-        return std::isalnum(static_cast<unsigned char>(letter)) != 0 ||
-               std::string_view("-_.:/").contains(letter);
-    });
-    std::string word;
-    for (const char letter : id) word += letter == '\'' ? "'\\''" : std::string(1, letter);
-    return fmt::format("grapevine dismiss {}{}", is_plain ? id : "'" + word + "'",
+    return fmt::format("grapevine dismiss {}{}", shell_word(id),
                        problem.overlay.empty() ? "" : " -o " + problem.overlay);
 }
 
