@@ -56,7 +56,7 @@ bool covers(const service::Dismissal& dismissal, const InstanceView& instance) {
            instance.since_ms == dismissal.at_ms;
 }
 
-/// `hosts.end()` if there is none.
+/// Returns `hosts.end()` for an unknown id.
 auto find_host(auto& hosts, MemberId id) {
     const auto found = std::ranges::lower_bound(hosts, id, {}, &HostView::id);
     return found != hosts.end() && found->id == id ? found : hosts.end();

@@ -1,7 +1,7 @@
 """Which instances a host chooses, on real daemons: names, doubt, policies and external services.
 
-The tests mostly wait, so each runs in a process of its own, all at once. Instances are told apart
-by their ports. Broken lines need a network: test_datacenters.py.
+The tests mostly wait, so each runs in a process of its own, all at once. Each instance has its
+own port, which identifies it. test_datacenters.py tests broken lines, which need a network.
 """
 
 import concurrent.futures

@@ -165,7 +165,7 @@ void add_fields(AnswerFields& to, const StatusAnswer& answer) {
     to.add("host", view.host, {"The name of this member."});
     to.add("index", view.index, {"Rises with each change. Give it as `after` to wait."});
     to.add("now_ms", answer.now_ms, {"The time of the overlay, since 1970."});
-    to.add("is_ok", view.problems.empty(), {"There are no problems. A drain is none."});
+    to.add("is_ok", view.problems.empty(), {"There are no problems. Drains do not count."});
     to.add("members", view.members, {"Alive or suspect."});
     to.add("members_dead", view.members_dead);
     to.add("zones", view.zones);

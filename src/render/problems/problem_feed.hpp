@@ -19,7 +19,7 @@ public:
 private:
     std::unique_ptr<Job> asking_;
     Instant ask_at_{};
-    std::string index_;  ///< Of the last answer; empty if there is none to compare with.
+    std::string index_;  ///< The index of the last answer; empty asks without waiting.
 };
 
 }  // namespace grapevine::render

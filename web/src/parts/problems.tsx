@@ -85,8 +85,8 @@ function ProblemItem({ store, problem, isWhole }: { store: OverlayStore; problem
 }
 
 /**
- * Nothing if there are none. `total` is the number of all problems, of which the daemon may list
- * only a part. Unless `isWhole`, a long reason is cut until the reader opens the details.
+ * Renders nothing without problems. `total` is the number of all problems, of which the daemon may
+ * list only a part. Unless `isWhole`, a long reason is cut until the reader opens the details.
  */
 export function Problems({ store, problems, total = 0, isWhole = false }: {
   store: OverlayStore; problems: readonly OverlayProblem[]; total?: number; isWhole?: boolean;
@@ -101,7 +101,6 @@ export function Problems({ store, problems, total = 0, isWhole = false }: {
   );
 }
 
-/** Nothing if there are none. */
 export function Drains({ store, drains }: { store: OverlayStore; drains: readonly Drain[] }) {
   if (drains.length === 0) return null;
   return (
@@ -123,7 +122,6 @@ export function Drains({ store, drains }: { store: OverlayStore; drains: readonl
   );
 }
 
-/** Nothing if there are none. */
 export function Failovers({ store, failovers }: { store: OverlayStore; failovers: readonly Failover[] }) {
   if (failovers.length === 0) return null;
   return (
