@@ -29,6 +29,7 @@ control::Registrar registrar_of(const Call& call) {
     const auto& peer = call.request.local_peer;
     if (peer && peer->pid > 0) by.process = peer->pid;
     if (peer) by.applicant.user = peer->uid;
+    by.address = sender_address(call.request);
     by.applicant.token = call.caller.token_id();
     if (call.caller.token) by.names = call.caller.token->services;
     return by;

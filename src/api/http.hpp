@@ -41,6 +41,7 @@ struct Request {
     bool peer_is_loopback = false;
     bool is_tls = false;
     std::optional<LocalPeer> local_peer{};  ///< Only over the Unix socket.
+    std::string peer_address{};             ///< Without a port; empty over the Unix socket.
 };
 
 struct Response {

@@ -25,6 +25,8 @@ public:
             value = kHiddenSecret;
         }
         if (!check.command.empty()) take_from_command(check.command);
+        if (check.consul && !check.consul->body.empty())
+            note(std::exchange(check.consul->body, std::string(kHiddenSecret)));
     }
 
     void hide_in(std::string& output) const {

@@ -4,8 +4,8 @@
 
 #include "control/services.hpp"
 
-// The secrets of a check: the values of its headers, the arguments of its script, and the user,
-// password and query of its URL. They never leave the host that runs the check.
+// The secrets of a check: the values of its headers, its body, the arguments of its script, and the
+// user, password and query of its URL. They never leave the host that runs the check.
 namespace grapevine::control {
 
 /// Stands in the place of a secret.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <fmt/core.h>
 
 #include "base/text.hpp"
 
@@ -29,6 +30,15 @@ std::optional<std::uint64_t> parse_go_duration_ms(std::string_view text) {
     } while (!text.empty());
     if (nanoseconds >= 0x1p63) return std::nullopt;
     return static_cast<std::uint64_t>(std::ceil(nanoseconds / 1e6));
+}
+
+std::string go_duration_text(std::uint64_t milliseconds) {
+    if (milliseconds > 0 && milliseconds < 1000) return fmt::format("{}ms", milliseconds);
+    const std::uint64_t minutes = milliseconds / 60'000;
+    std::string text;
+    if (minutes >= 60) text = fmt::format("{}h", minutes / 60);
+    if (minutes > 0) text += fmt::format("{}m", minutes % 60);
+    return text + fmt::format("{}s", static_cast<double>(milliseconds % 60'000) / 1000);
 }
 
 }  // namespace grapevine::control

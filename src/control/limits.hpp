@@ -28,23 +28,37 @@ inline constexpr std::size_t kLabRunsMax = 4;
 inline constexpr std::size_t kServicesMax = 512;
 /// Bytes of one instance as it is published.
 /// At the limit: refused.
-inline constexpr std::size_t kServiceBytesMax = 1024;
+inline constexpr std::size_t kServiceBytesMax = 8192;
 /// Bytes of all instances of a host as they are published.
 /// At the limit: refused.
-inline constexpr std::size_t kServicesBytesMax = std::size_t{64} * 1024;
+inline constexpr std::size_t kServicesBytesMax = std::size_t{1024} * 1024;
 /// Checks of one service.
 /// At the limit: refused.
-inline constexpr std::size_t kServiceChecksMax = 8;
-/// Tags of one service, and entries of its metadata.
+inline constexpr std::size_t kServiceChecksMax = 32;
+/// Tags of one service, entries of its metadata, and its tagged addresses.
 /// At the limit: refused.
-inline constexpr std::size_t kServiceTagsMax = 32;
+inline constexpr std::size_t kServiceTagsMax = 64;
+/// Bytes of a tag. An ordinary rule of Traefik has 140 to 280.
+/// At the limit: refused.
+inline constexpr std::size_t kServiceTagBytesMax = 4096;
 /// Bytes of the name of a service, which becomes a label of DNS names.
 /// At the limit: refused.
 inline constexpr std::size_t kServiceNameBytesMax = 63;
-/// Bytes of the id and address of an instance, and of a tag, a key of the metadata, and a check's
-/// name.
+/// Bytes of the id and address of an instance, and of a key of the metadata.
 /// At the limit: refused.
 inline constexpr std::size_t kServiceTextBytesMax = 128;
+/// Bytes of an id that a client of Consul gives. It is part of a key of the shared map.
+/// At the limit: refused.
+inline constexpr std::size_t kServiceConsulIdBytesMax = 224;
+/// Bytes of the name of a check, and of Consul's `CheckID` and `Name`.
+/// At the limit: refused.
+inline constexpr std::size_t kCheckNameBytesMax = 256;
+/// Bytes of the `Notes` of a check of Consul, and of its `Body`.
+/// At the limit: refused.
+inline constexpr std::size_t kCheckNotesBytesMax = 4096;
+/// Networks in `check_networks`.
+/// At the limit: the configuration is refused.
+inline constexpr std::size_t kCheckNetworksMax = 64;
 /// Bytes of a value of the metadata.
 /// At the limit: refused.
 inline constexpr std::size_t kServiceValueBytesMax = 512;

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,7 +28,9 @@ struct ServiceHost {
     bool is_up = false;                 ///< Alive or suspect, or its daemon restarts.
     std::vector<Endpoint> addresses{};  ///< Best first.
     Labels labels{};
-    bool is_older = false;  ///< Has published services with a release before 0.3.0.
+    bool is_older = false;               ///< Has published services with a release before 0.3.0.
+    std::vector<ListedCheck> checks{};   ///< Of the whole host.
+    std::optional<std::string> drain{};  ///< Why an operator has taken the whole host out.
 
     /// A dead host is listed as failing. One that has left is not listed.
     [[nodiscard]] bool is_listed() const { return is_up || status == MemberStatus::dead; }
@@ -53,6 +56,7 @@ struct ServiceRow {
     std::shared_ptr<const ServiceHost> host{};  ///< Null if the host is not known here.
     Instant since{};                            ///< When it got its status.
     std::uint64_t index = 0;                    ///< Of its last change.
+    std::shared_ptr<const ConsulListing> consul{};  ///< Null for a native registration.
     mutable std::array<std::string, 4> texts{};
 };
 using ServiceRows = std::vector<std::shared_ptr<const ServiceRow>>;

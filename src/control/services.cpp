@@ -18,6 +18,9 @@ constexpr std::uint64_t kIntervalMinMs = 100;
 constexpr std::uint64_t kIntervalMaxMs = 24ULL * 3600 * 1000;
 constexpr std::uint64_t kRemoveAfterMaxMs = 366 * kIntervalMaxMs;
 constexpr std::uint64_t kResultsMax = 100;
+/// Consul has no limits for these. A hundred years fit an `Instant`.
+constexpr std::uint64_t kConsulTimeMaxMs = 100 * kRemoveAfterMaxMs;
+constexpr std::uint64_t kConsulResultsMax = 1'000'000'000;
 constexpr std::uint64_t kPortMax = 65'535;
 constexpr std::uint64_t kWeightMax = 65'535;
 
@@ -68,6 +71,14 @@ Outcome<void> check_name(const std::string& name) {
     return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid service name", name),
                   "use letters, digits, '-', '_' and '.', and begin and end with a letter or digit",
                   "name");
+}
+
+/// Consul takes any name, and only warns of those that DNS cannot spell.
+Outcome<void> check_consul_name(const std::string& name) {
+    GV_TRY_VOID(check_text("name", name, kServiceNameBytesMax));
+    if (!name.empty() && name != "*" && name != "." && name != "..") return {};
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid service name", name),
+                  "give one with a letter or digit", "name");
 }
 
 bool is_digits(std::string_view text) {
@@ -122,7 +133,9 @@ bool is_host_and_port(std::string_view text) {
 /// A target that no run could connect to. It is not quoted, because it can have a password.
 Outcome<void> check_target(const ServiceCheck& check, const std::string& field) {
     std::string_view target = check.target;
-    if (check.type == "tcp" && !target.empty() && !is_port(target) && !is_host_and_port(target)) {
+    if (check.type == "grpc") target = target.substr(0, target.find('/'));
+    const bool has_port = check.type == "tcp" || check.type == "grpc";
+    if (has_port && !target.empty() && !is_port(target) && !is_host_and_port(target)) {
         return refuse(Refusal::Code::invalid, "is neither a port nor a host with a port",
                       "write it like 5432 or localhost:5432", field);
     }
@@ -199,8 +212,14 @@ Outcome<void> complete_type(ServiceCheck& check, const ServiceSpec& spec, const 
                       fmt::format("\"{}\" is not a valid type of check", check.type),
                       nearest_cure(check.type, kCheckTypes), at + ".type");
     }
+    if (check.is_tls && check.type != "grpc") {
+        return refuse(Refusal::Code::invalid, "is only for checks of the type grpc",
+                      "leave it out; an http check takes a URL with https", at + ".tls");
+    }
     if (check.type == "http") return complete_http(check, spec, at);
-    if (check.type == "tcp" && check.target.empty() && spec.port == 0) {
+    const bool needs_port =
+        check.target.empty() || (check.type == "grpc" && check.target[0] == '/');
+    if (is_probe(check) && needs_port && spec.port == 0) {
         return refuse(Refusal::Code::invalid, "there is no port to connect to",
                       "give the service a port, or the check an address with a port",
                       at + ".target");
@@ -213,9 +232,47 @@ Outcome<void> complete_type(ServiceCheck& check, const ServiceSpec& spec, const 
     return {};
 }
 
+Outcome<void> check_by_consul(const ServiceCheck& check, const ConsulCheck& given,
+                              const std::string& at) {
+    GV_TRY_VOID(check_text(at + ".Name", given.title, kCheckNameBytesMax));
+    GV_TRY_VOID(check_text(at + ".TLSServerName", given.server_name, kCheckNameBytesMax));
+    // These two may have several lines.
+    for (const auto& [name, size] :
+         {std::pair(".Notes", given.notes.size()), std::pair(".Body", given.body.size())}) {
+        if (size <= kCheckNotesBytesMax) continue;
+        return refuse(Refusal::Code::over_limit, fmt::format("has {} bytes", size),
+                      fmt::format("give at most {}", kCheckNotesBytesMax), at + name);
+    }
+    for (const auto& [name, time_ms] :
+         {std::pair(".Interval", check.interval_ms), std::pair(".Timeout", check.timeout_ms),
+          std::pair(".TTL", check.ttl_ms),
+          std::pair(".DeregisterCriticalServiceAfter", check.remove_after_ms)}) {
+        if (time_ms <= kConsulTimeMaxMs) continue;
+        return refuse(Refusal::Code::invalid, "is too long", "give at most 100 years", at + name);
+    }
+    GV_TRY_VOID(check_range(at + ".SuccessBeforePassing", check.rise, 1, kConsulResultsMax));
+    return check_range(at + ".FailuresBeforeCritical", check.fall, 1, kConsulResultsMax);
+}
+
+/// The native tags follow from those that were given.
+Outcome<void> complete_by_consul(ServiceSpec& spec, const ConsulService& given) {
+    GV_TRY_VOID(check_consul_name(spec.name));
+    GV_TRY_VOID(check_count("tags", given.tags.size(), kServiceTagsMax));
+    spec.tags = given.tags;
+    std::erase(spec.tags, "");
+    GV_TRY_VOID(check_count("TaggedAddresses", given.addresses.size(), kServiceTagsMax));
+    for (const TaggedAddress& tagged : given.addresses) {
+        GV_TRY_VOID(check_text("TaggedAddresses", tagged.name, kServiceTextBytesMax));
+        GV_TRY_VOID(check_text("TaggedAddresses", tagged.address, kServiceValueBytesMax));
+    }
+    GV_TRY_VOID(check_text("SocketPath", given.socket_path, kServiceValueBytesMax));
+    GV_TRY_VOID(check_text("Locality", given.region, kServiceTextBytesMax));
+    return check_text("Locality", given.zone, kServiceTextBytesMax);
+}
+
 Outcome<void> complete(ServiceCheck& check, const ServiceSpec& spec, const std::string& at) {
     GV_TRY_VOID(complete_type(check, spec, at));
-    GV_TRY_VOID(check_text(at + ".name", check.name, kServiceTextBytesMax));
+    GV_TRY_VOID(check_text(at + ".name", check.name, kCheckNameBytesMax));
     GV_TRY_VOID(check_text(at + ".target", check.target, kCheckTextBytesMax));
     GV_TRY_VOID(check_count(at + ".headers", check.headers.size(), kServiceTagsMax));
     for (const auto& [key, value] : check.headers) {
@@ -231,9 +288,10 @@ Outcome<void> complete(ServiceCheck& check, const ServiceSpec& spec, const std::
         }
     }
     if (check.interval_ms == 0) check.interval_ms = kCheckIntervalMs;
+    if (check.timeout_ms == 0) check.timeout_ms = std::min(kCheckTimeoutMs, check.interval_ms);
+    if (check.consul) return check_by_consul(check, *check.consul, at);
     GV_TRY_VOID(
         check_range(at + ".interval_ms", check.interval_ms, kIntervalMinMs, kIntervalMaxMs));
-    if (check.timeout_ms == 0) check.timeout_ms = std::min(kCheckTimeoutMs, check.interval_ms);
     if (check.timeout_ms > check.interval_ms) {
         return refuse(Refusal::Code::invalid, "the timeout is longer than the interval",
                       "a check must end before it runs again: raise the interval",
@@ -295,8 +353,35 @@ std::string address_of(const ServiceInstance& instance) {
                  : fmt::format("{}:{}", instance.address, instance.port);
 }
 
+ServiceSpec host_check_of(ServiceCheck check) {
+    ServiceSpec spec{.id = std::string(kHostCheckPrefix) + check.name,
+                     .name = "_check",
+                     .consul = ConsulService(),
+                     .is_host_check = true};
+    check.remove_after_ms = 0;  // It removes services only.
+    spec.checks.push_back(std::move(check));
+    return spec;
+}
+
+ListedCheck listing_of(const ServiceCheck& check) {
+    const bool is_run = is_probe(check) || check.type == "script";
+    return {.id = check.name,
+            .title = check.consul ? check.consul->title : check.name,
+            .type = check.type,
+            .notes = check.consul ? check.consul->notes : "",
+            .interval_ms = is_run ? check.interval_ms : 0,
+            .timeout_ms = is_run ? check.timeout_ms : 0,
+            .status = ServiceStatus::starting};
+}
+
 Outcome<ServiceSpec> completed(ServiceSpec spec) {
     spec = GV_TRY(completed_as_stored(std::move(spec)));
+    if (spec.id.starts_with(kHostCheckPrefix) && !spec.is_host_check) {
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("ids that begin with \"{}\" are those of the checks of the host",
+                                  kHostCheckPrefix),
+                      "choose another one", "id");
+    }
     GV_TRY_VOID(check_address(spec.address));
     if (!spec.policy.empty()) spec.policy = to_string(GV_TRY(Policy::parse(spec.policy, "policy")));
     if (spec.is_external && spec.address.empty()) {
@@ -310,9 +395,10 @@ Outcome<ServiceSpec> completed(ServiceSpec spec) {
 }
 
 Outcome<ServiceSpec> completed_as_stored(ServiceSpec spec) {
-    GV_TRY_VOID(check_name(spec.name));
+    GV_TRY_VOID(spec.consul ? complete_by_consul(spec, *spec.consul) : check_name(spec.name));
     if (spec.id.empty()) spec.id = spec.name;
-    GV_TRY_VOID(check_text("id", spec.id, kServiceTextBytesMax));
+    GV_TRY_VOID(
+        check_text("id", spec.id, spec.consul ? kServiceConsulIdBytesMax : kServiceTextBytesMax));
     // Browsers and HTTP clients treat these as relative path segments.
     if (spec.id == "." || spec.id == "..")
         return refuse(Refusal::Code::invalid, "is not a valid id", "choose another one", "id");
@@ -324,7 +410,7 @@ Outcome<ServiceSpec> completed_as_stored(ServiceSpec spec) {
     for (const std::string& tag : spec.tags) {
         if (tag.empty())
             return refuse(Refusal::Code::invalid, "a tag is empty", "leave it out", "tags");
-        GV_TRY_VOID(check_text("tags", tag, kServiceTextBytesMax));
+        GV_TRY_VOID(check_text("tags", tag, kServiceTagBytesMax));
     }
     std::ranges::sort(spec.tags);
     const auto repeated = std::ranges::unique(spec.tags);

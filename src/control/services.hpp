@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/error.hpp"
+#include "control/consul/given.hpp"
 #include "control/limits.hpp"
 #include "control/members.hpp"
 #include "control/overlay_spec.hpp"
@@ -22,27 +23,35 @@ namespace grapevine::control {
 struct ServiceCheck {
     std::string type;    ///< One of kCheckTypes.
     std::string name{};  ///< Unique among the checks of the service. Empty: the type.
-    /// http: a path, or a URL. tcp: empty, a port, or an address with a port. process: its id, if
-    /// it is not the caller.
+    /// http: a path, or a URL. tcp: empty, a port, or an address with a port. grpc: as tcp, and
+    /// then perhaps "/" and the name of a gRPC service. process: its id, if it is not the caller.
     std::string target{};
     std::string method{};                 ///< http; empty: GET.
     Labels headers{};                     ///< http.
-    bool is_certificate_ignored = false;  ///< https.
+    bool is_certificate_ignored = false;  ///< With TLS.
     std::vector<std::string> command{};   ///< script: the program and its arguments.
     std::uint64_t interval_ms = 0;        ///< 0: kCheckIntervalMs.
-    std::uint64_t timeout_ms = 0;   ///< At most the interval. 0: kCheckTimeoutMs, or the interval.
+    /// At most the interval, except by Consul's rules. 0: kCheckTimeoutMs, or the interval.
+    std::uint64_t timeout_ms = 0;
     std::uint64_t ttl_ms = 30'000;  ///< ttl: the longest time between two reports.
     std::uint64_t rise = 2;         ///< Results in a row until it counts as passing.
     std::uint64_t fall = 3;         ///< Results in a row until it counts as critical.
     /// The instance is deregistered when the check has been critical for this time. 0: never.
     std::uint64_t remove_after_ms = 0;
+    bool is_tls = false;  ///< grpc.
+    std::optional<ConsulCheck> consul{};
     friend bool operator==(const ServiceCheck&, const ServiceCheck&) = default;
 };
 
 /// process: the program that registered it over the Unix socket runs. connection: an application
 /// holds a connection open. ttl: an application reports in time.
-inline constexpr std::string_view kCheckTypes[] = {"process", "connection", "http",
-                                                   "tcp",     "ttl",        "script"};
+inline constexpr std::string_view kCheckTypes[] = {"process", "connection", "http", "tcp",
+                                                   "ttl",     "script",     "grpc"};
+
+/// The daemon connects to a server for it.
+[[nodiscard]] inline bool is_probe(const ServiceCheck& check) {
+    return check.type == "http" || check.type == "tcp" || check.type == "grpc";
+}
 
 /// While a check is in doubt, it runs four times as often.
 inline constexpr std::uint64_t kCheckIntervalMs = 2000;
@@ -63,8 +72,14 @@ struct ServiceSpec {
     /// It runs elsewhere, and this host only checks it. Hosts that check the same name, address and
     /// port are listed as one instance.
     bool is_external = false;
+    std::optional<ConsulService> consul{};
+    /// It is no instance and is not listed. Its one check counts for all instances of the host.
+    bool is_host_check = false;
     friend bool operator==(const ServiceSpec&, const ServiceSpec&) = default;
 };
+
+/// The id of a check of the host is this and the name of the check.
+inline constexpr std::string_view kHostCheckPrefix = "_check:";
 
 /// passing, warning and critical: what the checks say. starting: they have no result yet. flapping:
 /// it changed too often and must work for a while before it is listed again. maintenance: taken out
@@ -168,6 +183,7 @@ struct OwnService {
     std::vector<CheckView> checks;
     std::int64_t maintenance_at_ms = 0;  ///< When an operator took it out, since 1970; 0: unknown.
     Applicant registrant{};              ///< Of the origin api.
+    bool is_drained_with_host = false;   ///< `maintenance` is that of the whole host.
 };
 
 /// An application that holds an instance or reports about it. Later ones have higher numbers.
@@ -188,6 +204,8 @@ struct Registrar {
     std::optional<std::int64_t> process{};  ///< The caller's, if it is known for sure.
     Applicant applicant{};
     std::vector<std::string> names{};  ///< Patterns of the services that it may change; none: all.
+    std::string
+        address{};  ///< The IP address that the request came from, if no proxy passed it on.
 };
 
 /// What a caller does to an instance that is registered.
@@ -235,8 +253,8 @@ public:
     /// instances for a minute, and for as long as somebody waits for their changes. Call it before
     /// `find`: the index may rise, as it does with each change of the outlook.
     [[nodiscard]] virtual std::shared_ptr<const Outlook> outlook(const std::string& name) = 0;
-    /// Calls `wake` (on this thread) after each change of instances of `name`, until the handle is
-    /// destroyed. Empty: of any.
+    /// Calls `wake` (on this thread) after each change of instances of `name` in any case of its
+    /// letters, until the handle is destroyed. Empty: of any.
     [[nodiscard]] virtual std::shared_ptr<void> on_change(const std::string& name,
                                                           std::function<void()> wake) = 0;
     /// Lives as long as this object.
@@ -251,6 +269,8 @@ public:
     // -- What this host has --
     [[nodiscard]] virtual std::vector<OwnService> list_own() const = 0;
     [[nodiscard]] virtual Outcome<OwnService> find_own(const std::string& id) const = 0;
+    /// Why an operator has taken the whole host out.
+    [[nodiscard]] virtual std::optional<std::string> host_drain() const = 0;
     /// The ids of the instances that `id` addresses (see service::LocalServices), with an exact
     /// match first. Returns only `id` if it addresses none.
     [[nodiscard]] virtual std::vector<std::string> ids_of(const std::string& id) const = 0;
@@ -288,6 +308,11 @@ public:
 
 /// "10.0.0.7:80", "[::1]:80"; without a port only the address.
 [[nodiscard]] std::string address_of(const ServiceInstance& instance);
+
+/// The registration for a check of the whole host.
+[[nodiscard]] ServiceSpec host_check_of(ServiceCheck check);
+/// What other hosts see of a check, before it has a result.
+[[nodiscard]] ListedCheck listing_of(const ServiceCheck& check);
 
 /// Checks texts, ranges and limits, and completes what may be left out.
 [[nodiscard]] Outcome<ServiceSpec> completed(ServiceSpec spec);

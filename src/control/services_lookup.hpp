@@ -54,8 +54,8 @@ public:
     /// Names are compared by their `dns_label`.
     [[nodiscard]] virtual std::optional<ServiceHost> host_named(std::string_view name) const = 0;
     [[nodiscard]] virtual std::optional<ServiceHost> own_host() const = 0;
-    [[nodiscard]] virtual std::vector<ServiceInstance> find_on(
-        const std::string& host_id) const = 0;
+    /// The instances of a host, by id.
+    [[nodiscard]] virtual ServiceRows find_on(const std::string& host_id) const = 0;
 };
 
 }  // namespace grapevine::control

@@ -56,14 +56,7 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
                     .written = now - entry.age};
     }
     if (entry.name.is_trouble()) {
-        const std::string& id = entry.name.id;
-        const auto instance = host.instances.find(id);
-        const bool is_listed = instance != host.instances.end();
-        const bool was_excused = is_listed && is_excused(found->first, id);
-        host.notes.erase(id);
-        if (held) host.notes.emplace(id, *std::move(held));
-        // Its status is the same, but readers may have to fail over now.
-        if (is_listed && is_excused(found->first, id) != was_excused) wake(*instance->second.name);
+        take_trouble(found, entry.name.id, std::move(held));
         return derive(now, found);
     }
     if (entry.name.kind == EntryKind::host) {
@@ -75,11 +68,44 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     if (held && entry.age <= kClockTolerance) held->written = now;
     if (held && host.reported && host.reported_version == entry.version)
         held->written = host.reported->written;
-    host.statuses = held ? *std::move(statuses) : PublishedStatuses();
+    const PublishedStatuses before =
+        std::exchange(host.statuses, held ? *std::move(statuses) : PublishedStatuses());
     std::ranges::sort(host.statuses.exceptions);
+    std::ranges::sort(host.statuses.checks);
+    if (before.has_notes != host.statuses.has_notes) drop_rows(host);
+    for (auto& [id, instance] : host.instances) {
+        if (instance.is_consul &&
+            before.checks_of(instance.number) != host.statuses.checks_of(instance.number))
+            renew(instance);
+    }
     host.reported = std::move(held);
     host.reported_version = entry.version;
     derive(now, found);
+}
+
+void Catalogue::take_trouble(Hosts::iterator found, const std::string& id,
+                             std::optional<Held> held) {
+    Host& host = found->second;
+    const auto troubles = [&] {
+        control::ServiceHost shown;
+        if (id.empty() || id.starts_with(control::kHostCheckPrefix)) add_troubles(host, shown);
+        return std::pair(shown.checks, shown.drain);
+    };
+    const auto before = troubles();
+    const auto instance = host.instances.find(id);
+    const bool is_listed = instance != host.instances.end();
+    const bool was_excused = is_listed && is_excused(found->first, id);
+    const auto note_before = is_listed ? note_of(host, id) : std::nullopt;
+    host.notes.erase(id);
+    if (held) host.notes.emplace(id, *std::move(held));
+    // Its status is the same, but readers may have to fail over now.
+    if (is_listed && is_excused(found->first, id) != was_excused) wake(*instance->second.name);
+    if (is_listed && instance->second.is_consul && note_of(host, id) != note_before)
+        renew(instance->second);
+    if (troubles() == before) return;
+    host.shown.reset();
+    ++index_;
+    for (auto& [unused, each] : host.instances) renew(each);
 }
 
 void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& entry) {
@@ -117,6 +143,7 @@ void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& en
     instance.held.written = now - entry.age;
     instance.number = published->number;
     instance.needs = published->needs;
+    instance.is_consul = published->consul.has_value();
     derive(now, host, id, instance, /*is_changed=*/true);
     registrations_index_ = index_;
 }

@@ -180,6 +180,7 @@ public:
     [[nodiscard]] std::optional<control::ServiceHost> host(MemberId id) const;
     [[nodiscard]] std::optional<control::ServiceHost> host_named(std::string_view name) const;
     [[nodiscard]] std::vector<control::ServiceInstance> find_on(MemberId id, Instant now) const;
+    [[nodiscard]] control::ServiceRows rows_on(MemberId id) const;
     /// Some instances or readers belong to hosts of which we do not know whether they are there.
     [[nodiscard]] bool has_unknown_hosts() const;
 
@@ -197,6 +198,7 @@ private:
         std::uint32_t needs = 0;
         std::string external{};             ///< Its address and port, if it is external.
         bool is_hidden = false;             ///< It is external, and listed under another host.
+        bool is_consul = false;             ///< Its row has its checks and its note.
         const std::string* name = nullptr;  ///< A key of `names_`.
         Standing standing;
         std::uint64_t index = 0;  ///< 0 until it is first derived.
@@ -245,6 +247,7 @@ private:
     // catalogue.cpp: facts
     Hosts::iterator host_at(Instant now, MemberId id);
     void take_instance(Instant now, Hosts::iterator host, const Entry& entry);
+    void take_trouble(Hosts::iterator found, const std::string& id, std::optional<Held> held);
     void remove(Instant now, Hosts::iterator host, const std::string& id);
     [[nodiscard]] static EntryName note_name(MemberId host, const std::string& id) {
         return {host, id.empty() ? EntryKind::bulletin : EntryKind::note, id};
@@ -260,6 +263,10 @@ private:
                Status status, bool is_changed);
     [[nodiscard]] static std::optional<InstanceNote> note_of(const Host& host, std::string_view id);
     void show(MemberId id, Host& host, Face face);
+    /// Its row has changed, in a part that only clients of Consul see.
+    void renew(Instance& instance);
+    /// Fills in its checks and its drain.
+    static void add_troubles(const Host& host, control::ServiceHost& shown);
     void wake_namesakes(std::string_view name);
     Name& wake(const std::string& name);
     void drop_rows(const Host& host);
@@ -277,6 +284,11 @@ private:
     [[nodiscard]] control::ServiceInstance view_of(MemberId host_id, const Host& host,
                                                    std::string_view id, const Instance& instance,
                                                    Instant now) const;
+    [[nodiscard]] std::shared_ptr<const control::ServiceRow> row_of(MemberId host_id,
+                                                                    std::string_view id,
+                                                                    const Instance& instance) const;
+    [[nodiscard]] static control::ConsulListing listing_of(const Host& host, std::string_view id,
+                                                           const Instance& instance);
 
     MemberId self_ = kNobody;
     std::uint64_t index_;

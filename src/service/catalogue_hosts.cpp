@@ -98,6 +98,28 @@ void Catalogue::show(MemberId id, Host& host, Face face) {
     unsaved_.insert(id);
 }
 
+void Catalogue::renew(Instance& instance) {
+    instance.row.reset();
+    instance.index = wake(*instance.name).index;
+}
+
+void Catalogue::add_troubles(const Host& host, control::ServiceHost& shown) {
+    // An older daemon has left these entries as its successor wrote them.
+    if (host.reported && !host.statuses.has_notes) return;
+    if (const auto held = host.notes.find(""); held != host.notes.end()) {
+        const auto bulletin = decode_bulletin(held->second.content);
+        if (bulletin && bulletin->drain) shown.drain = bulletin->drain->reason;
+    }
+    for (auto each = host.notes.lower_bound(control::kHostCheckPrefix);
+         each != host.notes.end() && each->first.starts_with(control::kHostCheckPrefix); ++each) {
+        auto note = decode_note(each->second.content);
+        if (!note || !note->check) continue;
+        note->check->status = note->status;
+        note->check->output = std::move(note->text);
+        shown.checks.push_back(*std::move(note->check));
+    }
+}
+
 void Catalogue::wake_namesakes(std::string_view name) {
     for (const MemberId id : host_names_.namesakes(name)) {
         Host& host = hosts_.at(id);
@@ -128,14 +150,15 @@ std::optional<control::ServiceHost> Catalogue::host(MemberId id) const {
     const auto found = hosts_.find(id);
     if (found == hosts_.end() || !found->second.face.is_known()) return std::nullopt;
     const Face& face = found->second.face;
-    return control::ServiceHost{
-        .id = control::id_text(id),
-        .name = host_names_.unique_name(id, face.description.name),
-        .status = found->second.status,
-        .is_up = face.is_up,
-        .addresses = face.description.addresses,
-        .labels = face.description.labels,
-        .is_older = found->second.reported && !found->second.statuses.reads};
+    control::ServiceHost shown{.id = control::id_text(id),
+                               .name = host_names_.unique_name(id, face.description.name),
+                               .status = found->second.status,
+                               .is_up = face.is_up,
+                               .addresses = face.description.addresses,
+                               .labels = face.description.labels,
+                               .is_older = found->second.reported && !found->second.statuses.reads};
+    add_troubles(found->second, shown);
+    return shown;
 }
 
 std::shared_ptr<const control::ServiceHost> Catalogue::shown(MemberId id, const Host& host) const {

@@ -79,6 +79,51 @@ control::ServiceInstance Catalogue::view_of(MemberId host_id, const Host& host, 
     return view;
 }
 
+control::ConsulListing Catalogue::listing_of(const Host& host, std::string_view id,
+                                             const Instance& instance) {
+    control::ConsulListing listing = decode_instance(instance.held.content).value().consul.value();
+    std::vector<Status> statuses = host.statuses.checks_of(instance.number);
+    // The instance and the statuses of its host may be of different times for a moment.
+    const bool is_reported = instance.number < host.statuses.next_number && statuses.empty();
+    if (statuses.size() != listing.checks.size())
+        statuses.assign(listing.checks.size(), is_reported ? Status::passing : Status::starting);
+    const auto note = note_of(host, id);
+    const bool is_drained = note && note->kind == NoteKind::drained;
+    if (is_drained) listing.drain = note->text;
+    // The note has the output of the first one that is critical.
+    std::string output = note && !is_drained ? note->text : "";
+    for (std::size_t index = 0; index < statuses.size(); ++index) {
+        listing.checks[index].status = statuses[index];
+        if (statuses[index] == Status::critical)
+            listing.checks[index].output = std::exchange(output, {});
+    }
+    return listing;
+}
+
+std::shared_ptr<const control::ServiceRow> Catalogue::row_of(MemberId host_id, std::string_view id,
+                                                             const Instance& instance) const {
+    if (instance.row) return instance.row;
+    const Host& host = hosts_.at(host_id);
+    const Instant since = instance.standing.since;
+    control::ServiceRow row{.instance = view_of(host_id, host, id, instance, since),
+                            .host = shown(host_id, host),
+                            .since = since,
+                            .index = instance.index};
+    if (instance.is_consul)
+        row.consul = std::make_shared<const control::ConsulListing>(listing_of(host, id, instance));
+    return std::make_shared<const control::ServiceRow>(std::move(row));
+}
+
+control::ServiceRows Catalogue::rows_on(MemberId id) const {
+    control::ServiceRows rows;
+    const auto found = hosts_.find(id);
+    if (found == hosts_.end()) return rows;
+    for (const auto& [instance_id, instance] : found->second.instances) {
+        if (!instance.is_hidden) rows.push_back(row_of(id, instance_id, instance));
+    }
+    return rows;
+}
+
 void Catalogue::visit(Instant now,
                       const std::function<void(const control::ServiceInstance&)>& visit) const {
     for (const auto& [host_id, host] : hosts_) {
@@ -90,12 +135,7 @@ void Catalogue::visit(Instant now,
 
 std::vector<control::ServiceInstance> Catalogue::find_on(MemberId id, Instant now) const {
     std::vector<control::ServiceInstance> all;
-    const auto found = hosts_.find(id);
-    if (found == hosts_.end()) return all;
-    for (const auto& [instance_id, instance] : found->second.instances) {
-        if (!instance.is_hidden)
-            all.push_back(view_of(id, found->second, instance_id, instance, now));
-    }
+    for (const auto& row : rows_on(id)) all.push_back(row->at(now));
     return all;
 }
 
@@ -139,15 +179,7 @@ std::shared_ptr<const control::ServiceList> Catalogue::find(const std::string& n
              each != entry.instances.end() && each->first.first == host_id; ++each) {
             const Instance& instance = *each->second;
             if (instance.is_hidden) continue;
-            if (!instance.row) {
-                const Host& host = hosts_.at(host_id);
-                const Instant since = instance.standing.since;
-                instance.row = std::make_shared<const control::ServiceRow>(control::ServiceRow{
-                    .instance = view_of(host_id, host, each->first.second, instance, since),
-                    .host = shown(host_id, host),
-                    .since = since,
-                    .index = instance.index});
-            }
+            instance.row = row_of(host_id, each->first.second, instance);
             rows.push_back(instance.row);
         }
     }

@@ -11,10 +11,9 @@ namespace grapevine::service {
 namespace {
 
 bool is_active(const control::ServiceCheck& check) {
-    return check.type == "http" || check.type == "tcp" || check.type == "script";
+    return is_probe(check) || check.type == "script";
 }
 
-/// Of several checks the worst counts: no result is worse than a warning, and better than critical.
 int badness(Status status) {
     switch (status) {
         case Status::passing:
@@ -29,7 +28,9 @@ int badness(Status status) {
 }
 
 Instant removal_of(Instant now, const control::ServiceCheck& rule, Status status) {
-    if (status != Status::critical || rule.remove_after_ms == 0) return kNever;
+    // For Consul a check without a result is critical.
+    const bool is_bad = rule.consul ? !is_available(status) : status == Status::critical;
+    if (!is_bad || rule.remove_after_ms == 0) return kNever;
     return now + std::chrono::milliseconds(rule.remove_after_ms);
 }
 
@@ -44,6 +45,10 @@ std::int64_t age_ms(Instant now, Instant at) {
 }
 
 }  // namespace
+
+Status worse_of(Status one, Status other) {
+    return badness(other) > badness(one) ? other : one;
+}
 
 Duration Health::jittered(std::uint64_t interval_ms) {
     const auto tenth = static_cast<std::int64_t>(interval_ms) * 100;  // In microseconds.
@@ -76,9 +81,17 @@ void Health::add(Instant now, const std::string& name, std::vector<control::Serv
             continue;
         }
         const auto memory = std::ranges::find(memories, rule.name, &Memory::name);
-        const Check& check = service.checks.emplace_back(
+        Check& check = service.checks.emplace_back(
             begin_check(now, std::move(rule), memory == memories.end() ? nullptr : &*memory));
         if (check.is_ended) service.ended_at = check.result_at;
+        const auto namesake = std::ranges::find_if(before, [&](const Check& old) {
+            return old.rule.name == check.rule.name && old.rule.type == check.rule.type;
+        });
+        if (!check.rule.consul || namesake == before.end() || namesake->status == Status::starting)
+            continue;
+        check.status = namesake->status;
+        check.output = namesake->output;
+        check.remove_at = removal_of(now, check.rule, check.status);
     }
     judge(now, name, service);
 }
@@ -94,6 +107,11 @@ Health::Check Health::begin_check(Instant now, control::ServiceCheck rule, const
         check.due = now + (memory != nullptr ? kReconnectMax : kConnectMax);
     } else {
         check.status = Status::passing;
+    }
+    if (memory == nullptr && check.rule.consul) {
+        check.status =
+            control::check_result_of(check.rule.consul->first_status).value_or(Status::starting);
+        check.remove_at = removal_of(now, check.rule, check.status);
     }
     if (memory == nullptr) return check;
     check.status = memory->status;
@@ -153,7 +171,11 @@ void Health::ran(Instant now, const Run& run, Result result) {
     if (ended == nullptr) return;
     Check& check = *ended;
     if (result.status == Status::critical && !result.is_port_closed) end_opening(run.service);
-    take(now, check, std::move(result));
+    if (check.rule.consul) {
+        take_by_consul(now, check, std::move(result));
+    } else {
+        take(now, check, std::move(result));
+    }
     // The time of the next run was set when this one began.
     if (check.count > 0)
         check.due = std::min(check.due, check.run_at + doubt_interval(check.rule, check.status));
@@ -176,14 +198,35 @@ void Health::take(Instant now, Check& check, Result result) {
     check.output = std::move(result.output);
 }
 
+void Health::take_by_consul(Instant now, Check& check, Result result) {
+    const control::ServiceCheck& rule = check.rule;
+    check.due =
+        now + std::max<Duration>(std::chrono::milliseconds(rule.interval_ms), kConsulIntervalMin);
+    const bool is_good = is_available(result.status);
+    const std::uint64_t needed = is_good ? rule.rise : rule.fall;
+    const std::int64_t sign = is_good ? 1 : -1;
+    const std::uint64_t before =
+        static_cast<std::uint64_t>(std::max<std::int64_t>(check.streak * sign, 0));
+    const std::uint64_t in_a_row = check.result_at ? before + 1 : needed;
+    check.streak = sign * static_cast<std::int64_t>(in_a_row);
+    check.result_at = now;
+    if (in_a_row >= needed) return set(now, check, result.status, std::move(result.output));
+    const std::uint64_t warns_at = rule.consul->failures_before_warning;
+    if (!is_good && warns_at != 0 && in_a_row >= warns_at)
+        set(now, check, Status::warning, std::move(result.output));
+}
+
 void Health::set(Instant now, Check& check, Status status, std::string output) {
     check.count = 0;
     check.pending = status;
     check.result_at = now;
+    const std::uint64_t wanted_max = check.rule.consul ? check.rule.consul->output_bytes_max : 0;
+    if (wanted_max != 0 && output.size() > wanted_max) output.resize(wanted_max);
     if (output.size() > kCheckOutputBytesMax) output.resize(kCheckOutputBytesMax);
     check.output = output;
     if (std::exchange(check.status, status) == status) return;
-    check.remove_at = removal_of(now, check.rule, status);
+    const Instant removal = removal_of(now, check.rule, status);
+    check.remove_at = removal == kNever ? kNever : std::min(check.remove_at, removal);
     check.history.push_front({status, std::move(output), now});
     if (check.history.size() > kCheckHistoryMax) check.history.pop_back();
 }
@@ -244,9 +287,14 @@ void Health::run_now(Instant now, const std::string& service) {
 void Health::judge(Instant now, const std::string& name, Service& service) {
     Status worst = Status::passing;
     bool is_ended = false;
-    for (const Check& check : service.checks) {
-        if (badness(check.status) > badness(worst)) worst = check.status;
+    bool has_changed_check = false;
+    bool can_flap = service.checks.empty();
+    for (Check& check : service.checks) {
+        worst = worse_of(worst, check.status);
         is_ended |= check.is_ended;
+        can_flap |= !check.rule.consul;
+        has_changed_check |=
+            std::exchange(check.judged, check.status) != check.status && check.rule.consul;
     }
     if (!is_ended) {
         service.ended_at.reset();
@@ -258,9 +306,14 @@ void Health::judge(Instant now, const std::string& name, Service& service) {
         return !is_active(check.rule) && check.status == Status::critical;
     });
     if (is_good || has_bad_report) end_opening(name);
-    const Status status = is_held(now, service, is_good) ? Status::flapping : worst;
-    if (status == service.status) return;
-    if (is_available(status) != is_available(service.status)) service.changes.push_back(now);
+    if (!can_flap) service.held_until.reset();
+    const Status status = can_flap && is_held(now, service, is_good) ? Status::flapping : worst;
+    if (status == service.status) {
+        if (has_changed_check) outbox_.push(Changed{.service = name, .is_only_check = true});
+        return;
+    }
+    if (can_flap && is_available(status) != is_available(service.status))
+        service.changes.push_back(now);
     service.status = status;
     outbox_.push(Changed{name});
 }
@@ -370,6 +423,12 @@ std::vector<Health::Memory> Health::memories_of(const std::string& service) cons
                             .remove_at = check.remove_at});
     }
     return memories;
+}
+
+std::vector<Status> Health::statuses_of(const std::string& service) const {
+    std::vector<Status> statuses;
+    for (const Check& check : services_.at(service).checks) statuses.push_back(check.status);
+    return statuses;
 }
 
 bool Health::has_run_since(const std::string& service, Instant since) const {

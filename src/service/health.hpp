@@ -18,6 +18,9 @@
 
 namespace grapevine::service {
 
+/// Of two results of checks. No result is worse than a warning, and better than critical.
+[[nodiscard]] Status worse_of(Status one, Status other);
+
 /// When the checks of this host's services run, and what their results mean.
 ///
 /// - *Rise and fall.* A status changes after `rise` good or `fall` bad results in a row. While a
@@ -30,6 +33,11 @@ namespace grapevine::service {
 ///   see one change and not fifty.
 /// - *Ends.* process, connection and ttl need no runs: their evidence counts at once.
 ///
+/// A check that a client of Consul has registered follows Consul's rules instead. Its first result
+/// counts at once, and the next run begins one interval after the end of the last, whatever the
+/// result. It keeps its status when its definition changes. A service that has only such checks
+/// never flaps.
+///
 /// The status of a service is the worst of its checks. A machine (protocol/machine.hpp).
 class Health {
 public:
@@ -37,6 +45,8 @@ public:
     static constexpr Duration kDoubtIntervalMin = std::chrono::milliseconds(100);
     /// Until a check has its first status, so that a long interval does not delay a new instance.
     static constexpr Duration kStartingIntervalMax = std::chrono::milliseconds(500);
+    /// Consul runs no check more often.
+    static constexpr Duration kConsulIntervalMin = std::chrono::seconds(1);
     static constexpr std::size_t kFlapsMax = 5;
     static constexpr Duration kFlapWindow = std::chrono::minutes(1);
     static constexpr Duration kFlapHoldMin = std::chrono::seconds(30);
@@ -64,6 +74,7 @@ public:
     /// Its status has changed, or it is no longer opening.
     struct Changed {
         std::string service;
+        bool is_only_check = false;  ///< Neither: only one of its checks has another status.
     };
     /// It ended kEndedMax ago, or a check has been critical for its `remove_after_ms`: remove it.
     struct Forgotten {
@@ -125,6 +136,8 @@ public:
     [[nodiscard]] std::vector<control::CheckView> checks_of(Instant now,
                                                             const std::string& service) const;
     [[nodiscard]] std::vector<Memory> memories_of(const std::string& service) const;
+    /// Of each check, in their order.
+    [[nodiscard]] std::vector<Status> statuses_of(const std::string& service) const;
     /// All checks have a result that is not older than `since`.
     [[nodiscard]] bool has_run_since(const std::string& service, Instant since) const;
     /// Since when it cannot work again by itself; nothing: it can.
@@ -149,11 +162,14 @@ private:
         Status status = Status::starting;
         Status pending = Status::starting;  ///< Of the last results, `count` in a row.
         std::uint64_t count = 0;
-        Instant due = kNever;        ///< The next run, or when silence counts as critical.
-        std::uint64_t running = 0;   ///< Number of the run; 0: none.
-        Instant run_at{};            ///< When the last run began.
-        bool is_ended = false;       ///< It cannot pass again.
-        Instant remove_at = kNever;  ///< If it stays critical.
+        /// By Consul's rules: the last results were this many good ones, or minus as many bad ones.
+        std::int64_t streak = 0;
+        Status judged = Status::starting;  ///< When the service was last judged.
+        Instant due = kNever;              ///< The next run, or when silence counts as critical.
+        std::uint64_t running = 0;         ///< Number of the run; 0: none.
+        Instant run_at{};                  ///< When the last run began.
+        bool is_ended = false;             ///< It cannot pass again.
+        Instant remove_at = kNever;        ///< If it stays critical.
         std::string output;
         std::optional<Instant> result_at;
         std::deque<Change> history;
@@ -179,6 +195,7 @@ private:
     [[nodiscard]] Duration jittered(std::uint64_t interval_ms);
     /// Takes a result into the status of the check.
     void take(Instant now, Check& check, Result result);
+    void take_by_consul(Instant now, Check& check, Result result);
     /// A result that counts at once.
     void set(Instant now, Check& check, Status status, std::string output);
     void judge(Instant now, const std::string& name, Service& service);

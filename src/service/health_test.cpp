@@ -346,5 +346,64 @@ TEST_F(HealthTest, in_doubt_a_check_runs_at_most_ten_times_a_second) {
     EXPECT_EQ(runs[1] - runs[0], 100ms);
 }
 
+control::ServiceCheck of_consul(control::ServiceCheck check, control::ConsulCheck given = {}) {
+    check.consul = std::move(given);
+    return check;
+}
+
+TEST_F(HealthTest, by_consuls_rules_the_first_result_counts_and_failures_keep_the_interval) {
+    add("web", {of_consul(http(), {.failures_before_warning = 2})});
+    pass(1ms);
+    EXPECT_EQ(status("web"), "passing");
+    verdict = Status::critical;
+    for (const char* const next : {"passing", "warning", "critical"}) {
+        const std::string before = status("web");
+        pass(2000ms);
+        EXPECT_EQ(status("web"), before);
+        pass(1ms);
+        EXPECT_EQ(status("web"), next);
+    }
+    verdict = Status::passing;
+    pass(2001ms);
+    EXPECT_EQ(status("web"), "critical");
+    pass(2001ms);
+    EXPECT_EQ(status("web"), "passing");
+}
+
+TEST_F(HealthTest, by_consuls_rules_a_run_waits_a_second_or_more_for_the_last) {
+    control::ServiceCheck check = of_consul(http());
+    check.interval_ms = 10;
+    duration = 1500ms;
+    add("web", {check});
+    pass(6s);
+    EXPECT_EQ(runs, (std::vector{Instant(1s), Instant(3500ms), Instant(6s)}));
+}
+
+TEST_F(HealthTest, by_consuls_rules_nothing_flaps) {
+    add("web", {of_consul(of_type("ttl"), {.first_status = "passing"})});
+    for (std::size_t count = 0; count < 2 * Health::kFlapsMax; ++count) {
+        EXPECT_EQ(status("web"), "passing");
+        health.reported(now, "web", "", {Status::critical, ""});
+        health.reported(now, "web", "", {Status::passing, ""});
+    }
+}
+
+TEST_F(HealthTest, by_consuls_rules_a_changed_check_keeps_its_status) {
+    add("web", {of_consul(of_type("ttl"))});
+    health.reported(now, "web", "", {Status::warning, ""});
+    add("web", {of_consul(of_type("ttl"), {.notes = "new", .first_status = "passing"})});
+    EXPECT_EQ(status("web"), "warning");
+}
+
+TEST_F(HealthTest, by_consuls_rules_the_time_to_a_removal_begins_without_a_result) {
+    control::ServiceCheck check = of_consul(of_type("ttl"));
+    check.remove_after_ms = 60'000;
+    add("web", {check});
+    pass(60s - 1ms);
+    EXPECT_TRUE(forgotten.empty());
+    pass(1ms);
+    EXPECT_EQ(forgotten.size(), 1U);
+}
+
 }  // namespace
 }  // namespace grapevine::service::health_test

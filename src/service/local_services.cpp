@@ -238,6 +238,11 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     Moment moment, const std::string& id, const std::optional<control::Maintenance>& wanted) {
     const std::vector<std::string> meant = ids_of(id);
     if (!id.empty() && meant.empty() && (wanted || !drains_.contains(id))) return no_instance(id);
+    if (wanted && find(id) != nullptr && find(id)->spec.is_host_check) {
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("'{}' is a check of the host, and no instance", id),
+                      "deregister it if it should not count", "service");
+    }
     if (wanted && wanted->reason.size() > kDrainReasonBytesMax) {
         return refuse(Refusal::Code::over_limit,
                       fmt::format("it has {} bytes", wanted->reason.size()),
@@ -473,7 +478,8 @@ LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durab
                 [&](Health::Run& run) { outbox_.push(std::move(run)); },
                 [&](const Health::Changed& changed) {
                     if (!instances_.contains(changed.service)) return;
-                    outbox_.push(Judged{changed.service, health_.status_of(changed.service)});
+                    if (!changed.is_only_check)
+                        outbox_.push(Judged{changed.service, health_.status_of(changed.service)});
                     if (!find(changed.service)->is_file || !GV_MUTANT(store_keeps_replaced))
                         unstored_.insert(changed.service);
                     ++version_;
@@ -559,6 +565,7 @@ const Drain* LocalServices::own_drain_of(const Instance& instance) const {
 }
 
 std::optional<Drain> LocalServices::drain_of(const Instance& instance) const {
+    if (instance.registration.spec.is_host_check) return std::nullopt;
     if (const Drain* const drain = own_drain_of(instance)) return *drain;
     if (host_drain_) return host_drain_;
     if (is_stopping(instance)) return Drain{std::string(control::kStoppingReason)};
@@ -566,7 +573,22 @@ std::optional<Drain> LocalServices::drain_of(const Instance& instance) const {
 }
 
 Status LocalServices::status_of(const std::string& id, const Instance& instance) const {
-    return drain_of(instance) ? Status::maintenance : health_.status_of(id);
+    if (drain_of(instance)) return Status::maintenance;
+    const std::string* const check =
+        instance.registration.spec.is_host_check ? nullptr : worst_host_check();
+    return worse_of(health_.status_of(id), check ? health_.status_of(*check) : Status::passing);
+}
+
+const std::string* LocalServices::worst_host_check() const {
+    const std::string* worst = nullptr;
+    Status status = Status::passing;
+    for (auto each = instances_.lower_bound(std::string(control::kHostCheckPrefix));
+         each != instances_.end() && each->first.starts_with(control::kHostCheckPrefix); ++each) {
+        if (!each->second.registration.spec.is_host_check) continue;
+        const Status worse = worse_of(status, health_.status_of(each->first));
+        if (std::exchange(status, worse) != worse) worst = &each->first;
+    }
+    return worst;
 }
 
 Outcome<control::OwnService> LocalServices::view_of(Instant now, const std::string& id) const {
@@ -582,6 +604,11 @@ Outcome<control::OwnService> LocalServices::view_of(Instant now, const std::stri
     if (const auto drain = drain_of(instance)) {
         view.maintenance = drain->reason;
         view.maintenance_at_ms = drain->at.unix_ms;
+        view.is_drained_with_host = host_drain_ && own_drain_of(instance) == nullptr;
+    } else if (view.status != health_.status_of(id)) {
+        view.reason = fmt::format("the check '{}' of its host is {}",
+                                  find(*worst_host_check())->spec.checks.front().name,
+                                  to_string(view.status));
     }
     return view;
 }
@@ -596,6 +623,7 @@ std::vector<control::OwnService> LocalServices::list(Instant now) const {
 Entries LocalServices::entries(MemberId self) const {
     Entries entries;
     for (const auto& [id, instance] : instances_) {
+        if (instance.registration.spec.is_host_check) continue;
         entries.emplace_hint(entries.end(), EntryName{self, EntryKind::instance, id},
                              instance.published);
     }
@@ -604,8 +632,16 @@ Entries LocalServices::entries(MemberId self) const {
 
 PublishedStatuses LocalServices::statuses() const {
     PublishedStatuses statuses;
-    for (const auto& [id, instance] : instances_)
-        statuses.add(instance.registration.number, status_of(id, instance));
+    for (const auto& [id, instance] : instances_) {
+        const Registration& registration = instance.registration;
+        if (registration.spec.is_host_check) continue;
+        statuses.add(registration.number, status_of(id, instance));
+        if (!registration.spec.consul) continue;
+        std::vector<Status> checks = health_.statuses_of(id);
+        if (std::ranges::count(checks, Status::passing) < std::ssize(checks))
+            statuses.checks.emplace_back(registration.number, std::move(checks));
+    }
+    std::ranges::sort(statuses.checks);
     return statuses;
 }
 
@@ -615,7 +651,10 @@ std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instan
         InstanceNote note{.number = instance.registration.number,
                           .status = status_of(id, instance)};
         const std::optional<Instant> ended_at = health_.ended_at(id);
-        if (own_drain_of(instance) != nullptr) {
+        if (const control::ServiceSpec& spec = instance.registration.spec; spec.is_host_check) {
+            note.check = control::listing_of(spec.checks.front());
+            note.check->status = {};
+        } else if (own_drain_of(instance) != nullptr) {
             note.kind = NoteKind::drained;
         } else if (is_available(note.status) || note.status == Status::maintenance) {
             continue;
@@ -647,6 +686,9 @@ std::string LocalServices::reason_of(Instant now, const std::string& id) const {
             return fmt::format("its check '{}' is critical", view.check.name);
         }
     }
+    if (own.spec.is_host_check) return "";
+    if (own.status == Status::critical && !own.reason.empty())
+        return fmt::format("{}: {}", own.reason, reason_of(now, *worst_host_check()));
     // It flaps, and works at the moment.
     const control::CheckChange* last = nullptr;
     for (const control::CheckView& view : own.checks) {

@@ -34,6 +34,9 @@ namespace grapevine::service {
 /// different ports and want one id get ID and ID-PORT. Each answers to ID, and to ID with its own
 /// port; an operator's decision about either covers it.
 ///
+/// A *check of the host* is registered, checked and stored like an instance, but only its note is
+/// published. No instance has a better status than the worst of these checks.
+///
 /// Instances of files and of the API are stored alike. A write that fails is repeated until the
 /// disk takes it. Rights are not checked here. A machine (protocol/machine.hpp).
 class LocalServices {
@@ -120,7 +123,8 @@ public:
     /// What host `self` must publish about each instance.
     [[nodiscard]] Entries entries(MemberId self) const;
     [[nodiscard]] PublishedStatuses statuses() const;
-    /// The instances that may need a note, which has no time and no text yet.
+    /// The instances and checks of the host that may need a note, which has no time and no text
+    /// yet.
     [[nodiscard]] std::vector<std::pair<std::string, InstanceNote>> troubles(Instant now) const;
     /// The text for the note of such an instance, without secrets.
     [[nodiscard]] std::string reason_of(Instant now, const std::string& id) const;
@@ -159,6 +163,8 @@ private:
     [[nodiscard]] const Drain* own_drain_of(const Instance& instance) const;
     [[nodiscard]] std::optional<Drain> drain_of(const Instance& instance) const;
     [[nodiscard]] Status status_of(const std::string& id, const Instance& instance) const;
+    /// The id of the one with the worst status; null if all pass.
+    [[nodiscard]] const std::string* worst_host_check() const;
     /// Ends an input: passes on what the checks say, and stores what has changed.
     StoreNumber finish(Moment moment, storage::Durability durability = storage::Durability::lazy);
 

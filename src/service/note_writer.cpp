@@ -58,13 +58,15 @@ void NoteWriter::look_at_instances(Instant now) {
         const bool is_returning = trouble.kind == NoteKind::starting && old != notes_.end() &&
                                   old->second.note.kind == NoteKind::crashed;
         if (is_returning) trouble.kind = NoteKind::crashed;
-        if (trouble.status == Status::starting && !is_returning) continue;
+        if (trouble.status == Status::starting && !is_returning && !trouble.check) continue;
         const bool is_same = old != notes_.end() && old->second.note.number == trouble.number &&
-                             old->second.note.kind == trouble.kind;
+                             old->second.note.kind == trouble.kind &&
+                             (!trouble.check || old->second.note.status == trouble.status);
         Note note = is_same ? old->second : Note{.note = {}, .age = {now, std::nullopt, now}};
         note.note.number = trouble.number;
         note.note.status = trouble.status;
         note.note.kind = trouble.kind;
+        note.note.check = std::move(trouble.check);
         note.note.since_ms = since_ms(note.age);
         if (!is_returning && (now >= note.age.refresh_at || trouble.kind == NoteKind::drained)) {
             std::string text = local_.reason_of(now, id);

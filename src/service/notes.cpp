@@ -4,6 +4,7 @@
 
 #include "base/fields.hpp"
 #include "control/reported_conditions.hpp"
+#include "service/consul_fields.hpp"
 
 namespace grapevine::service {
 namespace {
@@ -29,6 +30,10 @@ void fields(auto& coder, Of<InstanceNote> auto& note) {
                   note.status <= Status::maintenance && note.kind <= NoteKind::starting);
     time_field(coder, note.since_ms);
     coder.sized("note.text", note.text, kDrainReasonBytesMax);
+    if (!coder.has_rest(note.check.has_value())) return;
+    control::ListedCheck check = note.check.value_or(control::ListedCheck());
+    listed_fields(coder, check);
+    coder.store(note.check, std::move(check));
 }
 
 void fields(auto& coder, Of<Bulletin> auto& bulletin) {

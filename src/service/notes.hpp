@@ -18,7 +18,8 @@
 //     .grapevine/s/MEMBER!       the bulletin: the conditions of the host, its drain, and what was
 //                                dismissed there
 //
-// A host without troubles has neither. Times are those of the overlay, in milliseconds since 1970.
+// A check of the whole host always has a note, which describes it. Apart from these, a host without
+// troubles has neither. Times are those of the overlay, in milliseconds since 1970.
 namespace grapevine::service {
 
 /// The numbers are published.
@@ -31,6 +32,8 @@ struct InstanceNote {
     NoteKind kind = NoteKind::failing;
     std::int64_t since_ms = 0;
     std::string text{};
+    /// If the id is that of a check of the host. Its result is `status` and `text`.
+    std::optional<control::ListedCheck> check{};
     friend bool operator==(const InstanceNote&, const InstanceNote&) = default;
 };
 

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <fmt/core.h>
+#include <iterator>
 
 #include "base/checksum.hpp"
 #include "base/fields.hpp"
 #include "base/reader.hpp"
+#include "service/consul_fields.hpp"
 
 namespace grapevine::service {
 namespace {
@@ -19,31 +21,71 @@ constexpr std::size_t kMemberLetters = 11;  ///< 8 bytes in base64url.
 constexpr std::string_view kHostMark = ".";
 constexpr std::string_view kNoteMark = "!";
 
-bool is_status(std::uint8_t number) {
-    return number < std::size(control::kServiceStatuses);
+/// Older daemons drop an instance with more tags or metadata than this, or with a longer tag.
+constexpr std::size_t kFirstTagsMax = 32;
+constexpr std::size_t kFirstTagBytesMax = 128;
+
+/// A status of a later release counts as critical: nobody should send requests there.
+void published_status_field(auto& coder, auto& status) {
+    auto number = static_cast<std::uint8_t>(status);
+    coder.fixed("services.status", number);
+    const bool is_known = number < std::size(control::kServiceStatuses);
+    coder.store(status, is_known ? static_cast<Status>(number) : Status::critical);
 }
 
 }  // namespace
 
-void fields(auto& coder, Of<PublishedInstance> auto& instance) {
-    constexpr std::size_t kTextMax = kServiceTextBytesMax;
+/// An instance as it is encoded. What older daemons would refuse is at the end, where they do not
+/// look.
+struct InstanceEntry {
+    PublishedInstance first;
+    std::vector<std::string> more_tags{};
+    control::Labels more_metadata{};
+    /// For each tag that a client of Consul gave, its place among the sorted ones, counted from 1.
+    /// 0 is an empty one.
+    std::vector<std::uint8_t> tag_order{};
+};
+
+void fields(auto& coder, Of<InstanceEntry> auto& entry) {
+    auto& instance = entry.first;
+    const auto label = [&](auto& pair) {
+        coder.sized("service.key", pair.first, kServiceTextBytesMax);
+        coder.sized("service.value", pair.second, kServiceValueBytesMax);
+    };
     coder.constant("service.format", kFormat);
     coder.varint("service.number", instance.number);
     coder.sized("service.name", instance.name, kServiceNameBytesMax);
-    coder.sized("service.address", instance.address, kTextMax);
+    coder.sized("service.address", instance.address, kServiceTextBytesMax);
     coder.varint("service.port", instance.port);
     coder.varint("service.weight", instance.weight);
-    coder.list("service.tags", instance.tags, kServiceTagsMax,
-               [&](auto& tag) { coder.sized("service.tag", tag, kTextMax); });
-    coder.list("service.metadata", instance.metadata, kServiceTagsMax, [&](auto& entry) {
-        coder.sized("service.key", entry.first, kTextMax);
-        coder.sized("service.value", entry.second, kServiceValueBytesMax);
-    });
-    if (!coder.has_rest(instance.needs != 0 || !instance.policy.empty() || instance.is_external))
+    coder.list("service.tags", instance.tags, kFirstTagsMax,
+               [&](auto& tag) { coder.sized("service.tag", tag, kFirstTagBytesMax); });
+    coder.list("service.metadata", instance.metadata, kFirstTagsMax, label);
+    const bool has_more =
+        instance.consul || !entry.more_tags.empty() || !entry.more_metadata.empty();
+    if (!coder.has_rest(instance.needs != 0 || !instance.policy.empty() || instance.is_external ||
+                        has_more))
         return;
     coder.varint("service.needs", instance.needs);
     coder.sized("service.policy", instance.policy, kPolicyBytesMax);
     coder.flag("service.is_external", instance.is_external);
+    if (!coder.has_rest(has_more)) return;
+    coder.list("service.tags", entry.more_tags, kServiceTagsMax - instance.tags.size(),
+               [&](auto& tag) { coder.sized("service.tag", tag, kServiceTagBytesMax); });
+    coder.list("service.metadata", entry.more_metadata, kServiceTagsMax - instance.metadata.size(),
+               label);
+    bool is_consul = instance.consul.has_value();
+    coder.flag("service.is_consul", is_consul);
+    if (!is_consul) return;
+    control::ConsulListing listing = instance.consul.value_or(control::ConsulListing());
+    coder.list("consul.tags", entry.tag_order, kServiceTagsMax, [&](auto& place) {
+        coder.fixed("consul.tag", place);
+        coder.require("consul.tag", place <= instance.tags.size() + entry.more_tags.size());
+    });
+    given_fields(coder, listing.given);
+    coder.list("consul.checks", listing.checks, kServiceChecksMax,
+               [&](auto& check) { listed_fields(coder, check); });
+    coder.store(instance.consul, std::move(listing));
 }
 
 void fields(auto& coder, Of<PublishedStatuses> auto& published) {
@@ -57,17 +99,19 @@ void fields(auto& coder, Of<PublishedStatuses> auto& published) {
     coder.varint("services.next", published.next_number);
     coder.long_list("services.exceptions", published.exceptions, kServicesMax, [&](auto& entry) {
         coder.varint("services.number", entry.first);
-        // A status of a later release counts as critical: nobody should send requests there.
-        auto status = static_cast<std::uint8_t>(entry.second);
-        coder.fixed("services.status", status);
-        coder.store(entry.second,
-                    is_status(status) ? static_cast<Status>(status) : Status::critical);
+        published_status_field(coder, entry.second);
     });
-    if (!coder.has_rest(published.reads.has_value())) return;
+    if (!coder.has_rest(published.reads || !published.checks.empty())) return;
     std::vector<std::uint32_t> reads = published.reads.value_or(std::vector<std::uint32_t>());
     coder.long_list("services.reads", reads, kReadNamesMax,
                     [&](auto& mark) { coder.fixed("services.read", mark); });
     coder.store(published.reads, std::move(reads));
+    if (!coder.has_rest(!published.checks.empty())) return;
+    coder.long_list("services.checks", published.checks, kServicesMax, [&](auto& entry) {
+        coder.varint("services.number", entry.first);
+        coder.list("services.checks", entry.second, kServiceChecksMax,
+                   [&](auto& status) { published_status_field(coder, status); });
+    });
 }
 
 void fields(auto& coder, Of<HostDescription> auto& host) {
@@ -99,11 +143,25 @@ Status PublishedStatuses::status_of(std::uint32_t number) const {
     return is_exception ? found->second : Status::passing;
 }
 
+std::vector<Status> PublishedStatuses::checks_of(std::uint32_t number) const {
+    const auto found =
+        std::ranges::lower_bound(checks, number, {}, [](const auto& entry) { return entry.first; });
+    return found != checks.end() && found->first == number ? found->second : std::vector<Status>();
+}
+
 std::uint32_t read_mark(std::string_view name) {
     return static_cast<std::uint32_t>(fnv1a(as_bytes(name)));
 }
 
 PublishedInstance publication_of(const control::ServiceSpec& spec, std::uint32_t number) {
+    std::optional<control::ConsulListing> consul;
+    if (spec.consul) {
+        consul = {.given = *spec.consul};
+        for (const control::ServiceCheck& check : spec.checks) {
+            consul->checks.push_back(control::listing_of(check));
+            consul->checks.back().status = {};
+        }
+    }
     return {number,
             spec.name,
             spec.address,
@@ -113,11 +171,29 @@ PublishedInstance publication_of(const control::ServiceSpec& spec, std::uint32_t
             spec.metadata,
             static_cast<std::uint32_t>(spec.needs),
             spec.policy,
-            spec.is_external};
+            spec.is_external,
+            std::move(consul)};
 }
 
 Bytes encode(const PublishedInstance& instance) {
-    return encode_fields(instance);
+    InstanceEntry entry{instance};
+    entry.first.tags.clear();
+    for (const std::string& tag : instance.tags) {
+        const bool fits =
+            tag.size() <= kFirstTagBytesMax && entry.first.tags.size() < kFirstTagsMax;
+        (fits ? entry.first.tags : entry.more_tags).push_back(tag);
+    }
+    if (instance.metadata.size() > kFirstTagsMax) {
+        entry.more_metadata.assign(instance.metadata.begin() + kFirstTagsMax,
+                                   instance.metadata.end());
+        entry.first.metadata.resize(kFirstTagsMax);
+    }
+    if (!instance.consul) return encode_fields(entry);
+    for (const std::string& tag : instance.consul->given.tags) {
+        const auto place = std::ranges::upper_bound(instance.tags, tag) - instance.tags.begin();
+        entry.tag_order.push_back(static_cast<std::uint8_t>(place));
+    }
+    return encode_fields(entry);
 }
 Bytes encode(const PublishedStatuses& statuses) {
     return encode_fields(statuses);
@@ -128,7 +204,15 @@ Bytes encode(const HostDescription& host) {
 }
 
 Result<PublishedInstance> decode_instance(ByteView bytes) {
-    return decode_beginning<PublishedInstance>(bytes);
+    InstanceEntry entry = GV_TRY(decode_beginning<InstanceEntry>(bytes));
+    PublishedInstance& instance = entry.first;
+    std::ranges::move(entry.more_tags, std::back_inserter(instance.tags));
+    if (!entry.more_tags.empty()) std::ranges::sort(instance.tags);
+    std::ranges::move(entry.more_metadata, std::back_inserter(instance.metadata));
+    if (!instance.consul) return std::move(instance);
+    for (const std::uint8_t place : entry.tag_order)
+        instance.consul->given.tags.push_back(place == 0 ? "" : instance.tags[place - 1U]);
+    return std::move(instance);
 }
 Result<PublishedStatuses> decode_statuses(ByteView bytes) {
     return decode_beginning<PublishedStatuses>(bytes);

@@ -26,8 +26,8 @@
 //                                know it, because it went before they started
 //
 // So a change of a status costs some hundred bytes, however large the description of an instance
-// is. The results and outputs of checks stay on their host; notes.hpp has the entries that say why
-// an instance fails.
+// is. The outputs of checks stay on their host; notes.hpp has the entries that say why an instance
+// fails.
 namespace grapevine::service {
 
 inline constexpr std::string_view kPrefix = kServiceKeyPrefix;
@@ -47,6 +47,7 @@ struct PublishedInstance {
     std::uint32_t needs = 0;
     std::string policy{};
     bool is_external = false;
+    std::optional<control::ConsulListing> consul{};  ///< Without results and drain.
     friend bool operator==(const PublishedInstance&, const PublishedInstance&) = default;
 };
 
@@ -63,10 +64,15 @@ struct PublishedStatuses {
     bool has_left = false;
     /// Its daemon writes notes. An older one would leave those of its successor as they are.
     bool has_notes = false;
+    /// The status of each check, for the instances of Consul's clients whose checks do not all
+    /// pass. By number.
+    std::vector<std::pair<std::uint32_t, std::vector<Status>>> checks{};
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 
     void add(std::uint32_t number, Status status);
     [[nodiscard]] Status status_of(std::uint32_t number) const;
+    /// Empty if they all pass.
+    [[nodiscard]] std::vector<Status> checks_of(std::uint32_t number) const;
 };
 
 /// What readers see of the host of an instance.

@@ -1,5 +1,6 @@
 #include "service/publication.hpp"
 
+#include <algorithm>
 #include <gtest/gtest.h>
 
 namespace grapevine::service::publication_test {
@@ -48,6 +49,7 @@ TEST(Publication, fields_of_a_later_release_are_ignored) {
     all.needs = 2;
     all.policy = "near";
     all.is_external = true;
+    all.consul.emplace();
     Bytes bytes = encode(all);
     bytes.push_back(7);
     ASSERT_TRUE(decode_instance(bytes));
@@ -78,6 +80,35 @@ TEST(Publication, other_keys_are_none) {
           ".grapevine/s/ASNFZ4mrze8/", ".grapevine/s/ASNFZ4mrze.", ".grapevine/s/ASNFZ4mrze8web"}) {
         EXPECT_FALSE(parse_key(key)) << key;
     }
+}
+
+/// With more and longer tags, and more metadata, than older daemons take.
+control::ServiceSpec large_spec() {
+    control::ServiceSpec spec{.id = "", .name = "app:v1"};
+    spec.consul = {.tags = {"z", "", "m" + std::string(200, 'x'), "z"}, .warning_weight = 0, .addresses = {{"wan", "192.0.2.1", 80}}};
+    for (int count = 99; spec.consul->tags.size() < kServiceTagsMax; --count) {
+        spec.consul->tags.push_back(std::to_string(count));
+        spec.metadata.emplace_back(std::to_string(count), "v");
+    }
+    spec.checks = {{.type = "ttl", .consul = control::ConsulCheck{.title = "ready", .notes = "a\nb"}}};
+    return control::completed(spec).value();
+}
+
+TEST(Publication, what_a_client_of_consul_gave_survives_encoding) {
+    const PublishedInstance instance = publication_of(large_spec(), 1);
+    EXPECT_EQ(instance.consul->given, large_spec().consul);
+    EXPECT_EQ(decode_instance(encode(instance)).value(), instance);
+}
+
+TEST(Publication, a_large_instance_begins_with_one_that_older_daemons_take) {
+    const PublishedInstance large = publication_of(large_spec(), 1);
+    PublishedInstance small = large;
+    small.consul.reset();
+    std::erase_if(small.tags, [](const std::string& tag) { return tag.size() > 128; });
+    small.tags.resize(32);
+    small.metadata.resize(32);
+    const Bytes beginning = encode(small);
+    EXPECT_TRUE(std::ranges::equal(ByteView(encode(large)).first(beginning.size()), beginning));
 }
 
 }  // namespace

@@ -179,7 +179,10 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
     for (control::OwnService& own : local_.list(now)) {
         if (own.status != Status::critical && own.status != Status::flapping) continue;
         own = control::without_secrets(std::move(own));
-        std::string text = fmt::format("the service is {}", to_string(own.status));
+        std::string text =
+            fmt::format("the {} is {}", own.spec.is_host_check ? "check of the host" : "service",
+                        to_string(own.status));
+        if (!own.reason.empty()) text = own.reason;
         const auto check =
             std::ranges::find(own.checks, Status::critical, &control::CheckView::status);
         if (check != own.checks.end())

@@ -6,6 +6,7 @@
 
 #include "base/fields.hpp"
 #include "base/text.hpp"
+#include "service/consul_fields.hpp"
 #include "storage/checked.hpp"
 
 namespace grapevine::service {
@@ -107,6 +108,32 @@ void registration_fields(auto& coder, Of<Registration> auto& registration) {
     });
 }
 
+bool has_tls_or_consul(const control::ServiceSpec& spec) {
+    return spec.consul || std::ranges::any_of(spec.checks, [](const auto& check) {
+               return check.is_tls || check.consul;
+           });
+}
+
+void tls_and_consul_fields(auto& coder, Of<control::ServiceSpec> auto& spec) {
+    coder.flag("service.is_host_check", spec.is_host_check);
+    coder.require("service.checks", !spec.is_host_check || spec.checks.size() == 1);
+    optional_field(coder, spec.consul, [&](auto& given) {
+        texts_field(coder, given.tags);
+        given_fields(coder, given);
+    });
+    for (auto& check : spec.checks) {
+        coder.flag("check.is_tls", check.is_tls);
+        optional_field(coder, check.consul, [&](auto& given) {
+            for (auto* text :
+                 {&given.title, &given.notes, &given.body, &given.server_name, &given.first_status})
+                text_field(coder, *text);
+            coder.flag("check.follows_redirects", given.follows_redirects);
+            coder.varint("check.failures_before_warning", given.failures_before_warning);
+            coder.varint("check.output_bytes_max", given.output_bytes_max);
+        });
+    }
+}
+
 void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> auto& instance) {
     optional_field(coder, instance.registration,
                    [&](auto& registration) { registration_fields(coder, registration); });
@@ -125,7 +152,8 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
     if (!instance.registration) return;
     auto& by = instance.registration->by;
     auto& spec = instance.registration->spec;
-    const bool has_wishes = spec.needs != 0 || !spec.policy.empty() || spec.is_external;
+    const bool has_wishes =
+        spec.needs != 0 || !spec.policy.empty() || spec.is_external || has_tls_or_consul(spec);
     if (!coder.has_rest(by != control::Applicant() || instance.is_stopping || has_wishes)) return;
     optional_field(coder, by.user, [&](auto& user) { coder.varint("service.user", user); });
     text_field(coder, by.token);
@@ -134,6 +162,7 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
     coder.varint("service.needs", spec.needs);
     text_field(coder, spec.policy);
     coder.flag("service.is_external", spec.is_external);
+    if (coder.has_rest(has_tls_or_consul(spec))) tls_and_consul_fields(coder, spec);
 }
 
 void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& host) {

@@ -53,7 +53,7 @@ class Services(Base):
                         self.get("catalog/node/one")["Services"]["web/1"],
                         self.get("health/service/web?passing&near=_agent")[0]["Service"]):
             self.assertEqual((service["Port"], service["Meta"]), (80, {odd: odd}))
-        self.assertEqual(self.get("catalog/services"), {"web": [odd]})
+        self.assertEqual(self.get("catalog/services"), {"consul": [], "web": [odd]})
         self.assertEqual(self.get("catalog/service/web")[0]["Address"], "127.0.0.1")
         for path in ("health/node/one", "health/state/any"):
             self.assertEqual([check["CheckID"] for check in self.get(path)],
@@ -66,7 +66,7 @@ class Services(Base):
         self.assertIn("web/1", self.ok(self.one, "service", "show", "web"))
         self.ask("PUT", "agent/service/deregister/web/1")
         self.ask("PUT", "agent/service/deregister/web/1", status=404)
-        self.becomes(lambda: self.get("catalog/services"), {})
+        self.becomes(lambda: self.get("catalog/services"), {"consul": []})
 
     def test_reports_and_maintenance_decide_the_status(self):
         self.register("job", Check={"TTL": "1h"})
@@ -79,8 +79,9 @@ class Services(Base):
                 ("service/maintenance/job?enable=false", None, "passing", 200)):
             self.ask("PUT", "agent/" + path, body)
             answer = self.ask("GET", "agent/health/service/id/job?format=text", status=status)
-            self.assertEqual(answer.body.decode(), health)
-            self.becomes(lambda: self.health("job"), [health])
+            is_out = path.endswith("enable=true")
+            self.assertEqual(answer.body.decode(), "maintenance" if is_out else health)
+            self.becomes(lambda: self.health("job"), ["passing", health] if is_out else [health])
         self.ask("PUT", "agent/check/pass/service:none", status=404)
 
     def test_checks_are_added_kept_and_removed(self):
@@ -94,6 +95,53 @@ class Services(Base):
         self.register("job", "?replace-existing-checks=true")
         self.assertEqual(self.get("agent/checks"), {})
 
+    def test_a_large_registration_reads_back_on_another_host_and_after_a_restart(self):
+        given = {"Tags": ["z", "rule=" + "x" * 280, "", "z", *map(str, range(60))],
+                 "Meta": {f"k{number}": "v" for number in range(64)},
+                 "Weights": {"Passing": 10, "Warning": 2}, "EnableTagOverride": True,
+                 "TaggedAddresses": {"wan": {"Address": "192.0.2.1", "Port": 443}},
+                 "Locality": {"Region": "eu", "Zone": "a"}}
+        self.register("_app:v1", **given, Checks=[
+            {"Name": "ready", "Notes": "two\nlines", "TTL": "87600h", "Status": "passing"},
+            {"CheckID": "db", "TTL": "1h"}])
+        self.ask("PUT", "agent/check/fail/db?note=refused")
+        self.register("large", status=400, Tags=["x" * 4096, "y" * 4096])
+        self.one.stop()
+        self.one.start(PATIENCE)
+        own = self.get("agent/service/_app:v1")
+        self.one = self.start("two", *CONSUL, beside=self.one)
+        self.becomes(lambda: [(check["CheckID"], check["Name"], check["Notes"], check["Status"],
+                               check["Output"]) for check in self.get("health/checks/_APP:v1")],
+                     [("service:_app:v1:1", "ready", "two\nlines", "passing", ""),
+                      ("db", "Service '_app:v1' check", "", "critical", "refused")])
+        for service in (own, self.get("health/service/_app:v1")[0]["Service"],
+                        self.get("catalog/node-services/one")["Services"][0]):
+            self.assertEqual({key: service[key] for key in given}, given)
+        native = self.one.ask_overlay("GET", "/services/_app:v1?policy=none&status=critical").json
+        self.assertEqual(native["instances"][0]["tags"], sorted(set(given["Tags"]) - {""}))
+
+    def test_checks_and_maintenance_of_a_node_count_for_its_services_on_other_hosts(self):
+        two = self.start("two", *CONSUL, beside=self.one)
+        self.ok(self.one, "service", "register", "web", "--port", "80")
+
+        def seen():
+            checks = Request(two, "health/node/one").answer().json
+            return (len(Request(two, "health/service/web?passing").answer().json),
+                    {check["CheckID"]: check["Status"] for check in checks
+                     if check["CheckID"] in ("disk", "_node_maintenance")})
+        for path, body, passing, checks in (
+                ("check/register", {"Name": "disk", "TTL": "1h"}, 0, {"disk": "critical"}),
+                ("check/pass/disk", None, 1, {"disk": "passing"}),
+                ("check/fail/disk?note=full", None, 0, {"disk": "critical"}),
+                ("check/deregister/disk", None, 1, {}),
+                ("maintenance?enable=true", None, 0, {"_node_maintenance": "critical"}),
+                ("check/deregister/_node_maintenance", None, 1, {})):
+            self.ask("PUT", "agent/" + path, body)
+            self.assertEqual({name: check["Status"]
+                              for name, check in self.get("agent/checks").items()}, checks)
+            self.assertEqual(set(self.get("agent/services")), {"web"})
+            self.becomes(seen, (passing, checks))
+
     def test_an_http_check_runs(self):
         server = self.serve()
         self.register("web", Check={"HTTP": f"http://127.0.0.1:{server.server_port}/",
@@ -103,7 +151,7 @@ class Services(Base):
         self.becomes(lambda: self.health("web"), ["warning"])
 
     def test_after_a_restart_the_first_answer_is_complete_and_its_index_higher(self):
-        self.register("web")
+        self.register("web", Check={"TTL": "1h", "Status": "passing"})
         # The one that joins, because it has a seed to find the other again.
         other = self.one
         self.one = self.start("two", *CONSUL, beside=other)
@@ -159,6 +207,26 @@ class Blocking(Base):
             request.connection.close()
         self.becomes(self.waiting, 0)
 
+    def test_a_wait_for_a_hash_ends_when_the_service_changes(self):
+        self.register("web", Port=1)
+        known = self.ask("GET", "agent/service/web").getheader("X-Consul-ContentHash")
+        waiting = Request(self.one, f"agent/service/web?hash={known}")
+        self.becomes(self.waiting, 1)
+        self.register("other")
+        self.register("web", Port=2)
+        self.assertEqual(waiting.answer().json["Port"], 2)
+
+    def test_an_event_ends_the_wait_on_the_hosts_that_it_is_for(self):
+        two = self.start("two", *CONSUL, beside=self.one)
+        self.register("web", Tags=["blue"])
+        self.becomes(lambda: len(Request(two, "catalog/service/web").answer().json), 1)
+        waiting = self.block("event/list?name=deploy")
+        Request(two, "event/fire/deploy?service=web&tag=red", "PUT").answer()
+        fired = Request(two, "event/fire/deploy?service=web&tag=blue", "PUT", "v2").answer().json
+        self.assertEqual([(event["ID"], event["Payload"]) for event in waiting.answer().json],
+                         [(fired["ID"], "djI=")])
+        self.assertEqual(Request(two, "event/list").answer().json, [])
+
     def test_a_connection_serves_further_requests_after_a_wait(self):
         index = self.ask("GET", "health/service/web").index
         request = (f"GET /v1/health/service/web?index={index}&wait=20ms HTTP/1.1\r\n"
@@ -195,6 +263,18 @@ class Keys(Base):
         self.ask("DELETE", "kv/?recurse")
         self.assertEqual(waiting.answer().status, 404)
         self.assertEqual(self.ok(self.one, "state", "get", "app/visits").strip(), "1")
+
+    def test_flags_reach_other_hosts_and_end_with_their_value(self):
+        two = self.start("two", *CONSUL, beside=self.one)
+        self.ask("PUT", "kv/a?flags=42", "1")
+
+        def flags():
+            return [pair["Flags"] for pair in Request(two, "kv?recurse").answer().json or []]
+        self.becomes(flags, [42])
+        self.ok(self.one, "state", "put", "a", "2")
+        self.becomes(flags, [0])
+        self.ok(self.one, "state", "delete", "a")
+        self.assertEqual(self.one.ask_overlay("GET", "/state").json["entries"], [])
 
     def test_a_key_that_expires_ends_the_wait_for_it(self):
         self.ok(self.one, "state", "put", "brief", "x", "--ttl", "1s")

@@ -30,7 +30,7 @@ def service(name, more=""):
 
 
 def metadata(count):
-    return "[metadata]\n" + "".join(f'key{index} = "{"x" * 100}"\n' for index in range(count))
+    return "[metadata]\n" + "".join(f'key{index} = "{"x" * 500}"\n' for index in range(count))
 
 
 def reload_commands(unit):
@@ -111,11 +111,11 @@ class ServiceFiles(HostTest):
         "empty.toml": ("", "name"),
         "wide.toml": (service("wide").encode("utf-16"), "save it as UTF-8"),
         "process.toml": (service("process", '[[checks]]\ntype = "process"'), "another check"),
-        "large.toml": (service("large", metadata(11)), "shorten"),
+        "large.toml": (service("large", metadata(17)), "shorten"),
         "nowhere.toml": (service("nowhere", 'overlays = ["dmeo"]'), "no overlay 'dmeo'"),
         "twice.toml": (service("good"), "good.toml defines 'good' already"),
-        "web.json": ('{"name": "web"}', ".toml"),
-        "web.hcl": ("", ".toml"),
+        "web.json": ('{"service": {"nane": "web"}}', "did you mean Name?"),
+        "web.hcl": ("", "consul services register web.hcl"),
         "web.yaml": ("", ".toml"),
         "web.TOML": (service("web"), ".toml"),
         "web": (service("web"), ".toml"),
@@ -145,6 +145,18 @@ class ServiceFiles(HostTest):
         self.reload(OK)
         self.assertEqual(self.conditions("service_file_failing"), {})
 
+    def test_a_file_of_consul_has_several_services_and_runs_scripts(self):
+        self.write("consul.json", json.dumps({
+            "services": [{"name": "web", "port": 1}, {"name": "db", "port": 2}],
+            "check": {"name": "disk", "args": ["sh", "-c", "echo full; exit 2"],
+                      "interval": "1h"}}))
+        self.start()
+        self.assertTrue(until(lambda: "the check 'disk' of its host is critical: full"
+                              in self.agent.run("status")[1]))
+        self.write("consul.json", json.dumps({"service": {"name": "db", "port": 3}}))
+        self.reload(OK)
+        self.assertEqual(self.ports(), {"db": 3})
+
     def test_backups_notes_and_programs_are_no_mistakes(self):
         for name in ("a.toml~", "#a.toml#", ".a.toml.swp", "a.toml.bak", "a.toml.dpkg-dist",
                      "a.toml.rpmnew", "a.toml.disabled", "README", "readme.txt", "run", "check.sh"):
@@ -158,7 +170,7 @@ class ServiceFiles(HostTest):
     def test_a_file_that_becomes_bad_keeps_its_definition_while_the_others_change(self):
         self.write("web.toml", service("web"))
         self.start()
-        for port, bad in enumerate(("prot = 2", 'overlays = ["dmeo"]', metadata(11)), start=2):
+        for port, bad in enumerate(("prot = 2", 'overlays = ["dmeo"]', metadata(17)), start=2):
             self.write("web.toml", service("web", bad))
             self.write("db.toml", f'name = "db"\nport = {port}')
             self.assertRegex(self.reload(FAILED), "web.toml.*previous definition stays")
@@ -169,13 +181,13 @@ class ServiceFiles(HostTest):
         self.assertEqual(self.ports(), {"db": 4})
 
     def test_services_beyond_the_bytes_of_a_host_are_named(self):
-        for index in range(100):
-            self.write(f"{index:03}.toml", service(f"s{index}", metadata(8)))
+        for index in range(150):
+            self.write(f"{index:03}.toml", service(f"s{index}", metadata(16)))
         self.start()
-        left_out = 100 - len(self.ports())
+        left_out = 150 - len(self.ports())
         self.assertGreater(left_out, 16)
-        self.assertEqual(self.check()[2].count("more than 65536 bytes"), left_out)
-        self.assertEqual(self.reload(FAILED).count("more than 65536 bytes"), left_out)
+        self.assertEqual(self.check()[2].count("more than 1048576 bytes"), left_out)
+        self.assertEqual(self.reload(FAILED).count("more than 1048576 bytes"), left_out)
         conditions = self.conditions("service_file_failing")
         self.assertEqual(len(conditions), 16)
         self.assertIn(f"{left_out - 16} more", conditions[max(conditions)])

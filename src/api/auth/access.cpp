@@ -86,16 +86,19 @@ bool names_allowed_host(const Request& request, const Options& options) {
     return names_this_host(request, options.allowed_hosts);
 }
 
-/// A program of this host sent the request for itself. A proxy marks the requests that it forwards
-/// with one of these headers.
-bool is_local(const Request& request) {
+/// A proxy marks the requests that it forwards with one of these headers.
+bool is_forwarded(const Request& request) {
     static constexpr std::array<std::string_view, 6> kOfProxies = {
         "forwarded", "via", "x-real-ip", "x-client-ip", "true-client-ip", "cf-connecting-ip"};
-    const bool is_from_here = request.peer_is_loopback || request.local_peer;
-    return is_from_here && std::ranges::none_of(request.headers, [](const auto& entry) {
-               return entry.first.starts_with("x-forwarded") ||
-                      std::ranges::find(kOfProxies, entry.first) != kOfProxies.end();
-           });
+    return std::ranges::any_of(request.headers, [](const auto& entry) {
+        return entry.first.starts_with("x-forwarded") ||
+               std::ranges::find(kOfProxies, entry.first) != kOfProxies.end();
+    });
+}
+
+/// A program of this host sent the request for itself.
+bool is_local(const Request& request) {
+    return (request.peer_is_loopback || request.local_peer) && !is_forwarded(request);
 }
 
 /// The rights of a program of this host that sent no token; nothing if it has none.
@@ -175,6 +178,10 @@ std::string local_rules_of(const Options& options) {
 
 bool is_from_this_host(const Request& request, const std::vector<std::string>& allowed_hosts) {
     return is_local(request) && names_this_host(request, allowed_hosts);
+}
+
+std::string sender_address(const Request& request) {
+    return is_forwarded(request) ? std::string() : request.peer_address;
 }
 
 bool Caller::may(Scope scope, std::string_view overlay) const {

@@ -48,6 +48,9 @@ struct Caller {
 [[nodiscard]] bool is_from_this_host(const Request& request,
                                      const std::vector<std::string>& allowed_hosts);
 
+/// The IP address of the caller. Empty over the Unix socket, and through a proxy.
+[[nodiscard]] std::string sender_address(const Request& request);
+
 /// Refuses a caller without the scope of the route on `overlay` (empty if the path names none).
 [[nodiscard]] Checked<void> authorize(const Caller& caller, const Route& route,
                                       std::string_view overlay);

@@ -1,7 +1,9 @@
 // /v1/agent: this host, its services and their checks.
 
 #include <algorithm>
+#include <array>
 #include <fmt/core.h>
+#include <map>
 
 #include "api/consul/call.hpp"
 #include "api/consul/documents.hpp"
@@ -42,6 +44,39 @@ json::object member_of(const Call& call, const control::ServiceHost& host) {
     return member;
 }
 
+/// All values are texts. `consul info` prints them.
+json::object stats_of(const Call& call, const control::ServiceHost& own) {
+    std::map<std::string, std::size_t> counts;
+    for (const OwnService& service : call.services->list_own()) {
+        if (!service.spec.is_host_check) ++counts["services"];
+        for (const ServiceCheck& check : service.spec.checks) {
+            ++counts["checks"];
+            ++counts[check.type];
+        }
+    }
+    for (const control::ServiceHost& host : call.lookup().hosts()) {
+        ++counts["members"];
+        if (!host.is_up) ++counts[host.is_listed() ? "failed" : "left"];
+    }
+    const auto count = [&](const char* name) { return std::to_string(counts[name]); };
+    json::object stats;
+    stats["agent"] = object_of({{"check_monitors", count("script")},
+                                {"check_ttls", count("ttl")},
+                                {"checks", count("checks")},
+                                {"services", count("services")}});
+    stats["build"] =
+        object_of({{"prerelease", ""}, {"revision", ""}, {"version", std::string(kConsulVersion)}});
+    stats["consul"] = object_of({{"acl", "disabled"},
+                                 {"known_servers", "1"},
+                                 {"leader_addr", to_string(endpoint_of(own))},
+                                 {"server", "false"}});
+    stats["serf_lan"] = object_of({{"encrypted", "true"},
+                                   {"failed", count("failed")},
+                                   {"left", count("left")},
+                                   {"members", count("members")}});
+    return stats;
+}
+
 Attempt<void> show_self(const Call& call) {
     const control::ServiceHost host = GV_TRY(call.own_host());
     json::object self;
@@ -56,14 +91,25 @@ Attempt<void> show_self(const Call& call) {
     self["DebugConfig"].emplace_object();
     self["Member"] = member_of(call, host);
     self["Meta"] = object_of(host.labels);
+    self["Stats"] = stats_of(call, host);
+    // As in Consul with its coordinates and its port for proxies switched off.
+    self["Coord"] = nullptr;
+    self["xDS"] = nullptr;
     call.reply.document(std::move(self));
     return {};
 }
 
 Attempt<void> list_members(const Call& call) {
     json::array members;
-    for (const auto& host : call.lookup().hosts()) {
-        if (call.datacenters.has(host)) members.push_back(member_of(call, host));
+    if (GV_TRY(call.query.truth("wan"))) {
+        // These are the servers, and each daemon names itself.
+        control::ServiceHost own = GV_TRY(call.own_host());
+        own.name += "." + call.datacenters.of(own);
+        members.push_back(member_of(call, own));
+    } else {
+        for (const auto& host : call.lookup().hosts()) {
+            if (call.datacenters.has(host)) members.push_back(member_of(call, host));
+        }
     }
     call.reply.document(std::move(members));
     return {};
@@ -77,23 +123,22 @@ Attempt<Documents> own_documents(const Call& call) {
     return Documents{host, call.datacenters.of(host), 0};
 }
 
-control::ServiceInstance instance_of(const OwnService& service) {
-    control::ServiceInstance instance;
-    instance.id = service.spec.id;
-    instance.name = service.spec.name;
-    instance.address = service.spec.address;
-    instance.has_own_address = !instance.address.empty();
-    instance.port = service.spec.port;
-    instance.tags = service.spec.tags;
-    instance.metadata = service.spec.metadata;
-    instance.weight = service.spec.weight;
-    instance.status = service.status;
-    return instance;
+/// Without the checks of the host.
+std::vector<OwnService> own_services(const Call& call) {
+    std::vector<OwnService> all = call.services->list_own();
+    std::erase_if(all, [](const OwnService& own) { return own.spec.is_host_check; });
+    return all;
+}
+
+Attempt<OwnService> own_service(const Call& call, const std::string& id) {
+    OwnService own = GV_TRY(call.services->find_own(id));
+    if (!own.spec.is_host_check) return own;
+    return fail(404, fmt::format("\"{}\" is a check of the host; use /v1/agent/check", id));
 }
 
 /// Grapevine has named it: "http", "http-2".
 bool has_default_name(const ServiceCheck& check) {
-    if (!check.name.starts_with(check.type)) return false;
+    if (check.consul || !check.name.starts_with(check.type)) return false;
     const std::string_view rest = std::string_view(check.name).substr(check.type.size());
     return rest.empty() || (rest.front() == '-' && parse_whole(rest.substr(1)));
 }
@@ -105,29 +150,37 @@ std::string check_id_of(const ServiceSpec& spec, const ServiceCheck& check) {
 
 json::array own_checks(const Documents& documents, const OwnService& own) {
     const OwnService service = control::without_secrets(own);
-    control::ServiceInstance instance = instance_of(service);
+    const control::ServiceRow row = row_of(service);
     json::array checks;
-    if (service.maintenance) {
-        json::object check = documents.service_check(instance);
-        check["Type"] = "maintenance";
-        check["Notes"] = *service.maintenance;
-        checks.push_back(std::move(check));
-    }
+    if (service.maintenance && !service.is_drained_with_host)
+        checks.push_back(
+            documents.check(maintenance_check(service.spec.id, *service.maintenance), &row));
     for (const control::CheckView& view : service.checks) {
         const ServiceCheck& rule = view.check;
-        instance.status = view.status;
-        json::object check = documents.service_check(instance);
-        check["CheckID"] = check_id_of(service.spec, rule);
-        check["Status"] = health_of(view.status);
-        check["Output"] = view.output;
-        check["Type"] = rule.type;
-        if (rule.type == "http" || rule.type == "tcp") {
-            check["Interval"] = fmt::format("{}ms", rule.interval_ms);
-            check["Timeout"] = fmt::format("{}ms", rule.timeout_ms);
-            check["Definition"] = object_of(
-                {{rule.type == "http" ? "HTTP" : "TCP", rule.target}, {"Method", rule.method}});
+        control::ListedCheck listed = control::listing_of(rule);
+        listed.id = check_id_of(service.spec, rule);
+        if (!rule.consul) listed.title = fmt::format("Service '{}' check", service.spec.name);
+        listed.status = view.status;
+        listed.output = view.output;
+        json::object check = documents.check(listed, service.spec.is_host_check ? nullptr : &row);
+        if (is_probe(rule)) {
+            const char* const kind = rule.type == "http"  ? "HTTP"
+                                     : rule.type == "tcp" ? "TCP"
+                                                          : "GRPC";
+            check["Definition"] = object_of({{kind, rule.target}, {"Method", rule.method}});
         }
         checks.push_back(std::move(check));
+    }
+    return checks;
+}
+
+/// Its maintenance, and those that were registered.
+json::array own_host_checks(const Call& call, const Documents& documents) {
+    json::array checks;
+    if (const auto reason = call.services->host_drain())
+        checks.push_back(documents.check(maintenance_check("", *reason), nullptr));
+    for (const OwnService& own : call.services->list_own()) {
+        if (own.spec.is_host_check) checks.push_back(own_checks(documents, own).front());
     }
     return checks;
 }
@@ -135,8 +188,8 @@ json::array own_checks(const Documents& documents, const OwnService& own) {
 Attempt<void> list_own_services(const Call& call) {
     const Documents documents = GV_TRY(own_documents(call));
     json::object services;
-    for (const OwnService& own : call.services->list_own()) {
-        json::value service = documents.service(instance_of(own));
+    for (const OwnService& own : own_services(call)) {
+        json::value service = documents.service(row_of(own));
         if (call.query.filter.keeps(service)) services[own.spec.id] = std::move(service);
     }
     call.reply.document(std::move(services));
@@ -144,43 +197,52 @@ Attempt<void> list_own_services(const Call& call) {
 }
 
 Attempt<void> show_own_service(const Call& call) {
-    const OwnService own = GV_TRY(call.services->find_own(call.query.argument));
-    json::object service = GV_TRY(own_documents(call)).service(instance_of(own));
-    service["ContentHash"] = "";  // Java clients require the field.
-    call.reply.document(std::move(service));
+    const OwnService own = GV_TRY(own_service(call, call.query.argument));
+    json::object service = GV_TRY(own_documents(call)).service(row_of(own));
+    service["ContentHash"] = content_hash_of(own);
+    Reply reply = call.reply;
+    reply.headers.emplace_back("x-consul-contenthash", content_hash_of(own));
+    reply.document(std::move(service));
     return {};
 }
 
 Attempt<void> list_own_checks(const Call& call) {
     const Documents documents = GV_TRY(own_documents(call));
-    json::object checks;
-    for (const OwnService& own : call.services->list_own()) {
-        for (json::value& check : own_checks(documents, own)) {
+    json::object by_id;
+    const auto add = [&](json::array checks, const std::string& service) {
+        for (json::value& check : checks) {
             if (!call.query.filter.keeps(check)) continue;
             std::string id(check.at("CheckID").get_string());
             // Grapevine's own API lets two services give their checks the same name.
-            if (checks.contains(id)) id = fmt::format("service:{}:{}", own.spec.id, id);
-            checks[id] = std::move(check);
+            if (by_id.contains(id)) id = fmt::format("service:{}:{}", service, id);
+            by_id[id] = std::move(check);
         }
-    }
-    call.reply.document(std::move(checks));
+    };
+    add(own_host_checks(call, documents), "");
+    for (const OwnService& own : own_services(call)) add(own_checks(documents, own), own.spec.id);
+    call.reply.document(std::move(by_id));
     return {};
 }
 
 /// For the probes of load balancers: the status of the answer is that of the worst instance.
 Attempt<void> show_own_health(const Call& call) {
+    static constexpr std::array<std::string_view, 4> kBestFirst = {"passing", "warning", "critical",
+                                                                   "maintenance"};
     const bool is_by_id = call.query.route->path.ends_with("/id/");
     const Documents documents = GV_TRY(own_documents(call));
+    const json::array host_checks = own_host_checks(call, documents);
     json::array entries;
-    std::string_view worst = "passing";
-    for (const OwnService& own : call.services->list_own()) {
+    const auto* worst = kBestFirst.begin();
+    for (const OwnService& own : own_services(call)) {
         if ((is_by_id ? own.spec.id : own.spec.name) != call.query.argument) continue;
-        const std::string_view health = health_of(own.status);
-        if (worst == "passing" || health == "critical") worst = health;
+        const std::string_view health = own.maintenance ? "maintenance" : health_of(own.status);
+        worst = std::max(worst, std::ranges::find(kBestFirst, health));
+        json::array checks = own_checks(documents, own);
+        checks.insert(checks.end(), host_checks.begin(), host_checks.end());
         json::object entry;
-        entry["AggregatedStatus"] = own.maintenance ? "maintenance" : health;
-        entry["Service"] = documents.service(instance_of(own));
-        entry["Checks"] = own_checks(documents, own);
+        entry["AggregatedStatus"] = health;
+        entry["Service"] = documents.service(row_of(own));
+        entry["Checks"] = std::move(checks);
         entries.push_back(std::move(entry));
     }
     if (entries.empty()) {
@@ -188,9 +250,9 @@ Attempt<void> show_own_health(const Call& call) {
                     fmt::format("this host has no service \"{}\"; /v1/agent/services lists them",
                                 call.query.argument));
     }
-    const int status = worst == "passing" ? 200 : worst == "warning" ? 429 : 503;
+    const int status = *worst == "passing" ? 200 : *worst == "warning" ? 429 : 503;
     if (call.query.value("format") == "text") {
-        call.reply.text(std::string(worst), status);
+        call.reply.text(std::string(*worst), status);
     } else {
         call.reply.document(is_by_id ? entries.front() : json::value(entries), status);
     }
@@ -225,37 +287,26 @@ Attempt<void> check_ids_are_free(const std::vector<OwnService>& all, const Servi
     for (const OwnService& other : all) {
         if (other.spec.id == spec.id) continue;
         for (const ServiceCheck& check : spec.checks) {
-            if (std::ranges::count(other.spec.checks, check.name, &ServiceCheck::name) == 0)
-                continue;
+            const auto has_its_id = [&](const ServiceCheck& each) {
+                return check_id_of(other.spec, each) == check.name;
+            };
+            if (std::ranges::none_of(other.spec.checks, has_its_id)) continue;
+            const std::string owner = other.spec.is_host_check
+                                          ? "the host"
+                                          : fmt::format("the service \"{}\"", other.spec.id);
             return refuse(Refusal::Code::invalid,
-                          fmt::format("the service \"{}\" has a check \"{}\" already",
-                                      other.spec.id, check.name),
+                          fmt::format("{} has a check \"{}\" already", owner, check.name),
                           "choose another id, or leave it out", "CheckID");
         }
     }
     return {};
 }
 
-/// A check that has a result already keeps it.
-Outcome<void> report_first(control::Services& services, const OwnService& own,
-                           const control::Labels& statuses) {
-    for (const control::CheckView& view : own.checks) {
-        for (const auto& [name, status] : statuses) {
-            if (name == view.check.name && view.status == control::ServiceStatus::starting)
-                GV_TRY_VOID(
-                    services.report(own.spec.id, {name, GV_TRY(control::check_result_of(status))}));
-        }
-    }
-    return {};
-}
-
-Attempt<void> put_service(const Call& call, ServiceSpec spec, control::Labels first_statuses = {}) {
-    // Only `services` calls the function, so the reference is valid then.
+Attempt<void> put_service(const Call& call, ServiceSpec spec) {
     call.services->put(std::move(spec), call.by,
-                       [reply = call.reply, &services = *call.services,
-                        statuses = std::move(first_statuses)](const Outcome<OwnService>& own) {
+                       [reply = call.reply](const Outcome<OwnService>& own) {
                            if (!own) return reply.refuse(own.error());
-                           reply(report_first(services, *own, statuses));
+                           reply({});
                        });
     return {};
 }
@@ -271,12 +322,12 @@ Attempt<void> register_service(const Call& call) {
         std::erase_if(old.spec.checks, has_default_name);
         GV_TRY_VOID(keep_checks(call, old, wanted.spec));
     }
-    return put_service(call, std::move(wanted.spec), std::move(wanted.first_statuses));
+    return put_service(call, std::move(wanted.spec));
 }
 
 Attempt<void> deregister_service(const Call& call) {
-    GV_TRY_VOID(call.services->permit(call.query.argument, call.by, control::ServiceAct::replace));
     // In Consul, maintenance ends with the registration. Only `services` calls the function.
+    GV_TRY_VOID(call.services->permit(call.query.argument, call.by, control::ServiceAct::replace));
     call.services->erase(
         call.query.argument, control::kUnknownOwner,
         [reply = call.reply, &services = *call.services,
@@ -291,22 +342,29 @@ Attempt<void> deregister_service(const Call& call) {
     return {};
 }
 
-/// Of the service in the path, or without one of the whole host.
-Attempt<void> set_maintenance(const Call& call) {
-    if (call.query.argument.empty() && !call.by.is_admin) {
+/// Without an id, of the whole host.
+Attempt<void> maintain(const Call& call, const std::string& id,
+                       std::optional<control::Maintenance> wanted) {
+    // Where `consul.anonymous` allows writes, callers are trusted as Consul without ACLs trusts
+    // them.
+    if (id.empty() && !call.by.is_admin && !call.by.applicant.token.empty()) {
         return fail(403,
                     "Permission denied: this concerns all services of the host; send a token with "
                     "the scope admin");
     }
+    GV_TRY_VOID(call.services->permit(id, call.by, control::ServiceAct::touch));
+    call.services->maintain(id, std::move(wanted), call.reply);
+    return {};
+}
+
+Attempt<void> set_maintenance(const Call& call) {
     if (!call.query.has("enable"))
         return refuse(Refusal::Code::invalid, "is missing", "add ?enable=true or ?enable=false",
                       "enable");
     std::optional<control::Maintenance> wanted;
     if (GV_TRY(call.query.truth("enable")))
         wanted = control::Maintenance{call.query.value("reason")};
-    GV_TRY_VOID(call.services->permit(call.query.argument, call.by, control::ServiceAct::touch));
-    call.services->maintain(call.query.argument, std::move(wanted), call.reply);
-    return {};
+    return maintain(call, call.query.argument, std::move(wanted));
 }
 
 // -- Changing checks --
@@ -331,17 +389,33 @@ Attempt<FoundCheck> find_check(const Call& call) {
 }
 
 Attempt<void> register_check(const Call& call) {
-    Registration wanted = GV_TRY(read_check_registration(call.body));
-    GV_TRY_VOID(check_ids_are_free(call.services->list_own(), wanted.spec));
-    const OwnService old = GV_TRY(call.services->find_own(wanted.spec.id));
+    CheckRegistration wanted = GV_TRY(read_check_registration(call.body));
+    if (wanted.service_id.empty()) {
+        ServiceSpec spec = control::host_check_of(std::move(wanted.check));
+        GV_TRY_VOID(check_ids_are_free(call.services->list_own(), spec));
+        return put_service(call, std::move(spec));
+    }
+    const OwnService old = GV_TRY(own_service(call, wanted.service_id));
     ServiceSpec spec = old.spec;
-    spec.checks = std::move(wanted.spec.checks);
+    spec.checks = {std::move(wanted.check)};
+    GV_TRY_VOID(check_ids_are_free(call.services->list_own(), spec));
     GV_TRY_VOID(keep_checks(call, old, spec));
-    return put_service(call, std::move(spec), std::move(wanted.first_statuses));
+    // The new one goes last.
+    std::ranges::rotate(spec.checks, spec.checks.begin() + 1);
+    return put_service(call, std::move(spec));
 }
 
 Attempt<void> deregister_check(const Call& call) {
+    const std::string& id = call.query.argument;
+    if (id == kNodeMaintenance) return maintain(call, "", std::nullopt);
+    if (id.starts_with(kServiceMaintenance) && id != kServiceMaintenance)
+        return maintain(call, id.substr(kServiceMaintenance.size()), std::nullopt);
     FoundCheck found = GV_TRY(find_check(call));
+    if (found.spec.is_host_check) {
+        GV_TRY_VOID(call.services->permit(found.spec.id, call.by, control::ServiceAct::replace));
+        call.services->erase(found.spec.id, control::kUnknownOwner, call.reply);
+        return {};
+    }
     OwnService old = GV_TRY(call.services->find_own(found.spec.id));
     old.spec.checks.erase(std::ranges::find(old.spec.checks, found.name, &ServiceCheck::name));
     found.spec.checks.clear();
@@ -370,16 +444,15 @@ constexpr Route kAgentRoutes[] = {
     {"GET", "agent/self", show_self},
     {"GET", "agent/members", list_members},
     {"PUT", "agent/maintenance", set_maintenance},
-    {"GET", "agent/services", list_own_services, Follows::nothing,
-     [] { return json::value(Documents::sample().service({})); }},
+    {"GET", "agent/services", list_own_services, Follows::nothing, sample_service},
     {"PUT", "agent/service/register", register_service},
     {"PUT", "agent/service/deregister/", deregister_service},
     {"PUT", "agent/service/maintenance/", set_maintenance},
-    {"GET", "agent/service/", show_own_service},
+    {"GET", "agent/service/", show_own_service, Follows::own_service},
     {"GET", "agent/health/service/id/", show_own_health},
     {"GET", "agent/health/service/name/", show_own_health},
     {"GET", "agent/checks", list_own_checks, Follows::nothing,
-     [] { return json::value(Documents::sample().host_check()); }},
+     [] { return json::value(Documents::sample().check({}, nullptr)); }},
     {"PUT", "agent/check/register", register_check},
     {"PUT", "agent/check/deregister/", deregister_check},
     {"PUT", "agent/check/pass/",

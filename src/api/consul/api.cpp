@@ -8,10 +8,12 @@
 
 #include "api/auth/access.hpp"
 #include "api/consul/call.hpp"
+#include "api/consul/documents.hpp"
 #include "api/reading.hpp"
 #include "api/text.hpp"
 #include "base/random.hpp"
 #include "base/text.hpp"
+#include "control/consul/flags.hpp"
 #include "control/service_readers.hpp"
 
 namespace grapevine::api::consul {
@@ -25,6 +27,8 @@ constexpr Duration kStartPatience = std::chrono::seconds(15);
 struct Sender {
     std::string token;
     bool is_on_this_host = false;
+    std::string address{};
+    bool had_valid_token = false;
     std::optional<std::string> reader{};
 };
 
@@ -38,7 +42,8 @@ Attempt<Sender> sender_of(const Request& request, const Query& query, const Opti
     }
     // In Consul's order. Older clients can send it only in the target, which this daemon never
     // logs.
-    Sender sender{query.value("token"), is_from_this_host(request, options.allowed_hosts)};
+    Sender sender{query.value("token"), is_from_this_host(request, options.allowed_hosts),
+                  sender_address(request)};
     using Place = std::pair<std::string_view, std::string_view>;
     for (const auto& [name, scheme] :
          {Place("x-consul-token", ""), Place("authorization", "bearer ")}) {
@@ -80,9 +85,14 @@ struct Api::State {
                                                         const std::string& overlay) const {
         const Scope scope = pending.query.is_read() ? Scope::read : Scope::publish;
         const Sender& sender = pending.sender;
+        const TokenEntry* const token =
+            sender.token.empty() ? nullptr : tokens.recognise(sender.token);
+        // Programs keep sending their token of Consul. One that was valid when the request began
+        // has been deleted since.
+        if (token == nullptr && !sender.had_valid_token && sender.is_on_this_host &&
+            std::ranges::count(options.anonymous, scope) > 0)
+            return control::Registrar();
         if (sender.token.empty()) {
-            if (sender.is_on_this_host && std::ranges::count(options.anonymous, scope) > 0)
-                return control::Registrar();
             return denied(
                 fmt::format("this needs a token of Grapevine with the scope {}", to_string(scope)),
                 sender.is_on_this_host
@@ -90,14 +100,14 @@ struct Api::State {
                                   to_string(scope))
                     : "set CONSUL_HTTP_TOKEN, or ask at 127.0.0.1 without a proxy");
         }
-        const TokenEntry* const token = tokens.recognise(sender.token);
         if (token == nullptr)
             return denied("the token is not known here",
                           "use a token of this daemon, not one of Consul");
         if (token->has_scope(scope) && token->reaches(overlay))
             return control::Registrar{.is_admin = token->has_scope(Scope::admin),
                                       .applicant = {.token = token->id},
-                                      .names = token->services};
+                                      .names = token->services,
+                                      .address = sender.address};
         return denied(
             fmt::format("the token does not have the scope {} on this overlay", to_string(scope)),
             "create one that has it");
@@ -107,7 +117,9 @@ struct Api::State {
                                                       const Situation& found) const {
         const control::ServiceLookup& lookup = found.services->lookup();
         Datacenters all{found.overlay, options.are_zones_datacenters ? lookup.zone_label() : ""};
-        const std::string dc = to_lower(query.value("dc"));
+        // Clients that are set to another datacenter send it with every request.
+        const std::string dc =
+            query.route->path.starts_with("agent/") ? "" : to_lower(query.value("dc"));
         if (!all.zone_label.empty()) {
             const auto own = lookup.own_host();
             if (dc.empty() && own) all.asked = all.of(*own);
@@ -142,15 +154,31 @@ struct Api::State {
         const control::ServiceLookup& lookup = found.services->lookup();
         if (const auto obstacle = lookup.obstacle()) return fail(503, describe(*obstacle));
         // A change of the choice must end the wait, so the paths are watched from now on.
-        if (lookup.is_settled() && query.route->follows == Follows::service && query.has("passing"))
-            (void)found.services->outlook(query.argument);
+        if (lookup.is_settled() && query.route->follows == Follows::service &&
+            query.has("passing")) {
+            for (const std::string& name : spellings_of(lookup, query.argument))
+                (void)found.services->outlook(name);
+        }
+        if (lookup.is_settled() && query.route->follows == Follows::events)
+            events.catch_up(control.log(found.overlay), *found.services);
         found.index = index_of(query, lookup);
-        const bool is_known =
-            query.route->follows != Follows::nothing && query.index == found.index;
-        found.must_wait = now < pending.until && (is_known || !lookup.is_settled());
+        found.must_wait = now < pending.until && (has_answer(query, found) || !lookup.is_settled());
         if (lookup.is_settled()) note_reader(pending, found, pending.until - now);
         if (found.must_wait || lookup.is_settled()) return found;
         return fail(503, "the overlay has not started yet; ask again, or see 'grapevine info'");
+    }
+
+    /// The client has what it would get now.
+    static bool has_answer(const Query& query, const Situation& found) {
+        if (query.route->follows != Follows::own_service)
+            return query.route->follows != Follows::nothing && query.index == found.index;
+        if (!query.is_blocking()) return false;
+        const auto own = found.services->find_own(query.argument);
+        return own && content_hash_of(*own) == query.value("hash");
+    }
+
+    static bool waits_for_any_key(const Query& query) {
+        return query.is_prefix() && KeyIndexes::is_of_empty_prefix(query.index);
     }
 
     /// It has the present list already, or gets it now.
@@ -159,26 +187,37 @@ struct Api::State {
         const Follows follows = query.route->follows;
         if (!pending.sender.reader || (follows != Follows::service && follows != Follows::all))
             return;
-        found.services->readers().note(
-            {query.index == 0 ? control::ReaderKind::poller : control::ReaderKind::query,
-             *pending.sender.reader,
-             follows == Follows::service ? std::string_view(query.argument) : "*", found.index,
-             found.must_wait ? waits : Duration()});
+        const std::vector<std::string> names =
+            follows == Follows::service ? spellings_of(found.services->lookup(), query.argument)
+                                        : std::vector<std::string>{"*"};
+        for (const std::string& name : names) {
+            found.services->readers().note(
+                {query.index == 0 ? control::ReaderKind::poller : control::ReaderKind::query,
+                 *pending.sender.reader, name, found.index, found.must_wait ? waits : Duration()});
+        }
     }
 
     [[nodiscard]] std::uint64_t index_of(const Query& query,
                                          const control::ServiceLookup& lookup) const {
         switch (query.route->follows) {
-            case Follows::service:
-                return lookup.index_of(query.argument);
+            case Follows::service: {
+                std::uint64_t highest = 0;
+                for (const std::string& name : spellings_of(lookup, query.argument))
+                    highest = std::max(highest, lookup.index_of(name));
+                return highest;
+            }
+            case Follows::events:
+                return events.index_of(query.value("name"));
             case Follows::hosts:
                 return lookup.indexes().hosts;
             case Follows::registrations:
                 return lookup.indexes().registrations;
             case Follows::keys:
+                if (waits_for_any_key(query)) return keys->of_empty_prefix();
                 return query.is_prefix() ? keys->of_prefix(query.argument)
                                          : keys->of_key(query.argument);
             case Follows::nothing:
+            case Follows::own_service:
             case Follows::all:
                 break;
         }
@@ -187,23 +226,29 @@ struct Api::State {
 
     Attempt<std::optional<Ticket>> begin(Instant now, const Request& request,
                                          const std::shared_ptr<Exchange>& exchange) {
+        // Health checks and people ask for this.
+        if (request.target == "/") {
+            reply_to({exchange}, 0).text("Grapevine's API for clients of Consul\n");
+            return std::nullopt;
+        }
         Pending pending;
         pending.query = GV_TRY(Query::read(request));
         pending.sender = GV_TRY(sender_of(request, pending.query, options));
         const std::string& token = pending.sender.token;
-        pending.sender.reader =
-            reader_of(request, token.empty() ? nullptr : tokens.recognise(token));
+        const TokenEntry* const known = token.empty() ? nullptr : tokens.recognise(token);
+        pending.sender.had_valid_token = known != nullptr;
+        pending.sender.reader = reader_of(request, known);
         pending.exchange = exchange;
         // Clients that were answered together do not all return together.
         const Duration wait = pending.query.wait;
         const Duration jitter(random.below(static_cast<std::uint64_t>(wait.count()) / 16));
-        pending.until = now + (pending.query.index == 0 ? kStartPatience : wait + jitter);
+        pending.until = now + (pending.query.is_blocking() ? wait + jitter : kStartPatience);
         const Situation found = GV_TRY(look(now, pending));
         if (!found.must_wait) {
             answer(pending.query, request.body, found, {exchange});
             return std::nullopt;
         }
-        if (waiting.size() < options.waiting_max) return park(std::move(pending), *found.services);
+        if (waiting.size() < options.waiting_max) return park(std::move(pending), found);
         return fail(
             429,
             fmt::format("{} requests are waiting already; ask again later, or watch fewer services",
@@ -212,9 +257,11 @@ struct Api::State {
 
     void answer(const Query& query, const std::string& body, const Situation& found,
                 const Exchanges& exchanges) {
-        const Reply reply = reply_to(exchanges, found.index);
+        Reply reply = reply_to(exchanges, found.index);
+        // Each daemon answers from its own copy, which is kept up to date.
+        if (query.has("cached")) reply.headers = {{"x-cache", "HIT"}, {"age", "0"}};
         const auto handled =
-            query.route->handler({query, body, control, found.overlay, found.services, keys,
+            query.route->handler({query, body, control, found.overlay, found.services, keys, events,
                                   found.by, found.index, reply, found.datacenters});
         if (!handled) reply.refuse(handled.error());
     }
@@ -225,18 +272,12 @@ struct Api::State {
 
     /// `index`: 0 for an answer that has none.
     Reply reply_to(const Exchanges& exchanges, std::uint64_t index) {
-        Reply reply;
+        Reply reply{.index = index};
         reply.count = [kept = counters, requests = exchanges.size()](const Failure& failure) {
             (failure.status == Failure::kUnsupported ? kept->unsupported : kept->refused) +=
                 requests;
         };
-        reply.send = [exchanges, index](Response response) {
-            if (index != 0) {
-                response.headers.emplace_back("x-consul-index", std::to_string(index));
-                // With other values clients ask twice, or drop the answer.
-                response.headers.emplace_back("x-consul-knownleader", "true");
-                response.headers.emplace_back("x-consul-lastcontact", "0");
-            }
+        reply.deliver = [exchanges](Response response) {
             if (exchanges.size() > 1 && !response.shared_body) {
                 response.shared_body =
                     std::make_shared<const std::string>(std::exchange(response.body, {}));
@@ -248,23 +289,26 @@ struct Api::State {
 
     // -- Waiting --
 
-    Ticket park(Pending pending, control::Services& services) {
+    Ticket park(Pending pending, const Situation& found) {
         const Ticket ticket = ++last_ticket;
-        subscribe(ticket, pending, services);
+        subscribe(ticket, pending, found);
         deadlines.emplace(pending.until, ticket);
         waiting.emplace(ticket, std::move(pending));
         return ticket;
     }
 
-    void subscribe(Ticket ticket, Pending& pending, control::Services& services) {
+    void subscribe(Ticket ticket, Pending& pending, const Situation& found) {
         const Follows follows = pending.query.route->follows;
         if (follows == Follows::keys) {
             waiting_for_keys.insert(ticket);
             return;
         }
+        const auto wake_it = [this, ticket] { wake(ticket); };
         pending.subscription =
-            services.on_change(follows == Follows::service ? pending.query.argument : "",
-                               [this, ticket] { wake(ticket); });
+            follows == Follows::events
+                ? control.log(found.overlay)->on_append(wake_it)
+                : found.services->on_change(
+                      follows == Follows::service ? pending.query.argument : "", wake_it);
     }
 
     Pending take(Ticket ticket) {
@@ -317,10 +361,16 @@ struct Api::State {
 
     /// Null: any key may have changed.
     void note_key(const control::LogItem::State* changed) {
-        if (changed == nullptr) keys->change_all();
-        const bool is_one = changed != nullptr && keys->change(changed->key);
+        const bool is_named =
+            changed != nullptr && !changed->key.starts_with(control::kHashedFlagsPrefix);
+        std::string key = is_named ? changed->key : "";
+        // The flags of a key arrive after its value.
+        if (key.starts_with(control::kFlagsPrefix)) key.erase(0, control::kFlagsPrefix.size());
+        if (!is_named) keys->change_all();
+        const bool is_one = is_named && keys->change(key);
         for (const Ticket ticket : waiting_for_keys) {
-            if (!is_one || changed->key.starts_with(waiting.at(ticket).query.argument))
+            const Query& query = waiting.at(ticket).query;
+            if (!is_one || key.starts_with(query.argument) || waits_for_any_key(query))
                 wake(ticket);
         }
     }
@@ -359,6 +409,7 @@ struct Api::State {
     Random random{options.seed};
     std::shared_ptr<KeyIndexes> keys = std::make_shared<KeyIndexes>(options.started);
     std::shared_ptr<Counters> counters = std::make_shared<Counters>();  ///< Replies outlive us.
+    RecentEvents events{};
 
     Ticket last_ticket = 0;
     std::map<Ticket, Pending> waiting{};

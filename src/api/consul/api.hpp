@@ -37,8 +37,9 @@ struct Counters {
     std::uint64_t waiting = 0;      ///< Now.
 };
 
-/// The part of Consul's HTTP API that registers and finds services, and reads and writes keys. It
-/// refuses the rest with 501 and the reason. docs/guide/consul.md lists the differences.
+/// The part of Consul's HTTP API that registers and finds services, reads and writes keys, and
+/// carries events. It refuses the rest with 501 and the reason. docs/guide/consul.md lists the
+/// differences.
 ///
 /// A read whose `index` is the present one waits for a change of what it reads, at most for `wait`
 /// and a random sixteenth more. It costs no work meanwhile. Any other index is answered at once: it

@@ -1,7 +1,9 @@
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
 
+#include "api/consul/recent_events.hpp"
 #include "api/consul/testing.hpp"
+#include "control/consul/flags.hpp"
 
 namespace grapevine::api::consul::api_test {
 namespace {
@@ -173,10 +175,10 @@ TEST_F(Consul, a_token_counts_in_all_three_places_with_its_scopes) {
     for (const Request& request :
          {bearer, make("PUT", "kv/a", writer), make("PUT", "kv/a?token=" + writer)})
         EXPECT_EQ(status_of(request), 200);
-    for (const std::string& token :
-         {writer, tokens.make({Scope::read}, {"b"}), std::string("wrong")}) {
+    for (const std::string& token : {writer, tokens.make({Scope::read}, {"b"})})
         EXPECT_EQ(status_of(make("GET", "catalog/services", token)), 403);
-    }
+    EXPECT_EQ(status_of(make("GET", "catalog/services", "unknown")), 200) << "none is needed";
+    EXPECT_EQ(status_of(make("PUT", "kv/a", "unknown")), 403);
     EXPECT_EQ(status_of(make("PUT", "agent/maintenance?enable=true", writer)), 403);
 }
 
@@ -189,6 +191,7 @@ TEST_F(Consul, a_token_that_was_deleted_meanwhile_gets_no_answer) {
 }
 
 TEST_F(Consul, each_refusal_has_its_status_a_cause_and_a_cure) {
+    services.add_host(2);
     const auto expect = [&](int status, const char* method,
                             std::initializer_list<const char*> paths) {
         for (const char* path : paths) {
@@ -198,24 +201,25 @@ TEST_F(Consul, each_refusal_has_its_status_a_cause_and_a_cure) {
         }
     };
     expect(501, "PUT",
-           {"kv/a?cas=0", "kv/a?acquire=x", "kv/a?release=x", "kv/a?flags=1", "txn",
+           {"kv/a?cas=0", "kv/a?acquire=x", "kv/a?release=x", "txn",
             "session/create", "catalog/register", "acl/token"});
     expect(501, "GET",
-           {"kv/a?consistent", "health/service/web?consistent=", "query", "agent/metrics",
+           {"query", "agent/metrics",
             "catalog/nodes?peer=x", "catalog/nodes?near=host-2"});
     expect(
         400, "GET",
-        {"kv/", "kv/.grapevine/s", "kv/a?index=x", "kv/a?wait=5", "kv/a?ns=team", "kv/a?filter=x",
+        {"kv/", "kv/a?stale&consistent", "kv/.grapevine/s", "kv/a?index=x", "kv/a?wait=5", "kv/a?ns=team", "kv/a?filter=x",
          "health/service/", "health/service/web?passing=maybe", "health/state/fine"});
     expect(400, "DELETE", {"kv/", "kv/?keys"});
-    EXPECT_EQ(api.counters().unsupported, 14U);
-    EXPECT_EQ(api.counters().refused, 11U);
+    EXPECT_EQ(api.counters().unsupported, 11U);
+    EXPECT_EQ(api.counters().refused, 12U);
     expect(405, "GET", {"agent/service/register"});
     expect(500, "GET", {"catalog/nodes?dc=b"});
     EXPECT_EQ(get("catalog/nodes?dc=a&ns=default&partition=&stale=&cached&peer=").status, 200);
 }
 
 TEST_F(Consul, a_key_wakes_those_who_wait_for_it_or_its_prefix) {
+    daemon.map.values["app/z"];
     const auto key = block("kv/app/a?");
     const auto prefix = block("kv/app/?recurse");
     change_key("other");
@@ -249,6 +253,73 @@ TEST_F(Consul, a_prefix_above_the_limits_is_neither_read_nor_deleted) {
     EXPECT_EQ(status_of(make("DELETE", "kv/?recurse", root)), 413);
     EXPECT_EQ(status_of(make("DELETE", "kv/n/99?recurse", root)), 200);
     EXPECT_EQ(values.size(), kConsulKeysMax + 2 - 111);
+}
+
+TEST_F(Consul, any_write_ends_the_wait_for_a_prefix_without_keys) {
+    const std::uint64_t known = index_of(get("kv/b/?recurse"));
+    const auto waiting = block("kv/a/?recurse");
+    change_key("other");
+    EXPECT_GT(index_of(waiting->response.value()), known);
+    EXPECT_EQ(get(fmt::format("kv/b/?recurse&index={}", known)).status, 404) << "at once";
+}
+
+TEST_F(Consul, flags_belong_to_one_version_of_a_key_and_wake_its_readers) {
+    for (const std::string& key : {std::string("a"), std::string(256, 'b')}) {
+        const auto flags = [&] { return boost::json::serialize(boost::json::parse(get("kv/" + key).body).at_pointer("/0/Flags")); };
+        EXPECT_EQ(status_of(make("PUT", "kv/" + key + "?flags=18446744073709551615", root)), 200);
+        EXPECT_EQ(flags(), "18446744073709551615");
+        const auto waiting = block("kv/" + key + "?consistent");
+        change_key(control::flags_key_of(key));
+        EXPECT_TRUE(waiting->response);
+        ASSERT_TRUE(daemon.map.put_state({key, "of another API"}));
+        EXPECT_EQ(flags(), "0");
+    }
+    EXPECT_EQ(status_of(make("PUT", "kv/a?flags=-1", root)), 400);
+    EXPECT_EQ(boost::json::parse(get("kv?keys").body).as_array().size(), 2U);
+}
+
+TEST_F(Consul, names_of_services_ignore_case) {
+    const auto waiting = block("health/service/WEB?passing");
+    services.add("Web", 2);
+    pass();
+    EXPECT_TRUE(waiting->response);
+    EXPECT_EQ(column("catalog/service/wEB", "/ServiceName"), "web Web");
+}
+
+TEST_F(Consul, each_check_is_listed_and_filtered_by_itself) {
+    using control::ServiceStatus;
+    services.listings["web-1"] = {.given = {.tags = {"z", "blue"}}, .checks = {{.id = "a", .type = "http"}, {.id = "b", .type = "ttl"}}};
+    services.add_host(1).checks = {{.id = "disk"}};
+    EXPECT_EQ(column("health/checks/web", "/CheckID"), "a b");
+    EXPECT_EQ(column("health/checks/web?filter=Type==ttl", "/CheckID"), "b");
+    EXPECT_EQ(column("health/service/web?filter=Checks.Type==ttl", "/Service/Tags/0"), "z");
+    services.instances[0].is_available = false;
+    EXPECT_EQ(column("health/state/critical", "/CheckID"), "_service_status:web-1") << "no check explains it yet";
+    services.add_host(1).drain = "repairs";
+    EXPECT_EQ(column("health/node/host-1", "/CheckID"), "serfHealth _node_maintenance disk a b");
+    services.add_host(1).is_up = false;
+    EXPECT_EQ(column("health/checks/web", "/Status"), "critical critical");
+}
+
+TEST_F(Consul, the_last_events_for_this_host_are_listed) {
+    std::uint64_t sequence = 0;
+    const auto arrive = [&](const std::string& text) {
+        daemon.changes->append(now, {0, {}, control::LogItem::Event{"00000000000000f0", 0, ++sequence, {}, std::string(kEventTopic), std::make_shared<Bytes>(text.begin(), text.end())}});
+        pass();
+    };
+    const auto waiting = block("event/list?name=deploy");
+    for (const char* other : {"[", R"({"Name":"stop"})", R"({"Name":"deploy","NodeFilter":"2$"})", R"({"Name":"deploy","NodeFilter":"("})", R"({"Name":"deploy","ServiceFilter":"db"})"})
+        arrive(other);
+    EXPECT_FALSE(waiting->response);
+    arrive(R"({"Name":"deploy","NodeFilter":"1$"})");
+    EXPECT_EQ(index_of(waiting->response.value()), 0xf6U);
+    EXPECT_EQ(column("event/list?name=deploy", "/ID"), "00000000-0000-00f0-0000-000000000006");
+    for (std::size_t count = 1; count < kConsulEventsMax; ++count) arrive(R"({"Name":"a"})");
+    EXPECT_EQ(get("event/list?name=stop").body, "[]");
+    EXPECT_EQ(column("event/list?name=deploy", "/Name"), "deploy");
+    Request large = make("PUT", "event/fire/a", root);
+    large.body.resize(kConsulEventBytesMax);
+    EXPECT_EQ(status_of(large), 413);
 }
 
 }  // namespace

@@ -40,8 +40,6 @@ constexpr Missing kMissingRoutes[] = {
     {"config", "configuration entries", kNoMesh},
     {"acl", "Consul's ACLs",
      "it has its own tokens; create them with POST /v1/tokens of its own API"},
-    {"event", "Consul's events",
-     "it has its own; use 'grapevine publish' and 'grapevine subscribe'"},
     {"snapshot", "snapshots", "it has no servers; use 'grapevine state dump'"},
     {"operator", "the operator routes", "it has no servers and no Raft; use 'grapevine info'"},
 };
@@ -51,21 +49,18 @@ constexpr Missing kMissingKeys[] = {
     {"cas", "check-and-set (cas)", kNoConsensus},
     {"acquire", "locks (acquire)", kNoConsensus},
     {"release", "locks (release)", kNoConsensus},
-    {"consistent", "consistent reads",
-     "each daemon answers from its own copy; use the default mode or stale"},
 };
 
 /// Query keys that are harmless while they are empty.
 constexpr Missing kMissingValues[] = {
     {"peer", "cluster peering (peer)", kOwnOverlayOnly},
     {"sameness-group", "sameness groups", kOwnOverlayOnly},
-    {"hash", "blocking on a hash", "its answers have none; block on /v1/health/service/NAME"},
 };
 
 Attempt<const Route*> find_route(std::string_view method, std::string_view path) {
     std::string allowed;
     std::string_view chosen;
-    for (const auto table : {agent_routes(), catalog_routes(), kv_routes()}) {
+    for (const auto table : {agent_routes(), catalog_routes(), kv_routes(), event_routes()}) {
         for (const Route& route : table) {
             if (route.path.ends_with('/') ? !path.starts_with(route.path) : path != route.path)
                 continue;
@@ -82,9 +77,9 @@ Attempt<const Route*> find_route(std::string_view method, std::string_view path)
         if (path.starts_with(missing.name)) return unsupported(missing.what, missing.why);
     }
     // Not 404, which clients take for an empty result.
-    return unsupported(
-        fmt::format("/v1/{}", path),
-        "it has Consul's routes for services and keys only; docs/guide/consul.md lists them");
+    return unsupported(fmt::format("/v1/{}", path),
+                       "it has Consul's routes for services, keys and events only; "
+                       "docs/guide/consul.md lists them");
 }
 
 Attempt<void> check_supported(const Query& query) {
@@ -93,6 +88,10 @@ Attempt<void> check_supported(const Query& query) {
     }
     for (const Missing& missing : kMissingValues) {
         if (!query.value(missing.name).empty()) return unsupported(missing.what, missing.why);
+    }
+    if (query.has("consistent") && (query.has("stale") || query.has("cached"))) {
+        return refuse(Refusal::Code::invalid, "cannot be combined with stale or cached",
+                      "give one of them", "consistent");
     }
     for (const std::string_view key : {"ns", "partition"}) {
         const std::string value = query.value(key);
@@ -152,6 +151,7 @@ Attempt<Query> Query::read(const Request& request) {
                     "this is Grapevine's API for clients of Consul; its paths begin with /v1/");
     }
     path.erase(0, kRoot.size());
+    if (path == "kv") path += '/';
     Query query;
     query.route = GV_TRY(find_route(request.method == "HEAD" ? "GET" : request.method, path));
     query.argument = path.substr(query.route->path.size());
@@ -197,6 +197,14 @@ Attempt<bool> Query::truth(std::string_view key) const {
                   "write true or false", key);
 }
 
+std::vector<std::string> spellings_of(const control::ServiceLookup& lookup,
+                                      const std::string& name) {
+    std::vector<std::string> names = lookup.names_like(control::dns_label(name));
+    std::erase_if(names, [&](const std::string& each) { return to_lower(each) != to_lower(name); });
+    if (names.empty()) names.push_back(name);
+    return names;
+}
+
 Attempt<control::ServiceHost> Call::own_host() const {
     if (auto host = lookup().own_host()) return *std::move(host);
     return fail(503, "this daemon is not a member of the overlay now; ask again in a moment");
@@ -218,6 +226,17 @@ std::string text_of(const json::value& value) {
     std::string text = json::serialize(value);
     if (!is_utf8(text)) text = to_utf8(text);
     return text;
+}
+
+void Reply::send(Response response) const {
+    if (index != 0) {
+        response.headers.emplace_back("x-consul-index", std::to_string(index));
+        // With other values clients ask twice, or drop the answer.
+        response.headers.emplace_back("x-consul-knownleader", "true");
+        response.headers.emplace_back("x-consul-lastcontact", "0");
+    }
+    response.headers.insert(response.headers.end(), headers.begin(), headers.end());
+    deliver(std::move(response));
 }
 
 void Reply::document(const json::value& value, int status) const {

@@ -12,6 +12,7 @@
 #include "api/consul/failure.hpp"
 #include "api/consul/filter.hpp"
 #include "api/consul/key_indexes.hpp"
+#include "api/consul/recent_events.hpp"
 #include "api/http.hpp"
 #include "control/choice/choice.hpp"
 #include "control/control.hpp"
@@ -30,7 +31,9 @@ enum class Follows : std::uint8_t {
     hosts,    ///< This and the next two: control::ServiceIndexes.
     registrations,
     all,
-    keys,  ///< The key or prefix in the path.
+    keys,         ///< The key or prefix in the path.
+    own_service,  ///< The one in the path. Its readers wait on its hash, and not on an index.
+    events,
 };
 
 struct Route {
@@ -47,6 +50,7 @@ struct Route {
 std::span<const Route> agent_routes();
 std::span<const Route> catalog_routes();
 std::span<const Route> kv_routes();
+std::span<const Route> event_routes();
 
 /// What method and target of a request ask for. Unknown keys are ignored, as Consul does it.
 struct Query {
@@ -65,6 +69,10 @@ struct Query {
     [[nodiscard]] std::string subject() const;
     /// The argument is the beginning of keys.
     [[nodiscard]] bool is_prefix() const { return has("recurse") || has("keys"); }
+    /// The client has an answer, and waits for another one.
+    [[nodiscard]] bool is_blocking() const {
+        return route->follows == Follows::own_service ? !value("hash").empty() : index != 0;
+    }
 
     const Route* route = nullptr;
     std::string argument;
@@ -73,6 +81,10 @@ struct Query {
     Duration wait{};
     Filter filter;
 };
+
+/// The services of this name in any case of its letters, or only the name if there is none.
+[[nodiscard]] std::vector<std::string> spellings_of(const control::ServiceLookup& lookup,
+                                                    const std::string& name);
 
 /// Valid UTF-8, although other members choose names and metadata.
 [[nodiscard]] std::string text_of(const json::value& value);
@@ -86,9 +98,13 @@ struct Reply {
     void refuse(const Failure& failure) const;
     /// An empty answer, or the refusal.
     void operator()(const Outcome<void>& done) const;
+    /// Adds the index and the headers.
+    void send(Response response) const;
 
-    std::function<void(Response)> send;
-    std::function<void(const Failure&)> count;
+    std::uint64_t index = 0;  ///< 0 for an answer that has none.
+    Headers headers{};
+    std::function<void(Response)> deliver{};
+    std::function<void(const Failure&)> count{};
 };
 
 /// What a request sees as datacenters.
@@ -118,6 +134,7 @@ struct Call {
     const std::string& overlay;
     std::shared_ptr<control::Services> services;
     std::shared_ptr<const KeyIndexes> keys;
+    const RecentEvents& events;
     const control::Registrar& by;
     std::uint64_t index = 0;  ///< Of the answer.
     Reply reply;

@@ -52,11 +52,13 @@ public:
 
     Attempt<void> reply() {
         const std::string near = call_.query.value("near");
-        if (near.empty()) {
+        const bool is_us = near == "_agent" || near == "_ip";
+        // Consul does not sort for a node that it does not know.
+        if (near.empty() || (!is_us && !call_.lookup().host_named(near))) {
             call_.reply.document(sorted(by_name_, {}));
             return {};
         }
-        if (near != "_agent" && near != GV_TRY(call_.own_host()).name) {
+        if (!is_us && near != GV_TRY(call_.own_host()).name) {
             return unsupported("near= with another host",
                                "a daemon sorts by its own round trips; use near=_agent");
         }
@@ -97,11 +99,34 @@ private:
 
 // -- One service --
 
-using Describe = json::object (Documents::*)(const ServiceInstance&) const;
+using Describe = json::array (Documents::*)(const ServiceRow&) const;
 
 template <Describe Form>
 json::value sample_of() {
-    return (Documents::sample().*Form)({});
+    return (Documents::sample().*Form)(Documents::sample_row()).front();
+}
+
+/// Consul lists its servers under this name. Here each daemon names itself, as in status/leader.
+constexpr std::string_view kDaemonService = "consul";
+
+std::shared_ptr<const ServiceRow> daemon_row(const Call& call, const ServiceHost& own) {
+    ServiceRow row{.instance = {},
+                   .host = std::make_shared<const ServiceHost>(own),
+                   .index = call.index,
+                   .consul = std::make_shared<const control::ConsulListing>()};
+    row.instance.id = row.instance.name = kDaemonService;
+    row.instance.port = endpoint_of(own).port;
+    row.instance.status = control::ServiceStatus::passing;
+    row.instance.is_available = true;
+    return std::make_shared<const ServiceRow>(std::move(row));
+}
+
+control::ServiceRows rows_on(const Call& call, const ServiceHost& host, const ServiceHost& own) {
+    control::ServiceRows rows = call.lookup().find_on(host.id);
+    const auto has_its_id = [](const auto& row) { return row->instance.id == kDaemonService; };
+    if (host.id == own.id && std::ranges::none_of(rows, has_its_id))
+        rows.push_back(daemon_row(call, own));
+    return rows;
 }
 
 /// Consul compares tags without case.
@@ -111,20 +136,25 @@ bool has_tags(const ServiceInstance& instance, const std::vector<std::string>& w
     });
 }
 
+json::array entries_of(const Call& call, Describe form, const ServiceRow& row) {
+    return (Documents{*row.host, call.datacenters.of(*row.host), row.index}.*form)(row);
+}
+
 /// The rows that the query asks for, by the name of their host.
-std::vector<const ServiceRow*> wanted_rows(
-    const Call& call, const control::ServiceList& list,
-    const std::function<json::object(const ServiceRow&)>& entry_of) {
+std::vector<const ServiceRow*> wanted_rows(const Call& call, const control::ServiceRows& all,
+                                           Describe form) {
     const std::vector<std::string> tags = call.query.values("tag");
     const std::vector<std::string> node_meta = call.query.values("node-meta");
     const bool has_filter = !call.query.value("filter").empty();
+    const auto is_kept = [&](const json::value& entry) { return call.query.filter.keeps(entry); };
     std::vector<const ServiceRow*> rows;
-    for (const auto& row : list.rows()) {
+    for (const auto& row : all) {
         if (!row->host || !is_wanted(*row->host, node_meta) || !has_tags(row->instance, tags))
             continue;
         // An external instance is listed under any one of the hosts that check it.
         if (!call.datacenters.has(*row->host) && !row->instance.is_external) continue;
-        if (!has_filter || call.query.filter.keeps(entry_of(*row))) rows.push_back(row.get());
+        if (!has_filter || std::ranges::any_of(entries_of(call, form, *row), is_kept))
+            rows.push_back(row.get());
     }
     return rows;
 }
@@ -146,40 +176,62 @@ std::vector<const ServiceRow*> chosen_rows(const Call& call, const control::Outl
     return control::Choice(outlook, policy, std::move(rows)).used();
 }
 
-Attempt<void> list_instances(const Call& call, Describe form) {
-    const bool must_pass = form == &Documents::health_entry && GV_TRY(call.query.truth("passing"));
-    const auto outlook = must_pass ? call.services->outlook(call.query.argument) : nullptr;
-    const control::ServiceView view = call.services->find(call.query.argument);
-    const auto entry_of = [&](const ServiceRow& row) {
-        return (Documents{*row.host, call.datacenters.of(*row.host), row.index}.*
-                form)(row.instance);
-    };
-    const auto rows = [&] {
-        std::vector<const ServiceRow*> wanted = wanted_rows(call, *view.list, entry_of);
-        return outlook ? chosen_rows(call, *outlook, std::move(wanted)) : wanted;
-    };
-    if (!call.query.value("near").empty()) {
-        Entries entries(call);
-        for (const ServiceRow* row : rows()) entries.add(*row->host, entry_of(*row));
-        return entries.reply();
+/// Each row keeps its part of the text for the next reader.
+std::string text_of_rows(const Call& call, Describe form,
+                         const std::vector<const ServiceRow*>& rows) {
+    const auto kept_as = form == &Documents::health_entries   ? ServiceRow::Form::consul_health
+                         : form == &Documents::service_checks ? ServiceRow::Form::consul_check
+                                                              : ServiceRow::Form::consul_catalog;
+    std::vector<std::string_view> parts;
+    std::size_t size = 2;
+    for (const ServiceRow* row : rows) {
+        const std::string_view list =
+            row->text(kept_as, [&] { return text_of(entries_of(call, form, *row)); });
+        if (list == "[]") continue;
+        parts.push_back(list.substr(1, list.size() - 2));
+        size += list.size();
     }
-    const auto kept_as = form == &Documents::health_entry    ? ServiceRow::Form::consul_health
-                         : form == &Documents::service_check ? ServiceRow::Form::consul_check
-                                                             : ServiceRow::Form::consul_catalog;
-    call.reply.shared(view.list->answer(view.now, call.query.subject(), [&] {
-        std::vector<const std::string*> texts;
-        std::size_t size = 2;
-        for (const ServiceRow* row : rows()) {
-            texts.push_back(&row->text(kept_as, [&] { return text_of(entry_of(*row)); }));
-            size += texts.back()->size() + 1;
+    std::string body;
+    body.reserve(size);
+    for (const std::string_view part : parts) (body += body.empty() ? '[' : ',') += part;
+    body += body.empty() ? "[]" : "]";
+    return body;
+}
+
+Attempt<void> list_instances(const Call& call, Describe form) {
+    const bool must_pass =
+        form == &Documents::health_entries && GV_TRY(call.query.truth("passing"));
+    const std::vector<std::string> names = spellings_of(call.lookup(), call.query.argument);
+    const bool is_daemon = to_lower(call.query.argument) == kDaemonService;
+    // A filter of checks can leave out a part of a row.
+    const bool is_shared = names.size() == 1 && !is_daemon && call.query.value("near").empty() &&
+                           (form != &Documents::service_checks || !call.query.has("filter"));
+    Entries entries(call);
+    const auto add = [&](const std::vector<const ServiceRow*>& rows) {
+        for (const ServiceRow* row : rows) {
+            for (json::value& entry : entries_of(call, form, *row))
+                entries.add(*row->host, std::move(entry));
         }
-        std::string body;
-        body.reserve(size);
-        for (const std::string* text : texts) (body += body.empty() ? '[' : ',') += *text;
-        body += body.empty() ? "[]" : "]";
-        return body;
-    }));
-    return {};
+    };
+    for (const std::string& name : names) {
+        const auto outlook = must_pass ? call.services->outlook(name) : nullptr;
+        const control::ServiceView view = call.services->find(name);
+        const auto rows = [&] {
+            std::vector<const ServiceRow*> wanted = wanted_rows(call, view.list->rows(), form);
+            return outlook ? chosen_rows(call, *outlook, std::move(wanted)) : wanted;
+        };
+        if (is_shared) {
+            call.reply.shared(view.list->answer(view.now, call.query.subject(),
+                                                [&] { return text_of_rows(call, form, rows()); }));
+            return {};
+        }
+        add(rows());
+    }
+    if (is_daemon) {
+        const control::ServiceRows own{daemon_row(call, GV_TRY(call.own_host()))};
+        add(wanted_rows(call, own, form));
+    }
+    return entries.reply();
 }
 
 template <Describe Form>
@@ -192,19 +244,29 @@ constexpr Route instances_route(std::string_view path) {
 
 Attempt<void> list_services(const Call& call) {
     const bool has_filter = call.query.has("filter");
-    std::map<std::string, std::set<std::string>> tags;
+    const ServiceHost own = GV_TRY(call.own_host());
+    struct Tags {
+        std::set<std::string> seen;
+        json::array ordered;
+    };
+    std::map<std::string, Tags> by_name;
     const std::vector<std::string> node_meta = call.query.values("node-meta");
     for (const ServiceHost& host : call.lookup().hosts()) {
         if (!is_wanted(host, node_meta)) continue;
         const Documents documents{host, call.datacenters.of(host), call.index};
-        for (const ServiceInstance& instance : call.lookup().find_on(host.id)) {
-            if (!call.datacenters.has(host) && !instance.is_external) continue;
-            if (has_filter && !call.query.filter.keeps(documents.catalog_entry(instance))) continue;
-            tags[instance.name].insert(instance.tags.begin(), instance.tags.end());
+        for (const auto& row : rows_on(call, host, own)) {
+            if (!call.datacenters.has(host) && !row->instance.is_external) continue;
+            if (has_filter && !call.query.filter.keeps(documents.catalog_entries(*row).front()))
+                continue;
+            Tags& tags = by_name[row->instance.name];
+            for (const std::string& tag :
+                 row->consul ? row->consul->given.tags : row->instance.tags) {
+                if (tags.seen.insert(tag).second) tags.ordered.emplace_back(tag);
+            }
         }
     }
     json::object services;
-    for (const auto& [name, own] : tags) services[name] = json::array(own.begin(), own.end());
+    for (auto& [name, tags] : by_name) services[name] = std::move(tags.ordered);
     call.reply.document(std::move(services));
     return {};
 }
@@ -216,17 +278,21 @@ Attempt<void> list_nodes(const Call& call) {
     return entries.reply();
 }
 
-/// Null for an unknown one, as in Consul.
+/// Null for an unknown one, as in Consul. Its services are by id, or for node-services a list.
 Attempt<void> show_node(const Call& call) {
     json::value answer;
     if (const auto documents = documents_of(call, call.lookup().host_named(call.query.argument))) {
+        const bool is_list = call.query.route->path == "catalog/node-services/";
+        json::object by_id;
+        json::array list;
+        for (const auto& row : rows_on(call, documents->host, GV_TRY(call.own_host()))) {
+            json::value service = documents->service(*row);
+            if (!call.query.filter.keeps(service)) continue;
+            (is_list ? list.emplace_back(nullptr) : by_id[row->instance.id]) = std::move(service);
+        }
         json::object& object = answer.emplace_object();
         object["Node"] = documents->node();
-        json::object& services = object["Services"].emplace_object();
-        for (const ServiceInstance& instance : call.lookup().find_on(documents->host.id)) {
-            json::value service = documents->service(instance);
-            if (call.query.filter.keeps(service)) services[instance.id] = std::move(service);
-        }
+        object["Services"] = is_list ? json::value(std::move(list)) : json::value(std::move(by_id));
     }
     call.reply.document(answer);
     return {};
@@ -234,13 +300,15 @@ Attempt<void> show_node(const Call& call) {
 
 void add_checks(const Call& call, const Documents& documents, std::string_view state,
                 Entries& entries) {
-    const auto add = [&](json::object check) {
-        if (state == "any" || check["Status"].get_string() == state)
-            entries.add(documents.host, std::move(check));
+    const auto add = [&](json::array checks) {
+        for (json::value& check : checks) {
+            if (state == "any" || check.at("Status").get_string() == state)
+                entries.add(documents.host, std::move(check));
+        }
     };
-    add(documents.host_check());
-    for (const ServiceInstance& instance : call.lookup().find_on(documents.host.id))
-        add(documents.service_check(instance));
+    add(documents.host_checks());
+    for (const auto& row : call.lookup().find_on(documents.host.id))
+        add(documents.service_checks(*row));
 }
 
 Attempt<void> list_node_checks(const Call& call) {
@@ -251,7 +319,8 @@ Attempt<void> list_node_checks(const Call& call) {
 }
 
 Attempt<void> list_state_checks(const Call& call) {
-    constexpr std::string_view kStates[] = {"any", "passing", "warning", "critical"};
+    constexpr std::string_view kStates[] = {"any",      "passing", "warning",
+                                            "critical", "unknown", "maintenance"};
     const std::string& state = call.query.argument;
     GV_TRY_VOID(check_choice("state", state, kStates));
     Entries entries(call);
@@ -284,16 +353,18 @@ Attempt<void> list_peers(const Call& call) {
 }
 
 constexpr Route kCatalogRoutes[] = {
-    instances_route<&Documents::health_entry>("health/service/"),
-    instances_route<&Documents::service_check>("health/checks/"),
-    instances_route<&Documents::catalog_entry>("catalog/service/"),
-    {"GET", "health/node/", list_node_checks, Follows::all, sample_of<&Documents::service_check>},
-    {"GET", "health/state/", list_state_checks, Follows::all, sample_of<&Documents::service_check>},
+    instances_route<&Documents::health_entries>("health/service/"),
+    instances_route<&Documents::service_checks>("health/checks/"),
+    instances_route<&Documents::catalog_entries>("catalog/service/"),
+    {"GET", "health/node/", list_node_checks, Follows::all, sample_of<&Documents::service_checks>},
+    {"GET", "health/state/", list_state_checks, Follows::all,
+     sample_of<&Documents::service_checks>},
     {"GET", "catalog/services", list_services, Follows::registrations,
-     sample_of<&Documents::catalog_entry>},
+     sample_of<&Documents::catalog_entries>},
     {"GET", "catalog/nodes", list_nodes, Follows::hosts,
      [] { return json::value(Documents::sample().node()); }},
-    {"GET", "catalog/node/", show_node, Follows::registrations, sample_of<&Documents::service>},
+    {"GET", "catalog/node/", show_node, Follows::registrations, sample_service},
+    {"GET", "catalog/node-services/", show_node, Follows::registrations, sample_service},
     {"GET", "catalog/datacenters", list_datacenters},
     {"GET", "status/leader", show_leader},
     {"GET", "status/peers", list_peers},

@@ -1,19 +1,71 @@
 #include "api/consul/documents.hpp"
 
+#include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <fmt/core.h>
+#include <memory>
+#include <utility>
+
+#include "base/bytes.hpp"
+#include "base/checksum.hpp"
+#include "base/subnet.hpp"
+#include "control/go_duration.hpp"
 
 namespace grapevine::api::consul {
 namespace {
 
-json::array tags_of(const control::ServiceInstance& instance) {
-    return json::array(instance.tags.begin(), instance.tags.end());
+using control::ListedCheck;
+using control::ServiceRow;
+using control::ServiceStatus;
+
+json::array tags_of(const ServiceRow& row) {
+    const auto& tags = row.consul ? row.consul->given.tags : row.instance.tags;
+    return json::array(tags.begin(), tags.end());
 }
 
-json::object weights_of(const control::ServiceInstance& instance) {
+json::object weights_of(const ServiceRow& row) {
     json::object weights;
-    weights["Passing"] = instance.weight;
-    weights["Warning"] = instance.weight;
+    weights["Passing"] = row.instance.weight;
+    weights["Warning"] = row.consul ? row.consul->given.warning_weight : row.instance.weight;
     return weights;
+}
+
+/// The names under which Consul repeats an IP address among the tagged ones.
+std::vector<std::string> names_of_family(const std::string& address) {
+    if (!parse_address(address)) return {};
+    if (address.contains(':')) return {"lan_ipv6", "wan_ipv6"};
+    return {"lan_ipv4", "wan_ipv4"};
+}
+
+json::object tagged_addresses_of(const ServiceRow& row) {
+    json::object all;
+    const auto add = [&](const std::string& name, const std::string& address, std::uint64_t port) {
+        json::object& tagged = all[name].emplace_object();
+        tagged["Address"] = address;
+        tagged["Port"] = port;
+    };
+    const control::ServiceInstance& instance = row.instance;
+    for (const std::string& name :
+         names_of_family(instance.has_own_address ? instance.address : ""))
+        add(name, instance.address, instance.port);
+    for (const control::TaggedAddress& given : row.consul->given.addresses)
+        add(given.name, given.address, given.port);
+    return all;
+}
+
+/// One check for the status of the whole instance.
+ListedCheck merged_check(const control::ServiceInstance& instance, std::string_view id_prefix) {
+    ListedCheck check{.id = std::string(id_prefix) + instance.id,
+                      .title = fmt::format("Service '{}' check", instance.name)};
+    if (instance.status == ServiceStatus::maintenance) check = maintenance_check(instance.id, "");
+    check.status = instance.is_available ? instance.status : ServiceStatus::critical;
+    check.output = instance.reason;
+    return check;
+}
+
+bool has_failing(const std::vector<ListedCheck>& checks) {
+    return std::ranges::any_of(
+        checks, [](const ListedCheck& check) { return !is_available(check.status); });
 }
 
 /// With the fields that all documents have.
@@ -47,10 +99,56 @@ json::object object_of(const control::Labels& labels) {
     return object;
 }
 
+ServiceRow row_of(const control::OwnService& own) {
+    const control::ServiceSpec& spec = own.spec;
+    ServiceRow row;
+    row.instance.id = spec.id;
+    row.instance.name = spec.name;
+    row.instance.address = spec.address;
+    row.instance.has_own_address = !spec.address.empty();
+    row.instance.port = spec.port;
+    row.instance.tags = spec.tags;
+    row.instance.metadata = spec.metadata;
+    row.instance.weight = spec.weight;
+    if (spec.consul)
+        row.consul =
+            std::make_shared<control::ConsulListing>(control::ConsulListing{.given = *spec.consul});
+    return row;
+}
+
+std::string content_hash_of(const control::OwnService& own) {
+    return fmt::format("{:016x}",
+                       fnv1a(as_bytes(json::serialize(Documents().service(row_of(own))))));
+}
+
+ListedCheck maintenance_check(const std::string& id, const std::string& reason) {
+    const bool is_host = id.empty();
+    return {.id = is_host ? std::string(kNodeMaintenance) : std::string(kServiceMaintenance) + id,
+            .title = is_host ? "Node Maintenance Mode" : "Service Maintenance Mode",
+            .type = "maintenance",
+            .notes = !reason.empty()
+                         ? reason
+                         : fmt::format("Maintenance mode is enabled for this {}, but no reason was "
+                                       "provided. This is a default message.",
+                                       is_host ? "node" : "service"),
+            .status = ServiceStatus::critical};
+}
+
 Documents Documents::sample() {
     Documents documents;
     documents.host.id.assign(16, '0');
     return documents;
+}
+
+ServiceRow Documents::sample_row() {
+    control::ConsulListing listing{.given = {.socket_path = "/", .region = "any"},
+                                   .checks = {{.id = "any"}}};
+    for (const char* name :
+         {"lan", "lan_ipv4", "lan_ipv6", "wan", "wan_ipv4", "wan_ipv6", "virtual"})
+        listing.given.addresses.push_back({.name = name, .address = ""});
+    ServiceRow row;
+    row.consul = std::make_shared<control::ConsulListing>(std::move(listing));
+    return row;
 }
 
 json::object Documents::node() const {
@@ -60,75 +158,120 @@ json::object Documents::node() const {
     node["Node"] = host.name;
     node["Address"] = address;
     node["Datacenter"] = datacenter;
-    node["TaggedAddresses"] = object_of({{"lan", address}, {"wan", address}});
+    json::object& tagged = node["TaggedAddresses"].emplace_object();
+    // Without keys in the sample, so that a filter may name any.
+    if (!host.name.empty()) {
+        tagged = object_of({{"lan", address}, {"wan", address}});
+        for (const std::string& name : names_of_family(address)) tagged[name] = address;
+    }
     node["Meta"] = object_of(host.labels);
     return node;
 }
 
-json::object Documents::service(const control::ServiceInstance& instance) const {
+json::object Documents::service(const ServiceRow& row) const {
+    const control::ServiceInstance& instance = row.instance;
     json::object service = indexed(index);
     service["ID"] = instance.id;
     service["Service"] = instance.name;
     service["Kind"] = "";
-    service["Tags"] = tags_of(instance);
+    service["Tags"] = tags_of(row);
     service["Address"] = instance.has_own_address ? instance.address : "";
     service["Port"] = instance.port;
     service["Meta"] = object_of(instance.metadata);
-    service["Weights"] = weights_of(instance);
-    service["EnableTagOverride"] = false;
+    service["Weights"] = weights_of(row);
+    service["EnableTagOverride"] = row.consul && row.consul->given.is_tag_override_enabled;
     service["Datacenter"] = datacenter;
+    if (!row.consul) return service;
+    const control::ConsulService& given = row.consul->given;
+    if (json::object tagged = tagged_addresses_of(row); !tagged.empty())
+        service["TaggedAddresses"] = std::move(tagged);
+    if (!given.socket_path.empty()) service["SocketPath"] = given.socket_path;
+    if (!given.region.empty() || !given.zone.empty())
+        service["Locality"] = object_of({{"Region", given.region}, {"Zone", given.zone}});
     return service;
 }
 
-json::object Documents::catalog_entry(const control::ServiceInstance& instance) const {
+json::object Documents::check(const ListedCheck& listed, const ServiceRow* row) const {
+    json::object check = indexed(index);
+    check["Node"] = host.name;
+    check["CheckID"] = listed.id;
+    check["Name"] = listed.title;
+    check["Status"] = health_of(listed.status);
+    check["Notes"] = listed.notes;
+    check["Output"] = listed.output;
+    check["ServiceID"] = row != nullptr ? row->instance.id : "";
+    check["ServiceName"] = row != nullptr ? row->instance.name : "";
+    check["ServiceTags"] = row != nullptr ? tags_of(*row) : json::array();
+    check["Type"] = listed.type;
+    const bool is_run = listed.interval_ms != 0;
+    check["Interval"] = is_run ? control::go_duration_text(listed.interval_ms) : "";
+    check["Timeout"] = is_run ? control::go_duration_text(listed.timeout_ms) : "";
+    check["Definition"].emplace_object();
+    return check;
+}
+
+json::array Documents::host_checks() const {
+    json::array checks;
+    checks.push_back(check(
+        {.id = "serfHealth",
+         .title = "Serf Health Status",
+         .status = host.is_up ? ServiceStatus::passing : ServiceStatus::critical,
+         .output = host.is_up ? "Agent alive and reachable" : "Agent not live or unreachable"},
+        nullptr));
+    if (host.drain) checks.push_back(check(maintenance_check("", *host.drain), nullptr));
+    for (const ListedCheck& listed : host.checks) checks.push_back(check(listed, nullptr));
+    return checks;
+}
+
+json::array Documents::service_checks(const ServiceRow& row) const {
+    const control::ServiceInstance& instance = row.instance;
+    std::vector<ListedCheck> listed =
+        row.consul ? row.consul->checks : std::vector{merged_check(instance, "service:")};
+    // Consul leaves them as they were, and clients that read only these then use a dead host.
+    for (ListedCheck& each : listed) {
+        if (host.is_up) continue;
+        each.status = ServiceStatus::critical;
+        each.output = instance.reason;
+    }
+    if (row.consul && row.consul->drain)
+        listed.push_back(maintenance_check(instance.id, *row.consul->drain));
+    // The status can arrive before the entry that explains it. Clients go by the checks alone.
+    const bool is_explained =
+        !host.is_up || host.drain || has_failing(host.checks) || has_failing(listed);
+    if (!instance.is_available && !is_explained)
+        listed.push_back(merged_check(instance, "_service_status:"));
+    json::array checks;
+    for (const ListedCheck& each : listed) checks.push_back(check(each, &row));
+    return checks;
+}
+
+json::array Documents::catalog_entries(const ServiceRow& row) const {
     json::object entry = node();
     entry.erase("Meta");
     entry["NodeMeta"] = object_of(host.labels);
-    entry["ServiceName"] = instance.name;
-    json::object fields = service(instance);
+    entry["ServiceName"] = row.instance.name;
+    json::object fields = service(row);
     for (const std::string_view key :
-         {"ID", "Kind", "Tags", "Address", "Port", "Meta", "Weights", "EnableTagOverride"}) {
-        entry[std::string("Service").append(key)] = std::move(fields[key]);
+         {"ID", "Kind", "Tags", "Address", "TaggedAddresses", "Port", "SocketPath", "Meta",
+          "Weights", "EnableTagOverride", "Locality"}) {
+        if (json::value* const value = fields.if_contains(key))
+            entry[std::string("Service").append(key)] = std::move(*value);
     }
-    return entry;
+    json::array entries;
+    entries.push_back(std::move(entry));
+    return entries;
 }
 
-json::object Documents::health_entry(const control::ServiceInstance& instance) const {
+json::array Documents::health_entries(const ServiceRow& row) const {
     json::object entry;
     entry["Node"] = node();
-    entry["Service"] = service(instance);
-    json::array& checks = entry["Checks"].emplace_array();
-    checks.push_back(host_check());
-    checks.push_back(service_check(instance));
-    return entry;
-}
-
-json::object Documents::host_check() const {
-    json::object check = indexed(index);
-    check["Node"] = host.name;
-    check["CheckID"] = "serfHealth";
-    check["Name"] = "Serf Health Status";
-    check["Status"] = host.is_up ? "passing" : "critical";
-    check["Output"] = host.is_up ? "" : "the host is dead";
-    for (const std::string_view key : {"Notes", "Type", "ServiceID", "ServiceName"})
-        check[key] = "";
-    check["ServiceTags"].emplace_array();
-    return check;
-}
-
-json::object Documents::service_check(const control::ServiceInstance& instance) const {
-    const bool is_out = instance.status == control::ServiceStatus::maintenance;
-    json::object check = host_check();
-    // Clients recognise maintenance by this id.
-    check["CheckID"] = (is_out ? "_service_maintenance:" : "service:") + instance.id;
-    check["Name"] =
-        is_out ? "Service Maintenance Mode" : fmt::format("Service '{}' check", instance.name);
-    check["Status"] = instance.is_available ? health_of(instance.status) : "critical";
-    check["Output"] = instance.reason;
-    check["ServiceID"] = instance.id;
-    check["ServiceName"] = instance.name;
-    check["ServiceTags"] = tags_of(instance);
-    return check;
+    entry["Service"] = service(row);
+    json::array checks = host_checks();
+    for (json::value& each : service_checks(row)) checks.push_back(std::move(each));
+    entry["Checks"] = std::move(checks);
+    json::array entries;
+    entries.push_back(std::move(entry));
+    return entries;
 }
 
 }  // namespace grapevine::api::consul

@@ -11,6 +11,10 @@
 namespace grapevine::api::consul {
 namespace json = boost::json;
 
+/// Clients recognise maintenance by these ids. The first is followed by the id of the instance.
+inline constexpr std::string_view kServiceMaintenance = "_service_maintenance:";
+inline constexpr std::string_view kNodeMaintenance = "_node_maintenance";
+
 /// passing, warning or critical.
 [[nodiscard]] std::string_view health_of(control::ServiceStatus status);
 /// The best one; unspecified if it has none.
@@ -19,26 +23,42 @@ namespace json = boost::json;
 [[nodiscard]] std::string node_id_of(const control::ServiceHost& host);
 [[nodiscard]] json::object object_of(const control::Labels& labels);
 
+/// An instance of this host as a row, without its checks.
+[[nodiscard]] control::ServiceRow row_of(const control::OwnService& own);
+/// Changes with all that `Documents::service` shows of it.
+[[nodiscard]] std::string content_hash_of(const control::OwnService& own);
+/// The check that stands for a drain: of the instance with this id, or without one of the host.
+[[nodiscard]] control::ListedCheck maintenance_check(const std::string& id,
+                                                     const std::string& reason);
+
 /// The documents about one host.
 struct Documents {
-    /// For the fields alone.
+    /// For the fields alone, with `sample_row`.
     static Documents sample();
+    static control::ServiceRow sample_row();
 
     [[nodiscard]] json::object node() const;
-    [[nodiscard]] json::object service(const control::ServiceInstance& instance) const;
-    /// An entry of /v1/catalog/service.
-    [[nodiscard]] json::object catalog_entry(const control::ServiceInstance& instance) const;
-    /// An entry of /v1/health/service.
-    [[nodiscard]] json::object health_entry(const control::ServiceInstance& instance) const;
+    [[nodiscard]] json::object service(const control::ServiceRow& row) const;
+    /// `row` is null for a check of the host.
+    [[nodiscard]] json::object check(const control::ListedCheck& listed,
+                                     const control::ServiceRow* row) const;
+    /// "serfHealth", then its maintenance and the checks that were registered for it.
+    [[nodiscard]] json::array host_checks() const;
 
-    /// "serfHealth"
-    [[nodiscard]] json::object host_check() const;
-    /// One check for all that the instance has: only its status travels between hosts.
-    [[nodiscard]] json::object service_check(const control::ServiceInstance& instance) const;
+    // -- What the routes of one service have for each instance --
+    /// A native registration has one check for all of its own: only their result is published.
+    [[nodiscard]] json::array service_checks(const control::ServiceRow& row) const;
+    [[nodiscard]] json::array catalog_entries(const control::ServiceRow& row) const;
+    [[nodiscard]] json::array health_entries(const control::ServiceRow& row) const;
 
     control::ServiceHost host;
     std::string datacenter;
     std::uint64_t index = 0;
 };
+
+/// For filters of services.
+[[nodiscard]] inline json::value sample_service() {
+    return Documents::sample().service(Documents::sample_row());
+}
 
 }  // namespace grapevine::api::consul

@@ -11,7 +11,7 @@ KeyIndexes::KeyIndexes(WallTime started)
       of_others_(last_) {}
 
 bool KeyIndexes::change(const std::string& key) {
-    changed_[key] = ++last_;
+    changed_[key] = last_ += 2;
     if (changed_.size() <= kConsulChangedKeysMax) return true;
     change_all();
     return false;
@@ -19,7 +19,7 @@ bool KeyIndexes::change(const std::string& key) {
 
 void KeyIndexes::change_all() {
     changed_.clear();
-    of_others_ = ++last_;
+    of_others_ = last_ += 2;
 }
 
 std::uint64_t KeyIndexes::of_key(const std::string& key) const {

@@ -23,6 +23,11 @@ public:
 
     [[nodiscard]] std::uint64_t of_key(const std::string& key) const;
     [[nodiscard]] std::uint64_t of_prefix(const std::string& prefix) const;
+    /// For a prefix without keys. As in Consul it rises with every write: clients that watch
+    /// several prefixes in turn rely on that. Only these indexes are odd, so a request shows which
+    /// kind its client has, and the map need not be asked before it waits.
+    [[nodiscard]] std::uint64_t of_empty_prefix() const { return last_ + 1; }
+    [[nodiscard]] static bool is_of_empty_prefix(std::uint64_t index) { return index % 2 == 1; }
 
 private:
     std::uint64_t last_;

@@ -6,6 +6,8 @@
 #include "api/consul/call.hpp"
 #include "api/consul/limits.hpp"
 #include "api/text.hpp"
+#include "base/text.hpp"
+#include "control/consul/flags.hpp"
 
 namespace grapevine::api::consul {
 namespace {
@@ -13,12 +15,39 @@ namespace {
 using control::OverlayMap;
 using control::StateEntryView;
 using control::StatePage;
-using Values = std::vector<StateEntryView>;
 
 constexpr std::string_view kOwnKeys = ".grapevine/";
 /// Keys that one request to the overlay reads or deletes.
 constexpr std::size_t kKeysReadAtOnce = 500;
 constexpr std::size_t kKeysErasedAtOnce = 32;
+
+struct KeyPair {
+    StateEntryView entry;
+    std::uint64_t flags = 0;
+};
+struct KeyPairs {
+    std::vector<KeyPair> pairs;
+    std::string next;  ///< As in StatePage.
+};
+
+std::string flags_mark_of(const StateEntryView& entry) {
+    return control::version_text(entry.version) + ' ';
+}
+
+/// On the thread of the overlay.
+KeyPairs with_flags(OverlayMap& map, StatePage page) {
+    KeyPairs found{.pairs = {}, .next = std::move(page.next)};
+    for (StateEntryView& entry : page.entries) {
+        const auto held = map.state(control::flags_key_of(entry.key), {});
+        const std::string mark = flags_mark_of(entry);
+        const bool has_flags = held && held->value.starts_with(mark);
+        found.pairs.push_back(
+            {std::move(entry),
+             has_flags ? parse_number<std::uint64_t>(held->value.substr(mark.size())).value_or(0)
+                       : 0});
+    }
+    return found;
+}
 
 /// A request while the overlay is asked, perhaps several times.
 struct Errand : std::enable_shared_from_this<Errand> {
@@ -30,7 +59,8 @@ struct Errand : std::enable_shared_from_this<Errand> {
           query(call.query),
           keys(call.keys),
           is_admin(call.by.is_admin),
-          index(call.index),
+          index(query.is_prefix() ? keys->of_prefix(query.argument) : keys->of_key(query.argument)),
+          index_if_empty(query.is_prefix() ? keys->of_empty_prefix() : index),
           reply(call.reply) {}
 
     /// Collects the values that the request names.
@@ -40,12 +70,15 @@ struct Errand : std::enable_shared_from_this<Errand> {
                                 query.is_prefix() ? kKeysReadAtOnce : 1};
         control.on(
             overlay,
-            [list](OverlayMap& map, control::Reply<StatePage> listed) {
-                map.list_state(list, std::move(listed));
+            [list](OverlayMap& map, control::Reply<KeyPairs> listed) {
+                map.list_state(list, [&map, listed = std::move(listed)](Outcome<StatePage> page) {
+                    if (!page) return listed(std::unexpected(page.error()));
+                    listed(with_flags(map, *std::move(page)));
+                });
             },
-            [self = shared_from_this(), then](Outcome<StatePage> page) {
+            [self = shared_from_this(), then](Outcome<KeyPairs> page) {
                 if (!page) return self->reply.refuse({503, describe(page.error())});
-                if (const auto added = self->add(page->entries); !added)
+                if (const auto added = self->add(page->pairs); !added)
                     return self->reply.refuse(added.error());
                 if (self->query.is_prefix() && !page->next.empty())
                     return self->collect(then, page->next);
@@ -53,10 +86,11 @@ struct Errand : std::enable_shared_from_this<Errand> {
             });
     }
 
-    Attempt<void> add(Values& page) {
+    Attempt<void> add(std::vector<KeyPair>& page) {
         const bool is_prefix = query.is_prefix();
         const bool needs_values = query.is_read() && !query.has("keys");
-        for (StateEntryView& entry : page) {
+        for (KeyPair& pair : page) {
+            StateEntryView& entry = pair.entry;
             if (!is_prefix && entry.key != query.argument) continue;
             if (!is_prefix && entry.type != control::StateType::value) {
                 return unsupported(fmt::format("a {} in Consul's API", to_string(entry.type)),
@@ -68,7 +102,7 @@ struct Errand : std::enable_shared_from_this<Errand> {
                 GV_TRY_VOID(control::check_open_to_applications(entry.key));
             if (!needs_values) std::string().swap(entry.value);
             bytes += entry.value.size();
-            values.push_back(std::move(entry));
+            values.push_back(std::move(pair));
         }
         if (values.size() <= kConsulKeysMax && bytes <= kConsulValuesBytesMax) return {};
         return fail(413,
@@ -77,17 +111,18 @@ struct Errand : std::enable_shared_from_this<Errand> {
     }
 
     void show() {
+        reply.index = values.empty() ? index_if_empty : index;
         const bool is_root_listing = query.has("keys") && query.argument.empty();
         if (values.empty() && !is_root_listing) return reply.text({}, 404);
         if (query.has("keys")) return reply.document(names());
-        if (query.has("raw") && !query.is_prefix()) return reply.text(values.front().value);
+        if (query.has("raw") && !query.is_prefix()) return reply.text(values.front().entry.value);
         json::array list;
-        for (const StateEntryView& entry : values) {
+        for (const auto& [entry, flags] : values) {
             json::object pair;
             pair["Key"] = entry.key;
             pair["Value"] =
                 entry.value.empty() ? json::value() : json::value(to_base64(as_bytes(entry.value)));
-            pair["Flags"] = 0;
+            pair["Flags"] = flags;
             pair["LockIndex"] = 0;
             pair["CreateIndex"] = 1;
             // Not that of a change after the reading: a client that blocks on it would miss that.
@@ -99,10 +134,12 @@ struct Errand : std::enable_shared_from_this<Errand> {
 
     /// Each up to the first separator behind the prefix, and once.
     [[nodiscard]] json::array names() const {
-        const std::string separator = query.value("separator");
+        // Consul has always taken the wrong spelling too.
+        const std::string separator =
+            query.value(query.has("separator") ? "separator" : "seperator");
         json::array list;
-        for (const StateEntryView& entry : values) {
-            std::string_view name = entry.key;
+        for (const KeyPair& pair : values) {
+            std::string_view name = pair.entry.key;
             const std::size_t end = name.find(separator, query.argument.size());
             if (!separator.empty() && end != std::string_view::npos)
                 name = name.substr(0, end + separator.size());
@@ -115,7 +152,7 @@ struct Errand : std::enable_shared_from_this<Errand> {
         if (values.empty()) return reply.document(true);
         std::vector<std::string> batch;
         for (; !values.empty() && batch.size() < kKeysErasedAtOnce; values.pop_back()) {
-            batch.push_back(std::move(values.back().key));
+            batch.push_back(std::move(values.back().entry.key));
         }
         control.on(
             overlay,
@@ -139,8 +176,9 @@ struct Errand : std::enable_shared_from_this<Errand> {
     std::shared_ptr<const KeyIndexes> keys;
     bool is_admin;
     std::uint64_t index;
+    std::uint64_t index_if_empty;
     Reply reply;
-    Values values;
+    std::vector<KeyPair> values;
     std::size_t bytes = 0;
 };
 
@@ -162,15 +200,20 @@ Attempt<void> read_or_erase_keys(const Call& call) {
 Attempt<void> write_key(const Call& call) {
     GV_TRY_VOID(check_key(call.query));
     if (!call.by.is_admin) GV_TRY_VOID(control::check_open_to_applications(call.query.argument));
-    if (const std::string flags = call.query.value("flags"); !flags.empty() && flags != "0") {
-        return unsupported("flags other than 0",
-                           "the shared map stores only the value; put them into it");
+    const std::string text = call.query.value("flags");
+    const auto flags = parse_number<std::uint64_t>(text.empty() ? "0" : text);
+    if (!flags) {
+        return refuse(Refusal::Code::invalid, "is not a whole number",
+                      "give one from 0 to 18446744073709551615", "flags");
     }
     call.control.on(
         call.overlay,
-        [wanted =
-             control::PutState{call.query.argument, call.body}](OverlayMap& map) -> Outcome<void> {
-            GV_TRY_VOID(map.put_state(wanted));
+        [wanted = control::PutState{call.query.argument, call.body},
+         flags = *flags](OverlayMap& map) -> Outcome<void> {
+            const StateEntryView written = GV_TRY(map.put_state(wanted));
+            if (flags == 0) return {};
+            GV_TRY_VOID(map.put_state({control::flags_key_of(wanted.key),
+                                       flags_mark_of(written) + std::to_string(flags)}));
             return {};
         },
         [reply = call.reply](const Outcome<void>& written) {

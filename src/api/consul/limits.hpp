@@ -28,5 +28,11 @@ inline constexpr std::size_t kConsulValuesBytesMax = std::size_t{8} * 1024 * 102
 /// Keys of the shared map whose last change is remembered for blocking queries.
 /// At the limit: all keys count as changed once.
 inline constexpr std::size_t kConsulChangedKeysMax = 10'000;
+/// Events that Consul's API lists, as in Consul.
+/// At the limit: the oldest is forgotten.
+inline constexpr std::size_t kConsulEventsMax = 256;
+/// Bytes of such an event as JSON, with its payload in base64. Consul takes 512.
+/// At the limit: 413.
+inline constexpr std::size_t kConsulEventBytesMax = std::size_t{16} * 1024;
 
 }  // namespace grapevine

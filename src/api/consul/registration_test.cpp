@@ -17,6 +17,8 @@ TEST(ConsulRegistration, takes_any_spelling_and_has_the_defaults_of_consul) {
                           .value();
     EXPECT_EQ(read.spec.weight, 3U);
     EXPECT_EQ(read.spec.metadata, (control::Labels{{"k", ""}}));
+    EXPECT_EQ(read.spec.consul->warning_weight, 0U);
+    const std::string title = "Service 'web' check";
     const std::vector<control::ServiceCheck> checks = {
         {.type = "http",
          .name = "service:w1:1",
@@ -27,17 +29,18 @@ TEST(ConsulRegistration, takes_any_spelling_and_has_the_defaults_of_consul) {
          .timeout_ms = 10'000,
          .rise = 1,
          .fall = 1,
-         .remove_after_ms = 60'000},
-        {.type = "ttl", .name = "service:w1:2", .ttl_ms = 90'000, .rise = 1, .fall = 1},
+         .remove_after_ms = 60'000,
+         .consul = control::ConsulCheck{.title = title}},
+        {.type = "ttl", .name = "service:w1:2", .ttl_ms = 90'000, .rise = 1, .fall = 1, .consul = control::ConsulCheck{.title = title, .first_status = "passing"}},
         {.type = "tcp",
          .name = "c",
          .target = "127.0.0.1:80",
          .interval_ms = 1000,
-         .timeout_ms = 1000,
+         .timeout_ms = 10'000,
          .rise = 1,
-         .fall = 1}};
+         .fall = 1,
+         .consul = control::ConsulCheck{.title = title}}};
     EXPECT_EQ(read.spec.checks, checks);
-    EXPECT_EQ(read.first_statuses, (control::Labels{{"service:w1:2", "passing"}}));
 }
 
 TEST(ConsulRegistration, empty_fields_count_as_absent) {
@@ -45,27 +48,27 @@ TEST(ConsulRegistration, empty_fields_count_as_absent) {
                                   "Connect":{"Native":false},"Tags":[""],"Proxy":null)")
                           .value();
     EXPECT_EQ(read.spec.checks.at(0).name, "service:web");
-    EXPECT_TRUE(read.spec.tags.empty());
+    EXPECT_EQ(read.spec.consul, (control::ConsulService{.tags = {""}}));
 }
 
 TEST(ConsulRegistration, refuses_what_is_wrong_or_cannot_be_obeyed) {
-    const auto status = [](const Attempt<Registration>& read) {
+    const auto status = [](const auto& read) {
         return read ? 200 : read.error().status;
     };
     for (const char* fields :
          {R"("Prot":80)", R"("Port":"80")", R"("Port":-1)", R"("Name":"db")", R"("Tags":[1])",
           R"("Address":"0.0.0.0")", R"("Namespace":"team")", R"("Check":{"HTTP":"/"})",
-          R"("Check":{"TTL":"1s","Interval":"1s"})", R"("Check":{"TTL":"soon"})",
+          R"("Check":{"TTL":"1s","TCP":":1","Interval":"1s"})", R"("TaggedAddresses":[1])", R"("TaggedAddresses":{"a":{"Port":65536}})", R"("Check":{"TTL":"soon"})",
           R"("Check":{"TTL":"1s","Status":"fine"})", R"("Check":7)", ""}) {
         EXPECT_EQ(status(web_with(fields)), 400) << fields;
     }
-    for (const char* fields : {R"("Check":{"script_args":["ls"]})", R"("Check":{"GRPC":"a:1"})",
+    for (const char* fields : {R"("Check":{"script_args":["ls"]})", R"("Check":{"UDP":"a:1"})",
                                R"("Connect":{"Native":true})", R"("Connect":{"SidecarService":{}})",
                                R"("Kind":"mesh-gateway")"}) {
         EXPECT_EQ(status(web_with(fields)), 501) << fields;
     }
     EXPECT_EQ(status(read_service_registration("{}")), 400);
-    EXPECT_EQ(status(read_check_registration(R"({"Name":"disk","TTL":"1s"})")), 501);
+    EXPECT_EQ(status(read_check_registration(R"({"TTL":"1s"})")), 400);
 }
 
 }  // namespace

@@ -22,9 +22,18 @@ struct MapOverlay : api::testing::FakeOverlay {
                 page.next = page.entries.back().key;
                 break;
             }
-            page.entries.push_back({.key = each->first, .value = each->second});
+            page.entries.push_back(state(each->first, {}).value());
         }
         reply(page);
+    }
+    Outcome<control::StateEntryView> state(const std::string& key, const std::string&) override {
+        if (!values.contains(key)) return refuse(Refusal::Code::not_found, "no such key", "");
+        return control::StateEntryView{.key = key, .version = versions[key], .value = values[key]};
+    }
+    Outcome<control::StateEntryView> put_state(const control::PutState& wanted) override {
+        values[wanted.key] = wanted.value;
+        versions[wanted.key] = versions[wanted.key].next();
+        return state(wanted.key, {});
     }
     Outcome<void> erase_state(const std::string& key, std::optional<Stamp>) override {
         values.erase(key);
@@ -32,6 +41,7 @@ struct MapOverlay : api::testing::FakeOverlay {
     }
 
     std::map<std::string, std::string> values;
+    std::map<std::string, Stamp> versions;
 };
 
 struct Daemon : api::testing::FakeControl {

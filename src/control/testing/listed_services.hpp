@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <map>
 
+#include "base/text.hpp"
 #include "control/choice/choice.hpp"
 #include "control/service_readers.hpp"
 #include "control/services_lookup.hpp"
@@ -44,7 +45,7 @@ public:
         name_indexes_[name] = ++present.all;
         for (const auto& [followed, weak] : wakes_) {
             const auto wake = weak.lock();
-            if (wake && (followed.empty() || followed == name)) (*wake)();
+            if (wake && (followed.empty() || to_lower(followed) == to_lower(name))) (*wake)();
         }
     }
 
@@ -76,8 +77,8 @@ public:
         return std::nullopt;
     }
     std::optional<ServiceHost> own_host() const override { return host("0000000000000001"); }
-    std::vector<ServiceInstance> find_on(const std::string& id) const override {
-        return having(&ServiceInstance::host_id, id);
+    ServiceRows find_on(const std::string& id) const override {
+        return view_of("", present.all, having(&ServiceInstance::host_id, id)).list->rows();
     }
 
     const ServiceLookup& lookup() const override { return *this; }
@@ -98,6 +99,7 @@ public:
         return handle;
     }
     std::vector<OwnService> list_own() const override { return {}; }
+    std::optional<std::string> host_drain() const override { return std::nullopt; }
     Outcome<OwnService> find_own(const std::string&) const override { return refused(); }
     void put(ServiceSpec, const Registrar&, Reply<OwnService> reply) override { reply(refused()); }
     std::vector<std::string> ids_of(const std::string& id) const override { return {id}; }
@@ -148,6 +150,7 @@ public:
     std::function<void(const ListDemand&)> demand_list;  ///< Of the last attached reader.
     std::map<std::string, ServiceHost> all_hosts;
     std::vector<ServiceInstance> instances;
+    std::map<std::string, ConsulListing> listings;  ///< By the id of the instance.
     ServiceIndexes present{1, 1, 1};
     bool has_settled = true;
     std::optional<Refusal> stopped_by;
@@ -162,7 +165,10 @@ protected:
             rows.push_back(std::make_shared<ServiceRow>(
                 ServiceRow{.instance = instance,
                            .host = known ? std::make_shared<ServiceHost>(*known) : nullptr,
-                           .index = index}));
+                           .index = index,
+                           .consul = listings.contains(instance.id)
+                                         ? std::make_shared<ConsulListing>(listings.at(instance.id))
+                                         : nullptr}));
         }
         return {std::make_shared<ServiceList>(name, index, std::move(rows))};
     }

@@ -116,7 +116,8 @@ Outcome<void> OverlayLauncher::prepare(const std::string& name) {
                                  [&config = host_.config] {
                                      return std::chrono::seconds(std::max<std::int64_t>(
                                          config.reader_delay_seconds, config.dns.ttl_seconds));
-                                 }},
+                                 },
+                                 [&config = host_.config] { return config.check_networks; }},
                                 name, entry.log));
         set_service_files(name);
     }
@@ -376,7 +377,7 @@ void OverlayLauncher::set_service_files(const std::string& name) {
     if (!entry.services) return;
     std::vector<control::ServiceSpec> specs;
     for (const ServiceFile& file : host_.service_files.files) {
-        if (file.is_for(name)) specs.push_back(file.spec);
+        if (file.is_for(name)) specs.insert(specs.end(), file.specs.begin(), file.specs.end());
     }
     entry.services->set_files(specs);
 }

@@ -60,12 +60,13 @@ std::vector<FileProblem> find_unregistered(const std::vector<ServiceFile>& files
     for (const control::OwnService& own : services.list_own()) {
         if (own.origin == "file") registered[own.spec.id] = service::publication_of(own.spec, 0);
     }
+    const auto is_registered = [&](const control::ServiceSpec& spec) {
+        const auto found = registered.find(spec.id);
+        return found != registered.end() && found->second == service::publication_of(spec, 0);
+    };
     std::vector<FileProblem> problems;
     for (const ServiceFile& file : files) {
-        if (!file.is_for(overlay)) continue;
-        const auto found = registered.find(file.spec.id);
-        if (found != registered.end() && found->second == service::publication_of(file.spec, 0))
-            continue;
+        if (!file.is_for(overlay) || std::ranges::all_of(file.specs, is_registered)) continue;
         problems.push_back(
             {file.path,
              {.message = fmt::format("{}: the other services of this host left no room for it in "
@@ -96,8 +97,10 @@ std::vector<control::Condition> loopback_conditions(
     const std::vector<runtime::Interface>& interfaces) {
     const auto own = services.lookup().own_host();
     if (!own) return {};
-    std::vector<control::ServiceInstance> instances = services.lookup().find_on(own->id);
-    std::erase_if(instances, [](const auto& each) { return !names_loopback(each.address); });
+    std::vector<control::ServiceInstance> instances;
+    for (const auto& row : services.lookup().find_on(own->id)) {
+        if (names_loopback(row->instance.address)) instances.push_back(row->instance);
+    }
     if (instances.empty()) return {};
     const auto other = find_other_machine(services.lookup(), interfaces);
     if (!other) return {};

@@ -148,6 +148,11 @@ Outcome<OwnService> ServiceKeeper::find_own(const std::string& id) const {
     return view;
 }
 
+std::optional<std::string> ServiceKeeper::host_drain() const {
+    const auto& drain = registry_.local().host_drain();
+    return drain ? std::optional(drain->reason) : std::nullopt;
+}
+
 std::vector<std::string> ServiceKeeper::ids_of(const std::string& id) const {
     std::vector<std::string> ids = registry_.local().ids_of(id);
     if (ids.empty()) ids.push_back(id);
@@ -160,7 +165,7 @@ void ServiceKeeper::put(control::ServiceSpec spec, const control::Registrar& by,
     const auto storing = [&]() -> Outcome<StoreNumber> {
         service::Registration wanted{.spec = GV_TRY(control::completed(std::move(spec)))};
         wanted.by = by.applicant;
-        GV_TRY_VOID(check_rights(registry_.local(), wanted.spec, by));
+        GV_TRY_VOID(check_rights(registry_.local(), wanted.spec, by, host_.check_networks()));
         if (by.process) {
             const runtime::ProcessIdentity process =
                 runtime::identify_process(named_process(wanted.spec).value_or(*by.process));
@@ -258,9 +263,9 @@ const std::vector<std::string>& ServiceKeeper::zones() const {
     return zones_ = {names.begin(), names.end()};
 }
 
-std::vector<control::ServiceInstance> ServiceKeeper::find_on(const std::string& host_id) const {
+control::ServiceRows ServiceKeeper::find_on(const std::string& host_id) const {
     const MemberId host(parse_number<std::uint64_t>(host_id, 16).value_or(0));
-    return catalogue().find_on(host, host_.loop.now());
+    return catalogue().rows_on(host);
 }
 
 void ServiceKeeper::add_counters(

@@ -36,6 +36,7 @@ public:
         StoreGate& store;
         Prober& prober;
         std::function<Duration()> reader_delay;
+        std::function<std::vector<std::string>()> check_networks;
     };
 
     /// Reads what is stored. Refused if the disk cannot be read.
@@ -80,6 +81,7 @@ public:
         return registry_.local().list(host_.loop.now());
     }
     [[nodiscard]] Outcome<control::OwnService> find_own(const std::string& id) const override;
+    [[nodiscard]] std::optional<std::string> host_drain() const override;
     [[nodiscard]] std::vector<std::string> ids_of(const std::string& id) const override;
     [[nodiscard]] std::string id_for_program(const control::ServiceSpec& spec) const override {
         return registry_.local().id_for_program(spec);
@@ -132,8 +134,7 @@ public:
     [[nodiscard]] std::optional<control::ServiceHost> own_host() const override {
         return catalogue().host(registry_.self());
     }
-    [[nodiscard]] std::vector<control::ServiceInstance> find_on(
-        const std::string& host_id) const override;
+    [[nodiscard]] control::ServiceRows find_on(const std::string& host_id) const override;
 
     void add_conditions(std::vector<control::Condition>& found) const {
         registry_.add_conditions(host_.loop.now(), found);

@@ -6,7 +6,7 @@ namespace grapevine::daemon {
 
 std::shared_ptr<void> ListReaders::add(const std::string& name, std::function<void()> wake) {
     const std::uint64_t number = ++last_reader_;
-    const auto forget = lifetime_.guard([this, name, number] {
+    const auto forget = lifetime_.guard([this, name = to_lower(name), number] {
         const auto found = readers_.find(name);
         found->second.erase(number);
         if (found->second.empty()) readers_.erase(found);
@@ -15,12 +15,12 @@ std::shared_ptr<void> ListReaders::add(const std::string& name, std::function<vo
         const std::unique_ptr<Reader> owned(ended);
         forget();
     });
-    readers_[name][number] = reader;
+    readers_[to_lower(name)][number] = reader;
     return reader;
 }
 
 void ListReaders::wake(const std::string& name) {
-    const auto found = readers_.find(name);
+    const auto found = readers_.find(to_lower(name));
     if (found == readers_.end()) return;
     for (const auto& [number, weak] : found->second) {
         const auto reader = weak.lock();

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/lifetime.hpp"
+#include "base/text.hpp"
 #include "runtime/loop.hpp"
 
 namespace grapevine::daemon {
@@ -25,10 +26,13 @@ public:
 
     /// Until the handle is destroyed, which may be after our end.
     [[nodiscard]] std::shared_ptr<void> add(const std::string& name, std::function<void()> wake);
-    /// Wakes those of this name soon. The empty name is one like any other.
+    /// Wakes those of this name soon. The empty name is one like any other. The case of its
+    /// letters does not count, as for Consul's clients.
     void wake(const std::string& name);
     void wake_all();
-    [[nodiscard]] bool has(const std::string& name) const { return readers_.contains(name); }
+    [[nodiscard]] bool has(const std::string& name) const {
+        return readers_.contains(to_lower(name));
+    }
     /// Wakes all before it returns, because there will be no later turn.
     void wake_all_now();
 

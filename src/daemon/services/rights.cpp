@@ -7,6 +7,8 @@
 #include <unistd.h>
 #include <utility>
 
+#include "base/subnet.hpp"
+#include "base/text.hpp"
 #include "control/member_filter.hpp"
 #include "daemon/pump/interfaces.hpp"
 #include "daemon/services/prober.hpp"
@@ -38,18 +40,29 @@ bool is_of_this_host(const std::string& address) {
                                [&](const Endpoint& own) { return own.ip == endpoint->ip; });
 }
 
-/// The check connects to this host, and to no other. Clients of Consul always name the host.
-bool is_own_target(const ServiceCheck& check) {
+/// The host that a check connects to. Empty: this one.
+Outcome<std::string> host_checked_by(const ServiceCheck& check, const ServiceSpec& spec) {
     if (check.type == "http") {
-        if (check.target.starts_with('/')) return true;
-        const auto url = runtime::HttpUrl::parse(check.target);
-        return url && is_of_this_host(url->host);
+        if (check.target.starts_with('/')) return spec.address;
+        return GV_TRY(runtime::HttpUrl::parse(check.target)).host;
     }
-    const std::size_t colon = check.target.rfind(':');
-    if (colon == std::string::npos) return true;
-    const auto endpoint = Endpoint::parse(check.target);
-    return endpoint ? is_of_this_host(ip_to_string(*endpoint))
-                    : is_own_name(check.target.substr(0, colon));
+    const std::string_view place = std::string_view(check.target).substr(0, check.target.find('/'));
+    const std::size_t colon = place.rfind(':');
+    if (colon == std::string_view::npos) return spec.address;
+    return std::string(trim(place.substr(0, colon), "[]"));
+}
+
+bool may_be_checked(const std::string& host, const control::Registrar& by,
+                    const std::vector<std::string>& networks) {
+    if (host.empty() || is_of_this_host(host)) return true;
+    // Not a name, which could stand for another address tomorrow.
+    const auto address = parse_address(host);
+    if (!address) return false;
+    return parse_address(by.address) == address ||
+           std::ranges::any_of(networks, [&](const std::string& network) {
+               const auto subnet = Subnet::parse(network);
+               return subnet && subnet->contains(*address);
+           });
 }
 
 std::unexpected<Refusal> forbidden(std::string field, std::string message, std::string cure) {
@@ -104,7 +117,11 @@ Outcome<void> check_rights(const service::LocalServices& local, const std::strin
 }
 
 Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpec& spec,
-                           const control::Registrar& by) {
+                           const control::Registrar& by, const std::vector<std::string>& networks) {
+    if (spec.is_host_check && !by.names.empty()) {
+        return forbidden("checks", "a check of the host concerns all its services",
+                         "give it a ServiceID, or use a token that is not limited to services");
+    }
     GV_TRY_VOID(check_name(spec.name, by));
     if (const service::Registration* const held = local.find(spec.id))
         GV_TRY_VOID(check_act(local, *held, by, control::ServiceAct::replace));
@@ -117,12 +134,13 @@ Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpe
                          "register over the Unix socket, or use the check \"connection\"");
     }
     if (by.is_admin) return {};
-    const bool is_ours = spec.address.empty() || is_of_this_host(spec.address);
     for (const ServiceCheck& check : spec.checks) {
-        const bool is_active = check.type == "http" || check.type == "tcp";
-        if (!is_active || (is_ours && is_own_target(check))) continue;
-        return forbidden("checks", "only this host may be checked",
-                         "leave the host out of the target, or ask with a token with scope admin");
+        if (!is_probe(check)) continue;
+        const auto host = host_checked_by(check, spec);
+        if (host && may_be_checked(*host, by, networks)) continue;
+        return forbidden("checks", "only this host and the address of the caller may be checked",
+                         "check an IP address and name its network in check_networks of the "
+                         "configuration, or ask with a token with scope admin");
     }
     return {};
 }

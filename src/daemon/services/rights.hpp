@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "base/error.hpp"
 #include "control/services.hpp"
@@ -10,10 +11,12 @@
 namespace grapevine::daemon {
 
 /// Whether `by` may register `spec`, which is complete. Checks run with the rights and in the
-/// network of the daemon, so an application may have only its own host checked, and no program run.
+/// network of the daemon, so an application may have no program run, and only these checked:
+/// this host, the address that it asks from, and addresses in `networks`.
 [[nodiscard]] Outcome<void> check_rights(const service::LocalServices& local,
                                          const control::ServiceSpec& spec,
-                                         const control::Registrar& by);
+                                         const control::Registrar& by,
+                                         const std::vector<std::string>& networks);
 
 /// See control::Services::permit.
 [[nodiscard]] Outcome<void> check_rights(const service::LocalServices& local, const std::string& id,

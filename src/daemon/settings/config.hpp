@@ -90,6 +90,7 @@ struct Config {
     std::string state_folder;  ///< Identity, tokens, overlays made at run time.
     std::int64_t start_patience_seconds = 0;
     std::int64_t reader_delay_seconds = 0;
+    std::vector<std::string> check_networks;
     std::uint32_t workers = 1;
     HttpConfig http;
     ConsulConfig consul;

@@ -84,7 +84,8 @@ const OwnKey kDaemonKeys[] = {
         "overlays created at run time. Each daemon needs its own folder.",
         {.default_words = "/var/lib/grapevine for root, else $XDG_STATE_HOME/grapevine"}),
     own("services", at<&Config::services_folder>, KeyType::path, {},
-        "The folder with the services of this host: a file NAME.toml for each. A folder that does "
+        "The folder with the services of this host: a file NAME.toml for each, or Consul's "
+        "definitions in JSON. A folder that does "
         "not exist has none.",
         {.default_words = "services.d beside the default configuration file", .change = kAtReload}),
     own("start_patience", at<&Config::start_patience_seconds>, KeyType::duration, {0, kDay},
@@ -97,6 +98,12 @@ const OwnKey kDaemonKeys[] = {
         "DNS, pollers and event streams on this host, and older daemons. Give the longest time for "
         "which one of them keeps an answer, in whole seconds. It is at least dns.ttl.",
         {.default_text = "2s", .change = kAtReload}),
+    own("check_networks", at<&Config::check_networks>, KeyType::list, {0, kCheckNetworksMax},
+        "Networks in which applications without the scope admin may have addresses checked, such "
+        "as "
+        "172.17.0.0/16 for containers. They may always have this host checked, and the address "
+        "that they ask from.",
+        {.default_words = "none", .change = kAtReload}),
     own("workers", at<&Config::workers>, KeyType::integer, {1, 64},
         "The number of threads for overlays. Each overlay uses one.", {.default_text = "1"}),
     own("labels", at<&Config::labels>, KeyType::labels, {},

@@ -99,6 +99,8 @@ std::vector<Refusal> check_listeners(Config& config) {
     note("dns.domain", check_domain(dns.domain));
     if (!dns.second_domain.empty()) note("dns.second_domain", check_domain(dns.second_domain));
     for (const auto& network : dns.networks) note("dns.networks", check_network(network));
+    for (const auto& network : config.check_networks)
+        note("check_networks", check_network(network));
     return refusals;
 }
 

@@ -12,7 +12,9 @@
 #include <toml++/toml.h>
 #include <unistd.h>
 
+#include "api/consul/registration.hpp"
 #include "api/json/decode.hpp"
+#include "base/text.hpp"
 #include "base/text/toml_text.hpp"
 #include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
@@ -23,7 +25,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr std::size_t kFileBytesMax = std::size_t{64} * 1024;
+constexpr std::size_t kFileBytesMax = std::size_t{1024} * 1024;
 
 std::unexpected<Refusal> refuse_file(std::string_view path, const std::string& field,
                                      const std::string& message, std::string cure) {
@@ -86,13 +88,25 @@ Outcome<std::set<std::string>> convert_durations(toml::table& root, std::string_
     return made;
 }
 
-bool has_check(const control::ServiceSpec& spec, std::string_view type) {
-    return std::ranges::count(spec.checks, type, &control::ServiceCheck::type) > 0;
+bool has_check(const ServiceFile& file, std::string_view type) {
+    return std::ranges::any_of(file.specs, [&](const control::ServiceSpec& spec) {
+        return std::ranges::count(spec.checks, type, &control::ServiceCheck::type) > 0;
+    });
+}
+
+bool has_ending(std::string_view path, std::string_view ending) {
+    return to_lower(path).ends_with(ending);
 }
 
 /// As service::LocalServices counts them.
 std::size_t published_bytes(const control::ServiceSpec& spec) {
     return service::encode(service::publication_of(spec, 0)).size();
+}
+
+std::size_t published_bytes(const ServiceFile& file) {
+    std::size_t bytes = 0;
+    for (const control::ServiceSpec& spec : file.specs) bytes += published_bytes(spec);
+    return bytes;
 }
 
 /// Root or the daemon's user, and nobody else, can change the file.
@@ -106,7 +120,7 @@ bool is_safe(const std::string& path) {
 Outcome<ServiceFile> read_one(const std::string& path) {
     const std::string text = GV_TRY(read_drop_in_file(path, kFileBytesMax));
     ServiceFile file = GV_TRY(parse_service_file(text, path));
-    if (!has_check(file.spec, "script") || is_safe(path)) return file;
+    if (!has_check(file, "script") || is_safe(path)) return file;
     return refuse_file(path, "checks",
                        "other users can change this file, so its program is not run",
                        fmt::format("chown root {} && chmod go-w {}", path, path));
@@ -114,8 +128,10 @@ Outcome<ServiceFile> read_one(const std::string& path) {
 
 bool is_used_by_check(const std::vector<ServiceFile>& files, const std::string& path) {
     for (const ServiceFile& file : files) {
-        for (const control::ServiceCheck& check : file.spec.checks) {
-            if (std::ranges::count(check.command, path) > 0) return true;
+        for (const control::ServiceSpec& spec : file.specs) {
+            for (const control::ServiceCheck& check : spec.checks) {
+                if (std::ranges::count(check.command, path) > 0) return true;
+            }
         }
     }
     return false;
@@ -126,10 +142,11 @@ class FittingFiles {
 public:
     /// In place of the definition that this path has. A refusal changes nothing.
     Outcome<void> put(const ServiceFile& file) {
-        const auto owner = paths_by_id_.find(file.spec.id);
-        if (owner != paths_by_id_.end() && owner->second != file.path) {
+        for (const control::ServiceSpec& spec : file.specs) {
+            const auto owner = paths_by_id_.find(spec.id);
+            if (owner == paths_by_id_.end() || owner->second == file.path) continue;
             return refuse_file(file.path, "id",
-                               fmt::format("{} defines '{}' already", owner->second, file.spec.id),
+                               fmt::format("{} defines '{}' already", owner->second, spec.id),
                                "give one of them an id of its own");
         }
         const auto before = files_.extract(file.path);
@@ -163,14 +180,16 @@ private:
             if (!file.is_for(overlay)) continue;
             fullest = {std::max(fullest.count, load.count), std::max(fullest.bytes, load.bytes)};
         }
-        const bool has_place = fullest.count + everywhere_.count < kServicesMax;
-        const std::size_t bytes = fullest.bytes + everywhere_.bytes + published_bytes(file.spec);
+        const bool has_place =
+            fullest.count + everywhere_.count + file.specs.size() <= kServicesMax;
+        const std::size_t bytes = fullest.bytes + everywhere_.bytes + published_bytes(file);
         if (has_place && bytes <= kServicesBytesMax) return {};
         return refuse_file(
             file.path, "",
             has_place ? fmt::format("with it, the services of this host have more than {} bytes",
                                     kServicesBytesMax)
-                      : fmt::format("other files define {} services already", kServicesMax),
+                      : fmt::format("other files define {} services already, and {} is the most",
+                                    fullest.count + everywhere_.count, kServicesMax),
             has_place ? "remove files that are no longer needed, or shorten tags and metadata"
                       : "remove files that are no longer needed");
     }
@@ -182,14 +201,16 @@ private:
     }
     void add(const ServiceFile& file) {
         files_[file.path] = file;
-        paths_by_id_[file.spec.id] = file.path;
-        const std::size_t bytes = published_bytes(file.spec);
-        for (Load* const load : loads_of(file)) *load = {load->count + 1, load->bytes + bytes};
+        for (const control::ServiceSpec& spec : file.specs) paths_by_id_[spec.id] = file.path;
+        const std::size_t bytes = published_bytes(file);
+        for (Load* const load : loads_of(file))
+            *load = {load->count + file.specs.size(), load->bytes + bytes};
     }
     void remove(const ServiceFile& file) {
-        paths_by_id_.erase(file.spec.id);
-        const std::size_t bytes = published_bytes(file.spec);
-        for (Load* const load : loads_of(file)) *load = {load->count - 1, load->bytes - bytes};
+        for (const control::ServiceSpec& spec : file.specs) paths_by_id_.erase(spec.id);
+        const std::size_t bytes = published_bytes(file);
+        for (Load* const load : loads_of(file))
+            *load = {load->count - file.specs.size(), load->bytes - bytes};
     }
 
     std::map<std::string, ServiceFile> files_;
@@ -235,13 +256,7 @@ void find_beside(const std::filesystem::path& file, std::vector<std::string>& co
         command.front() = beside;
 }
 
-}  // namespace
-
-bool ServiceFile::is_for(const std::string& overlay) const {
-    return overlays.empty() || std::ranges::count(overlays, overlay) > 0;
-}
-
-Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view path) {
+Outcome<ServiceFile> parse_toml_file(std::string_view text, std::string_view path) {
     if (const auto fault = overlong_toml_key(text))
         return refuse_file(path, fmt::format("line {}", fault->line), fault->message, "shorten it");
     toml::table root;
@@ -271,16 +286,62 @@ Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view 
             refusal.cure.erase(refusal.cure.size() - 4, 3);
         return refuse_file(path, refusal.field, refusal.message, refusal.cure);
     }
-    file.spec = *std::move(decoded);
-    for (control::ServiceCheck& check : file.spec.checks) find_beside(path, check.command);
-    if (has_check(file.spec, "process")) {
+    file.specs.push_back(*std::move(decoded));
+    return file;
+}
+
+Outcome<ServiceFile> parse_consul_file(std::string_view text, std::string_view path) {
+    constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+    if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+    auto specs = api::consul::read_definitions(text);
+    if (!specs)
+        return refuse_file(path, specs.error().field, specs.error().message, specs.error().cure);
+    ServiceFile file{std::string(path), {}, {}};
+    for (const control::ServiceSpec& given : *specs) {
+        auto spec = control::completed(given);
+        if (!spec) {
+            const Refusal& refusal = spec.error();
+            return refuse_file(path, fmt::format("'{}': {}", printable(given.id), refusal.field),
+                               refusal.message, refusal.cure);
+        }
+        if (std::ranges::count(file.specs, spec->id, &control::ServiceSpec::id) > 0) {
+            return refuse_file(path, "id", fmt::format("'{}' is defined twice", spec->id),
+                               "give each an id of its own");
+        }
+        file.specs.push_back(*std::move(spec));
+    }
+    return file;
+}
+
+FileProblem unread_file(const std::string& path) {
+    if (!has_ending(path, ".hcl")) return wrong_ending(path);
+    return {path,
+            {.message = fmt::format("{} is not read, because it is in HCL", path),
+             .cure = fmt::format("move it out of this folder and run 'consul services register {}' "
+                                 "against consul.bind, or write it in JSON",
+                                 std::filesystem::path(path).filename().string())}};
+}
+
+}  // namespace
+
+bool ServiceFile::is_for(const std::string& overlay) const {
+    return overlays.empty() || std::ranges::count(overlays, overlay) > 0;
+}
+
+Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view path) {
+    ServiceFile file = GV_TRY(has_ending(path, ".json") ? parse_consul_file(text, path)
+                                                        : parse_toml_file(text, path));
+    if (has_check(file, "process")) {
         return refuse_file(path, "checks", "a file cannot name the process of a service",
                            "use another check, or 'grapevine service run'");
     }
-    if (const std::size_t bytes = published_bytes(file.spec); bytes > kServiceBytesMax) {
-        return refuse_file(
-            path, "", fmt::format("the service has {} bytes", bytes),
-            fmt::format("it may have {}: shorten its tags and metadata", kServiceBytesMax));
+    for (control::ServiceSpec& spec : file.specs) {
+        for (control::ServiceCheck& check : spec.checks) find_beside(path, check.command);
+        if (const std::size_t bytes = published_bytes(spec); bytes > kServiceBytesMax) {
+            return refuse_file(
+                path, "", fmt::format("the service '{}' has {} bytes", spec.id, bytes),
+                fmt::format("it may have {}: shorten its tags and metadata", kServiceBytesMax));
+        }
     }
     return file;
 }
@@ -289,16 +350,26 @@ ServiceFiles read_service_files(const std::string& folder) {
     const auto listed = list_drop_in_folder(folder);
     if (!listed) return {.problems = {{folder, listed.error()}}, .is_listed = false};
     ServiceFiles read;
-    for (const std::string& path : listed->toml_files) {
+    const auto add = [&](const std::string& path) {
         if (auto file = read_one(path)) {
             read.files.push_back(*std::move(file));
         } else {
             read.problems.push_back({path, file.error()});
         }
-    }
+    };
+    // These first, so that a file of Consul that was left beside its successor does not take the
+    // id.
+    std::ranges::for_each(listed->toml_files, add);
     for (const std::string& path : listed->other_files) {
-        if (!is_used_by_check(read.files, path)) read.problems.push_back(wrong_ending(path));
+        if (has_ending(path, ".json")) {
+            add(path);
+        } else {
+            read.problems.push_back(unread_file(path));
+        }
     }
+    std::erase_if(read.problems, [&](const FileProblem& problem) {
+        return !problem.path.ends_with(".toml") && is_used_by_check(read.files, problem.path);
+    });
     std::ranges::sort(read.problems, {}, &FileProblem::path);
     return read;
 }

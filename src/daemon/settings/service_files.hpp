@@ -11,29 +11,29 @@
 
 namespace grapevine::daemon {
 
-/// A service that a file of the host defines.
+/// What a file of the host defines.
 struct ServiceFile {
     std::string path;
-    std::vector<std::string> overlays;  ///< Empty: all that this daemon has.
-    control::ServiceSpec spec;          ///< Complete.
+    std::vector<std::string> overlays;        ///< Empty: all that this daemon has.
+    std::vector<control::ServiceSpec> specs;  ///< Complete. Only a file of Consul has several.
     friend bool operator==(const ServiceFile&, const ServiceFile&) = default;
 
     [[nodiscard]] bool is_for(const std::string& overlay) const;
 };
 
-/// Service files, and what is wrong with them or with others of their folder. Both by path.
+/// Service files, and what is wrong with them or with others of their folder. Problems are by path.
 struct ServiceFiles {
     std::vector<ServiceFile> files;
     std::vector<FileProblem> problems;
     bool is_listed = true;  ///< False: the folder could not be read.
 };
 
-/// Reads all files of `folder` that end in .toml, each by itself; a folder that does not exist has
-/// none. Each defines one service, with the keys of the API and `overlays`. Scripts are refused in
-/// files that others can change.
+/// Reads all files of `folder` that end in .toml or .json, each by itself; a folder that does not
+/// exist has none. A file in TOML defines one service, with the keys of the API and `overlays`. One
+/// in JSON has Consul's definitions. Scripts are refused in files that others can change.
 ServiceFiles read_service_files(const std::string& folder);
 
-/// The same for the text of one file.
+/// The same for the text of one file; `path` says by its ending which kind it is.
 Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view path);
 
 /// The definitions that a daemon with these `overlays` uses, of those that were `read`.

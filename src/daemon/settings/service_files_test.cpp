@@ -45,8 +45,8 @@ TEST_F(ServiceFolder, define_services_with_the_keys_of_the_api) {
     const auto files = read();
     ASSERT_EQ(files.size(), 1U);
     EXPECT_EQ(files.front().overlays, std::vector<std::string>{"prod"});
-    EXPECT_EQ(files.front().spec.id, "web");
-    EXPECT_EQ(files.front().spec.checks.front().target, "/health");
+    EXPECT_EQ(files.front().specs.at(0).id, "web");
+    EXPECT_EQ(files.front().specs.at(0).checks.front().target, "/health");
 }
 
 TEST_F(ServiceFolder, are_read_as_editors_save_them) {
@@ -78,10 +78,10 @@ TEST(ServiceFile, durations_can_have_units) {
     };
     const auto file = parse("interval = '10s'\ntimeout = '500ms'\nttl = '1m'\nremove_after = '1h'");
     ASSERT_TRUE(file) << describe(file.error());
-    EXPECT_EQ(file->spec, parse("interval_ms = 10000\ntimeout_ms = 500\nttl_ms = 60000\n"
-                                "remove_after_ms = 3600000")
-                              .value()
-                              .spec);
+    EXPECT_EQ(file->specs.at(0), parse("interval_ms = 10000\ntimeout_ms = 500\nttl_ms = 60000\n"
+                                       "remove_after_ms = 3600000")
+                                     .value()
+                                     .specs.at(0));
     for (const char* keys : {"interval = 10", "interval = 'soon'", "interval = '0s'",
                              "interval = '99ms'", "interval = '1s'\ninterval_ms = 1000"}) {
         const auto refused = parse(keys);
@@ -96,7 +96,11 @@ TEST_F(ServiceFolder, a_relative_program_is_looked_for_beside_its_file) {
     const auto program_of = [&](const std::string& program) {
         const std::string text =
             fmt::format("name = 'x'\n[[checks]]\ntype = 'script'\ncommand = ['{}']", program);
-        return parse_service_file(text, write("x.toml", text)).value().spec.checks[0].command[0];
+        return parse_service_file(text, write("x.toml", text))
+            .value()
+            .specs.at(0)
+            .checks[0]
+            .command[0];
     };
     EXPECT_EQ(program_of("./check.sh"), script);
     EXPECT_EQ(program_of("./other.sh"), "./other.sh");
@@ -135,7 +139,7 @@ TEST_F(ServiceFolder, two_files_can_exchange_their_ids) {
     read();
     write("a.toml", "name = \"two\"\n");
     write("b.toml", "name = \"one\"\n");
-    EXPECT_EQ(reload().at(0).spec.id, "two");
+    EXPECT_EQ(reload().at(0).specs.at(0).id, "two");
     EXPECT_TRUE(refusals.empty());
 }
 
@@ -167,6 +171,38 @@ TEST_F(ServiceFolder, a_folder_that_does_not_exist_has_none) {
     const ServiceFiles none = read_service_files(folder.path() / "no");
     EXPECT_TRUE(none.files.empty());
     EXPECT_TRUE(none.problems.empty());
+}
+
+TEST_F(ServiceFolder, take_the_definitions_of_consul_in_json) {
+    write("all.JSON", "\xef\xbb\xbf" R"({"services": [{"name": "a:1", "tags": ["z", "b"]}, {"name": "b",
+        "check": {"id": "run", "args": ["/bin/true"], "interval": "1m"}}],
+        "checks": [{"name": "disk", "ttl": "1m"}, {"id": "more", "service_id": "b", "ttl": "1m"}]})");
+    write("body.json", R"({"Name": "c"})");
+    const auto files = read();
+    ASSERT_TRUE(refusals.empty()) << describe(refusals.front());
+    const std::vector<control::ServiceSpec>& specs = files.at(0).specs;
+    EXPECT_EQ(specs.at(0).consul->tags, (std::vector<std::string>{"z", "b"}));
+    EXPECT_EQ(specs.at(1).checks.at(0).timeout_ms, 30'000U);
+    EXPECT_EQ(specs.at(1).checks.at(1).name, "more");
+    EXPECT_TRUE(specs.at(2).is_host_check);
+    EXPECT_EQ(files.at(1).specs.at(0).id, "c");
+}
+
+TEST_F(ServiceFolder, say_what_is_wrong_with_a_file_of_consul) {
+    write("web.toml", "name = 'web'");
+    for (const auto& [text, words] : {std::pair(R"({"service": {"name": "web"}})", "web.toml defines 'web' already"),
+              {R"({"services": [{"name": "a"}, {"name": "a"}]})", "'a' is defined twice"},
+              {R"({"service": {"name": "a", "prot": 1}})", "did you mean Port?"},
+              {R"({"service": {"name": "a"}, "retry_join": ["b"]})", "belong into grapevine.toml"},
+              {R"({"check": {"id": "c", "script": "ls", "interval": "1s"}})", "write args"},
+              {R"({"check": {"id": "c", "service_id": "web", "ttl": "1s"}})", "the file of its service"}}) {
+        write("a.json", text);
+        EXPECT_EQ(read().at(0).path, folder.path() / "web.toml");
+        EXPECT_TRUE(describe(refusals.at(0)).contains(words)) << describe(refusals.at(0));
+    }
+    write("db.hcl", "service {}");
+    read();
+    EXPECT_TRUE(refusals.at(1).cure.contains("consul services register db.hcl"));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 #include <utility>
 
+#include "control/consul/flags.hpp"
 #include "daemon/pump/map/state_load.hpp"
 #include "daemon/pump/views.hpp"
 #include "overlay/services.hpp"
@@ -144,8 +145,11 @@ Outcome<void> MapRequests::erase_state(const std::string& key, std::optional<Sta
         return {};
     }
     return write_state([&](Instant now) -> Outcome<void> {
-        GV_TRY_VOID(
-            overlay_.node(now)->state(now)->erase(overlay_.node().moment(now), key, expected));
+        const protocol::Moment moment = overlay_.node().moment(now);
+        GV_TRY_VOID(overlay_.node(now)->state(now)->erase(moment, key, expected));
+        if (const std::string flags = control::flags_key_of(key);
+            overlay_.node().state().find(moment, flags, 0))
+            GV_TRY_VOID(overlay_.node(now)->state(now)->erase(moment, flags, std::nullopt));
         return {};
     });
 }

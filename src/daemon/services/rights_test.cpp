@@ -1,0 +1,33 @@
+#include "daemon/services/rights.hpp"
+
+#include <gtest/gtest.h>
+
+namespace grapevine::daemon::rights_test {
+namespace {
+
+TEST(Rights, an_application_has_its_own_address_and_the_configured_networks_checked) {
+    const service::LocalServices local({}, {"demo", {}}, {}, 1);
+    const auto is_allowed = [&](const std::string& type, const std::string& target, const std::string& address = "") {
+        const control::ServiceSpec spec{.id = "web", .name = "web", .address = address, .port = 80, .checks = {{.type = type, .target = target}}};
+        return check_rights(local, spec, {.address = "198.51.100.7"}, {"203.0.113.0/24", "2001:db8::/32"}).has_value();
+    };
+    EXPECT_TRUE(is_allowed("http", "http://198.51.100.7/health"));
+    EXPECT_TRUE(is_allowed("http", "http://[2001:db8::1]:80/"));
+    EXPECT_TRUE(is_allowed("grpc", "/orders", "198.51.100.7"));
+    EXPECT_TRUE(is_allowed("tcp", "203.0.113.9:80"));
+    EXPECT_TRUE(is_allowed("tcp", "localhost:80", "db.example"));
+    EXPECT_FALSE(is_allowed("http", "http://198.51.100.8/", "198.51.100.7"));
+    EXPECT_FALSE(is_allowed("http", "/", "198.51.100.8"));
+    EXPECT_FALSE(is_allowed("grpc", "198.51.100.8:1/localhost:1"));
+    EXPECT_FALSE(is_allowed("tcp", "80", "db.example"));
+}
+
+TEST(Rights, a_token_for_some_services_registers_no_check_of_the_host) {
+    const service::LocalServices local({}, {"demo", {}}, {}, 1);
+    const control::ServiceSpec spec = control::host_check_of({.type = "ttl", .name = "disk"});
+    EXPECT_TRUE(check_rights(local, spec, {}, {}));
+    EXPECT_FALSE(check_rights(local, spec, {.names = {"*check"}}, {}));
+}
+
+}  // namespace
+}  // namespace grapevine::daemon::rights_test
