@@ -46,6 +46,10 @@ pkg_check_modules(TOMLPLUSPLUS REQUIRED IMPORTED_TARGET tomlplusplus)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 # Linked in, so that the package gets no further dependency.
 grapevine_prefer_archives(YAML)
+pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
+grapevine_prefer_archives(NGHTTP2)
+# Only headers, without a file for pkg-config.
+find_path(PROTOZERO_HEADERS protozero/pbf_reader.hpp REQUIRED)
 find_package(Threads REQUIRED)
 enable_testing()
 if(GRAPEVINE_TESTS OR GRAPEVINE_MUTANTS)
@@ -76,7 +80,8 @@ target_link_libraries(gv_daemon INTERFACE
 grapevine_module(sim LABELS simulated soak LINKS gv_overlay gv_client gv_service
                  PkgConfig::TOMLPLUSPLUS)
 grapevine_module(runtime UNOPTIMIZED LABELS threads LINKS gv_base Boost::headers OpenSSL::SSL
-                 OpenSSL::Crypto PkgConfig::SQLITE Threads::Threads)
+                 OpenSSL::Crypto PkgConfig::NGHTTP2 PkgConfig::SQLITE Threads::Threads)
+target_include_directories(gv_runtime SYSTEM PRIVATE ${PROTOZERO_HEADERS})
 grapevine_module(api FUZZED UNOPTIMIZED LINKS gv_control gv_client Boost::json Boost::url
                  PkgConfig::RE2)
 grapevine_module(overlay FUZZED LABELS simulated LINKS gv_protocol gv_gossiperl gv_crypto

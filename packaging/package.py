@@ -24,8 +24,8 @@ ARCHITECTURES = {"X86-64": "amd64", "AArch64": "arm64", "ARM": "armhf"}
 # What Depends of debian/control provides.
 SYSTEM_LIBRARY = re.compile(r"(lib(c|m|gcc_s|ssl|crypto|sqlite3)|ld-linux.*)\.so\.\d")
 # Boost and libstdc++ are linked in too; their licences ask for no notice with a program.
-LINKED_IN = ("libcli11-dev", "libfmt-dev", "libre2-dev", "libthrift-dev", "libtomlplusplus-dev",
-             "libyaml-dev")
+LINKED_IN = ("libcli11-dev", "libfmt-dev", "libnghttp2-dev", "libprotozero-dev", "libre2-dev",
+             "libthrift-dev", "libtomlplusplus-dev", "libyaml-dev")
 # The folders of examples/ that the guides and tutorials name.
 EXAMPLES = ("alerts", "datacenters", "haproxy", "nginx", "pipeline", "prometheus", "rumor")
 

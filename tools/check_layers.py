@@ -68,6 +68,7 @@ BANNED_HEADERS = [
     (r"sqlite3\.h", "the store", {"sql"}),
     (r"boost/(asio|beast)(/.*|\.hpp)", "the event loop", set()),
     (r"openssl/.*", "OpenSSL", {"crypto"}),
+    (r"nghttp2/.*", "libnghttp2", set()),
     (r"thrift/.*", "libthrift", {"wire"}),
 ]
 # (pattern in code, what it is)

@@ -68,6 +68,15 @@ inline constexpr std::size_t kHttpHeldBytesMax = std::size_t{128} * 1024 * 1024;
 /// (1xx) before it. As in curl.
 /// At the limit: the request fails.
 inline constexpr std::size_t kHttpAnswerHeadBytesMax = std::size_t{300} * 1024;
+/// Bytes that a server sends for one gRPC check, with all frames of HTTP/2. Usual are 200.
+/// At the limit: the check fails.
+inline constexpr std::size_t kGrpcAnswerBytesMax = std::size_t{32} * 1024;
+/// Streams that a peer has open on one connection of HTTP/2, as RFC 9113 recommends.
+/// At the limit: further ones wait, or are refused.
+inline constexpr std::size_t kHttp2StreamsMax = 100;
+/// Redirects that one HTTP check of a client of Consul follows.
+/// At the limit: the check is critical.
+inline constexpr std::size_t kCheckRedirectsMax = 10;
 /// Addresses in `http.bind`: one for each network of a host.
 /// At the limit: refused.
 inline constexpr std::size_t kHttpBindsMax = 16;

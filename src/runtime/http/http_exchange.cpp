@@ -136,6 +136,7 @@ private:
             tls_ = GV_TRY(
                 make_client_tls(options().is_insecure ? Verification::none : Verification::required,
                                 options().ca_file));
+            if (wanted_.kind == Kind::http2) GV_TRY_VOID(offer_http2(tls_));
         }
         dialer_ = Dialer::start(loop_, wanted_.to, options().timeout,
                                 then(&RunningExchange::on_connected));
@@ -160,7 +161,9 @@ private:
             if (const auto accepted = options().check_server(server, client); !accepted)
                 return end(std::unexpected(accepted.error()));
         }
-        transport_ = tls_ ? make_tls_client_transport(std::move(*socket), tls_, wanted_.url.host)
+        const std::string& name =
+            wanted_.server_name.empty() ? wanted_.url.host : wanted_.server_name;
+        transport_ = tls_ ? make_tls_client_transport(std::move(*socket), tls_, name)
                           : make_plain_transport(std::move(*socket));
         transport_->handshake(then(&RunningExchange::on_ready));
     }
@@ -173,6 +176,10 @@ private:
                                   ? "give the certificate of its authority as the CA file, and "
                                     "check that the host is the name in the certificate"
                                   : ""));
+        }
+        if (wanted_.kind == Kind::http2) {
+            wanted_.on_open(std::move(transport_));
+            return end(HttpResponse());
         }
         begin_step();
         on_written({}, 0);

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,8 +10,10 @@
 #include "runtime/http/http_client.hpp"
 #include "runtime/loop.hpp"
 
-// The HTTP client behind `HttpClient` and the probes. For the sources of this folder only.
+// The HTTP client behind `HttpClient` and the probes. For the sources of `runtime` only.
 namespace grapevine::runtime {
+
+class Transport;
 
 /// One request on a connection of its own.
 ///
@@ -24,7 +27,9 @@ struct HttpExchange {
         /// The timeout holds for all together. The body is read up to the limit.
         probe,
         /// Only connects. The answer is empty.
-        connection
+        connection,
+        /// Connects, offers h2 in the handshake of TLS, and calls `on_open`. The answer is empty.
+        http2
     };
 
     Kind kind = Kind::request;
@@ -36,6 +41,8 @@ struct HttpExchange {
     HttpClientOptions options{};
     /// Gets the body of a 2xx answer as it grows, and removes what it has used. False: enough.
     std::function<bool(std::string&)> on_body{};
+    std::string server_name{};  ///< For SNI and the certificate. Empty: the host of the URL.
+    std::function<void(std::unique_ptr<Transport>)> on_open{};
 };
 
 /// Calls `done` once, never from within the call, and not at all if the loop ends before. Returns a

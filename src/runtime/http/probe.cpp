@@ -14,11 +14,13 @@ void probe_http(Loop& loop, std::vector<Endpoint> to, HttpProbe probe,
                     .to = std::move(to),
                     .method = std::move(probe.method),
                     .headers = std::move(probe.headers),
+                    .body = probe.body,
                     .options = {.timeout = probe.timeout,
                                 .is_insecure = probe.is_insecure,
                                 .body_bytes_max = probe.body_bytes_max,
                                 .cure_when_absent = "",
-                                .check_server = std::move(probe.check_server)}},
+                                .check_server = std::move(probe.check_server)},
+                    .server_name = std::move(probe.server_name)},
                    std::move(done));
 }
 

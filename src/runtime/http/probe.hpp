@@ -21,8 +21,10 @@ struct HttpProbe {
     HttpUrl url;  ///< Its host is only a name: `to` says where to connect.
     std::string method = "GET";
     HttpHeaders headers{};
+    std::string body{};
     Duration timeout{};
-    bool is_insecure = false;  ///< Accepts any certificate.
+    bool is_insecure = false;   ///< Accepts any certificate.
+    std::string server_name{};  ///< For SNI and the certificate. Empty: the host of the URL.
     std::size_t body_bytes_max = 4096;
     decltype(HttpClientOptions::check_server) check_server{};  ///< See there.
 };

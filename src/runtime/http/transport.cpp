@@ -1,6 +1,7 @@
 #include "runtime/http/transport.hpp"
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/ssl/context.hpp>
@@ -161,6 +162,14 @@ Outcome<TlsContext> make_client_tls(Verification verification,
     GV_TRY_VOID(check_file(failure, fmt::format("the authorities in \"{}\"", ca_file.string()),
                            "give a readable PEM file of certificates"));
     return context;
+}
+
+Outcome<void> offer_http2(const TlsContext& context) {
+    constexpr std::array<unsigned char, 3> kProtocols = {2, 'h', '2'};
+    if (SSL_CTX_set_alpn_protos(context->native_handle(), kProtocols.data(), kProtocols.size()) ==
+        0)
+        return {};
+    return refuse(Refusal::Code::internal, "OpenSSL cannot offer HTTP/2");
 }
 
 }  // namespace grapevine::runtime

@@ -22,8 +22,8 @@ namespace grapevine::runtime {
 /// A socket of TCP or of the Unix domain; those of Asio convert to it.
 using StreamSocket = boost::asio::generic::stream_protocol::socket;
 
-/// A byte stream in both directions, plain or TLS, behind one type. For the sources of this
-/// folder only. HTTP and WebSocket code is compiled once for this type and not for each kind of
+/// A byte stream in both directions, plain or TLS, behind one type. For the sources of
+/// `runtime` only. HTTP and WebSocket code is compiled once for this type and not for each kind of
 /// stream, which halves the compile time.
 ///
 /// At most one read and one write at a time. Completions come from the loop, never from within the
@@ -67,5 +67,7 @@ enum class Verification : std::uint8_t { required, none };
 /// Trusts the authorities in `ca_file` (PEM), or those of the system if it is empty.
 Outcome<TlsContext> make_client_tls(Verification verification,
                                     const std::filesystem::path& ca_file);
+/// The clients of this context name h2 as their only protocol (ALPN, RFC 7301).
+Outcome<void> offer_http2(const TlsContext& context);
 
 }  // namespace grapevine::runtime
