@@ -37,6 +37,9 @@ Outcome<std::unique_ptr<DnsListener>> DnsListener::open(runtime::Loop& loop, Hos
         for (const auto& [name, bound] : host.bound()) names.push_back(name);
         return names;
     };
+    options.default_overlay = [&host, overlay = config.overlay] {
+        return host.served_overlay("dns", overlay).value_or("");
+    };
     options.on_clash = [](const std::vector<std::string>& names) {
         runtime::log::warn("dns",
                            "the services {} have similar names: DNS finds each only by its exact "

@@ -30,6 +30,7 @@ enum class Type : std::uint16_t {
     ns = 2,
     cname = 5,
     soa = 6,
+    ptr = 12,
     txt = 16,
     aaaa = 28,
     srv = 33,

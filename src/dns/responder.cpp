@@ -61,7 +61,10 @@ std::optional<Code> Responder::resolve(Instant now, const Question& question, co
                                        Wait wait, AnswerWriter& writer) {
     using Section = AnswerWriter::Section;
     const std::size_t labels = domain_labels(question.name);
-    if (labels == 0) return Code::refused;
+    if (labels == 0) {
+        const auto reverse = read_reverse_name(question.name);
+        return reverse ? resolve_reverse(question, *reverse, writer) : Code::refused;
+    }
     if (labels == question.name.size() && question.type == Type::soa) {
         writer.add_soa(Section::answer, labels);
         return Code::no_error;
@@ -88,6 +91,26 @@ std::optional<Code> Responder::resolve(Instant now, const Question& question, co
         writer.add_soa(Section::authority, labels);
     }
     add_shuffled(records->all, writer);
+    return Code::no_error;
+}
+
+Code Responder::resolve_reverse(const Question& question, const ReverseName& name,
+                                AnswerWriter& writer) {
+    Name owner;
+    if (name.kind == ReverseName::Kind::address) {
+        const auto services = source_("");
+        if (!services || !(*services)->lookup().is_settled()) return Code::server_failure;
+        owner = address_owners_.find(**services, options_.default_overlay(), name.address);
+    }
+    if (owner.empty() || (question.type != Type::ptr && question.type != Type::any)) {
+        writer.add_soa(AnswerWriter::Section::authority, kReverseZoneLabels);
+        const bool exists = !owner.empty() || name.kind == ReverseName::Kind::network;
+        return exists ? Code::no_error : Code::no_such_name;
+    }
+    const Name& domain = options_.domains.front();
+    owner.insert(owner.end(), domain.begin(), domain.end());
+    zone_records_ = {.all = {{Type::ptr, to_wire(owner)}}};
+    writer.add(zone_records_.all.front());
     return Code::no_error;
 }
 

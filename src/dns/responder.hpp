@@ -16,6 +16,7 @@
 #include "control/services.hpp"
 #include "dns/host_addresses.hpp"
 #include "dns/message.hpp"
+#include "dns/reverse.hpp"
 #include "dns/zone.hpp"
 
 namespace grapevine::dns {
@@ -42,6 +43,8 @@ public:
         std::function<std::vector<std::string>()> overlays = [] {
             return std::vector<std::string>();
         };
+        /// The name of the one that `Source` gives for an empty name.
+        std::function<std::string()> default_overlay = [] { return std::string(); };
         /// Called once for services that have the same `dns_label`, when one is asked for.
         std::function<void(const std::vector<std::string>&)> on_clash = [](const auto&) {};
     };
@@ -104,6 +107,7 @@ private:
     /// Nothing: a lookup is awaited.
     std::optional<Code> resolve(Instant now, const Question& question, const Endpoint& from,
                                 Wait wait, AnswerWriter& writer);
+    Code resolve_reverse(const Question& question, const ReverseName& name, AnswerWriter& writer);
     /// Of the domain itself, and of its name server. Nothing for other names.
     [[nodiscard]] std::optional<Records> zone_records(const Question& question, std::size_t labels,
                                                       const Endpoint& from) const;
@@ -129,6 +133,7 @@ private:
     std::size_t cached_ = 0;
     Records zone_records_;  ///< Of the present answer.
     HostAddresses host_addresses_;
+    AddressOwners address_owners_;
     /// `member_parents` of the overlay that needed them last.
     struct {
         std::string overlay;

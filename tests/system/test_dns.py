@@ -36,6 +36,15 @@ class Names(Case):
             self.assertRegex(dig(self.one, *question), rf"(?s)status: {status}.*ANSWER: 0.*SOA")
         self.assertIn("status: REFUSED", dig(self.one, "example.com"))
 
+    def test_addresses_lead_back_to_members_and_services(self):
+        self.becomes(lambda: self.short("-x", "127.0.0.1"),
+                     ["one-example.node.demo.grapevine.internal."])
+        self.assertIn("status: NXDOMAIN", dig(self.one, "-x", "fd00::1"))
+        self.register("a", port=80, address="fd00::1")
+        self.becomes(lambda: self.short("-x", "fd00::1"), ["web.service.grapevine.internal."])
+        self.one.ask_overlay("DELETE", "/services/a")
+        self.becomes(lambda: self.short("-x", "fd00::1"), [])
+
     def test_a_large_answer_is_truncated_and_whole_over_tcp(self):
         for number in range(40):
             self.register(number, address=f"192.0.2.{number}")

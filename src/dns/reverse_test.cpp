@@ -1,0 +1,93 @@
+#include <gtest/gtest.h>
+#include <set>
+
+#include "dns/testing.hpp"
+
+namespace grapevine::dns::reverse_test {
+namespace {
+
+using namespace dns::testing;
+using Texts = std::vector<std::string>;
+using Way = Responder::Way;
+
+struct Summed : control::testing::ListedServices {
+    [[nodiscard]] std::vector<control::ServiceSummary> list() const override {
+        std::set<std::string> names;
+        for (const control::ServiceInstance& instance : instances) names.insert(instance.name);
+        std::vector<control::ServiceSummary> all;
+        all.reserve(names.size());
+        for (const std::string& name : names) all.push_back({name, index_of(name), 0, 0, {}});
+        return all;
+    }
+};
+
+struct Reverse : ::testing::Test, Bench {
+    Reverse() : Bench({.default_overlay = [] { return "prod"; }}) {
+        services = std::make_shared<Summed>();
+        services->add("web", 1);
+        services->add("Shop.Api", 2, "10.9.9.9");
+        services->add("zoo", 2, "10.9.9.9");
+        services->add("db", 2, "10.0.0.1");
+    }
+    Answer ask(std::string_view name, Type type = Type::ptr, const Endpoint& from = kHere,
+               Way way = Way::udp) {
+        return Answer(answer(question_of(name, type), from, way));
+    }
+};
+
+TEST_F(Reverse, a_member_wins_over_an_instance_and_both_names_lead_back) {
+    EXPECT_EQ(ask("1.0.0.10.IN-ADDR.arpa").records, Texts{"host-1.node.prod.gv.internal."});
+    EXPECT_EQ(ask("host-1.node.prod.gv.internal", Type::a).records, Texts{"10.0.0.1"});
+    EXPECT_EQ(ask("9.9.9.10.in-addr.arpa").records, Texts{"shop-api.service.gv.internal."});
+    EXPECT_EQ(ask("shop-api.service.gv.internal", Type::a).records, Texts{"10.9.9.9"});
+}
+
+TEST_F(Reverse, an_address_of_ipv6_is_found) {
+    services->add("six", 2, "2001:db8::a7");
+    EXPECT_EQ(
+        ask("7.a.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa").records,
+        Texts{"six.service.gv.internal."});
+}
+
+TEST_F(Reverse, only_an_address_that_nobody_has_or_a_malformed_one_does_not_exist) {
+    for (const char* name : {"7.0.0.10.in-addr.arpa", "01.0.0.10.in-addr.arpa", "256.in-addr.arpa",
+                             "1.1.0.0.10.in-addr.arpa", "g.ip6.arpa", "0a.ip6.arpa"}) {
+        EXPECT_EQ(ask(name).code, Code::no_such_name) << name;
+    }
+    for (const Answer& empty : {ask("0.10.in-addr.arpa"), ask("2.ip6.arpa"), ask("in-addr.arpa"),
+                                ask("1.0.0.10.in-addr.arpa", Type::a)}) {
+        EXPECT_EQ(empty.code, Code::no_error) << empty.name;
+        EXPECT_EQ(empty.records, Texts{});
+        EXPECT_EQ(empty.authority.size(), 1U);
+    }
+    EXPECT_EQ(ask("1.home.arpa").code, Code::refused);
+    services->has_settled = false;
+    EXPECT_EQ(ask("7.0.0.10.in-addr.arpa").code, Code::server_failure);
+}
+
+TEST_F(Reverse, only_what_has_changed_is_read_again) {
+    EXPECT_EQ(ask("8.9.9.10.in-addr.arpa").code, Code::no_such_name);
+    services->finds = 0;
+    EXPECT_EQ(ask("7.9.9.10.in-addr.arpa").code, Code::no_such_name);
+    services->add("web", 1, "10.9.9.8");
+    std::erase_if(services->instances, [](const auto& each) { return each.name == "Shop.Api"; });
+    ++services->present.registrations;
+    EXPECT_EQ(ask("8.9.9.10.in-addr.arpa").records, Texts{"web.service.gv.internal."});
+    EXPECT_EQ(ask("9.9.9.10.in-addr.arpa").records, Texts{"zoo.service.gv.internal."});
+    EXPECT_EQ(services->finds, 1U);
+    services->forget_host("0000000000000001");
+    ++services->present.hosts;
+    EXPECT_EQ(ask("1.0.0.10.in-addr.arpa").records, Texts{"db.service.gv.internal."});
+}
+
+TEST_F(Reverse, other_hosts_get_no_more_than_they_sent_and_strangers_nothing) {
+    const std::string name = "1.0.0.10.in-addr.arpa";
+    const Answer small = ask(name, Type::ptr, kNeighbour);
+    EXPECT_TRUE(small.is_truncated);
+    EXPECT_LE(small.bytes.size(), question_of(name, Type::ptr).size());
+    EXPECT_EQ(ask(name, Type::ptr, kNeighbour, Way::tcp).records.size(), 1U);
+    EXPECT_EQ(ask(name, Type::ptr, Endpoint::v4(192, 0, 2, 1, 53)).code, Code::refused);
+}
+
+}  // namespace
+}  // namespace grapevine::dns::reverse_test
