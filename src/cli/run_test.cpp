@@ -94,8 +94,8 @@ INSTANTIATE_TEST_SUITE_P(
         Mistake{{"members", "--url", "ftp://x"},
                 "error: \"ftp://x\" is not an http or https URL\n  cure: write it like "
                 "http://127.0.0.1:9470/v1\n"},
-        Mistake{{"join", "a:1", "b"},
-                "error: 'b' has no port from 1 to 65535\n  cure: write HOST:PORT, such as "
+        Mistake{{"join", "a:1", "b:"},
+                "error: 'b:' has no port from 1 to 65535\n  cure: write HOST:PORT, such as "
                 "host-1.example:9471 or "
                 "[2001:db8::7]:9471\n"},
         Mistake{{"overlay", "create", "Demo"},

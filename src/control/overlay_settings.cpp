@@ -46,7 +46,7 @@ const std::array kOverlaySettings = {
         {.default_words = "the addresses of bind", .change = kAtReload}),
     row("overlay.seeds", &Spec::seeds, Type::list, {0, kSeedsMax},
         "HOST:PORT of members that introduce this member to all others, at most 64. One that "
-        "answers is enough. Names are resolved again regularly.",
+        "answers is enough. Names are resolved again regularly. The default port is 9471.",
         {.own_flag = "--seed", .change = kAtReload}),
     row("overlay.keys", &Spec::keys, Type::list, {0, kKeysMax},
         "Keys as `grapevine keys generate` prints them (ID:SECRET), at most 8. The first key "

@@ -27,7 +27,7 @@ class Joining(NetworkTest):
                 (["join", self.token[:-5]], "the token is cut short"),
                 (["join", f'token: "{changed}"'], "a character was changed"),
                 (["join", self.token, self.token], "more than one invitation"),
-                (["join", "10.77.0.1"], "has no port"),
+                (["join", "10.77.0.1:"], "has no port"),
                 (["join", "http://10.77.0.1:9470"], "is a URL"),
                 (["join", "fd77::1:9471"], "without brackets"),
                 (["join", SEED], "this daemon is in no overlay"),

@@ -17,7 +17,7 @@ namespace {
 Attempt<json::array> checked_seeds(const Texts& seeds) {
     json::array checked;
     for (const std::string& pasted : seeds) {
-        const std::string seed(trim(pasted, " \t\r\n\"',"));
+        const std::string seed = daemon::with_seed_port(std::string(trim(pasted, " \t\r\n\"',")));
         GV_TRY_VOID(attempt(daemon::check_seed(seed), ExitCode::usage));
         checked.emplace_back(seed);
     }
@@ -27,10 +27,10 @@ Attempt<json::array> checked_seeds(const Texts& seeds) {
 struct Join : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
-    ListOption targets{
-        this, "target TOKEN|SEED",
-        "A token of `grapevine invite` (- reads it from standard input), or HOST:PORT of members.",
-        kRequired};
+    ListOption targets{this, "target TOKEN|SEED",
+                       "A token of `grapevine invite` (- reads it from standard input), or "
+                       "HOST[:PORT] of members.",
+                       kRequired};
     DecimalOption wait_seconds{this, "--wait SECONDS",
                                "How long to wait for the answer of a seed; 0 does not wait.",
                                Preset{5}, Range{0, 3600}};
@@ -39,8 +39,10 @@ struct Join : OverlayCommand {
         if (*targets == Texts{"-"})
             return accept(GV_TRY(read_text("-", daemon::kInvitationBytesMax, console)));
         const auto is_token = [](const std::string& text) {
-            return daemon::looks_like_invitation(text) ||
-                   (text.starts_with("gv") && !text.contains(':'));
+            // An invitation of another version, or a token of the API; not a host such as gvm.
+            const bool has_prefix =
+                text.starts_with("gv") && text.find_first_of("0123456789_") == 2;
+            return daemon::looks_like_invitation(text) || (has_prefix && !text.contains(':'));
         };
         if (std::ranges::count_if(*targets, daemon::looks_like_invitation) > 1) {
             return fail(ExitCode::usage, "there is more than one invitation",

@@ -300,11 +300,13 @@ std::vector<std::pair<std::string, std::uint64_t>> Host::queue_counters() const 
 
 void Host::add_seeds(const std::string& name, const std::vector<std::string>& seeds,
                      control::Reply<void> reply) {
+    std::vector<std::string> whole(seeds.size());
+    std::ranges::transform(seeds, whole.begin(), with_seed_port);
     const auto kept = [&]() -> Outcome<void> {
-        for (const std::string& seed : seeds) GV_TRY_VOID(check_seed(seed));
+        for (const std::string& seed : whole) GV_TRY_VOID(check_seed(seed));
         HostedOverlay* const entry = GV_TRY(overlays_.find_native(name));
         std::vector<std::string> all = entry->spec.seeds.value_or(std::vector<std::string>{});
-        for (const std::string& seed : seeds) {
+        for (const std::string& seed : whole) {
             if (std::ranges::find(all, seed) == all.end()) all.push_back(seed);
         }
         if (all.size() > kSeedsMax) {
@@ -318,7 +320,7 @@ void Host::add_seeds(const std::string& name, const std::vector<std::string>& se
     }();
     if (!kept) return reply(kept);
     on(
-        name, [seeds](control::NativeOverlay& overlay) { return overlay.join(seeds); },
+        name, [whole](control::NativeOverlay& overlay) { return overlay.join(whole); },
         std::move(reply));
 }
 
@@ -367,7 +369,8 @@ void Host::invite(const std::string& name, std::vector<std::string> seeds,
                   control::Reply<std::string> reply) {
     const auto entry = overlays_.find_native(name);
     if (!entry) return reply(std::unexpected(entry.error()));
-    for (const std::string& seed : seeds) {
+    for (std::string& seed : seeds) {
+        seed = with_seed_port(seed);
         if (auto checked = check_seed(seed); !checked) {
             return reply(std::unexpected(checked.error()));
         }

@@ -9,6 +9,7 @@
 #include "base/nearest.hpp"
 #include "base/text/toml_text.hpp"
 #include "daemon/settings/config_values.hpp"
+#include "daemon/settings/foreign/agent_keys.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 
 namespace grapevine::daemon {
@@ -98,6 +99,8 @@ public:
             read_root(root);
         } catch (const toml::parse_error& error) {
             content_ = FileContent{};
+            content_.refusals = refusals_of_agent_file(text, place_);
+            if (!content_.refusals.empty()) return std::move(content_);
             content_.refusals.push_back(
                 Refusal{Refusal::Code::invalid,
                         fmt::format("{}: this is not TOML: {}", at(error.source()),
@@ -170,6 +173,9 @@ private:
         if (key != nullptr && key->where != Key::Where::not_in_file) {
             return read_value(*key, value, shown, overlay);
         }
+        const auto cure = cure_for_agent_key(name.str());
+        if (cure && (table.empty() || table == "overlay"))
+            return refuse(name.source(), shown, std::string(kIsAgentKey), std::string(*cure));
         refuse(name.source(), shown, "is not a key that exists",
                nearest_cure(name.str(), names_in_table(table)));
     }

@@ -180,6 +180,36 @@ TEST(Config, an_unknown_key_is_refused_with_the_nearest) {
               "/etc/g.toml:1:2: htpt: is not a key that exists | did you mean http?");
 }
 
+TEST(Config, a_key_of_consul_or_serf_is_answered_with_ours) {
+    EXPECT_EQ(bad("retry_join = ['a']"),
+              "/etc/g.toml:1:1: retry_join: is a key of Consul or Serf | use seeds in "
+              "[overlay.NAME]; a seed without a port gets 9471");
+    EXPECT_TRUE(bad("[overlay.demo]\nnode_meta = {}").ends_with("| use labels"));
+    EXPECT_TRUE(bad("[ports]\ndns = 53").contains("write each port in its bind"));
+    EXPECT_TRUE(bad("[http]\nbind_addr = '1'").contains("is not a key that exists"));
+}
+
+TEST(Config, a_file_of_consul_is_answered_key_by_key_without_its_values) {
+    for (const char* text :
+         {R"({"encrypt": "SECRET\"{", "ports": {"server": 1}, "x": ["ui"], "tags": {}})",
+          "# ui = true\nencrypt = \"SECRET\"\nports {\n  server = 1\n}\ntags = {}\n"}) {
+        const std::string problems = bad(text);
+        EXPECT_TRUE(problems.starts_with("/etc/g.toml: this is not TOML, but ")) << problems;
+        for (const char* wanted : {": encrypt: ", ": ports: ", ": tags: "})
+            EXPECT_TRUE(problems.contains(wanted)) << problems;
+        for (const char* unwanted : {"SECRET", ": server: ", ": ui: "})
+            EXPECT_FALSE(problems.contains(unwanted)) << problems;
+    }
+}
+
+TEST(Config, a_seed_without_a_port_gets_the_default) {
+    const Config config = good("[overlay.demo]\nkeys = ['" + kKey +
+                               "']\nseeds = ['a', 'a:1', '10.0.0.7', 'fd00::7', '[::1]']");
+    ASSERT_EQ(config.overlays.size(), 1U);
+    EXPECT_EQ(config.overlays[0].seeds, (std::vector<std::string>{"a:9471", "a:1", "10.0.0.7:9471",
+                                                                  "[fd00::7]:9471", "[::1]:9471"}));
+}
+
 TEST(Config, a_text_that_is_not_toml_is_refused_with_its_place) {
     const std::string problem = bad("name = web-1");
     EXPECT_TRUE(problem.starts_with("/etc/g.toml:1:")) << problem;

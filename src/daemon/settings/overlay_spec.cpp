@@ -186,6 +186,28 @@ Outcome<void> check_member_name(std::string_view name) {
     return check_name(name, kMemberNameBytesMax, Case::either, "the member's name", "member_name");
 }
 
+std::string with_seed_port(std::string seed) {
+    constexpr std::size_t kLabelBytesMax = 63;
+    const auto is_label = [](const auto& label) {
+        return std::ranges::size(label) <= kLabelBytesMax;
+    };
+    // A part of an invitation is no name, and must not reach a name server.
+    if (seed.empty() || looks_like_invitation(seed) ||
+        !std::ranges::all_of(std::views::split(seed, '.'), is_label)) {
+        return seed;
+    }
+    if (!seed.contains(':') || seed.ends_with(']'))
+        return fmt::format("{}:{}", seed, kDefaultOverlayPort);
+    const auto in_brackets = [](const std::string& address) {
+        return fmt::format("[{}]:{}", address, kDefaultOverlayPort);
+    };
+    // fd00::7:9471 is an address, but more likely one with a port whose brackets were forgotten.
+    const std::size_t colon = seed.rfind(':');
+    const bool may_have_port = parse_integer(seed.substr(colon + 1), 1024, 65'535) &&
+                               check_seed(in_brackets(seed.substr(0, colon)));
+    return !may_have_port && check_seed(in_brackets(seed)) ? in_brackets(seed) : seed;
+}
+
 Outcome<void> check_seed(std::string_view seed) {
     const std::size_t colon = std::min(seed.rfind(':'), seed.size());
     const std::string_view host = seed.substr(0, colon);
@@ -298,6 +320,8 @@ void set_defaults(control::OverlaySpec& spec, const std::string& host_name) {
     }
     if (!spec.member_name) spec.member_name = host_name;
     if (!spec.seeds) spec.seeds.emplace();
+    if (!is_gossiperl(spec))
+        std::ranges::transform(*spec.seeds, spec.seeds->begin(), with_seed_port);
     if (!spec.labels) spec.labels.emplace();
 }
 
@@ -335,7 +359,8 @@ std::vector<Refusal> check_overlay_spec(const control::OverlaySpec& spec) {
                             "set protocol = \"gossiperl\", or leave them out", "protocol"});
     }
     check_each(spec.advertise, "advertise", check_advertised);
-    check_each(spec.seeds, "seeds", check_seed);
+    check_each(spec.seeds, "seeds",
+               [](const std::string& seed) { return check_seed(with_seed_port(seed)); });
     check(spec.keys, "keys", check_keys);
     check_each(spec.operators, "operators", parse_operator);
     check(spec.multicast, "multicast", [&spec](const std::string& multicast) {

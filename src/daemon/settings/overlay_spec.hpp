@@ -40,6 +40,9 @@ Outcome<void> check_member_name(std::string_view name);
 /// "host:port" or "[v6]:port", the port from 1 to 65535; at most 262 bytes.
 Outcome<void> check_seed(std::string_view seed);
 
+/// Adds the default port to a name or an IP address that has none. Other texts stay as they are.
+[[nodiscard]] std::string with_seed_port(std::string seed);
+
 Outcome<void> check_labels(const control::Labels& labels);
 
 /// All errors in a specification, in the order of its fields. `Refusal::field` is the field's name

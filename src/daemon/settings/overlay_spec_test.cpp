@@ -27,6 +27,15 @@ TEST(OverlaySpec, what_cannot_be_a_seed_is_refused_with_the_form_that_can) {
     }
 }
 
+TEST(OverlaySpec, what_is_no_host_or_may_have_a_port_gets_none) {
+    for (const std::string& seed : std::vector<std::string>{
+             "", "host:", "http://host", "fd00::7:9471", "gv1.ABCD", std::string(64, 'a')}) {
+        EXPECT_EQ(with_seed_port(seed), seed);
+    }
+    EXPECT_EQ(with_seed_port("fd00::9471"), "[fd00::9471]:9471");
+    EXPECT_EQ(with_seed_port("fe80::1%eth0"), "[fe80::1%eth0]:9471");
+}
+
 TEST(OverlaySpec, a_seed_is_as_long_as_a_host_name_can_be_and_no_longer) {
     EXPECT_TRUE(check_seed(std::string(256, 'a') + ":65535"));
     EXPECT_FALSE(check_seed(std::string(257, 'a') + ":65535"));
