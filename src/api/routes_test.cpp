@@ -73,6 +73,7 @@ const std::vector<Example> kExamples = {
     {"getService", "/v1/overlays/a/services/web", ""},
     {"putService", "/v1/overlays/a/services/web", R"({"port":80,"checks":[{"type":"http"}]})"},
     {"addProgram", "/v1/overlays/a/services", R"({"name":"web","port":80})"},
+    {"importService", "/v1/overlays/a/service-imports", R"({"registration":"{\"Name\":\"web\"}"})"},
     {"stopService", "/v1/overlays/a/services/web-1/stopping", ""},
     {"explainServiceEnd", "/v1/overlays/a/services/web-1/ended?holder=1",
      R"({"reason":"signal 9"})"},

@@ -2,6 +2,7 @@
 #include <limits>
 
 #include "api/asking.hpp"
+#include "api/consul/registration.hpp"
 #include "api/json/decode.hpp"
 #include "api/json/encode.hpp"
 #include "api/routes.hpp"
@@ -24,10 +25,13 @@ void add_fields(BodyFields& from, ServiceCheck& check) {
     from.add_optional("name", check.name, {"Unique in the service. Default: the type."});
     from.add_optional("target", check.target,
                       {"http: a path or URL. tcp: a port, or an address with a port; default: the "
-                       "port of the service. process: its id; default: the caller."});
+                       "port of the service. grpc: as tcp, and then perhaps /SERVICE. process: its "
+                       "id; default: the caller."});
     from.add_optional("method", check.method, {.about = "http.", .default_json = R"("GET")"});
     from.add_optional("headers", check.headers, {.about = "http.", .max = kServiceTagsMax});
-    from.add_optional("insecure", check.is_certificate_ignored, {"https: accept any certificate."});
+    from.add_optional("insecure", check.is_certificate_ignored,
+                      {"With TLS: accept any certificate."});
+    from.add_optional("tls", check.is_tls, {"grpc: connect with TLS."});
     from.add_optional("command", check.command,
                       {.about = "script: the program and its arguments. Only in files of the host.",
                        .max = kServiceTagsMax});
@@ -93,6 +97,20 @@ void add_fields(BodyFields& from, ReportBody& body) {
     from.add_optional("output", body.output, {"An explanation for people."});
 }
 
+struct ImportBody {
+    std::string registration;
+    bool has_tcp = false;
+    bool is_dry_run = false;
+};
+void add_fields(BodyFields& from, ImportBody& body) {
+    from.name("ServiceImport");
+    from.add("registration", body.registration,
+             {.about = "The JSON that Consul's agent/service/register takes, as a text.",
+              .example = R"("{\"Name\": \"web\"}")"});
+    from.add_optional("tcp", body.has_tcp, {"Add a check of its port."});
+    from.add_optional("dry_run", body.is_dry_run, {"Only say whether it would be refused."});
+}
+
 struct EndBody {
     std::string reason;
 };
@@ -129,6 +147,7 @@ void add_fields(AnswerFields& to, const ServiceCheck& check) {
     to.add_optional("method", check.method);
     to.add_optional("headers", check.headers);
     to.add_optional("insecure", check.is_certificate_ignored);
+    to.add_optional("tls", check.is_tls);
     to.add_optional("command", check.command);
     to.add("interval_ms", check.interval_ms);
     to.add("timeout_ms", check.timeout_ms);
@@ -245,6 +264,43 @@ void handle_put_service(Service& service, const CallPointer& call) {
     }
     const auto services = services_of(service, *call);
     if (services) services->put(*std::move(spec), registrar_of(*call), answer_own(call));
+}
+
+/// The refusals of `Services::put`, as far as they can be known without it.
+Outcome<void> check_registration(const control::Services& services, ServiceSpec spec,
+                                 const control::Registrar& by) {
+    spec = GV_TRY(control::completed(std::move(spec)));
+    const auto held = services.find_own(spec.id);
+    GV_TRY_VOID(services.permit(held ? spec.id : spec.name, by,
+                                held ? control::ServiceAct::replace : control::ServiceAct::touch));
+    if (held && held->origin == "file") {
+        return refuse(Refusal::Code::conflict,
+                      fmt::format("a file defines the service '{}'", spec.id),
+                      "change it there, or choose another id", "id");
+    }
+    if (held || services.list_own().size() < kServicesMax) return {};
+    return refuse(Refusal::Code::over_limit,
+                  fmt::format("this host has {} services already", kServicesMax),
+                  "remove some that are no longer needed: grapevine service deregister ID", "id");
+}
+
+void handle_import_service(Service& service, const CallPointer& call) {
+    const auto body = decode<ImportBody>(call->request.body);
+    if (!body) return call->refuse(body.error());
+    auto read = consul::read_service_registration(body->registration);
+    if (!read) {
+        return call->refuse(Refusal{Refusal::Code::invalid, read.error().text,
+                                    "change it in Consul, or register it anew", "registration"});
+    }
+    if (body->has_tcp) read->spec.checks.push_back({.type = "tcp"});
+    const auto services = services_of(service, *call);
+    if (!services) return;
+    if (body->is_dry_run)
+        return answer(call)(check_registration(*services, read->spec, registrar_of(*call)));
+    services->put(std::move(read->spec), registrar_of(*call),
+                  [done = answer(call)](const Outcome<OwnService>& own) {
+                      done(own ? Outcome<void>() : std::unexpected(own.error()));
+                  });
 }
 
 /// Calls `Services::erase` or `Services::stop`.
@@ -408,6 +464,11 @@ Routes local_service_routes() {
                    "when all members are about to know it.")
             .takes<ServiceSpec>()
             .answers<OwnService>(),
+        Route("POST /v1/overlays/{overlay}/service-imports", "importService", Access::publish,
+              handle_import_service)
+            .about("Register an instance as a client of Consul would",
+                   "As putService, with the fields and the rules of Consul.")
+            .takes<ImportBody>(),
         Route("DELETE /v1/overlays/{overlay}/services/{service}", "eraseService", Access::publish,
               handle_for_holder<&control::Services::erase>)
             .about("Deregister an instance of this host", "By its id.")

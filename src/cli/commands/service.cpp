@@ -30,6 +30,9 @@ ServiceOptions::ServiceOptions(Command* command)
                   "It runs at --address; this host is one of those that check it."),
       http(command, "--http PATH", "Check: GET this path answers with 2xx. May be repeated."),
       has_tcp(command, "--tcp", "Check: the port accepts connections."),
+      has_grpc(command, "--grpc", "Check: the health service of gRPC says that it is serving."),
+      grpc_service(command, "--grpc-service NAME", "The same check, of this gRPC service."),
+      has_grpc_tls(command, "--grpc-tls", "The same check, with TLS."),
       ttl(command, "--ttl DURATION", "Check: 'service report' is called this often, as 30s."),
       interval(command, "--interval DURATION", "Between two runs of a check.", Preset{"2s"}),
       timeout(command, "--check-timeout DURATION", "Of one run.", Preset{"1s"}),
@@ -76,6 +79,13 @@ Attempt<json::object> ServiceOptions::body(const std::string& name) const {
         check["type"] = "tcp";
         checks.push_back(std::move(check));
     }
+    if (*has_grpc || *has_grpc_tls || !grpc_service->empty()) {
+        json::object check = rules;
+        check["type"] = "grpc";
+        if (!grpc_service->empty()) check["target"] = "/" + *grpc_service;
+        if (*has_grpc_tls) check["tls"] = true;
+        checks.push_back(std::move(check));
+    }
     if (!ttl->empty()) {
         checks.push_back(
             json::object{{"type", "ttl"}, {"ttl_ms", GV_TRY(milliseconds_of(*ttl, "--ttl"))}});
@@ -100,6 +110,9 @@ Texts ServiceOptions::arguments() const {
     if (*is_external) words.emplace_back("--external");
     for (const std::string& path : *http) add("--http", path.empty() ? "/" : path);
     if (*has_tcp) words.emplace_back("--tcp");
+    if (*has_grpc) words.emplace_back("--grpc");
+    add("--grpc-service", *grpc_service);
+    if (*has_grpc_tls) words.emplace_back("--grpc-tls");
     add("--ttl", *ttl);
     add("--interval", *interval, "2s");
     add("--check-timeout", *timeout, "1s");

@@ -29,6 +29,9 @@ struct ServiceOptions {
     Flag is_external;
     ListOption http;
     Flag has_tcp;
+    Flag has_grpc;
+    TextOption grpc_service;
+    Flag has_grpc_tls;
     TextOption ttl;
     TextOption interval;
     TextOption timeout;

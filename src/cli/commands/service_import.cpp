@@ -1,8 +1,10 @@
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 
 #include "cli/commands/service.hpp"
 #include "cli/daemon_command.hpp"
 #include "control/go_duration.hpp"
+#include "control/services.hpp"
 
 // Registers here what the Consul agent of this host has.
 namespace grapevine::cli {
@@ -23,15 +25,18 @@ Attempt<json::object> imported_check(const json::value& given) {
     std::string method = text_at(definition, "Method");
     std::string url = text_at(definition, "HTTP");
     std::string address = text_at(definition, "TCP");
+    std::string grpc = text_at(definition, "GRPC");
     const std::string type = text_at(given, "Type");
     // An application or a script can write any output.
-    const bool is_probe = type == "http" || type == "tcp";
-    if (is_probe && url.empty() && address.empty()) {
+    const bool is_probe = type == "http" || type == "tcp" || type == "grpc";
+    if (is_probe && url.empty() && address.empty() && grpc.empty()) {
         method = text_between(output, "HTTP ", " ");
         url = text_between(output, fmt::format("HTTP {} ", method), ": ");
         address = text_between(output, "TCP connect ", ": ");
+        grpc = text_between(output, "gRPC check ", ": ");
     }
-    if (url.empty() && address.empty()) {
+    const std::string target = url + address + grpc;
+    if (target.empty()) {
         const std::string id = text_at(given, "CheckID");
         if (is_probe) {
             return fail(ExitCode::failed,
@@ -43,8 +48,9 @@ Attempt<json::object> imported_check(const json::value& given) {
                     "import it with --tcp, or let the application register here");
     }
     json::object check;
-    check["type"] = url.empty() ? "tcp" : "http";
-    check["target"] = address.starts_with(':') ? "127.0.0.1" + address : url + address;
+    check["type"] = url.empty() ? (grpc.empty() ? "tcp" : "grpc") : "http";
+    check["target"] = target.starts_with(':') ? "127.0.0.1" + target : target;
+    if (truth_at(definition, "GRPCUseTLS")) check["tls"] = true;
     if (!method.empty()) check["method"] = method;
     // Older agents show neither; 0 means our default.
     const std::uint64_t interval_ms =
@@ -55,6 +61,40 @@ Attempt<json::object> imported_check(const json::value& given) {
     check["timeout_ms"] = timeout_ms == 0 ? interval_ms : std::min(timeout_ms, interval_ms);
     return check;
 }
+
+/// Those of these fields that `from` has.
+json::object fields_of(const json::value& from, std::initializer_list<std::string_view> names) {
+    json::object fields;
+    for (const std::string_view name : names) {
+        if (const json::value& value = value_at(from, name); !value.is_null()) fields[name] = value;
+    }
+    return fields;
+}
+
+/// As it was registered with Consul, as far as that shows. `ours`: of `imported_check`.
+json::object check_registration(const json::value& given, const json::value& ours) {
+    json::object check = fields_of(given, {"CheckID", "Name", "Notes"});
+    const std::string type = text_at(ours, "type");
+    if (type == "grpc") {
+        check["GRPC"] = text_at(ours, "target");
+        check["GRPCUseTLS"] = truth_at(ours, "tls");
+    } else {
+        check[type == "http" ? "HTTP" : "TCP"] = text_at(ours, "target");
+        check["Method"] = text_at(ours, "method");
+    }
+    const std::int64_t interval_ms = number_at(ours, "interval_ms");
+    check["Interval"] = interval_ms > 0 ? fmt::format("{}ms", interval_ms)
+                                        : fmt::format("{}ms", control::kCheckIntervalMs);
+    const std::string timeout = text_at(given, "Timeout");
+    if (control::parse_go_duration_ms(timeout).value_or(0) > 0) check["Timeout"] = timeout;
+    return check;
+}
+
+struct ImportedChecks {
+    json::array ours{};
+    json::array registrations{};
+    bool needs_tcp = false;  ///< In the place of those that cannot be copied.
+};
 
 std::string import_table(const json::value& answer, const Paint& paint) {
     const Show checks = [](const json::value& service, const Paint&) {
@@ -142,9 +182,8 @@ private:
     }
 
     /// Never fewer checks than in Consul: the instance would be listed while it fails.
-    Attempt<json::array> checks_of(const std::string& id, const json::object& all) const {
-        json::array checks;
-        bool needs_tcp = false;
+    Attempt<ImportedChecks> checks_of(const std::string& id, const json::object& all) const {
+        ImportedChecks checks;
         for (const auto& entry : all) {
             if (entry.key() == "_node_maintenance" || entry.key() == "_service_maintenance:" + id) {
                 return fail(ExitCode::failed, "it is in maintenance",
@@ -153,10 +192,12 @@ private:
             if (text_at(entry.value(), "ServiceID") != id) continue;
             auto check = imported_check(entry.value());
             if (!check && !*has_tcp) return std::unexpected(check.error());
-            needs_tcp |= !check;
-            if (check) checks.push_back(*std::move(check));
+            checks.needs_tcp |= !check;
+            if (!check) continue;
+            checks.registrations.push_back(check_registration(entry.value(), *check));
+            checks.ours.push_back(*std::move(check));
         }
-        if (needs_tcp) checks.push_back(json::object{{"type", "tcp"}});
+        if (checks.needs_tcp) checks.ours.push_back(json::object{{"type", "tcp"}});
         return checks;
     }
 
@@ -166,8 +207,9 @@ private:
                         "name the services to import");
         }
         const std::string id = text_at(service, "ID");
+        const ImportedChecks copied = GV_TRY(checks_of(id, checks));
         json::object body;
-        body["checks"] = GV_TRY(checks_of(id, checks));
+        body["checks"] = copied.ours;
         body["id"] = id;
         body["name"] = text_at(service, "Service");
         body["address"] = text_at(service, "Address");
@@ -177,6 +219,18 @@ private:
             std::max<std::int64_t>(number_at(value_at(service, "Weights"), "Passing"), 1);
         if (const json::value& meta = value_at(service, "Meta"); meta.is_object())
             body["metadata"] = meta;
+        json::object registration =
+            fields_of(service, {"ID", "Address", "Port", "Tags", "Meta", "Weights",
+                                "EnableTagOverride", "TaggedAddresses", "Locality"});
+        registration["Name"] = text_at(service, "Service");
+        registration["Checks"] = copied.registrations;
+        const auto sent = remote.send("POST", "/service-imports",
+                                      json::object{{"registration", json::serialize(registration)},
+                                                   {"tcp", copied.needs_tcp},
+                                                   {"dry_run", *is_dry_run}});
+        if (sent) return body;
+        if (!sent.error().is_unknown_route()) return std::unexpected(sent.error());
+        // An older daemon takes only what a native registration has.
         if (!*is_dry_run) GV_TRY_VOID(remote.send("PUT", service_path(id), body));
         return body;
     }

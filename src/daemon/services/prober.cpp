@@ -5,9 +5,14 @@
 #include <map>
 #include <utility>
 
+#include "base/text.hpp"
 #include "control/limits.hpp"
+#include "daemon/pump/interfaces.hpp"
+#include "runtime/grpc/grpc_probe.hpp"
 #include "runtime/http/http_client.hpp"
 #include "runtime/http/probe.hpp"
+#include "runtime/http/redirect.hpp"
+#include "runtime/limits.hpp"
 #include "runtime/process/program_run.hpp"
 
 namespace grapevine::daemon {
@@ -24,12 +29,26 @@ Prober::Result failed(const Refusal& refusal) {
             refusal.message.starts_with("nothing listens on")};
 }
 
-Prober::Result result_of(const Outcome<runtime::HttpResponse>& answer) {
+/// `output`: of a success.
+std::function<void(Outcome<void>)> judge_with(const Prober::Done& done, const std::string& output) {
+    return [done, output](const Outcome<void>& outcome) {
+        done(outcome ? Prober::Result{Status::passing, output} : failed(outcome.error()));
+    };
+}
+
+/// With a `consul_heading`, the output has Consul's form.
+Prober::Result result_of(const Outcome<runtime::HttpResponse>& answer,
+                         const std::string& consul_heading) {
     if (!answer) return failed(answer.error());
     Prober::Result result;
     result.status = answer->status / 100 == 2            ? Status::passing
                     : answer->status == kTooManyRequests ? Status::warning
                                                          : Status::critical;
+    if (!consul_heading.empty()) {
+        result.output = fmt::format("{}: {} {} Output: {}", consul_heading, answer->status,
+                                    runtime::reason_phrase(answer->status), answer->body);
+        return result;
+    }
     result.output =
         fmt::format("HTTP {} {}", answer->status, runtime::reason_phrase(answer->status));
     if (answer->status / 100 == 3) result.output += " (redirects are not followed)";
@@ -56,12 +75,11 @@ Duration timeout_of(const control::ServiceCheck& check) {
     return std::chrono::milliseconds(check.timeout_ms);
 }
 
-/// Where a check of the type tcp connects to. `own`: the instance's address with its port.
-std::string tcp_destination(const control::ServiceCheck& check, const std::string& own) {
-    if (check.target.empty()) return own;
-    const bool is_port = check.target.find(':') == std::string::npos;
-    return is_port ? fmt::format("{}:{}", own.substr(0, own.rfind(':')), check.target)
-                   : check.target;
+/// Where a check of the type tcp or grpc connects to. `own`: the instance's address with its port.
+std::string tcp_destination(const std::string& target, const std::string& own) {
+    if (target.empty()) return own;
+    return target.contains(':') ? target
+                                : fmt::format("{}:{}", own.substr(0, own.rfind(':')), target);
 }
 
 /// A listener on 0.0.0.0 has all IPv4 addresses of the host, and one on [::] has IPv6 too.
@@ -71,25 +89,16 @@ bool is_listening_at(const Endpoint& listener, const Endpoint& server) {
                                      : listener.ip == server.ip;
 }
 
+/// A body could be a second request.
 bool is_open_to_all(const runtime::HttpProbe& probe) {
-    return (probe.method == "GET" || probe.method == "HEAD") &&
+    return (probe.method == "GET" || probe.method == "HEAD") && probe.body.empty() &&
            (probe.url.target == "/v1/health" || probe.url.target == "/v1/ready");
 }
 
-/// All but its addresses. `closed`: the listeners that it must not ask.
-Outcome<runtime::HttpProbe> http_probe_of(const control::ServiceCheck& check,
-                                          const std::string& own, std::vector<Endpoint> closed) {
-    const bool is_path = check.target.starts_with('/');
-    runtime::HttpProbe probe{
-        .url = GV_TRY(runtime::HttpUrl::parse((is_path ? "http://" + own : "") + check.target)),
-        .method = check.method,
-        .timeout = timeout_of(check),
-        .is_insecure = check.is_certificate_ignored,
-        .body_bytes_max = kCheckOutputBytesMax};
-    for (const auto& [name, value] : check.headers) probe.headers.push_back({name, value});
-    if (closed.empty() || is_open_to_all(probe)) return probe;
-    probe.check_server = [closed = std::move(closed)](const Endpoint& server,
-                                                      const Endpoint&) -> Outcome<void> {
+/// Refuses the listeners in `closed`.
+decltype(runtime::HttpProbe::check_server) guard_of(std::vector<Endpoint> closed) {
+    if (closed.empty()) return {};
+    return [closed = std::move(closed)](const Endpoint& server, const Endpoint&) -> Outcome<void> {
         const auto is_it = [&](const Endpoint& each) { return is_listening_at(each, server); };
         if (std::ranges::none_of(closed, is_it)) return {};
         return refuse(
@@ -97,7 +106,45 @@ Outcome<runtime::HttpProbe> http_probe_of(const control::ServiceCheck& check,
             fmt::format("{} is the daemon itself, which this check may not ask", to_string(server)),
             "check /v1/ready, or register it in a file or with the scope admin");
     };
+}
+
+std::size_t output_limit_of(const control::ServiceCheck& check) {
+    const std::uint64_t wanted = check.consul ? check.consul->output_bytes_max : 0;
+    return wanted > 0 && wanted < kCheckOutputBytesMax ? static_cast<std::size_t>(wanted)
+                                                       : kCheckOutputBytesMax;
+}
+
+/// All but its addresses and its guard.
+Outcome<runtime::HttpProbe> http_probe_of(const control::ServiceCheck& check,
+                                          const std::string& own) {
+    const bool is_path = check.target.starts_with('/');
+    runtime::HttpProbe probe{
+        .url = GV_TRY(runtime::HttpUrl::parse((is_path ? "http://" + own : "") + check.target)),
+        .method = check.method,
+        .timeout = timeout_of(check),
+        .is_insecure = check.is_certificate_ignored,
+        .body_bytes_max = output_limit_of(check)};
+    for (const auto& [name, value] : check.headers) probe.headers.push_back({name, value});
+    if (check.consul) {
+        probe.body = check.consul->body;
+        probe.server_name = check.consul->server_name;
+    }
     return probe;
+}
+
+/// "HTTP GET URL", without the password and the query.
+std::string consul_heading_of(const runtime::HttpProbe& probe) {
+    const runtime::HttpUrl& url = probe.url;
+    return fmt::format("HTTP {} {}://{}{}", probe.method, url.is_https ? "https" : "http",
+                       url.host_and_port(), url.target.substr(0, url.target.find('?')));
+}
+
+std::vector<Endpoint> those_of_this_host(std::vector<Endpoint> addresses) {
+    const std::vector<Endpoint> own = interface_addresses();
+    std::erase_if(addresses, [&](const Endpoint& each) {
+        return !each.is_loopback() && std::ranges::count(own, each.ip, &Endpoint::ip) == 0;
+    });
+    return addresses;
 }
 
 }  // namespace
@@ -113,6 +160,21 @@ struct Prober::Programs {
     std::uint64_t next = 1;
 };
 
+/// One run of an HTTP check, over all of its redirects.
+struct Prober::Visit {
+    runtime::HttpProbe probe;  ///< The present request.
+    Done done;
+    Addresses closed{};  ///< The listeners that it must not ask.
+    bool is_trusted = false;
+    bool follows_redirects = false;
+    std::string consul_heading{};  ///< Empty for a native check.
+    std::string first_host{};      ///< That of the target, in lower case.
+    Addresses first_addresses{};
+    Addresses to{};
+    Instant deadline{};
+    std::size_t redirects = 0;
+};
+
 Prober::Prober(runtime::Loop& home, runtime::Resolver& resolver)
     : home_(home),
       resolver_(resolver),
@@ -126,43 +188,123 @@ Prober::~Prober() {
 }
 
 void Prober::run(const control::ServiceCheck& check, const Target& target, Done done) {
-    const Done at_home = [&home = home_, done = lifetime_.guard(std::move(done))](Result result) {
+    const Done at_home = [&home = home_, limit = output_limit_of(check),
+                          done = lifetime_.guard(std::move(done))](Result result) {
+        if (result.output.size() > limit) result.output.resize(limit);
         home.post([done, result = std::move(result)]() mutable { done(std::move(result)); });
     };
     if (check.type == "script") return run_script(check, at_home);
-    connect(check, target, at_home);
+    const std::string own = join_port(target.address, target.port);
+    if (check.type == "tcp") return run_tcp(check, own, at_home);
+    const bool is_trusted =
+        !target.registrant ||
+        (listeners_.is_admin && listeners_.is_admin(*target.registrant, target.overlay));
+    const Addresses closed = is_trusted ? Addresses() : listeners_.bound;
+    if (check.type == "grpc") return run_grpc(check, own, closed, at_home);
+    const auto probe = http_probe_of(check, own);
+    if (!probe) return at_home(failed(probe.error()));
+    Visit visit{.probe = *probe,
+                .done = at_home,
+                .closed = closed,
+                .is_trusted = is_trusted,
+                .follows_redirects = check.consul && check.consul->follows_redirects,
+                .consul_heading = check.consul ? consul_heading_of(*probe) : "",
+                .first_host = to_lower(probe->url.host)};
+    look_up(probe->url.host_and_port(), at_home,
+            [this, visit = std::move(visit)](const Addresses& to) mutable {
+                visit.to = visit.first_addresses = to;
+                visit.deadline = home_.now() + visit.probe.timeout;
+                ask(std::move(visit));
+            });
 }
 
-void Prober::connect(const control::ServiceCheck& check, const Target& target, Done done) {
-    using Addresses = std::vector<Endpoint>;
-    const std::string own = join_port(target.address, target.port);
-    std::string destination;
-    std::function<void(runtime::Loop&, const Addresses&)> probe;
-    if (check.type == "tcp") {
-        destination = tcp_destination(check, own);
-        probe = [timeout = timeout_of(check), done](runtime::Loop& loop, const Addresses& to) {
-            runtime::probe_tcp(loop, to, timeout, [done](const Outcome<void>& open) {
-                done(open ? Result{Status::passing, "connected"} : failed(open.error()));
-            });
-        };
-    } else {
-        const bool is_trusted =
-            !target.registrant ||
-            (listeners_.is_admin && listeners_.is_admin(*target.registrant, target.overlay));
-        auto wanted = http_probe_of(check, own, is_trusted ? Addresses() : listeners_.bound);
-        if (!wanted) return done(failed(wanted.error()));
-        destination = wanted->url.host_and_port();
-        probe = [wanted = *std::move(wanted), done](runtime::Loop& loop, const Addresses& to) {
-            runtime::probe_http(loop, to, wanted,
-                                [done](const auto& answer) { done(result_of(answer)); });
-        };
-    }
-    const auto begin = [this, probe, done](const Outcome<Addresses>& found) {
+void Prober::look_up(const std::string& host_and_port, const Done& done,
+                     std::function<void(const Addresses&)> then) {
+    if (const auto endpoint = Endpoint::parse(host_and_port)) return then({*endpoint});
+    const auto go_on = [done, then = std::move(then)](const Outcome<Addresses>& found) {
         if (!found) return done(failed(found.error()));
-        thread_.post([&loop = thread_.loop(), probe, to = *found] { probe(loop, to); });
+        then(*found);
     };
-    if (const auto endpoint = Endpoint::parse(destination)) return begin(Addresses{*endpoint});
-    resolver_.resolve(destination, home_, lifetime_.guard(begin));
+    resolver_.resolve(host_and_port, home_, lifetime_.guard(go_on));
+}
+
+void Prober::run_tcp(const control::ServiceCheck& check, const std::string& own, const Done& done) {
+    const std::string destination = tcp_destination(check.target, own);
+    const auto judge = judge_with(
+        done, check.consul ? fmt::format("TCP connect {}: Success", destination) : "connected");
+    look_up(destination, done, [this, timeout = timeout_of(check), judge](const Addresses& to) {
+        thread_.post([&loop = thread_.loop(), to, timeout, judge] {
+            runtime::probe_tcp(loop, to, timeout, judge);
+        });
+    });
+}
+
+void Prober::run_grpc(const control::ServiceCheck& check, const std::string& own, Addresses closed,
+                      const Done& done) {
+    const std::size_t slash = std::min(check.target.find('/'), check.target.size());
+    const std::string destination = tcp_destination(check.target.substr(0, slash), own);
+    const auto server =
+        runtime::HttpUrl::parse((check.is_tls ? "https://" : "http://") + destination);
+    if (!server) return done(failed(server.error()));
+    const runtime::GrpcProbe probe{
+        .server = *server,
+        .service = check.target.substr(std::min(slash + 1, check.target.size())),
+        .timeout = timeout_of(check),
+        .is_insecure = check.is_certificate_ignored,
+        .server_name = check.consul ? check.consul->server_name : "",
+        .check_server = guard_of(std::move(closed))};
+    const auto judge = judge_with(
+        done, check.consul
+                  ? fmt::format("gRPC check {}{}: success", destination, check.target.substr(slash))
+                  : "serving");
+    look_up(destination, done, [this, probe, judge](const Addresses& to) {
+        thread_.post([&loop = thread_.loop(), to, probe, judge] {
+            runtime::probe_grpc(loop, to, probe, judge);
+        });
+    });
+}
+
+void Prober::ask(Visit visit) {
+    visit.probe.timeout =
+        std::chrono::ceil<std::chrono::milliseconds>(visit.deadline - home_.now());
+    if (visit.probe.timeout <= Duration::zero())
+        return visit.done({Status::critical, "its redirects took longer than the timeout"});
+    if (!is_open_to_all(visit.probe)) visit.probe.check_server = guard_of(visit.closed);
+    const auto follow_it = lifetime_.guard(
+        [this](const Visit& made, const runtime::HttpResponse& answer) { follow(made, answer); });
+    const auto judge = [&home = home_, visit,
+                        follow_it](const Outcome<runtime::HttpResponse>& answer) {
+        if (!answer || !visit.follows_redirects || !runtime::is_redirect(*answer))
+            return visit.done(result_of(answer, visit.consul_heading));
+        home.post([follow_it, visit, answer = *answer]() mutable { follow_it(visit, answer); });
+    };
+    thread_.post([&loop = thread_.loop(), to = visit.to, probe = visit.probe, judge] {
+        runtime::probe_http(loop, to, probe, judge);
+    });
+}
+
+void Prober::follow(Visit visit, const runtime::HttpResponse& answer) {
+    const Done done = visit.done;
+    if (++visit.redirects > kCheckRedirectsMax)
+        return done(
+            {Status::critical, fmt::format("stopped after {} redirects", kCheckRedirectsMax)});
+    auto next = runtime::redirected(std::move(visit.probe), answer);
+    if (!next) return done(failed(next.error()));
+    visit.probe = *std::move(next);
+    if (to_lower(visit.probe.url.host) == visit.first_host) {
+        visit.to = visit.first_addresses;
+        for (Endpoint& address : visit.to) address.port = visit.probe.url.port;
+        return ask(std::move(visit));
+    }
+    const std::string server = visit.probe.url.host_and_port();
+    look_up(server, done, [this, server, visit = std::move(visit)](const Addresses& found) mutable {
+        visit.to = visit.is_trusted ? found : those_of_this_host(found);
+        if (!visit.to.empty()) return ask(std::move(visit));
+        visit.done(failed(
+            {Refusal::Code::forbidden,
+             fmt::format("it redirects to {}, another host, which this check may not ask", server),
+             "register it in a file or with the scope admin", ""}));
+    });
 }
 
 void Prober::run_script(const control::ServiceCheck& check, Done done) {

@@ -11,15 +11,16 @@
 #include "base/lifetime.hpp"
 #include "control/services.hpp"
 #include "daemon/workers.hpp"
+#include "runtime/http/http_types.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/net/resolver.hpp"
 #include "service/health.hpp"
 
 namespace grapevine::daemon {
 
-/// Runs checks of the types http, tcp and script, on a thread of its own: neither a slow server nor
-/// the start of a program holds up the API. How many run at once is bounded by the checks that
-/// there are: each runs once at a time.
+/// Runs checks of the types http, tcp, grpc and script, on a thread of its own: neither a slow
+/// server nor the start of a program holds up the API. How many run at once is bounded by the
+/// checks that there are: each runs once at a time.
 class Prober {
 public:
     using Result = service::Health::Result;
@@ -51,14 +52,24 @@ public:
     /// Before `run`. Refused if the host has no room for a thread: try again later.
     Outcome<void> start() { return thread_.start(); }
 
-    /// Calls `done` once, on the home loop, soon after the timeout of the check at the latest (a
-    /// name is looked up before); not after our end.
+    /// Calls `done` once, on the home loop, soon after the timeout of the check at the latest (the
+    /// lookup of a name can take longer); not after our end.
     void run(const control::ServiceCheck& check, const Target& target, Done done);
 
 private:
     struct Programs;
+    struct Visit;
+    using Addresses = std::vector<Endpoint>;
 
-    void connect(const control::ServiceCheck& check, const Target& target, Done done);
+    /// Calls `then` with the addresses, or `done` with the failure; both on the home loop.
+    void look_up(const std::string& host_and_port, const Done& done,
+                 std::function<void(const Addresses&)> then);
+    void run_tcp(const control::ServiceCheck& check, const std::string& own, const Done& done);
+    void run_grpc(const control::ServiceCheck& check, const std::string& own, Addresses closed,
+                  const Done& done);
+    /// Sends the request of a visit, and judges or follows the answer.
+    void ask(Visit visit);
+    void follow(Visit visit, const runtime::HttpResponse& answer);
     void run_script(const control::ServiceCheck& check, Done done);
 
     runtime::Loop& home_;
