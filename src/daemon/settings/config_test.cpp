@@ -301,10 +301,11 @@ INSTANTIATE_TEST_SUITE_P(
                  "/etc/g.toml:2:9: overlay.a: has seeds but no keys: the members would not accept "
                  "this host | copy the keys of a member, or use an invitation: grapevine agent "
                  "--join TOKEN"},
-        BadValue{"[overlay.a]\nkeys = ['1:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA']\n"
-                 "seeds = ['::1:5']",
-                 "/etc/g.toml:3:9: overlay.a.seeds: '::1:5' is an IPv6 address without brackets | "
-                 "write HOST:PORT, such as host-1.example:9471 or [2001:db8::7]:9471"},
+        BadValue{
+            "[overlay.a]\nkeys = ['1:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA']\n"
+            "seeds = ['::1:9471']",
+            "/etc/g.toml:3:9: overlay.a.seeds: '::1:9471' is an IPv6 address without brackets | "
+            "write HOST:PORT, such as host-1.example:9471 or [2001:db8::7]:9471"},
         BadValue{"[overlay.a]\nadvertise = ['0.0.0.0:1']",
                  "/etc/g.toml:2:13: overlay.a.advertise: '0.0.0.0:1' is not an address that "
                  "others can reach | write an address of this host, such as 192.0.2.7:9471 or "
