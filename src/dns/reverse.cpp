@@ -62,15 +62,17 @@ Name AddressOwners::find(const control::Services& services, const std::string& o
     if (overlay != overlay_) *this = {};
     overlay_ = overlay;
     read_hosts(services.lookup());
-    if (const auto host = hosts_.labels.find(address); host != hosts_.labels.end()) {
+    const auto name_of = [&](const std::string& label, const std::string& kind) {
         // The name of an overlay need not be one of DNS. Without it, the default one is meant.
         Name name = parse_name(overlay).value_or(Name());
-        name.insert(name.begin(), {host->second, "node"});
+        name.insert(name.begin(), {label, kind});
         return name;
-    }
+    };
+    if (const auto host = hosts_.labels.find(address); host != hosts_.labels.end())
+        return name_of(host->second, "node");
     read_services(services);
     const auto instance = instances_.labels.find(address);
-    return instance == instances_.labels.end() ? Name() : Name{instance->second, "service"};
+    return instance == instances_.labels.end() ? Name() : name_of(instance->second, "service");
 }
 
 void AddressOwners::read_hosts(const control::ServiceLookup& lookup) {

@@ -33,8 +33,9 @@ struct ReverseName {
 /// the hosts again, or those services that have changed.
 class AddressOwners {
 public:
-    /// NODE.node.OVERLAY for a member, else NAME.service for an instance with this address of its
-    /// own; to be followed by a domain. Of several, the first in the alphabet. Empty: nobody.
+    /// NODE.node.OVERLAY for a member, else NAME.service.OVERLAY for an instance with this address
+    /// of its own; to be followed by a domain. Of several, the first in the alphabet. Empty:
+    /// nobody.
     [[nodiscard]] Name find(const control::Services& services, const std::string& overlay,
                             const std::string& address);
 

@@ -38,15 +38,15 @@ struct Reverse : ::testing::Test, Bench {
 TEST_F(Reverse, a_member_wins_over_an_instance_and_both_names_lead_back) {
     EXPECT_EQ(ask("1.0.0.10.IN-ADDR.arpa").records, Texts{"host-1.node.prod.gv.internal."});
     EXPECT_EQ(ask("host-1.node.prod.gv.internal", Type::a).records, Texts{"10.0.0.1"});
-    EXPECT_EQ(ask("9.9.9.10.in-addr.arpa").records, Texts{"shop-api.service.gv.internal."});
-    EXPECT_EQ(ask("shop-api.service.gv.internal", Type::a).records, Texts{"10.9.9.9"});
+    EXPECT_EQ(ask("9.9.9.10.in-addr.arpa").records, Texts{"shop-api.service.prod.gv.internal."});
+    EXPECT_EQ(ask("shop-api.service.prod.gv.internal", Type::a).records, Texts{"10.9.9.9"});
 }
 
 TEST_F(Reverse, an_address_of_ipv6_is_found) {
     services->add("six", 2, "2001:db8::a7");
     EXPECT_EQ(
         ask("7.a.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa").records,
-        Texts{"six.service.gv.internal."});
+        Texts{"six.service.prod.gv.internal."});
 }
 
 TEST_F(Reverse, only_an_address_that_nobody_has_or_a_malformed_one_does_not_exist) {
@@ -72,12 +72,12 @@ TEST_F(Reverse, only_what_has_changed_is_read_again) {
     services->add("web", 1, "10.9.9.8");
     std::erase_if(services->instances, [](const auto& each) { return each.name == "Shop.Api"; });
     ++services->present.registrations;
-    EXPECT_EQ(ask("8.9.9.10.in-addr.arpa").records, Texts{"web.service.gv.internal."});
-    EXPECT_EQ(ask("9.9.9.10.in-addr.arpa").records, Texts{"zoo.service.gv.internal."});
+    EXPECT_EQ(ask("8.9.9.10.in-addr.arpa").records, Texts{"web.service.prod.gv.internal."});
+    EXPECT_EQ(ask("9.9.9.10.in-addr.arpa").records, Texts{"zoo.service.prod.gv.internal."});
     EXPECT_EQ(services->finds, 1U);
     services->forget_host("0000000000000001");
     ++services->present.hosts;
-    EXPECT_EQ(ask("1.0.0.10.in-addr.arpa").records, Texts{"db.service.gv.internal."});
+    EXPECT_EQ(ask("1.0.0.10.in-addr.arpa").records, Texts{"db.service.prod.gv.internal."});
 }
 
 TEST_F(Reverse, other_hosts_get_no_more_than_they_sent_and_strangers_nothing) {

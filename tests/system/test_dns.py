@@ -41,7 +41,7 @@ class Names(Case):
                      ["one-example.node.demo.grapevine.internal."])
         self.assertIn("status: NXDOMAIN", dig(self.one, "-x", "fd00::1"))
         self.register("a", port=80, address="fd00::1")
-        self.becomes(lambda: self.short("-x", "fd00::1"), ["web.service.grapevine.internal."])
+        self.becomes(lambda: self.short("-x", "fd00::1"), ["web.service.demo.grapevine.internal."])
         self.one.ask_overlay("DELETE", "/services/a")
         self.becomes(lambda: self.short("-x", "fd00::1"), [])
 
