@@ -19,6 +19,8 @@ constexpr std::size_t kSecretBytesMin = 4;
 class CheckSecrets {
 public:
     void take_from(ServiceCheck& check) {
+        if (check.consul && check.consul->output_bytes_max != 0)
+            cut_at_ = std::min<std::uint64_t>(cut_at_, check.consul->output_bytes_max);
         if (check.type == "http") take_from_url(check.target);
         for (auto& [name, value] : check.headers) {
             note_with_value(value, " =");  // "Bearer TOKEN", "session=ID"
@@ -41,7 +43,7 @@ public:
                 mark(at, text.size());
             }
             // The limit of the output may have cut it.
-            if (output.size() < kCheckOutputBytesMax) continue;
+            if (output.size() < cut_at_) continue;
             std::string_view start = text;
             while (!output.ends_with(start)) start.remove_suffix(1);
             mark(output.size() - start.size(), start.size());
@@ -124,6 +126,7 @@ private:
     }
 
     std::vector<std::string> texts_;
+    std::uint64_t cut_at_ = kCheckOutputBytesMax;
 };
 
 }  // namespace

@@ -19,7 +19,11 @@ TEST(GoDuration, is_read_in_milliseconds_rounded_up) {
 }
 
 TEST(GoDuration, is_written_as_go_prints_it) {
-    for (const auto& [text, ms] : {std::pair("0s", 0U), {"500ms", 500U}, {"1.5s", 1500U}, {"1m0s", 60'000U}, {"2h0m30.001s", 7'230'001U}}) {
+    for (const auto& [text, ms] : {std::pair("0s", 0U),
+                                   {"500ms", 500U},
+                                   {"1.5s", 1500U},
+                                   {"1m0s", 60'000U},
+                                   {"2h0m30.001s", 7'230'001U}}) {
         EXPECT_EQ(go_duration_text(ms), text);
     }
 }

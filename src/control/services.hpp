@@ -282,6 +282,9 @@ public:
     /// Adds an instance, or replaces the one with the same id. Replies when it is stored and
     /// published.
     virtual void put(ServiceSpec spec, const Registrar& by, Reply<OwnService> reply) = 0;
+    /// The refusal that `put` would give now. It changes nothing.
+    [[nodiscard]] virtual Outcome<void> check_put(const ServiceSpec& spec,
+                                                  const Registrar& by) const = 0;
     /// With a known `owner`, the instance stays if another owner holds it.
     virtual void erase(const std::string& id, ServiceOwner owner, Reply<void> reply) = 0;
     /// The holder of this owner is stopping; if that is unknown, the oldest that is not yet.

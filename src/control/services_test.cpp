@@ -174,23 +174,36 @@ TEST(ServiceSpec, a_client_of_consul_has_its_rules_and_limits) {
         ServiceSpec spec = web();
         spec.name = "_app:v1";
         spec.consul.emplace();
-        spec.checks = {{.type = "http", .interval_ms = 1, .timeout_ms = 3000, .fall = 1000, .consul = ConsulCheck()}};
+        spec.checks = {{.type = "http",
+                        .interval_ms = 1,
+                        .timeout_ms = 3000,
+                        .fall = 1000,
+                        .consul = ConsulCheck()}};
         change(spec, *spec.checks.front().consul);
         return refusal_of(spec);
     };
     const auto text = [](std::size_t size) { return std::string(size, 'a'); };
     EXPECT_EQ(with([](auto& spec, auto&) { spec.consul.reset(); }), "name");
-    EXPECT_EQ(with([](auto& spec, auto&) { spec.checks[0].consul.reset(); }), "checks[0].interval_ms");
+    EXPECT_EQ(with([](auto& spec, auto&) { spec.checks[0].consul.reset(); }),
+              "checks[0].interval_ms");
     EXPECT_EQ(with([](auto& spec, auto&) { spec.id = "_check:disk"; }), "id");
     for (const std::size_t more : {0U, 1U}) {
-        const auto expect = [&](const char* field, const auto& change) { EXPECT_EQ(with(change), more == 0 ? "" : field); };
+        const auto expect = [&](const char* field, const auto& change) {
+            EXPECT_EQ(with(change), more == 0 ? "" : field);
+        };
         expect("id", [&](auto& spec, auto&) { spec.id = text(kServiceConsulIdBytesMax + more); });
-        expect("tags", [&](auto& spec, auto&) { spec.consul->tags = {text(kServiceTagBytesMax + more)}; });
-        expect("tags", [&](auto& spec, auto&) { spec.consul->tags.resize(kServiceTagsMax + more); });
-        expect("TaggedAddresses", [&](auto& spec, auto&) { spec.consul->addresses.resize(kServiceTagsMax + more); });
-        expect("checks[0].Name", [&](auto&, auto& check) { check.title = text(kCheckNameBytesMax + more); });
-        expect("checks[0].Notes", [&](auto&, auto& check) { check.notes = text(kCheckNotesBytesMax + more); });
-        expect("checks[0].Body", [&](auto&, auto& check) { check.body = text(kCheckNotesBytesMax + more); });
+        expect("tags",
+               [&](auto& spec, auto&) { spec.consul->tags = {text(kServiceTagBytesMax + more)}; });
+        expect("tags",
+               [&](auto& spec, auto&) { spec.consul->tags.resize(kServiceTagsMax + more); });
+        expect("TaggedAddresses",
+               [&](auto& spec, auto&) { spec.consul->addresses.resize(kServiceTagsMax + more); });
+        expect("checks[0].Name",
+               [&](auto&, auto& check) { check.title = text(kCheckNameBytesMax + more); });
+        expect("checks[0].Notes",
+               [&](auto&, auto& check) { check.notes = text(kCheckNotesBytesMax + more); });
+        expect("checks[0].Body",
+               [&](auto&, auto& check) { check.body = text(kCheckNotesBytesMax + more); });
     }
 }
 
@@ -201,8 +214,10 @@ TEST(ServiceSpec, a_grpc_check_has_a_place_and_perhaps_a_service) {
         spec.checks = {{.type = "grpc", .target = target, .is_tls = true}};
         return refusal_of(spec);
     };
-    for (const char* target : {"", "/orders", "7000", "7000/orders", "[::1]:7000/a.B"}) EXPECT_EQ(with(target, 80), "") << target;
-    for (const char* target : {"", "/orders", "db", "http://db:1"}) EXPECT_EQ(with(target, 0), "checks[0].target") << target;
+    for (const char* target : {"", "/orders", "7000", "7000/orders", "[::1]:7000/a.B"})
+        EXPECT_EQ(with(target, 80), "") << target;
+    for (const char* target : {"", "/orders", "db", "http://db:1"})
+        EXPECT_EQ(with(target, 0), "checks[0].target") << target;
 }
 
 }  // namespace

@@ -213,7 +213,10 @@ Records service_records(const control::ServiceView& service, const control::Outl
         }
         records.add(location->addresses, instance.metadata);
         if (type != Type::srv) continue;
-        Record record = service_record(static_cast<std::uint16_t>(instance.weight),
+        const bool has_own_weight =
+            row->consul && instance.status == control::ServiceStatus::warning;
+        Record record = service_record(has_own_weight ? row->consul->given.warning_weight
+                                                      : static_cast<std::uint16_t>(instance.weight),
                                        static_cast<std::uint16_t>(instance.port), location->name);
         record.addresses = std::move(location->addresses);
         records.add(std::move(record));

@@ -445,7 +445,10 @@ TEST_F(CatalogueTest, checks_of_consuls_clients_and_of_hosts_change_rows_but_no_
     PublishedInstance instance{1, "web", "", 8080, 1, {}, {}};
     instance.consul = {.given = {}, .checks = {{.id = "a"}, {.id = "b"}}};
     put(kOther, "web-1", instance);
-    PublishedStatuses statuses{.next_number = 2, .exceptions = {{1, Status::critical}}, .has_notes = true, .checks = {{1, {Status::critical, Status::critical}}}};
+    PublishedStatuses statuses{.next_number = 2,
+                               .exceptions = {{1, Status::critical}},
+                               .has_notes = true,
+                               .checks = {{1, {Status::critical, Status::critical}}}};
     take(kOther, "", encode(statuses));
     drain();
     const auto row = [&] { return catalogue.find("web")->rows().at(0); };
@@ -460,9 +463,15 @@ TEST_F(CatalogueTest, checks_of_consuls_clients_and_of_hosts_change_rows_but_no_
     statuses.checks[0].second[0] = Status::passing;
     EXPECT_TRUE(rises([&] { take(kOther, "", encode(statuses)); }));
     EXPECT_TRUE(rises([&] { note("web-1", {.number = 1, .text = "refused"}); }));
-    EXPECT_EQ(row()->consul->checks, (std::vector<control::ListedCheck>{{.id = "a"}, {.id = "b", .status = Status::critical, .output = "refused"}}));
-    EXPECT_TRUE(rises([&] { note("_check:disk", {.text = "full", .check = control::ListedCheck{.id = "disk"}}); }));
-    EXPECT_EQ(row()->host->checks, (std::vector<control::ListedCheck>{{.id = "disk", .status = Status::critical, .output = "full"}}));
+    EXPECT_EQ(row()->consul->checks,
+              (std::vector<control::ListedCheck>{
+                  {.id = "a"}, {.id = "b", .status = Status::critical, .output = "refused"}}));
+    EXPECT_TRUE(rises([&] {
+        note("_check:disk", {.text = "full", .check = control::ListedCheck{.id = "disk"}});
+    }));
+    EXPECT_EQ(row()->host->checks,
+              (std::vector<control::ListedCheck>{
+                  {.id = "disk", .status = Status::critical, .output = "full"}}));
     EXPECT_FALSE(rises([&] { take(kOther, "", encode(statuses)); }));
 }
 

@@ -109,10 +109,11 @@ void LocalServices::limit_drains() {
     unstored_.insert(oldest);
 }
 
-/// The instances that must go so that `wanted` fits the limits: those that ended first, and for a
-/// file also the newest of the API.
 Outcome<std::vector<std::string>> LocalServices::room_for(const Registration& wanted) const {
     const control::ServiceSpec& spec = wanted.spec;
+    if (const Registration* const held = find(spec.id);
+        held != nullptr && held->is_file && !wanted.is_file)
+        return defined_by_file(spec.id, "change it there, or choose another id");
     std::size_t bytes = encode(publication_of(spec, 0)).size();
     if (bytes > kServiceBytesMax) {
         return refuse(
@@ -168,8 +169,6 @@ std::optional<std::string> LocalServices::predecessor_of(const Registration& wan
 Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registration wanted) {
     const std::string id = wanted.spec.id;
     const Registration* const held = find(id);
-    if (held != nullptr && held->is_file && !wanted.is_file)
-        return defined_by_file(id, "change it there, or choose another id");
     for (const std::string& going : GV_TRY(room_for(wanted))) {
         outbox_.push(Judged{going, std::nullopt, !health_.ended_at(going)});
         remove(going);

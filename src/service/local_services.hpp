@@ -108,6 +108,9 @@ public:
     [[nodiscard]] Instant deadline() const;
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
 
+    /// The instances that `put` would remove so that `wanted` fits the limits, or its refusal:
+    /// those that ended first, and for a file also the newest of the API.
+    [[nodiscard]] Outcome<std::vector<std::string>> room_for(const Registration& wanted) const;
     /// Null if this host has no such instance.
     [[nodiscard]] const Registration* find(const std::string& id) const;
     /// Those that answer to this id; the one that has it is first.
@@ -152,7 +155,6 @@ private:
     };
 
     [[nodiscard]] Outcome<Instance*> known(const std::string& id);
-    [[nodiscard]] Outcome<std::vector<std::string>> room_for(const Registration& wanted) const;
     [[nodiscard]] Outcome<void> restore(const std::string& id);
     void add(Instant now, Registration registration, const std::vector<Health::Memory>& memories);
     void remove(const std::string& id);

@@ -433,7 +433,12 @@ TEST_F(LocalServicesTest, a_row_of_the_last_release_stays_until_its_instance_cha
 }
 
 Registration host_check(const std::string& name) {
-    return {.spec = control::completed(control::host_check_of({.type = "ttl", .name = name, .consul = control::ConsulCheck{.first_status = "passing"}})).value()};
+    return {.spec =
+                control::completed(control::host_check_of(
+                                       {.type = "ttl",
+                                        .name = name,
+                                        .consul = control::ConsulCheck{.first_status = "passing"}}))
+                    .value()};
 }
 
 TEST_F(LocalServicesTest, a_check_of_the_host_counts_for_all_instances_and_is_none) {
@@ -442,12 +447,14 @@ TEST_F(LocalServicesTest, a_check_of_the_host_counts_for_all_instances_and_is_no
     EXPECT_EQ(status(), Status::passing);
     for (const Status reported : {Status::warning, Status::critical}) {
         const std::uint64_t version = local->version();
-        ASSERT_TRUE(local->report(moment, "_check:memory", {.check = {}, .status = reported, .output = "full"}));
+        ASSERT_TRUE(local->report(moment, "_check:memory",
+                                  {.check = {}, .status = reported, .output = "full"}));
         EXPECT_GT(local->version(), version);
         EXPECT_EQ(local->statuses().exceptions, (std::vector{std::pair(1U, reported)}));
     }
     restart();
-    EXPECT_EQ(local->reason_of(moment.now, "web"), "the check 'memory' of its host is critical: full");
+    EXPECT_EQ(local->reason_of(moment.now, "web"),
+              "the check 'memory' of its host is critical: full");
     EXPECT_EQ(view("_check:disk").status, Status::passing);
     EXPECT_EQ(local->entries(MemberId(1)).size(), 1U);
     EXPECT_FALSE(local->maintain(moment, "_check:memory", control::Maintenance{"no"}));
@@ -457,8 +464,15 @@ TEST_F(LocalServicesTest, a_check_of_the_host_counts_for_all_instances_and_is_no
 
 TEST_F(LocalServicesTest, what_a_client_of_consul_gave_is_stored_and_each_check_published) {
     Registration wanted = registration("web", {"ttl", "ttl", "grpc"});
-    wanted.spec.consul = {.tags = {"b", "a"}, .warning_weight = 7, .is_tag_override_enabled = true, .addresses = {{"lan", "db", 1}}, .socket_path = "/s", .region = "r", .zone = "z"};
-    for (control::ServiceCheck& check : wanted.spec.checks) check.consul = {"title", "notes", "body", "name", false, 2, 100, ""};
+    wanted.spec.consul = {.tags = {"b", "a"},
+                          .warning_weight = 7,
+                          .is_tag_override_enabled = true,
+                          .addresses = {{"lan", "db", 1}},
+                          .socket_path = "/s",
+                          .region = "r",
+                          .zone = "z"};
+    for (control::ServiceCheck& check : wanted.spec.checks)
+        check.consul = {"title", "notes", "body", "name", false, 2, 100, ""};
     wanted.spec.checks.back().is_tls = true;
     wanted.spec = control::completed(wanted.spec).value();
     ASSERT_TRUE(local->put(moment, wanted));
@@ -467,7 +481,8 @@ TEST_F(LocalServicesTest, what_a_client_of_consul_gave_is_stored_and_each_check_
     EXPECT_GT(local->version(), version) << "although the instance is still starting";
     restart();
     EXPECT_EQ(view().spec, wanted.spec);
-    EXPECT_EQ(local->statuses().checks_of(1), (std::vector{Status::passing, Status::starting, Status::starting}));
+    EXPECT_EQ(local->statuses().checks_of(1),
+              (std::vector{Status::passing, Status::starting, Status::starting}));
 }
 
 }  // namespace

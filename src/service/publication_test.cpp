@@ -85,12 +85,15 @@ TEST(Publication, other_keys_are_none) {
 /// With more and longer tags, and more metadata, than older daemons take.
 control::ServiceSpec large_spec() {
     control::ServiceSpec spec{.id = "", .name = "app:v1"};
-    spec.consul = {.tags = {"z", "", "m" + std::string(200, 'x'), "z"}, .warning_weight = 0, .addresses = {{"wan", "192.0.2.1", 80}}};
+    spec.consul = {.tags = {"z", "", "m" + std::string(200, 'x'), "z"},
+                   .warning_weight = 0,
+                   .addresses = {{"wan", "192.0.2.1", 80}}};
     for (int count = 99; spec.consul->tags.size() < kServiceTagsMax; --count) {
         spec.consul->tags.push_back(std::to_string(count));
         spec.metadata.emplace_back(std::to_string(count), "v");
     }
-    spec.checks = {{.type = "ttl", .consul = control::ConsulCheck{.title = "ready", .notes = "a\nb"}}};
+    spec.checks = {
+        {.type = "ttl", .consul = control::ConsulCheck{.title = "ready", .notes = "a\nb"}}};
     return control::completed(spec).value();
 }
 

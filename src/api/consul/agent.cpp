@@ -31,6 +31,10 @@ json::object member_of(const Call& call, const control::ServiceHost& host) {
     tags["role"] = "node";
     tags["dc"] = call.datacenters.of(host);
     tags["id"] = node_id_of(host);
+    // Nomad and `consul members` read these. Labels of the same names stay.
+    tags.emplace("build", fmt::format("{}:", kConsulVersion));
+    tags.emplace("vsn", "2");
+    tags.emplace("segment", "");
     json::object member;
     member["Name"] = host.name;
     member["Addr"] = ip_to_string(endpoint_of(host));
@@ -88,7 +92,10 @@ Attempt<void> show_self(const Call& call) {
     config["Server"] = false;
     config["Version"] = kConsulVersion;
     config["Revision"] = "";
-    self["DebugConfig"].emplace_object();
+    // Nomad reads these to set up a service mesh. They say that there is none.
+    json::object& debug = self["DebugConfig"].emplace_object();
+    debug["ConnectEnabled"] = false;
+    for (const std::string_view port : {"GRPCPort", "GRPCTLSPort"}) debug[port] = -1;
     self["Member"] = member_of(call, host);
     self["Meta"] = object_of(host.labels);
     self["Stats"] = stats_of(call, host);

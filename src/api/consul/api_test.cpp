@@ -201,15 +201,14 @@ TEST_F(Consul, each_refusal_has_its_status_a_cause_and_a_cure) {
         }
     };
     expect(501, "PUT",
-           {"kv/a?cas=0", "kv/a?acquire=x", "kv/a?release=x", "txn",
-            "session/create", "catalog/register", "acl/token"});
+           {"kv/a?cas=0", "kv/a?acquire=x", "kv/a?release=x", "txn", "session/create",
+            "catalog/register", "acl/token"});
     expect(501, "GET",
-           {"query", "agent/metrics",
-            "catalog/nodes?peer=x", "catalog/nodes?near=host-2"});
-    expect(
-        400, "GET",
-        {"kv/", "kv/a?stale&consistent", "kv/.grapevine/s", "kv/a?index=x", "kv/a?wait=5", "kv/a?ns=team", "kv/a?filter=x",
-         "health/service/", "health/service/web?passing=maybe", "health/state/fine"});
+           {"query", "agent/metrics", "catalog/nodes?peer=x", "catalog/nodes?near=host-2"});
+    expect(400, "GET",
+           {"kv/", "kv/a?stale&consistent", "kv/.grapevine/s", "kv/a?index=x", "kv/a?wait=5",
+            "kv/a?ns=team", "kv/a?filter=x", "health/service/", "health/service/web?passing=maybe",
+            "health/state/fine"});
     expect(400, "DELETE", {"kv/", "kv/?keys"});
     EXPECT_EQ(api.counters().unsupported, 11U);
     EXPECT_EQ(api.counters().refused, 12U);
@@ -265,7 +264,10 @@ TEST_F(Consul, any_write_ends_the_wait_for_a_prefix_without_keys) {
 
 TEST_F(Consul, flags_belong_to_one_version_of_a_key_and_wake_its_readers) {
     for (const std::string& key : {std::string("a"), std::string(256, 'b')}) {
-        const auto flags = [&] { return boost::json::serialize(boost::json::parse(get("kv/" + key).body).at_pointer("/0/Flags")); };
+        const auto flags = [&] {
+            return boost::json::serialize(
+                boost::json::parse(get("kv/" + key).body).at_pointer("/0/Flags"));
+        };
         EXPECT_EQ(status_of(make("PUT", "kv/" + key + "?flags=18446744073709551615", root)), 200);
         EXPECT_EQ(flags(), "18446744073709551615");
         const auto waiting = block("kv/" + key + "?consistent");
@@ -288,27 +290,41 @@ TEST_F(Consul, names_of_services_ignore_case) {
 
 TEST_F(Consul, each_check_is_listed_and_filtered_by_itself) {
     using control::ServiceStatus;
-    services.listings["web-1"] = {.given = {.tags = {"z", "blue"}}, .checks = {{.id = "a", .type = "http"}, {.id = "b", .type = "ttl"}}};
+    services.listings["web-1"] = {
+        .given = {.tags = {"z", "blue"}},
+        .checks = {{.id = "a", .type = "http"}, {.id = "b", .type = "ttl"}}};
     services.add_host(1).checks = {{.id = "disk"}};
     EXPECT_EQ(column("health/checks/web", "/CheckID"), "a b");
     EXPECT_EQ(column("health/checks/web?filter=Type==ttl", "/CheckID"), "b");
     EXPECT_EQ(column("health/service/web?filter=Checks.Type==ttl", "/Service/Tags/0"), "z");
     services.instances[0].is_available = false;
-    EXPECT_EQ(column("health/state/critical", "/CheckID"), "_service_status:web-1") << "no check explains it yet";
+    EXPECT_EQ(column("health/state/critical", "/CheckID"), "_service_status:web-1")
+        << "no check explains it yet";
     services.add_host(1).drain = "repairs";
     EXPECT_EQ(column("health/node/host-1", "/CheckID"), "serfHealth _node_maintenance disk a b");
     services.add_host(1).is_up = false;
+    services.add_host(1).status = control::MemberStatus::dead;
     EXPECT_EQ(column("health/checks/web", "/Status"), "critical critical");
 }
 
 TEST_F(Consul, the_last_events_for_this_host_are_listed) {
     std::uint64_t sequence = 0;
     const auto arrive = [&](const std::string& text) {
-        daemon.changes->append(now, {0, {}, control::LogItem::Event{"00000000000000f0", 0, ++sequence, {}, std::string(kEventTopic), std::make_shared<Bytes>(text.begin(), text.end())}});
+        daemon.changes->append(
+            now, {0,
+                  {},
+                  control::LogItem::Event{"00000000000000f0",
+                                          0,
+                                          ++sequence,
+                                          {},
+                                          std::string(kEventTopic),
+                                          std::make_shared<Bytes>(text.begin(), text.end())}});
         pass();
     };
     const auto waiting = block("event/list?name=deploy");
-    for (const char* other : {"[", R"({"Name":"stop"})", R"({"Name":"deploy","NodeFilter":"2$"})", R"({"Name":"deploy","NodeFilter":"("})", R"({"Name":"deploy","ServiceFilter":"db"})"})
+    for (const char* other :
+         {"[", R"({"Name":"stop"})", R"({"Name":"deploy","NodeFilter":"2$"})",
+          R"({"Name":"deploy","NodeFilter":"("})", R"({"Name":"deploy","ServiceFilter":"db"})"})
         arrive(other);
     EXPECT_FALSE(waiting->response);
     arrive(R"({"Name":"deploy","NodeFilter":"1$"})");

@@ -1,6 +1,7 @@
 #include "api/consul/fields.hpp"
 
 #include <algorithm>
+#include <array>
 #include <fmt/core.h>
 
 #include "base/nearest.hpp"
@@ -131,8 +132,15 @@ Attempt<void> Fields::end() const {
     if (failure_) return std::unexpected(*failure_);
     for (const auto& [name, field] : unread_) {
         if (is_absent(field->value())) continue;
-        return refuse(Refusal::Code::invalid, "unknown field", nearest_cure(field->key(), known_),
-                      field->key());
+        const auto similar = std::ranges::find_if(known_, [&](std::string_view known) {
+            const std::string plain = plain_name(known);
+            return nearest_name(name, std::array{std::string_view(plain)}).has_value();
+        });
+        return refuse(
+            Refusal::Code::invalid, "unknown field",
+            nearest_cure(similar != known_.end() ? *similar : std::string_view(field->key()),
+                         known_),
+            field->key());
     }
     return {};
 }

@@ -218,10 +218,9 @@ Attempt<std::vector<ServiceSpec>> read_definition_file(const json::value& docume
         } else if (service != specs.end()) {
             service->checks.push_back(std::move(lone.check));
         } else {
-            return refuse(
-                Refusal::Code::invalid,
-                fmt::format("this file has no service \"{}\"", lone.service_id),
-                "move the check into the file of its service", "service_id");
+            return refuse(Refusal::Code::invalid,
+                          fmt::format("this file has no service \"{}\"", lone.service_id),
+                          "move the check into the file of its service", "service_id");
         }
     }
     return specs;

@@ -31,7 +31,12 @@ TEST(ConsulRegistration, takes_any_spelling_and_has_the_defaults_of_consul) {
          .fall = 1,
          .remove_after_ms = 60'000,
          .consul = control::ConsulCheck{.title = title}},
-        {.type = "ttl", .name = "service:w1:2", .ttl_ms = 90'000, .rise = 1, .fall = 1, .consul = control::ConsulCheck{.title = title, .first_status = "passing"}},
+        {.type = "ttl",
+         .name = "service:w1:2",
+         .ttl_ms = 90'000,
+         .rise = 1,
+         .fall = 1,
+         .consul = control::ConsulCheck{.title = title, .first_status = "passing"}},
         {.type = "tcp",
          .name = "c",
          .target = "127.0.0.1:80",
@@ -52,13 +57,12 @@ TEST(ConsulRegistration, empty_fields_count_as_absent) {
 }
 
 TEST(ConsulRegistration, refuses_what_is_wrong_or_cannot_be_obeyed) {
-    const auto status = [](const auto& read) {
-        return read ? 200 : read.error().status;
-    };
+    const auto status = [](const auto& read) { return read ? 200 : read.error().status; };
     for (const char* fields :
          {R"("Prot":80)", R"("Port":"80")", R"("Port":-1)", R"("Name":"db")", R"("Tags":[1])",
           R"("Address":"0.0.0.0")", R"("Namespace":"team")", R"("Check":{"HTTP":"/"})",
-          R"("Check":{"TTL":"1s","TCP":":1","Interval":"1s"})", R"("TaggedAddresses":[1])", R"("TaggedAddresses":{"a":{"Port":65536}})", R"("Check":{"TTL":"soon"})",
+          R"("Check":{"TTL":"1s","TCP":":1","Interval":"1s"})", R"("TaggedAddresses":[1])",
+          R"("TaggedAddresses":{"a":{"Port":65536}})", R"("Check":{"TTL":"soon"})",
           R"("Check":{"TTL":"1s","Status":"fine"})", R"("Check":7)", ""}) {
         EXPECT_EQ(status(web_with(fields)), 400) << fields;
     }

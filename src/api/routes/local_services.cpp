@@ -266,24 +266,6 @@ void handle_put_service(Service& service, const CallPointer& call) {
     if (services) services->put(*std::move(spec), registrar_of(*call), answer_own(call));
 }
 
-/// The refusals of `Services::put`, as far as they can be known without it.
-Outcome<void> check_registration(const control::Services& services, ServiceSpec spec,
-                                 const control::Registrar& by) {
-    spec = GV_TRY(control::completed(std::move(spec)));
-    const auto held = services.find_own(spec.id);
-    GV_TRY_VOID(services.permit(held ? spec.id : spec.name, by,
-                                held ? control::ServiceAct::replace : control::ServiceAct::touch));
-    if (held && held->origin == "file") {
-        return refuse(Refusal::Code::conflict,
-                      fmt::format("a file defines the service '{}'", spec.id),
-                      "change it there, or choose another id", "id");
-    }
-    if (held || services.list_own().size() < kServicesMax) return {};
-    return refuse(Refusal::Code::over_limit,
-                  fmt::format("this host has {} services already", kServicesMax),
-                  "remove some that are no longer needed: grapevine service deregister ID", "id");
-}
-
 void handle_import_service(Service& service, const CallPointer& call) {
     const auto body = decode<ImportBody>(call->request.body);
     if (!body) return call->refuse(body.error());
@@ -295,8 +277,7 @@ void handle_import_service(Service& service, const CallPointer& call) {
     if (body->has_tcp) read->spec.checks.push_back({.type = "tcp"});
     const auto services = services_of(service, *call);
     if (!services) return;
-    if (body->is_dry_run)
-        return answer(call)(check_registration(*services, read->spec, registrar_of(*call)));
+    if (body->is_dry_run) return answer(call)(services->check_put(read->spec, registrar_of(*call)));
     services->put(std::move(read->spec), registrar_of(*call),
                   [done = answer(call)](const Outcome<OwnService>& own) {
                       done(own ? Outcome<void>() : std::unexpected(own.error()));

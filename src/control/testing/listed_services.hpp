@@ -102,6 +102,7 @@ public:
     std::optional<std::string> host_drain() const override { return std::nullopt; }
     Outcome<OwnService> find_own(const std::string&) const override { return refused(); }
     void put(ServiceSpec, const Registrar&, Reply<OwnService> reply) override { reply(refused()); }
+    Outcome<void> check_put(const ServiceSpec&, const Registrar&) const override { return {}; }
     std::vector<std::string> ids_of(const std::string& id) const override { return {id}; }
     std::string id_for_program(const ServiceSpec& spec) const override {
         return spec.id.empty() ? spec.name : spec.id;

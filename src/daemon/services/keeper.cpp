@@ -182,6 +182,14 @@ void ServiceKeeper::put(control::ServiceSpec spec, const control::Registrar& by,
     drain();
 }
 
+Outcome<void> ServiceKeeper::check_put(const control::ServiceSpec& spec,
+                                       const control::Registrar& by) const {
+    const service::Registration wanted{.spec = GV_TRY(control::completed(spec))};
+    GV_TRY_VOID(check_rights(registry_.local(), wanted.spec, by, host_.check_networks()));
+    GV_TRY_VOID(registry_.local().room_for(wanted));
+    return {};
+}
+
 void ServiceKeeper::erase(const std::string& id, control::ServiceOwner owner, Reply<void> reply) {
     const auto storing = registry_.local().erase(moment(), id, owner);
     if (!storing) return reply(std::unexpected(with_hint(storing.error(), id)));

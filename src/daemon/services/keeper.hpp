@@ -92,6 +92,8 @@ public:
     }
     void put(control::ServiceSpec spec, const control::Registrar& by,
              Reply<control::OwnService> reply) override;
+    [[nodiscard]] Outcome<void> check_put(const control::ServiceSpec& spec,
+                                          const control::Registrar& by) const override;
     void erase(const std::string& id, control::ServiceOwner owner, Reply<void> reply) override;
     void stop(const std::string& id, control::ServiceOwner owner, Reply<void> reply) override;
     Outcome<void> explain_end(const std::string& id, control::ServiceOwner owner,

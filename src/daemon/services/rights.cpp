@@ -35,7 +35,8 @@ bool is_own_name(const std::string& name) {
 bool is_of_this_host(const std::string& address) {
     const auto endpoint = Endpoint::parse(join_port(address, 1));
     if (!endpoint) return is_own_name(address);
-    if (endpoint->is_loopback()) return true;
+    // A connection to 0.0.0.0 goes to loopback. Nomad has its own agents checked in this way.
+    if (endpoint->is_loopback() || endpoint->is_unspecified()) return true;
     return std::ranges::any_of(interface_addresses(),
                                [&](const Endpoint& own) { return own.ip == endpoint->ip; });
 }

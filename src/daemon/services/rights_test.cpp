@@ -7,9 +7,16 @@ namespace {
 
 TEST(Rights, an_application_has_its_own_address_and_the_configured_networks_checked) {
     const service::LocalServices local({}, {"demo", {}}, {}, 1);
-    const auto is_allowed = [&](const std::string& type, const std::string& target, const std::string& address = "") {
-        const control::ServiceSpec spec{.id = "web", .name = "web", .address = address, .port = 80, .checks = {{.type = type, .target = target}}};
-        return check_rights(local, spec, {.address = "198.51.100.7"}, {"203.0.113.0/24", "2001:db8::/32"}).has_value();
+    const auto is_allowed = [&](const std::string& type, const std::string& target,
+                                const std::string& address = "") {
+        const control::ServiceSpec spec{.id = "web",
+                                        .name = "web",
+                                        .address = address,
+                                        .port = 80,
+                                        .checks = {{.type = type, .target = target}}};
+        return check_rights(local, spec, {.address = "198.51.100.7"},
+                            {"203.0.113.0/24", "2001:db8::/32"})
+            .has_value();
     };
     EXPECT_TRUE(is_allowed("http", "http://198.51.100.7/health"));
     EXPECT_TRUE(is_allowed("http", "http://[2001:db8::1]:80/"));

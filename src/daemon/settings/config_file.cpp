@@ -37,14 +37,14 @@ std::string form_of(const Key& key) {
     } else if (key.is_number()) {
         value = number_text(key, key.max);
     } else {
-        value = key.type == KeyType::path       ? "/path"
-                : key.type == KeyType::address  ? "0.0.0.0:8080"
-                : key.name == "overlay.keys"    ? "1:SECRET"
-                : key.name == "http.host_names" ? "gossip.example.com"
-                : key.name == "http.origins"    ? "https://app.example.com"
-                : key.name == "dns.networks"    ? "10.0.0.0/8"
-                : key.type == KeyType::list     ? "192.0.2.7:9471"
-                                                : "web-1";
+        value = key.type == KeyType::path        ? "/path"
+                : key.type == KeyType::address   ? "0.0.0.0:8080"
+                : key.name == "overlay.keys"     ? "1:SECRET"
+                : key.name == "http.host_names"  ? "gossip.example.com"
+                : key.name == "http.origins"     ? "https://app.example.com"
+                : key.name.ends_with("networks") ? "10.0.0.0/8"
+                : key.type == KeyType::list      ? "192.0.2.7:9471"
+                                                 : "web-1";
     }
     const char* const form = key.type == KeyType::integer  ? "write {} = {}"
                              : key.type == KeyType::list   ? "write {} = [\"{}\"]"

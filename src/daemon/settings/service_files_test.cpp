@@ -174,9 +174,12 @@ TEST_F(ServiceFolder, a_folder_that_does_not_exist_has_none) {
 }
 
 TEST_F(ServiceFolder, take_the_definitions_of_consul_in_json) {
-    write("all.JSON", "\xef\xbb\xbf" R"({"services": [{"name": "a:1", "tags": ["z", "b"]}, {"name": "b",
+    write("all.JSON",
+          "\xef\xbb\xbf"
+          R"({"services": [{"name": "a:1", "tags": ["z", "b"]}, {"name": "b",
         "check": {"id": "run", "args": ["/bin/true"], "interval": "1m"}}],
-        "checks": [{"name": "disk", "ttl": "1m"}, {"id": "more", "service_id": "b", "ttl": "1m"}]})");
+        "checks": [{"name": "disk", "ttl": "1m"},
+                   {"id": "more", "service_id": "b", "ttl": "1m"}]})");
     write("body.json", R"({"Name": "c"})");
     const auto files = read();
     ASSERT_TRUE(refusals.empty()) << describe(refusals.front());
@@ -190,12 +193,14 @@ TEST_F(ServiceFolder, take_the_definitions_of_consul_in_json) {
 
 TEST_F(ServiceFolder, say_what_is_wrong_with_a_file_of_consul) {
     write("web.toml", "name = 'web'");
-    for (const auto& [text, words] : {std::pair(R"({"service": {"name": "web"}})", "web.toml defines 'web' already"),
-              {R"({"services": [{"name": "a"}, {"name": "a"}]})", "'a' is defined twice"},
-              {R"({"service": {"name": "a", "prot": 1}})", "did you mean Port?"},
-              {R"({"service": {"name": "a"}, "retry_join": ["b"]})", "belong into grapevine.toml"},
-              {R"({"check": {"id": "c", "script": "ls", "interval": "1s"}})", "write args"},
-              {R"({"check": {"id": "c", "service_id": "web", "ttl": "1s"}})", "the file of its service"}}) {
+    for (const auto& [text, words] :
+         {std::pair(R"({"service": {"name": "web"}})", "web.toml defines 'web' already"),
+          {R"({"services": [{"name": "a"}, {"name": "a"}]})", "'a' is defined twice"},
+          {R"({"service": {"name": "a", "prot": 1}})", "did you mean Port?"},
+          {R"({"service": {"name": "a"}, "retry_join": ["b"]})", "belong into grapevine.toml"},
+          {R"({"check": {"id": "c", "script": "ls", "interval": "1s"}})", "write args"},
+          {R"({"check": {"id": "c", "service_id": "web", "ttl": "1s"}})",
+           "the file of its service"}}) {
         write("a.json", text);
         EXPECT_EQ(read().at(0).path, folder.path() / "web.toml");
         EXPECT_TRUE(describe(refusals.at(0)).contains(words)) << describe(refusals.at(0));

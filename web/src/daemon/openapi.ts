@@ -575,7 +575,7 @@ export interface components {
         };
         ScrapeTargets: components["schemas"]["ScrapeTarget"][];
         ServiceCheck: {
-            type: "process" | "connection" | "http" | "tcp" | "ttl" | "script";
+            type: "process" | "connection" | "http" | "tcp" | "ttl" | "script" | "grpc";
             name?: string;
             target?: string;
             method?: string;
@@ -583,6 +583,7 @@ export interface components {
                 [key: string]: string;
             };
             insecure?: boolean;
+            tls?: boolean;
             command?: string[];
             interval_ms?: number;
             timeout_ms?: number;
@@ -607,7 +608,7 @@ export interface components {
             checks?: components["schemas"]["ServiceCheck"][];
         };
         ServiceCheckView: {
-            type: "process" | "connection" | "http" | "tcp" | "ttl" | "script";
+            type: "process" | "connection" | "http" | "tcp" | "ttl" | "script" | "grpc";
             name: string;
             target?: string;
             method?: string;
@@ -615,6 +616,7 @@ export interface components {
                 [key: string]: string;
             };
             insecure?: boolean;
+            tls?: boolean;
             command?: string[];
             interval_ms: number;
             timeout_ms: number;
@@ -657,6 +659,11 @@ export interface components {
             maintenance?: string;
             maintenance_at_ms?: number;
             checks: components["schemas"]["CheckState"][];
+        };
+        ServiceImport: {
+            registration: string;
+            tcp?: boolean;
+            dry_run?: boolean;
         };
         EndBody: {
             reason: string;
@@ -1243,6 +1250,7 @@ export type ServiceDefinition = components['schemas']['ServiceDefinition'];
 export type CheckChange = components['schemas']['CheckChange'];
 export type CheckState = components['schemas']['CheckState'];
 export type LocalService = components['schemas']['LocalService'];
+export type ServiceImport = components['schemas']['ServiceImport'];
 export type EndBody = components['schemas']['EndBody'];
 export type ServiceReport = components['schemas']['ServiceReport'];
 export type MaintenanceBody = components['schemas']['MaintenanceBody'];
