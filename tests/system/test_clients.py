@@ -1,9 +1,9 @@
 """Programs that know Consul or DNS follow a service, unmodified and without a restart.
 
 They use the usual ports, in a network namespace of this test. Those of Debian and py-consul always
-run. `./dev test consul-clients` adds those for Go and Java, and GRAPEVINE_PROMETHEUS,
-because Debian builds its own without consul_sd. Only there Prometheus keeps its default of 30 s
-between two questions.
+run. `./dev test consul-clients` adds those for Go and Java, and the Prometheus of conda-forge (or
+that in GRAPEVINE_PROMETHEUS), because Debian builds its own without consul_sd. Only there
+Prometheus keeps its default of 30 s between two questions.
 """
 
 import csv
@@ -117,8 +117,8 @@ class Clients(Case):
                             PYTHONPATH=f"{BUILT}/python")
 
     def start_others(self):
-        self.start_prometheus("Prometheus (consul_sd)",
-                              os.path.abspath(os.environ["GRAPEVINE_PROMETHEUS"]), 9091,
+        prometheus = os.environ.get("GRAPEVINE_PROMETHEUS", BUILT / "programs/bin/prometheus")
+        self.start_prometheus("Prometheus (consul_sd)", os.path.abspath(prometheus), 9091,
                               example("consul.md", "scrape_configs"))
         self.start_follower("Go", f"{BUILT}/follow")
         self.write("web.tpl", 'web:{{ range service "web" }} {{ .Address }}{{ end }}\n'
