@@ -10,6 +10,14 @@
 // Positions of members and which member watches which: the data for a picture of an overlay.
 namespace grapevine::control {
 
+/// A network coordinate (Vivaldi), in seconds.
+struct Coordinate {
+    std::vector<double> position;
+    double height = 0;
+    double adjustment = 0;
+    double error = 0;  ///< Relative.
+};
+
 struct TopologyView {
     struct Member {
         std::string id;
@@ -18,6 +26,7 @@ struct TopologyView {
         /// as well as two dimensions can show them. Nothing: its place is not known here.
         std::optional<std::int64_t> x_us{};
         std::optional<std::int64_t> y_us{};
+        std::optional<Coordinate> coordinate{};  ///< From which these two are derived.
     };
     std::vector<Member> members;  ///< Alive and suspect, by id.
     /// The first watches the second, by index. Empty if the detector has no fixed observers.

@@ -282,7 +282,7 @@ def odd_registrations(both: Comparison) -> None:
         *({"Check": check} for check in (
             {"TTL": "100ms"}, {"TTL": "9000h"}, {"TTL": 5_000_000_000}, {"TTL": "10"},
             {"TTL": "-1s"}, {**TTL, "Status": "fine"}, {**TTL, "Unknown": 1},
-            {**TTL, "ServiceID": "web"}, {"Name": "nothing"}, {"TCP": TARGET},
+            {**TTL, "ServiceID": "web"}, {"Name": "nothing"}, {"TCP": TARGET}, {**TTL, **every},
             {"TCP": TARGET, "Interval": "48h"}, {"TCP": TARGET, "Interval": "1ms"},
             {"TCP": TARGET, "FailuresBeforeCritical": 3, "SuccessBeforePassing": 2, **every},
             {"GRPC": f"{TARGET}/shop", "GRPCUseTLS": True, **every}))]
@@ -302,7 +302,6 @@ def odd_registrations(both: Comparison) -> None:
         (LENIENT, (400, 200), {"Meta": {"consul-x": "x"}}),
         (LENIENT, (400, 200), {"Unknown": ""}),
         (LENIENT, (400, 200), {"Weights": {"Passing": 0, "Warning": 1}}),
-        (LENIENT, (400, 200), {"Check": {**TTL, **every}}),
         (LIMITS, (200, 400), {"Tags": [f"tag-{n}" for n in range(65)]}),
         (LIMITS, (200, 400), {"Tags": ["x" * 9000]}),
         (LIMITS, (200, 400), {"Name": "x" * 300}),
@@ -329,7 +328,7 @@ def what_is_missing(both: Comparison) -> None:
     both.differs(CONSENSUS, (200, 501), "PUT", "session/create")
     both.differs(CONSENSUS, (200, 501), "PUT", "txn", [{"KV": {"Verb": "get", "Key": "lock"}}])
     both.differs(CONSENSUS, (200, 501), "GET", "operator/raft/configuration")
-    for path in ("query", "coordinate/nodes", "health/connect/web", "config/service-defaults",
+    for path in ("query", "health/connect/web", "config/service-defaults",
                  "agent/metrics"):
         both.differs(NOT_BUILT, (200, 501), "GET", path)
     both.differs(NOT_BUILT, (401, 501), "GET", "acl/tokens")

@@ -142,6 +142,15 @@ class Services(Base):
             self.assertEqual(set(self.get("agent/services")), {"web"})
             self.becomes(seen, (passing, checks))
 
+    def test_coordinates_are_those_of_the_members(self):
+        self.start("two", beside=self.one)
+        self.becomes(lambda: {entry["Node"]: len(entry["Coord"]["Vec"])
+                              for entry in self.get("coordinate/nodes")}, {"one": 8, "two": 8})
+        self.assertEqual([entry["Node"] for entry in self.get("coordinate/node/two")], ["two"])
+        self.assertEqual(self.get("coordinate/datacenters")[0]["Coordinates"][0]["Node"],
+                         "one.demo")
+        self.get("coordinate/node/none", status=404)
+
     def test_an_http_check_runs(self):
         server = self.serve()
         self.register("web", Check={"HTTP": f"http://127.0.0.1:{server.server_port}/",

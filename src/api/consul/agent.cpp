@@ -99,7 +99,7 @@ Attempt<void> show_self(const Call& call) {
     self["Member"] = member_of(call, host);
     self["Meta"] = object_of(host.labels);
     self["Stats"] = stats_of(call, host);
-    // As in Consul with its coordinates and its port for proxies switched off.
+    // Clients expect these keys. coordinate/node has the coordinate, and there are no proxies.
     self["Coord"] = nullptr;
     self["xDS"] = nullptr;
     call.reply.document(std::move(self));

@@ -60,7 +60,8 @@ constexpr Missing kMissingValues[] = {
 Attempt<const Route*> find_route(std::string_view method, std::string_view path) {
     std::string allowed;
     std::string_view chosen;
-    for (const auto table : {agent_routes(), catalog_routes(), kv_routes(), event_routes()}) {
+    for (const auto table :
+         {agent_routes(), catalog_routes(), kv_routes(), event_routes(), coordinate_routes()}) {
         for (const Route& route : table) {
             if (route.path.ends_with('/') ? !path.starts_with(route.path) : path != route.path)
                 continue;

@@ -51,6 +51,7 @@ std::span<const Route> agent_routes();
 std::span<const Route> catalog_routes();
 std::span<const Route> kv_routes();
 std::span<const Route> event_routes();
+std::span<const Route> coordinate_routes();
 
 /// What method and target of a request ask for. Unknown keys are ignored, as Consul does it.
 struct Query {

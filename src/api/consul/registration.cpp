@@ -83,7 +83,7 @@ Attempt<ServiceCheck> read_check(Fields& fields, Author author, std::string id, 
     GV_TRY_VOID(fields.end());
 
     const bool is_run = !check.type.empty();
-    if (is_run == (ttl_ms != 0) || (is_run && check.interval_ms == 0)) {
+    if (is_run == (ttl_ms != 0) || is_run == (check.interval_ms == 0)) {
         return refuse(Refusal::Code::invalid, "is not of exactly one kind",
                       "give HTTP, TCP or GRPC with an Interval, or only a TTL", "Check");
     }
@@ -92,7 +92,7 @@ Attempt<ServiceCheck> read_check(Fields& fields, Author author, std::string id, 
     if (!is_run) {
         check.type = "ttl";
         check.ttl_ms = ttl_ms;
-        check.interval_ms = check.timeout_ms = 0;
+        check.timeout_ms = 0;
     } else if (check.timeout_ms == 0) {
         check.timeout_ms = check.type == "script" ? kScriptTimeoutDefaultMs : kTimeoutDefaultMs;
     }

@@ -99,6 +99,11 @@ void lay_flat(const std::vector<Placed>& members, control::TopologyView& view) {
     const Vector second = take_axis(sums);
     for (std::size_t index = 0; index < members.size(); ++index) {
         if (!members[index].place) continue;
+        const protocol::Place& place = *members[index].place;
+        view.members[index].coordinate = {{place.position.begin(), place.position.end()},
+                                          place.height,
+                                          place.adjustment,
+                                          place.error};
         const Vector position = from_mean(members[index], mean);
         view.members[index].x_us = microseconds(dot(position, first));
         view.members[index].y_us = microseconds(dot(position, second));
