@@ -363,6 +363,15 @@ ServiceSpec host_check_of(ServiceCheck check) {
     return spec;
 }
 
+ServiceCheck within_native_ranges(ServiceCheck check) {
+    for (std::uint64_t* time_ms : {&check.interval_ms, &check.ttl_ms})
+        *time_ms = std::clamp(*time_ms, kIntervalMinMs, kIntervalMaxMs);
+    for (std::uint64_t* count : {&check.rise, &check.fall}) *count = std::min(*count, kResultsMax);
+    check.timeout_ms = std::min(check.timeout_ms, check.interval_ms);
+    check.remove_after_ms = std::min(check.remove_after_ms, kRemoveAfterMaxMs);
+    return check;
+}
+
 ListedCheck listing_of(const ServiceCheck& check) {
     const bool is_run = is_probe(check) || check.type == "script";
     return {.id = check.name,

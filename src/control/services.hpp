@@ -314,6 +314,8 @@ public:
 
 /// The registration for a check of the whole host.
 [[nodiscard]] ServiceSpec host_check_of(ServiceCheck check);
+/// With the nearest times and counts that a native check may have.
+[[nodiscard]] ServiceCheck within_native_ranges(ServiceCheck check);
 /// What other hosts see of a check, before it has a result.
 [[nodiscard]] ListedCheck listing_of(const ServiceCheck& check);
 

@@ -71,6 +71,7 @@ struct PutState {
     std::optional<std::uint64_t> lifetime_ms{};
     /// The version that the key must have here; zero: it must not exist.
     std::optional<Stamp> expected{};
+    std::uint64_t flags = 0;  ///< Consul's: see consul/flags.hpp.
 };
 
 /// Refuses a change of `key` if it holds a renderer's stable number. These decide which data a

@@ -77,7 +77,8 @@ void Catalogue::merge_facts(HostFacts& facts) const {
         each.note.reset();
         for (const auto& [checker, id] : checkers_of(instance)) {
             const auto note = note_of(hosts_.at(checker), id);
-            if (note && note->status == each.status && !each.note) each.note = note;
+            if (note && note->status == each.status && !is_available(each.status) && !each.note)
+                each.note = note;
         }
     }
 }

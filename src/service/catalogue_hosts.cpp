@@ -258,9 +258,11 @@ std::optional<HostFacts> Catalogue::facts_of(MemberId id) const {
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
     facts.instances.reserve(host.instances.size());
     for (const auto& [instance_id, instance] : host.instances) {
-        facts.instances.push_back(InstanceFacts{
-            instance_id, *instance.name, instance.needs, host.statuses.status_of(instance.number),
-            instance.standing.since, note_of(host, instance_id)});
+        auto note = note_of(host, instance_id);
+        if (note && note->kind == NoteKind::warning) note.reset();
+        facts.instances.push_back(InstanceFacts{instance_id, *instance.name, instance.needs,
+                                                host.statuses.status_of(instance.number),
+                                                instance.standing.since, std::move(note)});
     }
     return facts;
 }

@@ -90,11 +90,11 @@ control::ConsulListing Catalogue::listing_of(const Host& host, std::string_view 
     const auto note = note_of(host, id);
     const bool is_drained = note && note->kind == NoteKind::drained;
     if (is_drained) listing.drain = note->text;
-    // The note has the output of the first one that is critical.
+    // The note has the output of the first one with the status of the instance.
     std::string output = note && !is_drained ? note->text : "";
     for (std::size_t index = 0; index < statuses.size(); ++index) {
         listing.checks[index].status = statuses[index];
-        if (statuses[index] == Status::critical)
+        if (note && statuses[index] == note->status)
             listing.checks[index].output = std::exchange(output, {});
     }
     return listing;

@@ -655,6 +655,8 @@ std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instan
             note.check->status = {};
         } else if (own_drain_of(instance) != nullptr) {
             note.kind = NoteKind::drained;
+        } else if (spec.consul && note.status == Status::warning) {
+            note.kind = NoteKind::warning;
         } else if (is_available(note.status) || note.status == Status::maintenance) {
             continue;
         } else if (health_.has_stopped(id)) {
@@ -676,6 +678,11 @@ std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instan
 std::string LocalServices::reason_of(Instant now, const std::string& id) const {
     if (const Drain* const drain = own_drain_of(instances_.at(id))) return drain->reason;
     const control::OwnService own = control::without_secrets(view_of(now, id).value());
+    if (own.status == Status::warning) {
+        const auto check =
+            std::ranges::find(own.checks, Status::warning, &control::CheckView::status);
+        return check != own.checks.end() ? check->output : "";
+    }
     // An end explains the failures of all other checks.
     for (const std::string_view type : {"connection", "process", ""}) {
         for (const control::CheckView& view : own.checks) {

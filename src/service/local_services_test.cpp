@@ -474,6 +474,7 @@ TEST_F(LocalServicesTest, what_a_client_of_consul_gave_is_stored_and_each_check_
     for (control::ServiceCheck& check : wanted.spec.checks)
         check.consul = {"title", "notes", "body", "name", false, 2, 100, ""};
     wanted.spec.checks.back().is_tls = true;
+    wanted.spec.checks.back().timeout_ms = 10'000;
     wanted.spec = control::completed(wanted.spec).value();
     ASSERT_TRUE(local->put(moment, wanted));
     const std::uint64_t version = local->version();

@@ -27,7 +27,7 @@ void fields(auto& coder, Of<InstanceNote> auto& note) {
     coder.fixed("note.status", note.status);
     coder.fixed("note.kind", note.kind);
     coder.require("note.kind",
-                  note.status <= Status::maintenance && note.kind <= NoteKind::starting);
+                  note.status <= Status::maintenance && note.kind <= NoteKind::warning);
     time_field(coder, note.since_ms);
     coder.sized("note.text", note.text, kDrainReasonBytesMax);
     if (!coder.has_rest(note.check.has_value())) return;

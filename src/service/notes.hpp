@@ -22,8 +22,17 @@
 // troubles has neither. Times are those of the overlay, in milliseconds since 1970.
 namespace grapevine::service {
 
-/// The numbers are published.
-enum class NoteKind : std::uint8_t { failing, crashed, stopped, flapping, drained, starting };
+/// The numbers are published. `warning` is no trouble: it has the output of a check for Consul's
+/// clients, and daemons that do not know this kind ignore the note.
+enum class NoteKind : std::uint8_t {
+    failing,
+    crashed,
+    stopped,
+    flapping,
+    drained,
+    starting,
+    warning
+};
 
 struct InstanceNote {
     /// The note counts only while the statuses of its host give this status to this number.

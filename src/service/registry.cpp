@@ -187,8 +187,9 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
             std::ranges::find(own.checks, Status::critical, &control::CheckView::status);
         if (check != own.checks.end())
             text += fmt::format(": {}", check->output.substr(0, check->output.find('\n')));
-        found.push_back({"service_failing", overlay_ + "/" + own.spec.id, "warning",
-                         std::move(text), fmt::format("grapevine service check {}", own.spec.id)});
+        found.push_back({own.spec.is_host_check ? "host_check_failing" : "service_failing",
+                         overlay_ + "/" + own.spec.id, "warning", std::move(text),
+                         fmt::format("grapevine service check {}", own.spec.id)});
     }
 }
 

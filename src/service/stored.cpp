@@ -77,16 +77,24 @@ void written_fields(auto& coder, Of<Written> auto& written) {
     coder.fixed("stored.wall", written.wall.unix_ms);
 }
 
+void numbers_fields(auto& coder, Of<control::ServiceCheck> auto& check) {
+    for (auto* number : {&check.interval_ms, &check.timeout_ms, &check.ttl_ms, &check.rise,
+                         &check.fall, &check.remove_after_ms}) {
+        coder.varint("check.number", *number);
+    }
+}
+
 void check_fields(auto& coder, Of<control::ServiceCheck> auto& check) {
     for (auto* text : {&check.type, &check.name, &check.target, &check.method})
         text_field(coder, *text);
     labels_field(coder, check.headers);
     coder.flag("check.insecure", check.is_certificate_ignored);
     texts_field(coder, check.command);
-    for (auto* number : {&check.interval_ms, &check.timeout_ms, &check.ttl_ms, &check.rise,
-                         &check.fall, &check.remove_after_ms}) {
-        coder.varint("check.number", *number);
-    }
+    // Older daemons refuse the whole row for numbers that only Consul's rules allow. The true ones
+    // follow at its end.
+    control::ServiceCheck nearest = check.consul ? control::within_native_ranges(check) : check;
+    numbers_fields(coder, nearest);
+    coder.store(check, std::move(nearest));
 }
 
 void registration_fields(auto& coder, Of<Registration> auto& registration) {
@@ -123,6 +131,7 @@ void tls_and_consul_fields(auto& coder, Of<control::ServiceSpec> auto& spec) {
     });
     for (auto& check : spec.checks) {
         coder.flag("check.is_tls", check.is_tls);
+        numbers_fields(coder, check);
         optional_field(coder, check.consul, [&](auto& given) {
             for (auto* text :
                  {&given.title, &given.notes, &given.body, &given.server_name, &given.first_status})

@@ -83,6 +83,14 @@ class Services(Base):
             self.assertEqual(answer.body.decode(), "maintenance" if is_out else health)
             self.becomes(lambda: self.health("job"), ["passing", health] if is_out else [health])
         self.ask("PUT", "agent/check/pass/service:none", status=404)
+        self.ask("PUT", "agent/check/warn/service:job?note=slow")
+        self.becomes(lambda: self.get("health/checks/job")[0]["Output"], "slow")
+        self.ok(self.one, "status")
+        self.ask("PUT", "agent/check/register", {"Name": "disk", "TTL": "1h"})
+        self.ask("PUT", "agent/check/fail/disk?note=full")
+        self.assertNotIn("_check", self.ok(self.one, "service", "drain"))
+        self.becomes(lambda: "check of the host is critical: full" in self.one.run("status")[1],
+                     True)
 
     def test_checks_are_added_kept_and_removed(self):
         self.register("job", Check={"TTL": "1h"})
@@ -235,6 +243,12 @@ class Blocking(Base):
         self.assertEqual([(event["ID"], event["Payload"]) for event in waiting.answer().json],
                          [(fired["ID"], "djI=")])
         self.assertEqual(Request(two, "event/list").answer().json, [])
+        self.ask("PUT", "event/fire/old")
+        two.stop()
+        two.start(PATIENCE)
+        self.ask("PUT", "event/fire/new")
+        self.becomes(lambda: [event["Name"] for event in Request(two, "event/list").answer().json],
+                     ["new"])
 
     def test_a_connection_serves_further_requests_after_a_wait(self):
         index = self.ask("GET", "health/service/web").index

@@ -409,7 +409,7 @@ struct Api::State {
     Random random{options.seed};
     std::shared_ptr<KeyIndexes> keys = std::make_shared<KeyIndexes>(options.started);
     std::shared_ptr<Counters> counters = std::make_shared<Counters>();  ///< Replies outlive us.
-    RecentEvents events{};
+    RecentEvents events{options.started};
 
     Ticket last_ticket = 0;
     std::map<Ticket, Pending> waiting{};

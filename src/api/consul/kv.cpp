@@ -30,21 +30,13 @@ struct KeyPairs {
     std::string next;  ///< As in StatePage.
 };
 
-std::string flags_mark_of(const StateEntryView& entry) {
-    return control::version_text(entry.version) + ' ';
-}
-
 /// On the thread of the overlay.
 KeyPairs with_flags(OverlayMap& map, StatePage page) {
     KeyPairs found{.pairs = {}, .next = std::move(page.next)};
     for (StateEntryView& entry : page.entries) {
         const auto held = map.state(control::flags_key_of(entry.key), {});
-        const std::string mark = flags_mark_of(entry);
-        const bool has_flags = held && held->value.starts_with(mark);
-        found.pairs.push_back(
-            {std::move(entry),
-             has_flags ? parse_number<std::uint64_t>(held->value.substr(mark.size())).value_or(0)
-                       : 0});
+        const std::uint64_t flags = held ? control::flags_in(held->value, entry.version) : 0;
+        found.pairs.push_back({std::move(entry), flags});
     }
     return found;
 }
@@ -208,12 +200,10 @@ Attempt<void> write_key(const Call& call) {
     }
     call.control.on(
         call.overlay,
-        [wanted = control::PutState{call.query.argument, call.body},
-         flags = *flags](OverlayMap& map) -> Outcome<void> {
-            const StateEntryView written = GV_TRY(map.put_state(wanted));
-            if (flags == 0) return {};
-            GV_TRY_VOID(map.put_state({control::flags_key_of(wanted.key),
-                                       flags_mark_of(written) + std::to_string(flags)}));
+        [wanted =
+             control::PutState{.key = call.query.argument, .value = call.body, .flags = *flags}](
+            OverlayMap& map) -> Outcome<void> {
+            GV_TRY_VOID(map.put_state(wanted));
             return {};
         },
         [reply = call.reply](const Outcome<void>& written) {

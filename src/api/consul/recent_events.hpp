@@ -19,6 +19,13 @@ inline constexpr std::string_view kEventTopic = "consul.event";
 /// The last kConsulEventsMax of Consul's events that were meant for this host, oldest first.
 class RecentEvents {
 public:
+    /// Other members send their last events again to a daemon that has just started, in any order.
+    /// For this time, events of before the start are left out, so that no handler runs for them
+    /// twice. Later an old date only shows a wrong clock.
+    static constexpr std::int64_t kReplayMs = 60'000;
+
+    explicit RecentEvents(WallTime started) : started_(started) {}
+
     /// Takes what the log has got since the last call. `services`: for the filters of events.
     void catch_up(const std::shared_ptr<control::Log>& log, const control::Services& services);
 
@@ -36,6 +43,7 @@ private:
 
     void take(const control::LogItem& item, const control::Services& services);
 
+    WallTime started_;
     std::weak_ptr<control::Log> log_;
     std::uint64_t offset_ = 0;
     std::deque<Event> events_;

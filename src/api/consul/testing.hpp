@@ -3,6 +3,7 @@
 #include "api/consul/api.hpp"
 #include "api/testing/fakes.hpp"
 #include "client/event_log.hpp"
+#include "control/consul/flags.hpp"
 #include "control/testing/listed_services.hpp"
 
 // Consul's API over a stand-in daemon, for tests and the fuzz target.
@@ -33,6 +34,9 @@ struct MapOverlay : api::testing::FakeOverlay {
     Outcome<control::StateEntryView> put_state(const control::PutState& wanted) override {
         values[wanted.key] = wanted.value;
         versions[wanted.key] = versions[wanted.key].next();
+        if (wanted.flags != 0)
+            values[control::flags_key_of(wanted.key)] =
+                control::flags_value_of(versions[wanted.key], wanted.flags);
         return state(wanted.key, {});
     }
     Outcome<void> erase_state(const std::string& key, std::optional<Stamp>) override {

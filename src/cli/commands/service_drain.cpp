@@ -117,6 +117,16 @@ struct ServiceStop : OverlayCommand {
     }
 };
 
+/// The instances in an answer of /local-services, which also has the checks of the host.
+json::array own_instances(const json::value& answer) {
+    json::array found;
+    for (const json::value& each : items_at(answer, "services")) {
+        if (!text_at(value_at(each, "service"), "id").starts_with(control::kHostCheckPrefix))
+            found.push_back(each);
+    }
+    return found;
+}
+
 /// Of an instance, or of all on this host.
 struct ServiceMaintenance : OverlayCommand {
     using OverlayCommand::OverlayCommand;
@@ -145,7 +155,7 @@ struct ServiceMaintenance : OverlayCommand {
             Remote(named, console)
                 .get(id->empty() ? "/local-services" : "/local-services/" + percent_encoded(*id));
         if (!found) return {};
-        return id->empty() ? items_at(*found, "services") : json::array(1, *found);
+        return id->empty() ? own_instances(*found) : json::array(1, *found);
     }
 
     [[nodiscard]] std::string path() const {
@@ -215,7 +225,7 @@ private:
         }
         const json::value own = GV_TRY(asked.get("/local-services"));
         std::set<std::string> names;
-        for (const json::value& each : items_at(own, "services"))
+        for (const json::value& each : own_instances(own))
             names.insert(text_at(value_at(each, "service"), "name"));
         for (const std::string& name : names) drained_.push_back({named, name});
         return {};

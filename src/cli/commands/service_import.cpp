@@ -153,12 +153,36 @@ struct ServiceImport : OverlayCommand {
             console.err << describe(failure);
             exit_code = 1;
         }
+        warn_of_losses(checks, imported);
         return print(json::object{{"services", std::move(imported)}}, import_table);
     }
 
 private:
     static constexpr const char* kWhereServicesAre =
         "run this on the host of the service; if Consul has ACLs, set CONSUL_HTTP_TOKEN";
+
+    void warn_of_losses(const json::object& checks, const json::array& imported) const {
+        bool lacks_interval = false;
+        for (const auto& entry : checks) {
+            const std::string service = text_at(entry.value(), "ServiceID");
+            const auto is_it = [&](const json::value& each) {
+                return text_at(each, "id") == service;
+            };
+            if (service.empty() && entry.key() != "_node_maintenance") {
+                console.err << fmt::format(
+                    "warning: the check '{}' of the node is not copied; put its definition into "
+                    "services.d\n",
+                    safe_text(std::string(entry.key())));
+            }
+            lacks_interval |=
+                std::ranges::any_of(imported, is_it) && text_at(entry.value(), "Interval").empty();
+        }
+        if (!lacks_interval) return;
+        console.err << fmt::format(
+            "warning: this Consul does not show the intervals and timeouts of checks; the copies "
+            "run every {} s\n",
+            control::kCheckIntervalMs / 1000);
+    }
 
     Attempt<json::object> ask_consul(std::string_view path) const {
         std::string url = consul->contains("://") ? *consul : "http://" + *consul;

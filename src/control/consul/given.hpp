@@ -50,7 +50,7 @@ struct ListedCheck {
     std::uint64_t interval_ms = 0;  ///< 0 if it is not run. So for the timeout.
     std::uint64_t timeout_ms = 0;
     ServiceStatus status{};
-    std::string output{};  ///< The beginning, and only while it is critical.
+    std::string output{};  ///< The beginning, and only while it is critical or warns.
     friend bool operator==(const ListedCheck&, const ListedCheck&) = default;
 };
 

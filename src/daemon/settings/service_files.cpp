@@ -290,9 +290,20 @@ Outcome<ServiceFile> parse_toml_file(std::string_view text, std::string_view pat
     return file;
 }
 
+std::optional<std::ptrdiff_t> line_of_json_error(std::string_view text) {
+    std::error_code error;
+    const std::size_t taken = json::parser().write(text, error);
+    if (!error) return std::nullopt;
+    return std::ranges::count(text.substr(0, taken), '\n') + 1;
+}
+
 Outcome<ServiceFile> parse_consul_file(std::string_view text, std::string_view path) {
     constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
     if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+    if (const auto line = line_of_json_error(text))
+        return refuse_file(
+            path, fmt::format("line {}", *line), "is not valid JSON",
+            "look for a missing or extra comma, quote or bracket; JSON has no comments");
     auto specs = api::consul::read_definitions(text);
     if (!specs)
         return refuse_file(path, specs.error().field, specs.error().message, specs.error().cure);

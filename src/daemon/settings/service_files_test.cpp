@@ -195,6 +195,7 @@ TEST_F(ServiceFolder, say_what_is_wrong_with_a_file_of_consul) {
     write("web.toml", "name = 'web'");
     for (const auto& [text, words] :
          {std::pair(R"({"service": {"name": "web"}})", "web.toml defines 'web' already"),
+          {"{\n\"service\": {},\n}", "line 3: is not valid JSON"},
           {R"({"services": [{"name": "a"}, {"name": "a"}]})", "'a' is defined twice"},
           {R"({"service": {"name": "a", "prot": 1}})", "did you mean Port?"},
           {R"({"service": {"name": "a"}, "retry_join": ["b"]})", "belong into grapevine.toml"},

@@ -84,10 +84,17 @@ std::invoke_result_t<Write, Instant> MapRequests::write_state(Write write) {
 }
 
 Outcome<control::StateEntryView> MapRequests::put_state(const control::PutState& wanted) {
+    // In one input, so that the value and its flags leave together.
+    const auto put = [&](const auto& map, protocol::Moment moment) -> Outcome<void> {
+        const Stamp version = GV_TRY(
+            map->put(moment, wanted.key, wanted.value, {wanted.lifetime_ms, wanted.expected}));
+        if (wanted.flags == 0) return {};
+        GV_TRY_VOID(map->put(moment, control::flags_key_of(wanted.key),
+                             control::flags_value_of(version, wanted.flags), {}));
+        return {};
+    };
     GV_TRY_VOID(write_state([&](Instant now) {
-        return overlay_.node(now)->state(now)->put(overlay_.node().moment(now), wanted.key,
-                                                   wanted.value,
-                                                   {wanted.lifetime_ms, wanted.expected});
+        return put(overlay_.node(now)->state(now), overlay_.node().moment(now));
     }));
     return state(wanted.key, {});
 }
