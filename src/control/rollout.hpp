@@ -51,6 +51,7 @@ struct ProposeRollout {
     std::optional<std::uint64_t> canary_permille;
     std::optional<std::uint64_t> health_interval_ms;
     OperatorWord by;
+    bool is_traffic_allowed = false;  ///< The canaries may send much more than before.
 };
 
 }  // namespace grapevine::control

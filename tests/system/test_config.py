@@ -72,6 +72,7 @@ class Config(unittest.TestCase):
                    if "payload" in json.loads(line)]
         self.assertEqual([answer["epoch"] for answer in answers], [2, 2, 2, 2])
         self.assertEqual(self.overlay(self.daemons[2])["counters"]["config_epoch"], 2)
+        self.assertEqual(self.overlay(self.daemons[2])["profile"], "lan")
         # It outlives a restart.
         self.daemons[3].stop()
         self.daemons[3].start()
@@ -82,6 +83,23 @@ class Config(unittest.TestCase):
         self.assertIn("returned", page)
         self.assertTrue(until(lambda: self.all_run(0)))
         self.assertEqual(self.daemons[2].run("config", "return")[0], 1)
+        self.assertEqual(self.overlay(self.daemons[2])["profile"], "fast")
+
+    def test_more_traffic_ends_a_roll_out_unless_the_operator_insists(self):
+        self.make(("--profile", "lan", "--detector", "phi", "--phi-pause", "1h"))
+
+        def bytes_per_second(daemon):
+            sent = self.overlay(daemon)["counters"]["sent_bytes_total"]
+            return 1000 * sent / json.loads(self.ok(daemon.run("info", "--json")))["uptime_ms"]
+        # The join counts for the rate before the trial. The setting makes it 9 kB/s.
+        self.assertTrue(until(lambda: max(map(bytes_per_second, self.daemons)) < 900))
+        self.ok(self.propose("phi_interval=20ms", "phi_monitors=3"))
+        self.assertTrue(until(lambda: self.config(self.daemons[0])["stage"] != "canary"))
+        self.assertEqual(self.config(self.daemons[0])["stage"], "returned")
+        self.assertTrue(until(
+            lambda: "--allow-traffic" in self.ok(self.daemons[0].run("config", "status"))))
+        self.ok(self.propose("phi_interval=20ms", "--allow-traffic", interval_ms=1000))
+        self.assertTrue(until(lambda: self.all_run(2)))
 
     def test_a_canary_that_is_killed_takes_the_setting_with_it(self):
         self.make(SLOW_DEATHS)

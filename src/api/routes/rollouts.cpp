@@ -17,6 +17,9 @@ void add_fields(BodyFields& from, control::ProposeRollout& body) {
                       {.min = 1, .max = 1000, .default_json = "100"});
     from.add_optional("health_interval_ms", body.health_interval_ms,
                       {.min = 1000, .max = 3'600'000, .default_json = "10000"});
+    from.add_optional(
+        "is_traffic_allowed", body.is_traffic_allowed,
+        {"The roll-out goes on although canaries send over four times as much as before."});
     from.add_operator(body.by);
 }
 
@@ -35,7 +38,7 @@ void add_fields(AnswerFields& to, const control::RolloutView::Member& member) {
     to.add("health", member.health, {.one_of = {"steady", "well", "unwell", "refused", "silent"}});
     to.add("reason", member.reason,
            {.one_of = {"none", "slow", "suspects", "deaths", "suspected", "lost-events",
-                       "restarted", "unknown", "vanished", "stuck"}});
+                       "restarted", "unknown", "vanished", "stuck", "traffic"}});
     to.add_optional("running", member.running);
     to.add("intervals", member.intervals,
            {"The number of health intervals in which this canary was well."});

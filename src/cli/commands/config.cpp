@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cmath>
 
 #include "base/text.hpp"
@@ -43,6 +44,14 @@ std::string config_page(const json::value& answer, const Paint& paint) {
         page += fmt::format("  {} = {} (before: {})\n", safe_text(text_at(setting, "name")),
                             value_or_own(setting, "value"), value_or_own(setting, "before"));
     }
+    const auto has_sent_more = [](const json::value& member) {
+        return text_at(member, "reason") == "traffic";
+    };
+    if (std::ranges::any_of(items_at(answer, "members"), has_sent_more)) {
+        page += paint(Style::warning,
+                      "a canary sent over four times as much as before; if you want that, propose "
+                      "the settings again with --allow-traffic\n");
+    }
     const Show health = in_colours({{"well", Style::good},
                                     {"steady", Style::good},
                                     {"unwell", Style::bad},
@@ -83,6 +92,8 @@ struct ConfigPropose : OverlayCommand {
     Option<std::optional<std::uint64_t>> health_interval_ms{
         this, "--health-interval MS", "Milliseconds; the trial takes three of them. Default 10000.",
         Range{1000, 3'600'000}};
+    Flag is_traffic_allowed{this, "--allow-traffic",
+                            "Go on although canaries send over four times as much as before."};
     OperatorFile operator_file{this};
 
     Attempt<void> run() override {
@@ -91,6 +102,7 @@ struct ConfigPropose : OverlayCommand {
             GV_TRY(object_of(*settings, "write SETTING=VALUE, such as retention_age=10m"));
         if (!canary->empty()) wanted["canary_permille"] = GV_TRY(permille_of(*canary));
         if (*health_interval_ms) wanted["health_interval_ms"] = **health_interval_ms;
+        if (*is_traffic_allowed) wanted["is_traffic_allowed"] = true;
         const json::value answer = GV_TRY(decide(remote, "POST", "/config", wanted, *operator_file,
                                                  daemon::Decision::Kind::settings));
         return print(answer, config_page);
@@ -117,7 +129,8 @@ ended.)",
   grapevine config propose profile= --operator-key ops.key      as each member is configured
 
 A few members try the settings first. If all of them are well for three health intervals, all other
-members follow. If one is unwell, dies or restarts, all return to the settings before.)");
+members follow. If one is unwell, sends much more than before, dies or restarts, all return to the
+settings before.)");
     family.add<ConfigReturn>("return", "Return to the settings before the last roll-out.",
                              R"(Examples:
   grapevine config return                      also while the roll-out is not finished)");

@@ -15,7 +15,8 @@ void HostedOverlay::post(std::move_only_function<void(OverlayPump&)> task) const
 }
 
 void complete_view(control::OverlayView& view, const HostedOverlay& entry, const Sampler& sampler) {
-    view.profile = entry.spec.profile.value_or("");
+    // The pump names the profile of a roll-out, which overrides the configured one.
+    if (view.profile.empty()) view.profile = entry.spec.profile.value_or("");
     view.detector = detector_of(entry.spec);
     view.dissemination = dissemination_of(entry.spec);
     view.subscriber_topics = entry.spec.subscriber_topics.value_or(std::vector<std::string>{});

@@ -309,6 +309,11 @@ control::OverlayView view_of(const overlay::Overlay& overlay) {
     for (const crypto::OverlayKey& key : overlay.rotation().ring())
         view.key_ids.push_back(key.id.value());
     view.cipher = crypto::to_string(settings.cipher);
+    const overlay::LiveValues& rolled_out = overlay.rollout().values();
+    const auto profile = rolled_out.find(overlay::find_live_setting("profile")->id);
+    if (profile != rolled_out.end()) {
+        view.profile = to_string(static_cast<protocol::Profile>(profile->second));
+    }
     for (const wire::Label& label : settings.labels)
         view.labels.emplace_back(label.key, label.value);
     view.view_fingerprint = fmt::format("{:016x}", overlay.node().view_fingerprint());

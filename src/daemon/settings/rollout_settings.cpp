@@ -71,6 +71,7 @@ Outcome<void> set_pace(overlay::RolloutOrder& order, const control::ProposeRollo
 Outcome<overlay::RolloutOrder> rollout_order(const control::ProposeRollout& wanted) {
     overlay::RolloutOrder order;
     GV_TRY_VOID(set_pace(order, wanted));
+    order.allows_traffic = wanted.is_traffic_allowed;
     for (const auto& [name, text] : wanted.settings) {
         const LiveSetting* setting = overlay::find_live_setting(name);
         if (setting == nullptr) return no_live_setting(name);

@@ -18,6 +18,7 @@ Rollout Overlay::restored_rollout() const {
 }
 
 void Overlay::follow_rollout(Instant now) {
+    rollout_.count_traffic(now, counters_.bytes_sent);
     const bool has_changed = rollout_.take_change();
     if (has_changed) node_.configure(now, rollout_.config());
     const auto state = rollout_.take_state();

@@ -94,6 +94,7 @@ void Rollout::obey(Instant now, const wire::Notice& notice, const protocol::Node
     }
     if (state_.digest != before || !is_on_trial()) {
         trial_.reset();
+        traffic_trial_.reset();
         taken_at_.reset();
         company_ = 0;
         canaries_.clear();
@@ -157,6 +158,8 @@ Outcome<RolloutPlan> Rollout::begin(const RolloutOrder& order, const protocol::N
     const bool is_all = order.canary_share == kCanaryShareMax || members.size() == 1;
     for (int attempt = 0; attempt < kSaltsMax; ++attempt) {
         plan.salt = mix64(order.salt + static_cast<std::uint64_t>(attempt));
+        if (order.allows_traffic) plan.salt |= kSaltAllowsTraffic;
+        if (plan.allows_traffic() != order.allows_traffic) continue;
         const auto canaries = static_cast<std::size_t>(std::ranges::count_if(
             members, [&plan](MemberId member) { return plan.is_canary(member); }));
         if (canaries > 0 && (is_all || canaries < members.size())) return plan;
@@ -214,6 +217,16 @@ std::vector<Rollout::Standing> Rollout::standings(const protocol::Node& node) co
 void Rollout::begin_trial(Instant now, const protocol::Node& node) {
     if (trial_) return;
     trial_.emplace(now, vitals_of(node), now - born_.value_or(now), plan_->health_interval);
+    const auto rate = traffic_.rate();
+    if (!rate || plan_->allows_traffic()) return;
+    traffic_trial_.emplace(now, traffic_.total(), *rate, plan_->health_interval);
+}
+
+void Rollout::count_traffic(Instant now, std::uint64_t total) {
+    // Otherwise a failed trial would raise the rate, and the same proposal would pass next time.
+    if (is_on_trial()) return traffic_.skip(now, total);
+    if (std::exchange(traffic_epoch_, state_.running) != state_.running) traffic_.clear();
+    traffic_.count(now, total);
 }
 
 std::optional<wire::Notice> Rollout::look(Instant now, const protocol::Node& node) {
@@ -245,6 +258,8 @@ bool Rollout::watch_self(Instant now, const protocol::Node& node) {
     begin_trial(now, node);
     RolloutState state = state_;
     state.reason = trial_->judge(now, vitals_of(node));
+    const bool has_risen = traffic_trial_ && traffic_trial_->has_risen(now, traffic_.total());
+    if (state.reason == Reason::none && has_risen) state.reason = Reason::traffic;
     if (state.reason == Reason::none || GV_MUTANT(trust_the_setting)) {
         state.reason = Reason::none;
         state.intervals =

@@ -24,7 +24,8 @@ struct RolloutOrder {
     std::map<std::uint8_t, std::optional<std::uint64_t>> changes;
     std::uint16_t canary_share = 100;  ///< Of 1000.
     Duration health_interval = std::chrono::seconds(10);
-    std::uint64_t salt = 0;  ///< Random: where the search for canaries begins.
+    std::uint64_t salt = 0;       ///< Random: where the search for canaries begins.
+    bool allows_traffic = false;  ///< The canaries do not judge their traffic.
 };
 
 /// The settings of a whole overlay, and the careful change from one configuration to the next.
@@ -109,6 +110,8 @@ public:
     /// All members that have not left, ourselves included.
     [[nodiscard]] std::vector<Standing> standings(const protocol::Node& node) const;
 
+    /// Call it after each input, with the bytes that were sent since the start.
+    void count_traffic(Instant now, std::uint64_t total);
     /// The notice of the next stage, if it is due. Call it at `deadline`.
     [[nodiscard]] std::optional<wire::Notice> look(Instant now, const protocol::Node& node);
     [[nodiscard]] Instant deadline() const { return next_look_; }
@@ -148,6 +151,9 @@ private:
 
     std::optional<Instant> born_;  ///< When we were first woken.
     std::optional<Trial> trial_;
+    TrafficMeter traffic_;
+    std::uint64_t traffic_epoch_ = 0;  ///< Of the settings under which `traffic_` has counted.
+    std::optional<TrafficTrial> traffic_trial_;
     std::optional<Instant> taken_at_;  ///< When we first checked this roll-out.
     std::size_t company_ = 0;          ///< The most members that we have seen since then.
     /// Canaries that we have seen alive. The value: whether we saw it at the start of the roll-out.

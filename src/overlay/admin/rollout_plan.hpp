@@ -44,6 +44,10 @@ inline constexpr Duration kHealthIntervalMax = std::chrono::hours(1);
 /// At the limit: refused.
 inline constexpr std::size_t kRolloutValuesMax = 24;
 
+/// The upper 32 bits of the salt of a roll-out whose operator accepts more traffic. Older members
+/// would refuse a further field or setting, and they take any salt.
+inline constexpr std::uint64_t kSaltAllowsTraffic = 0xffff'ffff'0000'0000;
+
 /// The content of a configuration notice. It is self-contained, so a member that was away needs no
 /// earlier one.
 struct RolloutPlan {
@@ -64,6 +68,7 @@ struct RolloutPlan {
     /// Without author and signature (FORMAT.md, section 7.2). The plan must keep its rules.
     [[nodiscard]] wire::Notice notice() const;
     [[nodiscard]] bool is_canary(MemberId member) const;
+    [[nodiscard]] bool allows_traffic() const { return salt >= kSaltAllowsTraffic; }
     /// The epoch of the settings that `member` must use: those of `next` or of `base`.
     [[nodiscard]] std::uint64_t epoch_for(MemberId member) const;
     /// Digest of what all its stages have in common: distinguishes two roll-outs of one epoch.
@@ -95,6 +100,7 @@ struct RolloutState {
         unknown,      ///< The roll-out contains a setting that it does not know.
         vanished,     ///< It sees that a canary is dead,
         stuck,        ///< or that the trial does not end.
+        traffic,      ///< It sends several times as much as before.
     };
     std::uint64_t running = 0;  ///< The configuration epoch that it runs.
     std::uint64_t epoch = 0;    ///< Of the roll-out that this state is about,
@@ -107,9 +113,9 @@ struct RolloutState {
 };
 inline constexpr std::array<std::string_view, 4> kRolloutHealthNames = {"steady", "well", "unwell",
                                                                         "refused"};
-inline constexpr std::array<std::string_view, 10> kRolloutReasonNames = {
-    "none",        "slow",      "suspects", "deaths",   "suspected",
-    "lost-events", "restarted", "unknown",  "vanished", "stuck"};
+inline constexpr std::array<std::string_view, 11> kRolloutReasonNames = {
+    "none",      "slow",    "suspects", "deaths", "suspected", "lost-events",
+    "restarted", "unknown", "vanished", "stuck",  "traffic"};
 std::string_view to_string(RolloutState::Health health);
 std::string_view to_string(RolloutState::Reason reason);
 

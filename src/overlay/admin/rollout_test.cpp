@@ -226,6 +226,28 @@ TEST(Trial, is_slow_only_at_two_looks_in_a_row) {
     EXPECT_EQ(trial.judge(Instant{} + 4s, slow), Reason::slow);
 }
 
+TEST(TrafficTrial, fails_after_two_high_intervals_in_a_row) {
+    // 4 x 100 bytes x 10 s, and 2400 more.
+    TrafficTrial trial(Instant{}, 0, 100, 10s);
+    std::uint64_t total = 0;
+    EXPECT_FALSE(trial.has_risen(Instant{} + 10s, total += 1'000'000)) << "one burst";
+    EXPECT_FALSE(trial.has_risen(Instant{} + 20s, total += 6400));
+    EXPECT_FALSE(trial.has_risen(Instant{} + 30s, total += 6401));
+    EXPECT_FALSE(trial.has_risen(Instant{} + 39s, total += 6401)) << "no whole interval";
+    EXPECT_TRUE(trial.has_risen(Instant{} + 40s, total));
+}
+
+TEST(TrafficMeter, knows_the_recent_rate_without_what_was_skipped) {
+    TrafficMeter meter;
+    meter.count(Instant{}, 0);
+    EXPECT_FALSE(meter.rate());
+    meter.count(Instant{} + 60s, 600'000);
+    EXPECT_EQ(meter.rate(), 10'000);
+    meter.skip(Instant{} + 70s, 9'000'000);
+    meter.count(Instant{} + 130s, 9'006'000);
+    EXPECT_EQ(meter.rate(), 100);
+}
+
 // -- Several --------------------------------------------------------------------------------------
 
 struct Group {

@@ -17,6 +17,32 @@ Vitals vitals_of(const protocol::Node& node) {
             node.event_counters().lost, node.detector().local_health()};
 }
 
+void TrafficMeter::count(Instant now, std::uint64_t total) {
+    newer_.time += now - at_.value_or(now);
+    newer_.bytes += total - total_;
+    if (newer_.time >= kWindow) older_ = std::exchange(newer_, {});
+    skip(now, total);
+}
+
+void TrafficMeter::skip(Instant now, std::uint64_t total) {
+    at_ = now;
+    total_ = total;
+}
+
+std::optional<double> TrafficMeter::rate() const {
+    const std::chrono::duration<double> time = older_.time + newer_.time;
+    if (time < std::chrono::seconds(1)) return std::nullopt;
+    return static_cast<double>(older_.bytes + newer_.bytes) / time.count();
+}
+
+bool TrafficTrial::has_risen(Instant now, std::uint64_t total) {
+    if (now - since_ < interval_) return false;
+    const std::chrono::duration<double> time = now - std::exchange(since_, now);
+    const auto sent = static_cast<double>(total - std::exchange(total_, total));
+    const bool is_high = sent > (kFactor * rate_ * time.count()) + kBytesAllowed;
+    return std::exchange(was_high_, is_high) && is_high;
+}
+
 Trial::Trial(Instant begun, const Vitals& before, Duration life, Duration interval)
     : begun_(begun), before_(before), life_(std::max(life, interval)) {}
 

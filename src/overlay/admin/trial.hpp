@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/time.hpp"
 #include "overlay/admin/rollout_plan.hpp"
@@ -17,6 +18,59 @@ struct Vitals {
     std::uint32_t local_health = 0;
 };
 Vitals vitals_of(const protocol::Node& node);
+
+/// How much a member has sent lately: in the last one to two kWindow of the time that was counted.
+class TrafficMeter {
+public:
+    /// Long enough to contain every periodic message; nothing else is special in this value.
+    static constexpr Duration kWindow = std::chrono::minutes(1);
+
+    /// `total`: the bytes sent since the start.
+    void count(Instant now, std::uint64_t total);
+    /// The same, but the time and the bytes since the last call do not count for the rate.
+    void skip(Instant now, std::uint64_t total);
+    /// Forgets the rate.
+    void clear() { older_ = newer_ = {}; }
+
+    [[nodiscard]] std::uint64_t total() const { return total_; }
+    /// Bytes per second; nothing if less than a second was counted.
+    [[nodiscard]] std::optional<double> rate() const;
+
+private:
+    struct Span {
+        Duration time{};
+        std::uint64_t bytes = 0;
+    };
+    Span older_;
+    Span newer_;
+    std::optional<Instant> at_;
+    std::uint64_t total_ = 0;
+};
+
+/// Checks the traffic of a canary, interval by interval. One interval with much traffic is no
+/// trouble: an application may have published, or a member may have joined. Two in a row are.
+class TrafficTrial {
+public:
+    /// The tolerated multiple of the rate before the trial. Other members still ask as rarely as
+    /// before, so the traffic of all would rise up to twice as much as that of a canary.
+    static constexpr double kFactor = 4;
+    /// In addition, for each interval: two full datagrams, so that a member that sends almost
+    /// nothing does not fail by chance.
+    static constexpr double kBytesAllowed = 2400;
+
+    /// `rate`: bytes per second before the trial. `total`: the bytes sent until `begun`.
+    TrafficTrial(Instant begun, std::uint64_t total, double rate, Duration interval)
+        : since_(begun), total_(total), rate_(rate), interval_(interval) {}
+
+    [[nodiscard]] bool has_risen(Instant now, std::uint64_t total);
+
+private:
+    Instant since_;
+    std::uint64_t total_;
+    double rate_;
+    Duration interval_;
+    bool was_high_ = false;
+};
 
 /// Checks the health of a canary, on the canary itself.
 ///

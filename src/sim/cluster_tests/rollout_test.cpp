@@ -147,6 +147,50 @@ TEST(Rollouts, a_bad_setting_goes_though_the_one_who_proposed_it_is_dead) {
     });
 }
 
+std::uint64_t bytes_in(World& world, Duration time) {
+    const auto total = [&] {
+        std::uint64_t sum = 0;
+        for (const HostIndex host : world.members())
+            sum += world.overlay(host).counters().bytes_sent;
+        return sum;
+    };
+    const std::uint64_t before = total();
+    world.run_for(time);
+    return total() - before;
+}
+
+TEST(Rollouts, a_setting_that_multiplies_the_traffic_passes_only_if_the_operator_insists) {
+    for (const auto detector : {protocol::DetectorKind::heartbeat, protocol::DetectorKind::phi}) {
+        for_each_seed(2, [detector](std::uint64_t seed) {
+            WorldConfig config = operated(12, seed);
+            config.protocol = protocol::profile_config(protocol::Profile::lan, detector);
+            World world(config);
+            ASSERT_TRUE(start_and_converge(world));
+            const std::uint64_t before = bytes_in(world, 60s) / 60;
+            const bool is_phi = detector == protocol::DetectorKind::phi;
+            RolloutOrder order = order_of(is_phi ? "phi_interval" : "heartbeat_interval", 20);
+            for (const std::uint64_t epoch : {1U, 2U}) {
+                ASSERT_TRUE(world.propose_settings(0, order, chief()));
+                world.run_for(3 * kInterval);
+                ASSERT_TRUE(all_run(world, 0, RolloutStage::returned))
+                    << epoch << progress_of(world);
+                EXPECT_TRUE(progress_of(world).contains("traffic")) << progress_of(world);
+            }
+            order.allows_traffic = true;
+            ASSERT_TRUE(world.propose_settings(0, order, chief()));
+            ASSERT_TRUE(world.run_until([&] { return all_run(world, 3, RolloutStage::everywhere); },
+                                        6 * kInterval))
+                << progress_of(world);
+            EXPECT_GT(bytes_in(world, 1s), 8 * before);
+            ASSERT_TRUE(world.propose_settings(0, order_of("retention_age", 600'000), chief()));
+            EXPECT_TRUE(world.run_until([&] { return all_run(world, 4, RolloutStage::everywhere); },
+                                        6 * kInterval))
+                << "the new traffic is the ordinary one now\n"
+                << progress_of(world);
+        });
+    }
+}
+
 TEST(Rollouts, a_canary_that_vanishes_takes_the_setting_with_it) {
     for_each_seed(6, [](std::uint64_t seed) {
         World world(operated(20, seed));
