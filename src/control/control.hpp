@@ -76,7 +76,8 @@ public:
     /// Contacts these seeds now, and keeps them.
     virtual void add_seeds(const std::string& overlay, const std::vector<std::string>& seeds,
                            Reply<void> reply) = 0;
-    /// Creates the overlay that an invitation describes, or adds its seeds if we are in it already.
+    /// Creates the overlay that an invitation describes, or adds its seeds if we are in it already,
+    /// and its keys if we have missed a rotation.
     virtual void join(const std::string& token, Reply<OverlayView> reply) = 0;
     /// An invitation for others. `seeds` replaces the addresses that it would carry.
     virtual void invite(const std::string& overlay, std::vector<std::string> seeds,

@@ -108,6 +108,45 @@ class Keys(unittest.TestCase):
         self.ok(self.daemons[0].run("keys", "rotate", "--without", "m3", "--wait", "--give-up",
                                     "60"))
         self.assertEqual(self.keys(self.daemons[1])["held"], [2])
+        self.assertTrue(until(lambda: not self.keys(self.daemons[0])["is_driving"]))
+        for daemon in self.daemons[:3]:
+            self.assertTrue(until(lambda d=daemon: self.keys(d)["is_complete"]))
+            page = self.ok(daemon.run("keys", "status"))
+            self.assertNotIn("waiting for", page)
+            self.assertIn("without the new key: m3", page)
+
+    def test_an_invitation_brings_back_a_host_that_missed_a_rotation(self):
+        self.make()
+        # m0 has its overlay from flags, m3 from an invitation that stays in its command line.
+        # m0 misses the first rotation of all, m3 a later one.
+        driver = self.daemons[1]
+        for key, away in ((2, self.daemons[0]), (3, self.daemons[3])):
+            identity = self.overlay(away)["id"]
+            self.ok(away.run("service", "register", f"web{key}", "--port", 80))
+            self.ok(away.run("record", "set", "kept", "yes"))
+            away.stop()
+            self.assertTrue(until(lambda: self.overlay(driver)["members_left"] == 1))
+            self.ok(driver.run("keys", "rotate", "--wait"))
+            away.start()
+            self.assertEqual(self.overlay(away)["members_alive"], 1)
+            self.ok(away.run("join", self.ok(driver.run("invite")).strip(), "--wait", 50))
+            for _ in ("invited", "restarted"):
+                self.assertTrue(until(lambda a=away: self.overlay(a)["members_alive"] == 4))
+                self.assertTrue(until(lambda a=away, k=key: self.keys(a)["held"] == [k]
+                                      and self.keys(a)["epoch"] > 0))
+                self.assertEqual(self.overlay(away)["id"], identity)
+                self.assertIn("kept", self.ok(away.run("record", "list")))
+                self.ok(driver.run("service", "wait", f"web{key}"))
+                away.stop()
+                away.start()
+            self.assertTrue(until(lambda: self.overlay(driver)["members_alive"] == 4))
+        other = self.start("--name", "other", "--overlay", "demo", "--bind", "127.0.0.1:0")
+        self.ok(other.run("keys", "rotate", "--wait"))
+        self.ok(other.run("keys", "rotate", "--wait"))
+        code, _, err = driver.run("join", self.ok(other.run("invite")).strip())
+        self.assertEqual(code, 1)
+        self.assertIn("another overlay named 'demo'", err)
+        self.assertNotIn("remove", err)
 
     def test_wipes_in_the_name_of_an_operator_only(self):
         self.make("--operator", self.public)

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <filesystem>
 #include <thread>
 
@@ -12,6 +13,15 @@ namespace grapevine::cli {
 namespace {
 
 constexpr auto kLookInterval = std::chrono::milliseconds(250);
+
+/// Only the driver's `forget` lets a stage go on. In the last stage, `keys rotate` would begin
+/// another rotation.
+std::string_view ways_past_the_dead(const json::value& answer) {
+    if (text_at(answer, "stage") == "remove") return "grapevine forget NAME";
+    return truth_at(answer, "is_driving")
+               ? "grapevine forget NAME, or grapevine keys rotate --without NAME"
+               : "grapevine keys rotate --without NAME";
+}
 
 /// Which members the rotation waits for, and how to continue without them.
 std::string hindrances_of(const json::value& answer) {
@@ -29,12 +39,27 @@ std::string hindrances_of(const json::value& answer) {
     std::string text;
     if (!living.empty()) text += fmt::format("waiting for {}\n", living);
     if (!gone.empty()) {
-        text += fmt::format(
-            "waiting for {}: start it, or if it will not return: grapevine forget NAME, or "
-            "grapevine keys rotate --without NAME\n",
-            gone);
+        text += fmt::format("waiting for {}: start it, or if it will not return: {}\n", gone,
+                            ways_past_the_dead(answer));
     }
     return text;
+}
+
+/// Members that lack the only key that is left.
+std::string locked_out_of(const json::value& answer) {
+    if (text_at(answer, "stage") != "remove") return "";
+    std::string names;
+    for (const json::value& member : items_at(answer, "members")) {
+        if (text_at(member, "step") != "waived" || text_at(member, "status") == "alive") continue;
+        if (std::ranges::count(items_at(member, "holds"), value_at(answer, "sealing")) > 0)
+            continue;
+        names += (names.empty() ? "" : ", ") + name_of(member);
+    }
+    if (names.empty()) return "";
+    return fmt::format(
+        "without the new key: {}; to return, a host needs a new invitation: "
+        "grapevine invite\n",
+        names);
 }
 
 std::string keys_page(const json::value& answer, const Paint& paint) {
@@ -59,7 +84,7 @@ std::string keys_page(const json::value& answer, const Paint& paint) {
                    {},
                    in_colours({{"done", Style::good}, {"waived", Style::dim}}, Style::warning)}},
                  paint);
-    page += paint(Style::warning, hindrances_of(answer));
+    page += paint(Style::warning, hindrances_of(answer)) + locked_out_of(answer);
     const std::string overruled = text_at(answer, "overruled");
     if (!overruled.empty()) {
         page += fmt::format("the configuration still names key {}, which is not used any more\n",
@@ -142,7 +167,7 @@ void add_keys(Commands& commands) {
   grapevine keys status
 
 STEP is what a member has confirmed of the stage: done, behind (an earlier one) or silent. A
-rotation also waits for dead members. If a member will not return: `grapevine forget NAME`.)",
+rotation also waits for dead members, unless they are waived by `keys rotate --without NAME`.)",
                             "/keys", keys_page);
     family.add<KeysRotate>("rotate", "Give all members a new key, without an interruption.",
                            R"(Examples:

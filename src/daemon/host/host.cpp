@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/limits.hpp"
+#include "daemon/host/invitation_fit.hpp"
 #include "daemon/host/service_conditions.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -331,29 +332,43 @@ void Host::join(const std::string& token, Shown reply) {
     if (entry == nullptr) {
         return create(to_spec(*invitation), OverlayOrigin::api, std::move(reply));
     }
-    // Already a member. With a different key, the invitation is for another overlay of the same
-    // name.
+    // The token of `agent --join` comes again at each start, whether the overlay runs or not.
     const auto own_keys = entry->spec.keys.value_or(std::vector<std::string>{});
     const bool is_same = std::ranges::any_of(invitation->keys, [&](const KeyText& key) {
         return std::ranges::find(own_keys, format_key(key)) != own_keys.end();
     });
     if (is_same) return extend(*invitation, std::move(reply));
-    // A rotation may have changed the keys since.
+    if (const auto native = overlays_.find_native(invitation->overlay); !native) {
+        return reply(std::unexpected(native.error()));
+    }
     on(
         invitation->overlay,
-        [invited = *invitation](const control::Overlay& overlay) -> Outcome<void> {
-            const auto ring = pump_of(overlay).ring();
-            if (std::ranges::find_first_of(ring, invited.keys) != ring.end()) return {};
-            return refuse(
-                Refusal::Code::conflict,
-                fmt::format("this daemon is in another overlay named '{}', with another key",
-                            invited.overlay),
-                "remove that one first: grapevine overlay remove", "token");
+        [invited = *invitation, spec = entry->spec](const control::Overlay& overlay) {
+            return fit_invitation(
+                invited, {spec, pump_of(overlay).ring(), overlay.view().members_alive <= 1});
         },
-        [this, invited = *invitation, reply = std::move(reply)](const Outcome<void>& same) {
-            if (!same) return reply(std::unexpected(same.error()));
-            extend(invited, reply);
+        [this, invited = *invitation, reply = std::move(reply)](const Outcome<InvitationUse>& use) {
+            if (!use) return reply(std::unexpected(use.error()));
+            if (*use == InvitationUse::seeds) return extend(invited, reply);
+            take_keys(invited, [this, invited, reply](const Outcome<control::OverlayView>& taken) {
+                if (!taken) return reply(taken);
+                extend(invited, reply);
+            });
         });
+}
+
+void Host::take_keys(const Invitation& invitation, Shown reply) {
+    in_turn(invitation.overlay, std::move(reply), [this, invitation](Shown changed) {
+        const auto entry = overlays_.find_running(invitation.overlay);
+        if (!entry) return changed(std::unexpected(entry.error()));
+        runtime::log::info("overlay",
+                           "'{}' has missed a rotation, and takes key {} of the invitation",
+                           invitation.overlay, invitation.keys.front().id);
+        control::OverlaySpec next = (*entry)->spec;
+        // The old keys go: after a rotation by hand, no notice would remove them.
+        next.keys = to_spec(invitation).keys;
+        change(invitation.overlay, next, std::move(changed));
+    });
 }
 
 void Host::extend(const Invitation& invitation, Shown reply) {

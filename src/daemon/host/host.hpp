@@ -154,6 +154,8 @@ private:
     void complete_view(Outcome<control::OverlayView>& view, const std::string& name);
     /// `add_seeds`, with the overlay as the reply.
     void extend(const Invitation& invitation, Shown reply);
+    /// Replaces the configured keys of the overlay by those of the invitation.
+    void take_keys(const Invitation& invitation, Shown reply);
 
     // -- Creating, changing and removing (host_lifecycle.cpp) --
     /// Runs `step` after all earlier operations on this overlay, and passes its outcome to `reply`.

@@ -43,18 +43,28 @@ Rotation::Rotation(std::vector<crypto::OverlayKey> configured, storage::Rotation
 // -- The ring ------------------------------------------------------------------------------------
 
 void Rotation::configure(std::vector<crypto::OverlayKey> configured) {
+    // A key that was replaced here may still stand in a file. It must not count as a newer key
+    // when a notice has arrived. With a plan, `obey` retires the keys.
+    for (const crypto::OverlayKey& key : configured_) {
+        if (!plan_ && !has_secret(configured, key.secret)) retire(key);
+    }
     configured_ = std::move(configured);
     rebuild();
 }
 
 Result<void> Rotation::obey(Instant now, const wire::Notice& notice) {
     const std::vector<crypto::OverlayKey> before = ring_;
+    const std::uint64_t digest_before = digest_;
     GV_TRY_VOID(take_plan(notice));
     // The driver of another rotation stops: all members follow this one.
     const bool is_ours = std::ranges::any_of(image_.pending, [&](const wire::Notice& pending) {
         return pending.epoch == epoch_ && pending.body == notice.body;
     });
     if (image_.is_driving && !is_ours) stop_driving();
+    if (!is_ours && digest_ != digest_before && !image_.without.empty()) {
+        image_.without.clear();
+        has_image_changed_ = true;
+    }
     if (plan_->stage == RingPlan::Stage::remove) {
         for (const crypto::OverlayKey& key : before) {
             if (has_secret(plan_->keys, key.secret)) continue;
@@ -141,7 +151,12 @@ Rotation::Standing Rotation::standing_of(MemberId id, const protocol::Member* me
         const bool is_done = standing.state->epoch == epoch_ && standing.state->digest == digest_;
         standing.step = is_done ? Step::done : Step::behind;
     }
-    const bool is_waived = contains(image_.without, id);
+    // The last stage has begun, so the driver did not wait for a dead member that has confirmed
+    // neither of the two stages before. Other members see this without the driver's list.
+    const bool is_dead = member != nullptr && member->status == wire::Status::dead;
+    const bool has_new_key = standing.state && standing.state->epoch + 2 >= epoch_;
+    const bool is_waived =
+        contains(image_.without, id) || (plan_ && is_over() && is_dead && !has_new_key);
     if (is_waived && standing.step != Step::done) standing.step = Step::waived;
     return standing;
 }
@@ -244,10 +259,10 @@ void Rotation::drive(Instant now, const protocol::Node& node, std::vector<wire::
     next_look_ = now;
 }
 
+/// Keeps `without` until the next rotation: the standings need it to show this one as complete.
 void Rotation::stop_driving() {
     image_.is_driving = false;
     image_.pending.clear();
-    image_.without.clear();
     image_.awaited.clear();
     has_image_changed_ = true;
 }

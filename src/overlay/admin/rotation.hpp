@@ -32,7 +32,7 @@ namespace grapevine::overlay {
 /// So two members at neighbouring stages always share a key that both can use. A member that is
 /// cut off confirms nothing, and the rotation waits for it: its old key is not removed. The
 /// rotation also waits for dead members that were not forgotten. A user who does not want to
-/// wait for a member forgets it, or names it in `without`.
+/// wait for a member forgets it, or names it in `without`, which holds until the next rotation.
 ///
 /// Source: the staged rotation of memberlist's key ring. There, an operator repeats the stages
 /// as commands on each node and checks them with a timeout. Deviation: members confirm by

@@ -110,6 +110,16 @@ TEST(Rotation, a_key_that_was_never_there_opens_beside_the_ring) {
     EXPECT_TRUE(rotation.overruled().empty());
 }
 
+TEST(Rotation, a_key_that_an_invitation_replaced_stays_away_though_the_file_names_it) {
+    Rotation rotation = rotation_of({key(1)});
+    rotation.configure({key(2)});
+    const wire::Notice last = notice_of(next_plan(next_plan(first_plan({key(1)}, key(2)))), 3);
+    ASSERT_TRUE(rotation.obey(Instant{}, last));
+    const Rotation restarted({key(1)}, rotation.take_changes().value_or(storage::RotationImage{}),
+                             &last);
+    EXPECT_EQ(ids_of(restarted), Ids{2});
+}
+
 TEST(Rotation, a_second_one_waits_for_the_end_of_the_first) {
     Rotation rotation = rotation_of({key(1)});
     const RingPlan install = first_plan({key(1)}, key(2));

@@ -161,6 +161,47 @@ TEST(Rotations, go_on_without_one_who_is_forgotten_or_named) {
     }
 }
 
+Rotation::Step step_of(const World& world, HostIndex viewer, HostIndex host) {
+    const overlay::Overlay& overlay = world.overlay(viewer);
+    for (const Rotation::Standing& standing : overlay.rotation().standings(overlay.node())) {
+        if (world.host_of(standing.id) == host) return standing.step;
+    }
+    ADD_FAILURE() << "m" << viewer << " does not know m" << host;
+    return Rotation::Step::unknown;
+}
+
+TEST(Rotations, a_waiver_holds_on_all_members_until_the_next_rotation) {
+    World world(world_config(5, protocol::Profile::fast, 1));
+    ASSERT_TRUE(start_and_converge(world));
+    world.kill(4, Crash::power);
+    world.run_for(5s);
+    ASSERT_TRUE(world.rotate_keys(0, {.without = {world.member_of(4)}}));
+    world.run_for(10s);
+    ASSERT_TRUE(is_rotated(world));
+    ASSERT_FALSE(world.overlay(0).rotation().is_driving());
+    for (const HostIndex host : world.members()) {
+        EXPECT_EQ(step_of(world, host, 4), Rotation::Step::waived) << host;
+    }
+    ASSERT_TRUE(world.rotate_keys(1));
+    world.run_for(5s);
+    EXPECT_EQ(step_of(world, 0, 4), Rotation::Step::unknown);
+    EXPECT_EQ(step_of(world, 1, 4), Rotation::Step::unknown);
+}
+
+TEST(Rotations, the_driver_keeps_the_waiver_of_one_who_died_with_the_new_key) {
+    World world(world_config(5, protocol::Profile::fast, 1));
+    ASSERT_TRUE(start_and_converge(world));
+    world.kill(4, Crash::power);
+    ASSERT_TRUE(world.rotate_keys(0));
+    world.run_for(5s);
+    world.kill(3, Crash::power);
+    world.run_for(5s);
+    ASSERT_TRUE(world.rotate_keys(0, {.without = {world.member_of(3), world.member_of(4)}}));
+    world.run_for(10s);
+    ASSERT_FALSE(world.overlay(0).rotation().is_driving());
+    EXPECT_EQ(step_of(world, 0, 3), Rotation::Step::waived);
+}
+
 TEST(Rotations, go_on_when_their_driver_is_restarted) {
     World world(world_config(8, protocol::Profile::fast, 2));
     ASSERT_TRUE(start_and_converge(world));
