@@ -12,8 +12,6 @@ import (
 	"strings"
 )
 
-const ownerWeightMax = 100
-
 // Instance is a service on one host.
 type Instance struct {
 	Service
@@ -95,7 +93,7 @@ func (l *Lookup) Owner(key string) (owner *Instance) {
 	l.read(func() { available = l.available })
 	for _, each := range available {
 		own := hashOf(each.key())
-		for draw := 0; draw < each.Weight && draw < ownerWeightMax; draw++ {
+		for draw := 0; draw < each.Weight; draw++ {
 			if score := scatter(wanted ^ scatter(own+uint64(draw))); score >= best {
 				winner := each
 				best, owner = score, &winner

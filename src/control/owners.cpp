@@ -8,9 +8,12 @@
 #include <tuple>
 
 #include "base/checksum.hpp"
+#include "base/nearest.hpp"
 
 namespace grapevine::control {
 namespace {
+
+constexpr std::size_t kTooHeavy = kOwnerWeightSumMax + 1;
 
 /// A member, or an instance of a service.
 struct Participant {
@@ -33,9 +36,9 @@ std::size_t weight_of(const MemberView& member) {
     std::size_t weight = 0;
     const char* const last = text.data() + text.size();
     const auto [end, failure] = std::from_chars(text.data(), last, weight);
-    if (failure == std::errc::result_out_of_range) return kOwnerWeightMax;
+    if (failure == std::errc::result_out_of_range) return kTooHeavy;
     const bool is_number = failure == std::errc() && end == last;
-    return is_number ? std::min(weight, kOwnerWeightMax) : 1;
+    return is_number ? std::min(weight, kTooHeavy) : 1;
 }
 
 /// The best of as many draws as the member has weight: its chance to win is proportional to that.
@@ -78,9 +81,39 @@ OwnersView choose_owners(const OwnersQuestion& question, std::vector<Participant
     return view;
 }
 
-}  // namespace
+/// `holders`: members or instances, also those that take no part now. So the death of the last
+/// member with a label does not make the question invalid.
+template <typename Holder>
+Outcome<void> check_spread(const std::string& label, const std::vector<Holder>& holders,
+                           std::string_view kind) {
+    if (label.empty() || holders.empty()) return {};
+    std::set<std::string_view> known;
+    for (const Holder& holder : holders) {
+        for (const auto& [key, value] : holder.labels) {
+            if (key == label) return {};
+            if (known.size() < kSpreadHintsMax) known.insert(key);
+        }
+    }
+    const std::vector<std::string_view> names(known.begin(), known.end());
+    return refuse(Refusal::Code::invalid, fmt::format("no {} has the label '{}'", kind, label),
+                  names.empty() ? "give the hosts this label, or do not spread the owners"
+                                : nearest_cure(label, names),
+                  "spread");
+}
 
-OwnersView owners_of(const OwnersQuestion& question, const std::vector<MemberView>& members) {
+Outcome<void> check_weights(const std::vector<Participant>& participants) {
+    std::uint64_t sum = 0;
+    for (const Participant& participant : participants) sum += participant.weight;
+    if (sum <= kOwnerWeightSumMax) return {};
+    return refuse(
+        Refusal::Code::over_limit,
+        fmt::format("the weights add up to more than {}; '{}' has the largest", kOwnerWeightSumMax,
+                    std::ranges::max(participants, {}, &Participant::weight).owner.name),
+        "use smaller weights: only their ratios matter");
+}
+
+std::vector<Participant> participants_of(const OwnersQuestion& question,
+                                         const std::vector<MemberView>& members) {
     std::vector<Participant> participants;
     for (const MemberView& member : members) {
         if (!is_present(member.status)) continue;
@@ -88,11 +121,11 @@ OwnersView owners_of(const OwnersQuestion& question, const std::vector<MemberVie
             {{id_text(member.id), member.name, label_of(member.labels, question.spread_label)},
              weight_of(member)});
     }
-    return choose_owners(question, std::move(participants));
+    return participants;
 }
 
-OwnersView owners_of(const OwnersQuestion& question,
-                     const std::vector<ServiceInstance>& instances) {
+std::vector<Participant> participants_of(const OwnersQuestion& question,
+                                         const std::vector<ServiceInstance>& instances) {
     std::vector<Participant> participants;
     for (const ServiceInstance& instance : instances) {
         if (!instance.is_available) continue;
@@ -102,8 +135,37 @@ OwnersView owners_of(const OwnersQuestion& question,
                                      : label_of(instance.labels, question.spread_label);
         participants.push_back(
             {{instance.host_id + '/' + instance.id, instance.id, zone, address_of(instance)},
-             static_cast<std::size_t>(std::min<std::uint64_t>(instance.weight, kOwnerWeightMax))});
+             static_cast<std::size_t>(std::min<std::uint64_t>(instance.weight, kTooHeavy))});
     }
+    return participants;
+}
+
+}  // namespace
+
+OwnersView owners_of(const OwnersQuestion& question, const std::vector<MemberView>& members) {
+    return choose_owners(question, participants_of(question, members));
+}
+
+OwnersView owners_of(const OwnersQuestion& question,
+                     const std::vector<ServiceInstance>& instances) {
+    return choose_owners(question, participants_of(question, instances));
+}
+
+Outcome<OwnersView> checked_owners_of(const OwnersQuestion& question,
+                                      const std::vector<MemberView>& members) {
+    GV_TRY_VOID(check_spread(question.spread_label, members, "member"));
+    auto participants = participants_of(question, members);
+    GV_TRY_VOID(check_weights(participants));
+    return choose_owners(question, std::move(participants));
+}
+
+Outcome<OwnersView> checked_owners_of(const OwnersQuestion& question,
+                                      const std::vector<ServiceInstance>& instances) {
+    if (question.spread_label != "weight") {
+        GV_TRY_VOID(check_spread(question.spread_label, instances, "host of this service"));
+    }
+    auto participants = participants_of(question, instances);
+    GV_TRY_VOID(check_weights(participants));
     return choose_owners(question, std::move(participants));
 }
 

@@ -56,14 +56,64 @@ TEST(Owners, a_weight_gives_as_many_times_more_keys) {
     EXPECT_NEAR(counts["m3"], 1000, 150);
 }
 
-TEST(Owners, a_weight_above_the_limit_counts_as_the_limit_and_nonsense_as_one) {
+TEST(Owners, large_weights_keep_their_ratio) {
+    const std::vector members{member(1, {{"weight", "900"}}), member(2, {{"weight", "100"}})};
+    EXPECT_NEAR(shares(2000, members)["m1"], 1800, 70);
+}
+
+// Computed apart, by the formula of clients/conformance/README.md.
+TEST(Owners, of_weights_up_to_100_never_change) {
+    const std::vector members{member(1, {{"weight", "100"}}), member(2, {{"weight", "99"}}),
+                              member(3, {{"weight", "37"}}), member(4)};
+    std::string owners;
+    for (int key = 0; key < 40; ++key) owners += owner_of(key, members).back();
+    EXPECT_EQ(owners, "2113212112332121212411112222221111121121");
+}
+
+TEST(Owners, a_weight_that_is_no_number_counts_as_one) {
     const auto fingerprint = [](const char* weight) {
         return owners_of({"k"}, {member(1, {{"weight", weight}})}).fingerprint;
     };
-    EXPECT_EQ(fingerprint("101"), fingerprint("100"));
-    EXPECT_EQ(fingerprint("99999999999999999999999"), fingerprint("100"));
     EXPECT_EQ(fingerprint("many"), fingerprint("1"));
-    EXPECT_NE(fingerprint("99"), fingerprint("100"));
+    EXPECT_NE(fingerprint("2"), fingerprint("1"));
+}
+
+TEST(Owners, the_sum_of_the_weights_has_a_limit) {
+    const auto with = [](const std::string& weight) {
+        return checked_owners_of({"k"}, std::vector{member(1), member(2, {{"weight", weight}})});
+    };
+    EXPECT_TRUE(with(std::to_string(kOwnerWeightSumMax - 1)));
+    const auto refused = with(std::to_string(kOwnerWeightSumMax));
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().message,
+              "the weights add up to more than 2000000; 'm2' has the largest");
+    EXPECT_FALSE(with("99999999999999999999999"));
+}
+
+TEST(Owners, a_spread_over_a_label_that_nobody_has_is_refused) {
+    std::vector members{member(1), member(2, {{"rack", "a"}})};
+    members[1].status = MemberStatus::dead;
+    EXPECT_TRUE(checked_owners_of({"k", 2, "rack"}, members)) << "a dead member has it";
+    const auto refused = checked_owners_of({"k", 2, "rakc"}, members);
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(describe(refused.error()),
+              "spread: no member has the label 'rakc'; did you mean rack?");
+
+    std::vector<ServiceInstance> instances(1);
+    instances[0].labels = {{"rack", "a"}};
+    EXPECT_TRUE(checked_owners_of({"k", 2, "rack"}, instances));
+    EXPECT_TRUE(checked_owners_of({"k", 2, "weight"}, instances));
+    EXPECT_FALSE(checked_owners_of({"k", 2, "rakc"}, instances));
+}
+
+TEST(Owners, suggested_labels_have_a_limit_and_valid_ones_have_none) {
+    std::vector<MemberView> members;
+    for (std::size_t index = 0; index < kSpreadHintsMax; ++index) {
+        members.push_back(member(1, {{fmt::format("l{}", index), "a"}}));
+    }
+    members.push_back(member(2, {{"rack", "a"}}));
+    EXPECT_TRUE(checked_owners_of({"k", 2, "rack"}, members));
+    EXPECT_FALSE(checked_owners_of({"k", 2, "rakc"}, members).error().cure.contains("rack"));
 }
 
 TEST(Owners, they_are_spread_over_zones_as_long_as_there_are_some) {

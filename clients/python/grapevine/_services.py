@@ -14,7 +14,6 @@ from ._session import Part, Session
 from ._values import DrainResult, Health, Instance, Json, read, read_drain_result
 
 _MASK = (1 << 64) - 1
-_OWNER_WEIGHT_MAX = 100
 _CONFIRM_SECONDS_MAX = 120  # The daemon refuses a longer wait.
 _UNCONFIRMED_SECONDS = 1  # Lookups learn of a change within half of this.
 
@@ -111,7 +110,7 @@ class Lookup(Part):
         found, wanted = self._available, _hash(key)
 
         def score(name: str) -> int:
-            own, draws = _hash(name), min(found[name].weight, _OWNER_WEIGHT_MAX)
+            own, draws = _hash(name), found[name].weight
             return max(_scatter(wanted ^ _scatter(own + draw)) for draw in range(draws))
 
         return found[max(found, key=score)] if found else None

@@ -4,7 +4,6 @@ import type { DrainResult, Health, Instance, Service } from "./values.js";
 import { sleep } from "./waiting.js";
 import { checkBody, encoder, readInstance, type WireItem } from "./wire.js";
 
-const OWNER_WEIGHT_MAX = 100;
 const CONFIRM_MS_MAX = 120_000; // The daemon refuses a longer wait.
 const UNCONFIRMED_MS = 1000; // Lookups learn of a change within half of this.
 
@@ -118,7 +117,7 @@ export class Lookup extends Part implements AsyncIterable<Instance[]> {
     let owner: Instance | undefined;
     for (const [name, instance] of this.#byKey) {
       const own = hash(name);
-      for (let draw = 0n; draw < Math.min(instance.weight, OWNER_WEIGHT_MAX); draw++) {
+      for (let draw = 0n; draw < instance.weight; draw++) {
         const score = scatter(wanted ^ scatter(own + draw));
         if (score > best) [best, owner] = [score, instance];
       }

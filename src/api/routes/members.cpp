@@ -246,12 +246,12 @@ void handle_owners(Service& service, const CallPointer& call) {
                                            call->query_value("spread").value_or("")};
     if (const auto name = call->query_value("service")) {
         return read_lists(service, call, [call, question, name](const control::Services& services) {
-            call->reply(encode(control::owners_of(question, services.find(*name).instances())));
+            answer(call)(control::checked_owners_of(question, services.find(*name).instances()));
         });
     }
     ask(service, call, control::kListMembers,
-        [question](const Call& asked, const std::vector<control::MemberView>& members) {
-            asked.reply(encode(control::owners_of(question, members)));
+        [call, question](const Call& /*asked*/, const std::vector<control::MemberView>& members) {
+            answer(call)(control::checked_owners_of(question, members));
         });
 }
 
@@ -277,8 +277,9 @@ Routes member_routes() {
         Route("GET /v1/overlays/{overlay}/owners", "getOwners", handle_owners)
             .about("Which members own a key",
                    "Every daemon with the same members gives the same answer, and a member that "
-                   "comes or goes moves its own keys only. The label `weight` (0 to 100) gives a "
-                   "member that many times more keys.")
+                   "comes or goes moves its own keys only. The label `weight` gives a "
+                   "member that many times more keys. Refused while the members of `wait_for` "
+                   "are missing.")
             .on_both_protocols()
             .key("key", "Any text, such as the name of a partition.")
             .number("n", 1, control::kOwnersMax, "How many owners. Default: 1.")
@@ -286,7 +287,8 @@ Routes member_routes() {
                  "Instances of this service own the key instead of members: those that are "
                  "available, by their weights.")
             .key("spread", "A label, such as dc: one owner per value, as long as there are more.")
-            .answers<control::OwnersView>(),
+            .answers<control::OwnersView>()
+            .fails_with({ProblemKind::over_limit}),
         Route("GET /v1/overlays/{overlay}/members", "listMembers", handle_list_members)
             .about("List members", "The members as this daemon sees them now.")
             .on_both_protocols()

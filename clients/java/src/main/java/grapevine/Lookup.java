@@ -14,7 +14,6 @@ import java.util.stream.Stream;
 
 /** A copy of the chosen instances of a service. */
 public final class Lookup extends Part {
-  private static final int OWNER_WEIGHT_MAX = 100;
   private final Map<String, Instance> byKey = new TreeMap<>();
   private final Set<String> avoided = new HashSet<>();
   private volatile List<Instance> instances = List.of();
@@ -48,7 +47,7 @@ public final class Lookup extends Part {
     Instance owner = null;
     for (Instance each : available) {
       long own = hash(keyOf(each));
-      for (int draw = 0; draw < Math.min(each.weight(), OWNER_WEIGHT_MAX); draw++) {
+      for (int draw = 0; draw < each.weight(); draw++) {
         long score = scatter(hashed ^ scatter(own + draw));
         if (Long.compareUnsigned(score, best) < 0) continue;
         best = score;
