@@ -10,6 +10,7 @@
 #include "api/problem.hpp"
 #include "api/routes.hpp"
 #include "api/service.hpp"
+#include "api/settled_view.hpp"
 #include "api/text.hpp"
 #include "base/nearest.hpp"
 
@@ -223,7 +224,7 @@ void Api::handle(Instant now, Request request, std::shared_ptr<Exchange> exchang
         return;
     }
     (*call)->exchange = std::move(exchange);
-    (*call)->route->handler(*service_, *call);
+    handle_when_settled(*service_, *call);
 }
 
 void Api::advance(Instant now) {

@@ -96,6 +96,9 @@ public:
     template <typename Question, typename Then>
     void on(const std::string& overlay, Question question, Then reply);
 
+    /// Refused (unavailable) while a running overlay has not found the members of its `wait_for`.
+    /// Then nothing may be answered that speaks for the whole overlay.
+    [[nodiscard]] virtual Outcome<void> check_view(const std::string& overlay) = 0;
     /// The log of an overlay, or nothing if there is no such overlay.
     [[nodiscard]] virtual std::shared_ptr<Log> log(const std::string& overlay) = 0;
     [[nodiscard]] virtual Outcome<std::shared_ptr<Aggregates>> aggregates(

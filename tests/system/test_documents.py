@@ -89,6 +89,8 @@ BEFORE = {
     "docs/guide/handlers.md": Before(),
     "docs/guide/lab.md": Before(),
     "docs/guide/operations.md": Before("prod", _WEB),
+    "docs/guide/owners.md": Before("demo", (("alpha", 'rack = "a"'), ("beta", 'rack = "a"'),
+                                            ("gamma", 'rack = "b"'))),
     "docs/guide/queries.md": Before("prod", _WEB),
     "docs/guide/security.md": Before("prod"),
     "docs/guide/services.md": Before(),

@@ -90,7 +90,7 @@ SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control:
 
 std::string SessionLookup::read(std::size_t /*bytes_max*/) {
     const control::ServiceLookup& lookup = services_->lookup();
-    if (!lookup.is_settled()) return {};
+    if (!lookup.is_settled() || !control_.check_view(overlay_)) return {};
     const auto outlook = services_->outlook(wanted_.name);
     const std::uint64_t index = lookup.index_of(wanted_.name);
     if (std::exchange(confirmed_index_, index) != index)

@@ -18,7 +18,8 @@ namespace grapevine::api {
 
 /// Keeps a client's copy of the available instances of one service current: first all of them, then
 /// the differences. It does not use the log, so it cannot miss a change. It sends nothing while the
-/// lists of a starting daemon are incomplete, so the client keeps the copy that it has.
+/// lists of a starting daemon are incomplete or the members of `wait_for` are missing, so the
+/// client keeps the copy that it has, and with it the owners of keys.
 ///
 /// Instances that this host avoids (control::Choice) are marked, and not left out: the owners of
 /// keys must be the same on all hosts.

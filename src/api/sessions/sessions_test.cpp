@@ -62,6 +62,17 @@ TEST_F(Sessions, after_a_restart_passed_events_are_left_out) {
     EXPECT_EQ(items[1].at("sequence"), 3);
 }
 
+TEST_F(Sessions, a_lookup_sends_nothing_while_members_are_missing) {
+    bench.control.view_check = refuse(Refusal::Code::unavailable, "too few");
+    put("lookups/1", R"({"name":"web"})");
+    EXPECT_EQ(take(), Texts{});
+    bench.control.view_check = {};
+    append(1);  // The member that completes the view is an item of the log too.
+    const Texts types = take();
+    ASSERT_FALSE(types.empty());
+    EXPECT_EQ(types.front(), "instances");
+}
+
 TEST_F(Sessions, a_jump_is_a_gap_whose_cursor_is_before_the_event) {
     append(7);
     resume("at:old-9," + kPublisher + "-3-0:2");

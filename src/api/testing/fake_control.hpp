@@ -316,6 +316,7 @@ public:
         info.is_ready = is_ready;
         return info;
     }
+    Outcome<void> check_view(const std::string& /*overlay*/) override { return view_check; }
     Outcome<void> report_conditions(const std::string& overlay, const std::string& /*reporter*/,
                                     std::vector<control::Condition> /*conditions*/) override {
         GV_TRY_VOID(reach(overlay));
@@ -475,6 +476,7 @@ public:
     control::CallTaker server;
     std::size_t servers_ended = 0;
     bool is_ready = true;
+    Outcome<void> view_check;
     FakeOverlay current_overlay{asked};
     std::shared_ptr<FakeLog> current_log = std::make_shared<FakeLog>("life1");
     std::shared_ptr<FakeAggregates> current_aggregates = std::make_shared<FakeAggregates>();

@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstddef>
+#include <fmt/core.h>
 #include <set>
 #include <variant>
 
+#include "base/error.hpp"
 #include "control/log.hpp"
 
 namespace grapevine::daemon {
@@ -25,7 +27,20 @@ public:
         is_complete_ = others_.size() + 1 >= expected_;
     }
 
-    [[nodiscard]] bool is_complete() const { return is_complete_ || expected_ <= 1; }
+    [[nodiscard]] bool is_complete() const {
+        return is_complete_ || others_.size() + 1 >= expected_;
+    }
+
+    /// See control::Control::check_view.
+    [[nodiscard]] Outcome<void> check() const {
+        if (is_complete()) return {};
+        return refuse(Refusal::Code::unavailable,
+                      fmt::format("this daemon has found {} of the {} members that wait_for asks "
+                                  "for, so it cannot answer for the whole overlay",
+                                  others_.size() + 1, expected_),
+                      "ask another host, or see why the others are missing: grapevine info; if "
+                      "they will not return, lower wait_for");
+    }
 
 private:
     void note(const control::MemberView& member) {

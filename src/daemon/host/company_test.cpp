@@ -26,5 +26,15 @@ TEST(Company, is_complete_when_so_many_were_alive_at_once) {
     EXPECT_TRUE(company.is_complete()) << "a later death changes nothing";
 }
 
+TEST(Company, refuses_with_the_numbers_until_fewer_are_expected) {
+    Company company;
+    company.expect(3);
+    company.note(item(1, control::MemberStatus::alive));
+    ASSERT_FALSE(company.check());
+    EXPECT_TRUE(company.check().error().message.contains("2 of the 3 members"));
+    company.expect(2);
+    EXPECT_TRUE(company.check());
+}
+
 }  // namespace
 }  // namespace grapevine::daemon::company_test

@@ -62,6 +62,12 @@ Outcome<Host::Passage> Host::reach(const std::string& overlay) {
         }};
 }
 
+Outcome<void> Host::check_view(const std::string& overlay) {
+    const HostedOverlay* const entry = overlays_.get(overlay);
+    const bool is_running = entry != nullptr && entry->state == OverlayState::running;
+    return is_running ? entry->company->check() : Outcome<void>();
+}
+
 Outcome<std::shared_ptr<control::Services>> Host::services(const std::string& overlay) {
     const HostedOverlay* const entry = GV_TRY(overlays_.find_native(overlay));
     if (entry->services) return entry->services;

@@ -105,6 +105,7 @@ public:
     void change_gossiperl(const std::string& name, control::gossiperl::Settings settings,
                           control::Reply<void> reply) override;
     std::shared_ptr<control::Log> log(const std::string& overlay) override;
+    Outcome<void> check_view(const std::string& overlay) override;
     Outcome<std::shared_ptr<control::Aggregates>> aggregates(const std::string& overlay) override;
     Outcome<std::shared_ptr<control::Services>> services(const std::string& overlay) override;
     void run_sql(const std::string& overlay, control::Statement statement,

@@ -291,6 +291,7 @@ void Host::change(const std::string& name, const control::OverlaySpec& next, Sho
         // Native overlays are opened again for another retention, and report it themselves.
         if (is_gossiperl(after)) entry.log->limit(loop_.now(), retention_of(after));
         entry.company->expect(static_cast<std::size_t>(after.wait_for.value_or(1)));
+        if (entry.aggregates && before.wait_for != after.wait_for) entry.aggregates->refresh();
         launcher_.sample(name);
         launcher_.tell_services(entry);
         launcher_.relocate(name);

@@ -27,7 +27,8 @@ enum class OverlayState : std::uint8_t { starting, running, left, failed };
 /// overlays came over the old REST API and end with the daemon, as they did in the original.
 enum class OverlayOrigin : std::uint8_t { file, api, session };
 
-/// What the thread of the API holds of one overlay. All but the pump stays when it is opened again.
+/// What the thread of the API holds of one overlay. All but the pump and the company stays when it
+/// is opened again.
 struct HostedOverlay {
     control::OverlaySpec spec;
     OverlayOrigin origin = OverlayOrigin::file;

@@ -174,6 +174,7 @@ void OverlayLauncher::open_gossiperl(const std::string& name, Stored stored, Sho
 
 void OverlayLauncher::launch(const std::string& name, MakePump make, Shown reply) {
     HostedOverlay& entry = overlays_.at(name);
+    *entry.company = {};  // A new pump knows no members.
     entry.company->expect(static_cast<std::size_t>(entry.spec.wait_for.value_or(1)));
     entry.conditions.clear();
     entry.clock_correction_ms = 0;
@@ -322,18 +323,20 @@ void OverlayLauncher::take_news(const std::string& name) {
     const auto services = entry.services;
     News::Taken taken = entry.news->take();
     if (services) services->take_news(taken.items, taken.lost == 0);
+    const bool was_complete = company->is_complete();
     for (control::LogItem& item : taken.items) {
         company->note(item);
         if (aggregates) aggregates->note(item);
         log->append(host_.loop.now(), std::move(item));
     }
+    if (aggregates && !was_complete && company->is_complete()) aggregates->refresh();
     if (taken.lost == 0) return;
     log->lose(taken.lost);
-    if (aggregates) aggregates->refresh();
     host_.control.on(
         name, [](const control::Overlay& overlay) { return overlay.members(); },
-        [company](const Outcome<std::vector<control::MemberView>>& members) {
+        [company, aggregates](const Outcome<std::vector<control::MemberView>>& members) {
             if (members) company->note({0, {}, control::LogItem::Members{.members = *members}});
+            if (aggregates) aggregates->refresh();
         });
 }
 

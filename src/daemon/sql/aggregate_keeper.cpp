@@ -312,7 +312,7 @@ void AggregateKeeper::begin_round() {
     take_(tables,
           lifetime_.guard([this, jobs = std::move(jobs)](Outcome<TakenSnapshot> rows) mutable {
               if (rows) return compute(std::move(jobs), std::move(*rows));
-              // The overlay is not running; `refresh` is called when it runs again.
+              // The overlay does not run or lacks members; `refresh` is called when that ends.
               is_computing_ = false;
           }));
 }

@@ -129,6 +129,9 @@ std::shared_ptr<AggregateKeeper> SqlRunner::make_aggregates(
 void SqlRunner::take_snapshot(const std::string& overlay, sql::TableSet tables, SnapshotDone done) {
     const auto entry = overlays_.find_running(overlay);
     if (!entry) return done(std::unexpected(entry.error()));
+    if (const auto view = control_.check_view(overlay); !view) {
+        return done(std::unexpected(view.error()));
+    }
     control_.on(
         overlay,
         [tables](control::Overlay& pump, control::Reply<sql::Snapshot> reply) {
