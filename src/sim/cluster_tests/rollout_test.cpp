@@ -169,6 +169,8 @@ TEST(Rollouts, a_setting_that_multiplies_the_traffic_passes_only_if_the_operator
             const std::uint64_t before = bytes_in(world, 60s) / 60;
             const bool is_phi = detector == protocol::DetectorKind::phi;
             RolloutOrder order = order_of(is_phi ? "phi_interval" : "heartbeat_interval", 20);
+            // Otherwise it shrinks with the interval, and the trial fails for suspicions.
+            order.changes[id_of("heartbeat_fail")] = 30'000;
             for (const std::uint64_t epoch : {1U, 2U}) {
                 ASSERT_TRUE(world.propose_settings(0, order, chief()));
                 world.run_for(3 * kInterval);
