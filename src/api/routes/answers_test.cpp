@@ -56,7 +56,7 @@ TEST(Sql, needs_the_scope_read_and_no_more) {
     EXPECT_EQ(status(publisher), 403);
 }
 
-TEST(Sql, of_a_wrong_shape_is_refused_before_anybody_is_asked) {
+TEST(Sql, of_a_wrong_shape_is_refused_before_it_is_run) {
     Bench bench;
     std::string many = "[1";
     for (std::size_t count = 1; count < kSqlParametersMax; ++count) many += ",1";
@@ -69,7 +69,8 @@ TEST(Sql, of_a_wrong_shape_is_refused_before_anybody_is_asked) {
     EXPECT_NE(status_of(bench, "POST", "/v1/overlays/a/sql",
                         R"({"sql":"x","parameters":)" + many + ",1]}"),
               200);
-    EXPECT_TRUE(bench.control.asked.empty());
+    // Whether the view is settled is asked before the body is read, and has no type.
+    for (const auto& asked : bench.control.asked) EXPECT_FALSE(asked.has_value());
     EXPECT_EQ(
         status_of(bench, "POST", "/v1/overlays/a/sql", R"({"sql":"x","parameters":)" + many + "]}"),
         200);
