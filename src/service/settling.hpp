@@ -16,7 +16,7 @@ struct Settling {
     static constexpr Duration kWaitMax = std::chrono::seconds(5);
 
     Instant started_at = kNever;
-    bool has_seeds = false;
+    bool has_seeds = false;          ///< Or peers that it remembers.
     bool is_read = false;            ///< The stored entries and the members.
     bool had_instances = false;      ///< In the stored entries.
     bool has_unknown_hosts = false;  ///< Of instances.

@@ -40,6 +40,7 @@ struct HostedOverlay {
     std::shared_ptr<Company> company = std::make_shared<Company>();
     std::shared_ptr<News> news = std::make_shared<News>();
     std::string bound;
+    bool has_cached_peers = false;  ///< At its last start.
     /// Why it could not be opened; while it runs, why it has no address.
     std::optional<Refusal> obstacle;
     Instant retry_at{};

@@ -137,6 +137,7 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
         if (!key) return reply(std::unexpected(key.error()));
         entry.spec.keys = {std::move(*key)};
     }
+    entry.has_cached_peers = !stored.image.peers.empty();
     overlay::Settings settings = settings_of(entry.spec);
     settings.addresses = location.addresses;
     settings.subnets = location.subnets;
@@ -272,7 +273,8 @@ void OverlayLauncher::on_launched(const std::string& name, std::unique_ptr<Overl
     // It runs, even if requests to it are refused because the daemon is ending.
     host_.control.show_overlay(name, [this, name, reply](Outcome<control::OverlayView> view) {
         const HostedOverlay& shown = overlays_.at(name);
-        if (view && shown.services) shown.services->start(*view);
+        if (view && shown.services)
+            shown.services->start(view->id, !view->seeds.empty() || shown.has_cached_peers);
         tell_services(shown);
         reply(view ? std::move(view) : stub_view(shown, host_.sampler, host_.config.name));
     });

@@ -65,8 +65,8 @@ service::Moment ServiceKeeper::moment() const {
 
 // -- The overlay and the daemon --
 
-void ServiceKeeper::start(const control::OverlayView& overlay) {
-    registry_.start(host_.loop.now(), overlay.id, !overlay.seeds.empty());
+void ServiceKeeper::start(MemberId self, bool has_seeds) {
+    registry_.start(host_.loop.now(), self, has_seeds);
     drain();
 }
 

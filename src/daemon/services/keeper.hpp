@@ -49,7 +49,7 @@ public:
     ~ServiceKeeper() override;
 
     // -- See service::Registry and service::Follower --
-    void start(const control::OverlayView& overlay);
+    void start(MemberId self, bool has_seeds);
     void stop(Refusal reason);
     void announce_restart();
     void announce_leave();
