@@ -42,6 +42,10 @@ enum class Mutant : std::uint8_t {
     trust_own_clock,           ///< Clocks: never ask other members for the time.
     keep_dates_ahead,          ///< Shared state: cells that are dated ahead keep their date.
     no_outside_vote,           ///< Zones: do not probe the suspects of other zones.
+    ignore_the_census,         ///< Summaries: exchange and accept rows of any zone.
+    keep_dead_zones,           ///< Summaries: a zone without members stays until its row is old.
+    renew_changed_rows,        ///< Summaries: take the time of a changed row, but not its values.
+    trust_every_run,           ///< Estimates: give a value although members or amounts were lost.
     never_republish,           ///< Services: write only what has changed on this host.
     keep_old_members,          ///< Services: keep the members of before a restart of the overlay.
     drop_early_statuses,       ///< Services: drop statuses that arrive before their instances.

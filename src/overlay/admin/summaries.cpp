@@ -21,6 +21,8 @@ using protocol::Astrolabe;
 
 /// Once in this many rounds we contact a member from the view, even if we have rows.
 constexpr std::uint32_t kMeetRounds = 8;
+/// See Astrolabe::Config. With it, the digests of 120 rows cost less than 900 bytes per round.
+constexpr std::uint32_t kQuietRoundsMax = 9;
 constexpr Duration kPatienceMin = std::chrono::seconds(2);
 constexpr std::string_view kUnlabelled = "none";
 /// The attributes of a host besides its values.
@@ -34,6 +36,10 @@ std::vector<std::string> split(std::string_view path) {
         path.remove_prefix(std::min(end + 1, path.size()));
     }
     return names;
+}
+
+std::string row_name_of(MemberId host) {
+    return fmt::format("{:016x}", host.value());
 }
 
 /// How long we wait for the answer of a host: seconds, but less than it takes to become stale.
@@ -62,7 +68,9 @@ Summaries::Summaries(const Settings& settings, const protocol::Membership& membe
 
 Instant Summaries::deadline() const {
     if (!is_on()) return kNever;
-    return zones_ ? zones_->deadline() : Instant{};
+    if (!zones_ || !counted_) return Instant{};
+    if (counted_->peers == membership_.peer_count()) return zones_->deadline();
+    return std::min(zones_->deadline(), counted_->at + Astrolabe::kHurriedRound);
 }
 
 // -- Ourselves -----------------------------------------------------------------------------------
@@ -178,15 +186,13 @@ bool Summaries::find_statements(Instant now, const protocol::Node& node) {
 void Summaries::build(Instant now, const protocol::Node& node) {
     Astrolabe::Config config;
     config.path = path_of(*membership_.self_record());
-    config.path.push_back(fmt::format("{:016x}", membership_.self().value()));
+    config.path.push_back(row_name_of(membership_.self()));
     if (zones_ && zones_->path() == config.path) return;
     config.round = settings_.protocol.summary_interval;
     config.clock_zero = std::chrono::milliseconds(node.moment(now).unix_ms) -
                         std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
-    config.is_gone = [this](MemberId member) {
-        const protocol::Member* known = membership_.find(member);
-        return known == nullptr || !known->is_present();
-    };
+    config.quiet_rounds_max = kQuietRoundsMax;
+    config.fail_rounds *= kQuietRoundsMax + 1;
     config.evaluate_later = [this](const Astrolabe::Evaluation& evaluation) {
         return settings_.summarise_later && settings_.summarise_later(statements_, evaluation);
     };
@@ -198,12 +204,36 @@ void Summaries::build(Instant now, const protocol::Node& node) {
         },
         random_.next());
     told_.clear();
+    counted_.reset();
+}
+
+void Summaries::take_census(Instant now, const protocol::Node& node) {
+    const Counted view{node.view_fingerprint(), membership_.peer_count(), now};
+    if (counted_ && counted_->fingerprint == view.fingerprint && counted_->peers == view.peers) {
+        return;
+    }
+    counted_ = view;
+    const std::vector<std::string>& ours = zones_->path();
+    Astrolabe::Census census(ours.size());
+    membership_.for_each([&](const protocol::Member& member) {
+        const MemberId id = member.record->member;
+        if (!member.is_present() && id != membership_.self()) return;
+        const std::vector<std::string> theirs = path_of(*member.record);
+        for (std::size_t index = 0; index < theirs.size(); ++index) {
+            census[index][theirs[index]].push_back(id);
+            if (theirs[index] != ours[index]) return;
+        }
+        census.back()[row_name_of(id)].push_back(id);
+    });
+    zones_->set_census(now, std::move(census));
 }
 
 void Summaries::advance(Instant now, protocol::Node& node) {
     if (!is_on() || now < deadline()) return;
-    const bool is_changed = find_statements(now, node);
     build(now, node);
+    take_census(now, node);
+    if (now < zones_->deadline()) return;
+    const bool is_changed = find_statements(now, node);
     Bytes saying = attributes(node);
     if (is_changed || saying != told_) {
         told_ = saying;

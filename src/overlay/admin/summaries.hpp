@@ -31,6 +31,9 @@ struct Settings;
 /// *Statements*: signed by operators, one notice each (notices.hpp). They are evaluated by
 /// `Settings::summarise`; without it zones are counted, and nothing more.
 ///
+/// *Census*: the members of the view, by the zones that their signed records name. It is taken
+/// again in each round in which the view has changed, and sooner if the number of members has.
+///
 /// *Members to ask*: rows name their representatives. If a table has only our row, and occasionally
 /// otherwise, a member is picked from the view, which contains all members. This finds a first row,
 /// and reconnects zones that have lost each other.
@@ -88,11 +91,18 @@ private:
         MemberId to;
         std::uint64_t number = 0;
     };
+    /// The view from which the last census was taken.
+    struct Counted {
+        std::uint64_t fingerprint = 0;
+        std::size_t peers = 0;
+        Instant at{};
+    };
 
     [[nodiscard]] std::vector<std::string> path_of(const wire::MemberRecord& record) const;
     [[nodiscard]] Bytes attributes(const protocol::Node& node) const;
     bool find_statements(Instant now, const protocol::Node& node);
     void build(Instant now, const protocol::Node& node);
+    void take_census(Instant now, const protocol::Node& node);
     void meet_somebody();
     void drain(Instant now, protocol::Node& node, std::optional<Answering> answering);
     void ask(Instant now, protocol::Node& node, MemberId to, protocol::QuestionKind kind,
@@ -103,6 +113,7 @@ private:
     std::vector<std::string> labels_;
     Random random_;
     std::optional<protocol::Astrolabe> zones_;
+    std::optional<Counted> counted_;
     protocol::ZoneAttributes own_;
     std::vector<protocol::SummaryStatement> statements_;
     Bytes told_;  ///< Our own row as last set.

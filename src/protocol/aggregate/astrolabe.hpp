@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <functional>
@@ -20,10 +21,10 @@
 
 namespace grapevine::protocol {
 
-/// Identifies the data of a summary: the issue time of the newest part, and the sum over all parts.
+/// Identifies the version of a row. Rows of one zone with the same `sum` have the same content.
 struct ZoneIssue {
-    std::uint64_t newest = 0;  ///< Issue time of the newest row below.
-    std::uint64_t sum = 0;     ///< Sum of all their issue times; decides if `newest` is equal.
+    std::uint64_t newest = 0;  ///< When a host below last issued its row, changed or not.
+    std::uint64_t sum = 0;     ///< Sum of the times at which the rows of these hosts last changed.
     friend auto operator<=>(const ZoneIssue&, const ZoneIssue&) = default;
 };
 
@@ -70,15 +71,23 @@ using SharedRow = std::shared_ptr<const ZoneRow>;
 ///
 /// Deviation: a computed row does not have the time of its computation but the times of its
 /// parts, so that two representatives make the same row and not two that compete. The newest
-/// part decides between two rows, then the sum of all: the row that lacks news of a part is the
-/// older one.
+/// part decides between two rows, then the number of members, then the sum of the times of
+/// change: the row that lacks news of a part is the older one. A row whose sum is unchanged is
+/// not fetched again; the digest renews it.
 ///
-/// *Dead zones disappear*: a row is removed, and no longer accepted, if its issue is
-/// `fail_rounds` rounds old by our own clock, times the height of its level. So hosts issue
-/// their rows every `refresh_rounds`, and their clocks must differ by less than that. A row
-/// from a clock that is ahead hides later rows until it disappears; one from more than
-/// kClockAheadMaxMs ahead is refused. Rows of hosts that are known to be dead are removed at
-/// once (`is_gone`).
+/// Deviation: the paper has no other membership than the rows. Here the caller knows all members
+/// and their zones, and passes them as a *census*. Rows contain no path, so the census decides:
+///
+/// * which tables we share with a member. It gets no rows of other tables.
+/// * whether a row belongs into a table: one of its representatives must be in that zone.
+/// * that a zone or host is gone. Its row is removed at once.
+/// * whether a row counts hosts that have died or moved: its *surplus*. The smaller surplus wins
+///   over any time. While a row has one, extra rounds run every kHurriedRound.
+///
+/// A row is also removed, and no longer accepted, if its issue is `fail_rounds` rounds old by our
+/// own clock, times the height of its level. So hosts issue their rows every `refresh_rounds`,
+/// and their clocks must differ by less than that. A row from a clock that is ahead hides later
+/// rows until it disappears; one from more than kClockAheadMaxMs ahead is refused.
 ///
 /// Rows are not signed: a holder of the overlay's key can claim anything about a zone.
 ///
@@ -90,6 +99,13 @@ public:
     static constexpr std::size_t kRowsMax = kSummaryRowsMax;
     static constexpr std::size_t kLevelsMax = kSummaryLevelsMax;
     static constexpr std::size_t kAttributesBytesMax = kSummaryAttributesBytesMax;
+    /// The 15 rounds that a change needs among 15,625 hosts then take three seconds.
+    static constexpr Duration kHurriedRound = std::chrono::milliseconds(200);
+    /// Extra rounds end this long after the census has changed, even if a surplus remains.
+    static constexpr Duration kHurryMax = std::chrono::seconds(10);
+
+    /// For each level, from 1: the living members of each row that its table can have, ascending.
+    using Census = std::vector<std::map<std::string, std::vector<MemberId>>>;
 
     /// Computes attributes from the rows of a table, by name. Nothing: it failed; the row stays.
     using Evaluate =
@@ -111,8 +127,10 @@ public:
         /// Added to instants: what our clock shows at instant zero.
         Duration clock_zero{};
         std::size_t representatives = kRepresentatives;
-        /// True for hosts whose rows must be removed; empty: there are none.
-        std::function<bool(MemberId)> is_gone{};
+        /// Offers to the hosts of our zone compare only contents for up to so many rounds in a row,
+        /// the more the larger the tables are. Times then spread more slowly, so `fail_rounds`
+        /// must grow by the same factor.
+        std::uint32_t quiet_rounds_max = 0;
         /// True: the driver calls `evaluated` later. False or empty: `Evaluate` is called now.
         std::function<bool(const Evaluation&)> evaluate_later{};
     };
@@ -168,6 +186,8 @@ public:
 
     /// Sets the attributes of our own row.
     void set_attributes(Instant now, Bytes attributes);
+    /// `census` has one entry per level, and includes this host. Without one, all rows are trusted.
+    void set_census(Instant now, Census census);
     /// Takes a row that was received in another way. At the start, the first row arrives so.
     void learn(Instant now, std::size_t level, SharedRow row);
     /// Begins an exchange with a member that has the same path as we above `level`, even if we have
@@ -179,7 +199,7 @@ public:
     void evaluated(const Evaluation& evaluation, Bytes attributes);
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
-    [[nodiscard]] Instant deadline() const { return next_round_; }
+    [[nodiscard]] Instant deadline() const { return std::min(next_round_, next_hurried_); }
 
     [[nodiscard]] std::size_t depth() const { return config_.path.size(); }
     /// Level 1 is the highest. Rows by name.
@@ -190,8 +210,10 @@ public:
     [[nodiscard]] bool speaks_at(std::size_t level) const {
         return level == depth() || represents(level);
     }
+    enum class Covering : std::uint8_t { contents, times_too };
     /// The fingerprint of the tables of levels 1 .. `level`.
-    [[nodiscard]] std::uint64_t fingerprint(std::size_t level) const;
+    [[nodiscard]] std::uint64_t fingerprint(std::size_t level,
+                                            Covering covering = Covering::times_too) const;
     [[nodiscard]] const std::vector<std::string>& path() const { return config_.path; }
     /// How long ago the newest part of a row was issued, by our clock; at least zero.
     [[nodiscard]] Duration age(Instant now, const ZoneRow& row) const;
@@ -210,7 +232,16 @@ private:
 
     [[nodiscard]] std::uint64_t clock(Instant now) const;
     [[nodiscard]] bool is_over(Instant now, std::size_t level, const ZoneRow& row) const;
-    [[nodiscard]] bool is_gone(std::size_t level, const ZoneRow& row) const;
+    [[nodiscard]] const std::vector<MemberId>& living(std::size_t level,
+                                                      const std::string& name) const;
+    [[nodiscard]] bool is_gone(std::size_t level, const std::string& name) const;
+    [[nodiscard]] std::vector<MemberId> contacts(std::size_t level, const ZoneRow& row) const;
+    [[nodiscard]] std::uint64_t surplus(std::size_t level, const ZoneRow& row) const;
+    [[nodiscard]] bool has_surplus() const;
+    [[nodiscard]] bool is_better(std::size_t level, const ZoneRow& row, const ZoneRow& held) const;
+    [[nodiscard]] bool is_wanted(const Digest& digest, const ZoneRow& held) const;
+    [[nodiscard]] std::size_t shared_levels(MemberId member) const;
+    [[nodiscard]] bool is_quiet_round() const;
     void issue(Instant now);
     /// True if it is newer than what we hold.
     bool put(Instant now, std::size_t level, SharedRow row);
@@ -222,7 +253,7 @@ private:
     void expire(Instant now);
     void exchange(std::size_t level);
     void answer(MemberId from, const Offer& offer);
-    void compare(MemberId from, const Digests& theirs);
+    void compare(Instant now, MemberId from, const Digests& theirs);
     void give(MemberId from, const Want& want);
     void take(Instant now, const Rows& rows);
 
@@ -232,10 +263,16 @@ private:
     Random random_;
     std::vector<Table> tables_;  ///< By level, from 1.
     Bytes attributes_;
+    Census census_;  ///< Empty: there is none.
     Instant next_round_{};
+    Instant next_hurried_ = kNever;
+    Instant hurry_until_{};
+    std::uint64_t rounds_ = 0;
     std::uint32_t rounds_until_refresh_ = 0;
     std::size_t stale_from_ = 0;  ///< Lowest level with new rows since the last summary.
     std::uint64_t last_issue_ = 0;
+    std::uint64_t last_change_ = 0;
+    bool is_changed_ = true;  ///< The next issue of our row counts as a change.
     Outbox<Action> outbox_;
     Counters counters_;
 };

@@ -30,6 +30,26 @@ SharedRow row_of(std::string name, std::uint64_t issued, MemberId member, Bytes 
         ZoneRow{std::move(name), {issued, issued}, std::move(attributes), 1, {member}});
 }
 
+std::vector<MemberId> ids(std::initializer_list<std::uint64_t> numbers) {
+    std::vector<MemberId> members;
+    for (const std::uint64_t number : numbers) members.emplace_back(number);
+    return members;
+}
+
+SharedRow zone_of(std::string name, std::uint64_t newest, std::uint64_t members,
+                  std::vector<MemberId> representatives) {
+    return std::make_shared<const ZoneRow>(
+        ZoneRow{std::move(name), {newest, members}, {}, members, std::move(representatives)});
+}
+
+/// Host 1 is in eu/dc1 and host 2 in eu/dc2; `abroad` are in us.
+Astrolabe::Census census_with(std::vector<MemberId> abroad) {
+    Astrolabe::Census census{
+        {{"eu", ids({1, 2})}}, {{"dc1", ids({1})}, {"dc2", ids({2})}}, {{"me", ids({1})}}};
+    if (!abroad.empty()) census[0]["us"] = std::move(abroad);
+    return census;
+}
+
 TEST(Astrolabe, a_host_is_summarised_up_to_the_top) {
     Astrolabe host(MemberId(1), config_of({"eu", "fra", "me"}), largest, 1);
     host.set_attributes(Instant{}, {7});
@@ -248,18 +268,118 @@ TEST(Astrolabe, an_exchange_brings_to_both_what_they_lack) {
 }
 
 TEST(Astrolabe, the_row_of_a_host_that_is_gone_goes_at_once_and_does_not_come_back) {
-    bool is_dead = false;
-    Astrolabe::Config config = config_of({"eu", "me"});
-    config.is_gone = [&](MemberId member) { return is_dead && member == MemberId(2); };
-    Astrolabe host(MemberId(1), std::move(config), largest, 1);
+    Astrolabe host(MemberId(1), config_of({"eu", "me"}), largest, 1);
+    host.set_census(Instant{}, {{{"eu", ids({1, 2})}}, {{"me", ids({1})}, {"you", ids({2})}}});
     host.learn(Instant{}, 2, row_of("you", 1, MemberId(2), {9}));
     EXPECT_EQ(host.row(1, "eu")->members, 2U);
-    is_dead = true;
+    host.set_census(Instant{} + 1s, {{{"eu", ids({1})}}, {{"me", ids({1})}}});
     host.advance(Instant{} + 1s);
     EXPECT_EQ(host.row(2, "you"), nullptr);
     EXPECT_EQ(host.row(1, "eu")->members, 1U);
     host.learn(Instant{} + 1s, 2, row_of("you", 2, MemberId(2), {9}));
     EXPECT_EQ(host.row(2, "you"), nullptr);
+}
+
+// Member 3 believes that we are still in its datacenter.
+TEST(Astrolabe, a_member_of_another_region_gets_no_rows_of_ours) {
+    Astrolabe host(MemberId(1), config_of({"eu", "dc1", "me"}), largest, 1);
+    host.set_census(Instant{}, census_with(ids({3})));
+    host.handle(Instant{}, MemberId(3), Astrolabe::Offer{3, 0, false});
+    const auto digests = next<Astrolabe::Digests>(host).value();
+    ASSERT_EQ(digests.rows.size(), 1U);
+    EXPECT_EQ(digests.rows[0].name, "eu");
+    EXPECT_EQ(next<Astrolabe::Offer>(host).value().level, 1U);
+    const Astrolabe::Want want{{{1, "eu"}, {2, "dc1"}, {3, "me"}}};
+    host.handle(Instant{}, MemberId(3), want);
+    EXPECT_EQ(next<Astrolabe::Rows>(host).value().rows.size(), 1U);
+    host.handle(Instant{}, MemberId(2), want);
+    EXPECT_EQ(next<Astrolabe::Rows>(host).value().rows.size(), 2U);
+}
+
+// Members of an earlier release pass on such rows.
+TEST(Astrolabe, rows_of_merged_regions_are_not_taken) {
+    Astrolabe host(MemberId(1), config_of({"eu", "dc1", "me"}), largest, 1);
+    host.set_census(Instant{}, census_with(ids({3, 4})));
+    host.learn(Instant{}, 2, zone_of("dc2", 5, 1, ids({3})));
+    EXPECT_EQ(host.row(2, "dc2"), nullptr) << "it is us/dc2";
+    host.learn(Instant{}, 1, zone_of("us", 5, 4, ids({3, 4})));
+    EXPECT_EQ(host.row(1, "us"), nullptr) << "it counts four of two";
+    host.learn(Instant{}, 1, zone_of("us", 5, 2, ids({3, 4})));
+    host.learn(Instant{}, 1, zone_of("us", 6, 4, ids({3, 4})));
+    EXPECT_EQ(host.row(1, "us")->members, 2U);
+}
+
+TEST(Astrolabe, a_row_that_counts_the_dead_causes_extra_rounds_and_loses_to_an_older_one) {
+    Astrolabe host(MemberId(1), config_of({"eu", "dc1", "me"}), largest, 1);
+    host.set_census(Instant{}, census_with(ids({3, 4})));
+    host.learn(Instant{}, 1, zone_of("us", 6, 2, ids({3})));
+    host.advance(Instant{});
+    host.set_census(Instant{}, census_with(ids({3})));
+    host.advance(Instant{});
+    EXPECT_EQ(host.deadline(), Instant{} + Astrolabe::kHurriedRound);
+    host.learn(Instant{}, 1, zone_of("us", 5, 1, ids({3})));
+    EXPECT_EQ(host.row(1, "us")->members, 1U);
+    host.advance(host.deadline());
+    EXPECT_EQ(host.deadline(), Instant{} + 500ms);
+    host.set_census(Instant{} + 300ms, census_with({}));
+    host.advance(Instant{} + 300ms);
+    EXPECT_EQ(host.row(1, "us"), nullptr);
+}
+
+TEST(Astrolabe, extra_rounds_end_even_if_no_better_row_comes) {
+    Astrolabe host(MemberId(1), config_of({"eu", "dc1", "me"}), largest, 1);
+    host.set_census(Instant{}, census_with(ids({3, 4})));
+    host.learn(Instant{}, 1, zone_of("us", 6, 2, ids({3})));
+    host.set_census(Instant{}, census_with(ids({3})));
+    const Instant end = Instant{} + Astrolabe::kHurryMax;
+    host.advance(end - 1s);
+    EXPECT_EQ(host.deadline(), end - 1s + Astrolabe::kHurriedRound);
+    host.advance(end);
+    EXPECT_EQ(host.deadline(), end + 500ms);
+}
+
+TEST(Astrolabe, a_digest_renews_an_unchanged_row) {
+    Astrolabe host(MemberId(1), config_of({"me"}), largest, 1);
+    host.learn(Instant{}, 1, row_of("you", 10, MemberId(2), {1}));
+    host.handle(Instant{}, MemberId(2), Astrolabe::Digests{1, {{1, "you", {20, 10}}}});
+    EXPECT_FALSE(host.poll());
+    EXPECT_EQ(host.row(1, "you")->issue.newest, 20U);
+    host.handle(Instant{}, MemberId(2), Astrolabe::Digests{1, {{1, "you", {30, 29}}}});
+    EXPECT_TRUE(next<Astrolabe::Want>(host));
+}
+
+TEST(Astrolabe, another_result_from_the_same_rows_counts_as_a_change) {
+    Bytes result{1};
+    Astrolabe host(
+        MemberId(1), config_of({"eu", "me"}),
+        [&](std::size_t, const std::vector<SharedRow>&) { return std::optional(result); }, 1);
+    const auto sum_later = [&] {
+        for (int round = 0; round < 25; ++round) host.advance(host.deadline());
+        return host.row(1, "eu")->issue.sum;
+    };
+    const std::uint64_t sum = sum_later();
+    EXPECT_EQ(sum_later(), sum);
+    result = {2};
+    EXPECT_NE(sum_later(), sum);
+}
+
+TEST(Astrolabe, times_are_compared_in_each_round_beside_a_host_of_an_earlier_release) {
+    const auto timed_offers = [](std::uint64_t sum) {
+        Astrolabe::Config config = config_of({"me"});
+        config.quiet_rounds_max = 1;
+        Astrolabe host(MemberId(1), std::move(config), largest, 1);
+        for (std::uint64_t id = 2; id < 40; ++id) {
+            host.learn(Instant{}, 1, zone_of(fmt::format("h{}", id), 2, sum, ids({id})));
+        }
+        int count = 0;
+        for (int round = 0; round < 10; ++round) {
+            host.advance(host.deadline());
+            if (next<Astrolabe::Offer>(host).value().fingerprint == host.fingerprint(1)) ++count;
+        }
+        return count;
+    };
+    EXPECT_EQ(timed_offers(1), 5);
+    EXPECT_EQ(timed_offers(2), 10) << "both times of their rows are equal";
 }
 
 TEST(Astrolabe, issues_climb_even_if_the_clock_does_not) {

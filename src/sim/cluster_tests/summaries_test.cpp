@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <fmt/core.h>
 #include <gtest/gtest.h>
+#include <iostream>
 
 #include "base/text.hpp"
 #include "overlay/limits.hpp"
@@ -45,6 +46,8 @@ std::optional<Bytes> add_up(std::size_t, const std::vector<protocol::SummaryStat
         }
         sums[statement.sql] = std::to_string(sum);
     }
+    // As large as the sketches of the guide's statements.
+    if (sums.contains("sketches")) sums["sketches"] = std::string(5000, 'x');
     return protocol::encode_attributes(sums);
 }
 
@@ -160,13 +163,29 @@ TEST(Summaries, the_dead_are_no_longer_counted_and_the_returned_are) {
         for (const HostIndex host : killed) planet.world.kill(host, Crash::power);
         const auto gone = planet.until_all_say(14, 14);
         ASSERT_TRUE(gone) << planet.story();
-        // A rack without anybody left vanishes by its age, two levels above hosts at most.
-        EXPECT_LE(*gone, 100s);
+        EXPECT_LE(*gone, 5s) << "with the time to declare them dead";
         for (const HostIndex host : killed) planet.world.start(host);
         planet.world.run_for(2s);
         for (const HostIndex host : killed) planet.give(host, 2);
         ASSERT_TRUE(planet.until_all_say(18, 22)) << planet.story();
     });
+}
+
+TEST(Summaries, an_idle_member_sends_at_most_3_kb_a_second) {
+    for (const auto& [regions, racks, hosts] : {std::array<std::size_t, 3>{3, 2, 2}, {2, 1, 24}}) {
+        Planet planet(regions, racks, hosts, 1);
+        World& world = planet.world;
+        planet.begin();
+        ASSERT_TRUE(world.set_summary(0, "sketches", "sketches", chief()));
+        world.run_for(20s);
+        const std::uint64_t before = world.statistics().total().bytes_sent;
+        world.run_for(20s);
+        const auto rate = (world.statistics().total().bytes_sent - before) / 20 / world.size();
+        std::cout << world.size() << " members: " << rate << " B/s\n";
+        EXPECT_LE(rate, 3000U);
+        EXPECT_GT(planet.zones(0)->row(1, "r1")->attributes.size(), 5000U);
+        EXPECT_TRUE(planet.all_say(world.size(), static_cast<std::int64_t>(world.size())));
+    }
 }
 
 TEST(Summaries, a_cut_is_two_worlds_and_healing_makes_them_one) {
