@@ -19,7 +19,7 @@ struct EstimateView {
     std::string key;
     std::string method;
     std::optional<double> value;  ///< Nothing: no member has a number under this key.
-    double error = 0;             ///< Relative standard deviation that was to be expected.
+    double error = 0;             ///< Relative; covers the truth in at least 95 of 100 runs.
     std::uint32_t rounds = 0;
     std::optional<double> contributors;  ///< About so many have a number; if it was counted.
     std::int64_t took_us = 0;

@@ -198,18 +198,17 @@ class Queries(Members):
 
         def estimate(what):
             code, out, err = ask("estimate", what, "--json")
-            self.assertIn(code, (OK, NOT_FOUND), err)
+            self.assertTrue(code in (OK, NOT_FOUND) or "try again" in err, err)
             return json.loads(out)["value"] if code == OK else math.inf
 
-        # An estimate has a fixed number of rounds; a member that is stopped misses some of them.
+        # An estimate has a fixed number of rounds; if a member misses too many, it is refused.
         for what, expected, within in (("count", 3, 0.01), ("mean:load", 1, 0.01),
                                        ("sum:load", 3, 0.03), ("max:load", 2, 0),
                                        ("min:load", 0, 0)):
             self.assertTrue(until(lambda: abs(estimate(what) - expected) <= within), what)
-        code, out, _ = ask("estimate", "mean:load", "--method", "push-sum")
-        self.assertEqual(code, OK)
-        self.assertIn("rounds of push-sum", out)
-        self.assertEqual(ask("estimate", "mean:nothing")[0], NOT_FOUND)
+        self.assertTrue(until(lambda: "rounds of push-sum" in ask(
+            "estimate", "mean:load", "--method", "push-sum")[1]))
+        self.assertTrue(until(lambda: ask("estimate", "mean:nothing")[0] == NOT_FOUND))
         code, _, err = ask("estimate", "count", "--method", "push-sum")
         self.assertEqual(code, 1)
         self.assertIn("use push-pull or extrema", err)

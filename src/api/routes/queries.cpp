@@ -71,7 +71,8 @@ void add_fields(AnswerFields& to, const control::EstimateView& view) {
     to.add_optional("key", view.key);
     to.add("method", view.method, {.one_of = {"push-pull", "push-sum", "extrema"}});
     to.add_optional("value", view.value, {"Absent if no member has a number under the key."});
-    to.add("expected_error", view.error, {"The relative standard deviation."});
+    to.add("expected_error", view.error,
+           {"As a share of the value. It covers the truth in at least 95 of 100 runs."});
     to.add("rounds", view.rounds);
     to.add_optional("contributors", view.contributors,
                     {"An estimate of how many members have a number, if it was counted."});
@@ -342,7 +343,8 @@ Routes query_routes() {
         Route("GET /v1/overlays/{overlay}/estimate", "getEstimate", handle_estimate)
             .about("Estimate a value over all members",
                    "All members compute it together by gossip, which takes some seconds. Each "
-                   "member sends one datagram per round.")
+                   "member sends one datagram per round. 503: members died, joined, restarted or "
+                   "were not reached during the run; ask again.")
             .key("of", "count (the default), mean, sum, max or min.")
             .key("key", "A key of the members' records. Without it, count counts all members.")
             .key("method",

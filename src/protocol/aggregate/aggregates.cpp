@@ -6,8 +6,10 @@
 #include <cmath>
 #include <fmt/core.h>
 
+#include "base/checksum.hpp"
 #include "base/error.hpp"
 #include "base/math.hpp"
+#include "base/mutant.hpp"
 #include "base/overloaded.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
@@ -29,15 +31,21 @@ constexpr std::uint32_t kAveragingRounds = 22;
 constexpr std::uint32_t kSumRounds = 25;
 constexpr std::uint32_t kExtremaRounds = 8;
 
-/// The factor of the variance per round if a tenth of the datagrams is lost. Without loss it is
-/// .303 and .525; with this loss, one exchange in five waits for a round.
-constexpr double kAveragingFactor = 0.4;
+/// The factor of the variance per round of push-sum if a tenth of the datagrams is lost.
 constexpr double kSumFactor = 0.55;
-/// The share of lost datagrams that `error` assumes.
-constexpr double kLoss = 0.1;
+/// Push-sum assumes that at least this share of datagrams is lost: one member's weight varies too
+/// much to show less.
+constexpr double kLossMin = 0.1;
+/// A normal distribution is within so many standard deviations in 98 of 100 cases.
+constexpr double kDeviations = 2.4;
+/// An exchange that is lost when the values are almost equal does less harm than a run can show.
+constexpr double kErrorMin = 1e-6;
 
 /// The spread of the timers of members, as a part of a round.
 constexpr double kSpread = 0.2;
+
+/// Set in the number of a count that only checks the run with the same other bits.
+constexpr std::uint64_t kCheckBit = 1;
 
 /// Rounds until all members know of a run. Only members that know it send steps, so their number
 /// doubles until half know it; then each round misses 1/e of the others. One run in 20,000 misses a
@@ -98,6 +106,22 @@ void put(Step& step, const Averaging::Amounts& amounts) {
     }
 }
 
+/// How far the worst instance is from its right value among `members`, as a share of that value.
+double imbalance_of(const Averaging& averaging, double members) {
+    double worst = 0;
+    for (const auto& [starter, amount] : averaging.now().instances) {
+        worst = std::max(worst, std::abs(amount * members - 1));
+    }
+    return worst;
+}
+
+Refusal disturbed_run(std::string message) {
+    return {Refusal::Code::unavailable, std::move(message),
+            "try again when `grapevine members` shows no more changes, or compute the exact value "
+            "with `grapevine sql`",
+            ""};
+}
+
 }  // namespace
 
 Aggregates::Aggregates(MemberId self, const Peers& peers, Duration round, ValueOf value_of,
@@ -105,28 +129,42 @@ Aggregates::Aggregates(MemberId self, const Peers& peers, Duration round, ValueO
     : self_(self), peers_(peers), round_(round), value_of_(std::move(value_of)), random_(seed) {}
 
 std::uint32_t Aggregates::rounds_for(Method method, std::size_t members) {
-    return spread_rounds(members) + mixing_rounds(method);
+    // Each run waits for the averaging that checks it.
+    return spread_rounds(members) + std::max(mixing_rounds(method), kAveragingRounds);
 }
 
 // -- Runs --
 
 Outcome<std::uint64_t> Aggregates::begin(Instant now, Method method, Step::Of of, std::string key) {
     GV_TRY_VOID(check_question(method, of, key));
-    if (runs_.size() >= kAggregateRunsMax) {
+    const bool needs_check = method != Method::push_pull;
+    if (runs_.size() + (needs_check ? 2 : 1) > kAggregateRunsMax) {
         return refuse(Refusal::Code::over_limit,
                       fmt::format("{} estimates are already running", runs_.size()),
                       "try again in a few seconds");
     }
     Step about;
     about.starter = self_;
-    about.run = random_.next();
+    about.run = random_.next() & ~kCheckBit;
     about.method = method;
     about.of = of;
     about.key = std::move(key);
     about.rounds = static_cast<std::uint8_t>(rounds_for(method, peers_.peer_count() + 1));
-    Run run = make_run(now, about);
-    run.next = now;
-    runs_.insert_or_assign({self_, about.run}, std::move(run));
+    const auto start = [&](const Step& step) {
+        Run run = make_run(now, step);
+        run.next = now;
+        watch(run);
+        runs_.insert_or_assign({self_, step.run}, std::move(run));
+    };
+    start(about);
+    if (needs_check) {
+        Step check = about;
+        check.run |= kCheckBit;
+        check.method = Method::push_pull;
+        check.of = Step::Of::count;
+        check.key.clear();
+        start(check);
+    }
     ++counters_.begun;
     advance(now);
     return about.run;
@@ -147,7 +185,9 @@ Aggregates::Run Aggregates::make_run(Instant now, const Step& about) {
         run.state = Averaging(std::move(own));
     } else if (about.of == Step::Of::count || about.of == Step::Of::sum) {
         const double rate = about.of == Step::Of::sum ? value : (takes_part ? 1 : 0);
-        run.state = Extrema(rate, random_);
+        // A member that restarts during the run draws the same numbers, and so counts once.
+        Random draws(mix64(about.run + mix64(self_.value())));
+        run.state = Extrema(rate, draws);
     }
     set_next(now, run);
     return run;
@@ -184,6 +224,7 @@ void Aggregates::handle(Instant now, MemberId from, const Step& step) {
     Run* const run = join(now, step);
     if (run == nullptr) return decline(from, step);
     std::visit([&](auto& state) { take(*run, state, from, step); }, run->state);
+    watch(*run);
 }
 
 /// We do not take part, but reply so that the sender does not wait for us.
@@ -200,6 +241,7 @@ void Aggregates::decline(MemberId from, const Step& step) {
 void Aggregates::peer_left(MemberId member) {
     for (auto& [id, run] : runs_) {
         if (auto* averaging = std::get_if<Averaging>(&run.state)) averaging->peer_left(member);
+        watch(run);
     }
 }
 
@@ -220,6 +262,7 @@ Instant Aggregates::deadline() const {
 
 void Aggregates::turn(Instant now, Run& run) {
     ++run.round;
+    watch(run);
     set_next(now, run);
     if (run.round >= run.about.rounds) {
         if (!run.is_told) tell(run);
@@ -333,9 +376,48 @@ void Aggregates::take(Run& run, Extreme& extreme, MemberId from, const Step& ste
 
 // -- The end --
 
+void Aggregates::watch(Run& run) const {
+    if (run.about.starter != self_ || run.is_told) return;
+    run.members.add(static_cast<double>(peers_.peer_count() + 1));
+    if (run.round + kWatchedRounds < run.about.rounds) return;
+    if (const auto value = result_of(run).value) run.results.add(*value);
+}
+
 void Aggregates::tell(Run& run) {
     run.is_told = true;
-    if (run.about.starter != self_) return;
+    if (run.about.starter != self_ || (run.about.run & kCheckBit) != 0) return;
+    Estimate told = result_of(run);
+    const double change = run.members.high / run.members.low - 1;
+    const auto check = runs_.find({self_, run.about.run | kCheckBit});
+    const auto* averaging =
+        std::get_if<Averaging>(check == runs_.end() ? &run.state : &check->second.state);
+    const auto members = static_cast<double>(peers_.peer_count() + 1);
+    const double imbalance = averaging == nullptr ? 1 : imbalance_of(*averaging, members);
+    if (GV_MUTANT(trust_every_run)) return outbox_.push(std::move(told));
+    if (change > kDisturbanceMax) {
+        told.refusal = disturbed_run(
+            fmt::format("the number of members changed during the estimate, between {} and {}",
+                        run.members.low, run.members.high));
+    } else if (imbalance > kDisturbanceMax) {
+        told.refusal = disturbed_run(
+            fmt::format("the estimate miscounted the {} members by {:.1f}%: a member restarted "
+                        "or was not reached, or too many datagrams were lost",
+                        members, 100 * imbalance));
+    }
+    if (told.refusal) {
+        told.value.reset();
+        told.contributors.reset();
+    } else if (told.value) {
+        // An exchange moves our result half of the way to that of the partner.
+        const double apart = 2 * (run.results.high - run.results.low);
+        const double size = *told.value == 0 ? apart : std::abs(*told.value);
+        told.error += (apart > 0 ? apart / size : 0) + 2 * imbalance + change;
+    }
+    outbox_.push(std::move(told));
+}
+
+/// The result so far, with the error of its method only.
+Aggregates::Estimate Aggregates::result_of(const Run& run) {
     Estimate told;
     told.run = run.about.run;
     told.rounds = run.about.rounds;
@@ -344,21 +426,19 @@ void Aggregates::tell(Run& run) {
                    [&](const PushSum& sum) { estimate(run, sum, told); },
                    [&](const Extrema& extrema) {
                        told.value = extrema.estimate();
-                       told.error = Extrema::deviation();
+                       told.error = kDeviations * Extrema::deviation();
                    },
                    [&](const Extreme& extreme) { told.value = extreme.value; },
                },
                run.state);
-    outbox_.push(told);
+    return told;
 }
 
-void Aggregates::estimate(const Run& run, const Averaging& averaging, Estimate& told) const {
+void Aggregates::estimate(const Run& run, const Averaging& averaging, Estimate& told) {
     const auto members = count_of(averaging.now().instances);
     const double value = averaging.now().values[kValue];
     const double has = averaging.now().values[kHas];
-    const double mixed = mixing_rounds(run.about.method);
-    // At first one member has 1 and the others 0: the relative variance is the number of members.
-    told.error = std::sqrt(members.value_or(1) * math::pow(kAveragingFactor, mixed));
+    told.error = kErrorMin;
     if (members) told.contributors = *members * has;
     // Below this, fewer than one member in ten thousand has the number, or none.
     constexpr double kHasMin = 1e-4;
@@ -371,21 +451,21 @@ void Aggregates::estimate(const Run& run, const Averaging& averaging, Estimate& 
     }
 }
 
-void Aggregates::estimate(const Run& run, const PushSum& sum, Estimate& told) const {
+void Aggregates::estimate(const Run& run, const PushSum& sum, Estimate& told) {
     const double has = sum.mean(kHas);
     constexpr double kHasMin = 1e-4;
     if (!(has > kHasMin)) return;
     const double mean = sum.mean(kValue) / has;
     told.value = mean;
     const double variance = std::max(0.0, sum.mean(kSquare) / has - mean * mean);
-    const std::size_t members = peers_.peer_count() + 1;
-    const double mixed = mixing_rounds(run.about.method);
+    // Each round sends half of all weight, so the weight that is left shows the loss.
+    const double kept = math::pow(sum.has().weight, 1.0 / run.about.rounds);
+    const double loss = std::max(kLossMin, 2 * (1 - kept));
     // Each lost message shifts the mean by half of a member's weight times its deviation;
-    // deviations fall with the rounds. Weights are not equal: their mean square is about
-    // 2.
-    const double lost = std::sqrt(2 * kLoss / static_cast<double>(members) / (1 - kSumFactor)) / 2;
+    // deviations fall with the rounds. Weights are not equal: their mean square is about 2.
+    const double lost = std::sqrt(2 * loss / run.members.low / (1 - kSumFactor)) / 2;
     const double relative = mean == 0 ? 0 : std::sqrt(variance) / std::abs(mean);
-    told.error = relative * (std::sqrt(math::pow(kSumFactor, mixed)) + lost);
+    told.error = kErrorMin + kDeviations * relative * lost;
 }
 
 void Aggregates::check_invariants() const {

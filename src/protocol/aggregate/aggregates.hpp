@@ -1,7 +1,9 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <map>
 #include <optional>
 #include <string>
@@ -45,9 +47,16 @@ namespace grapevine::protocol {
 /// others on average. Each has its own instance, and the median of the instances counts. *Sum*
 /// is mean times count. The mean is over the members that have the number.
 ///
-/// *How long?* A run reaches all members in about log2(N) + ln(N) rounds. Then it continues
-/// until the error is as small as stated. *How exact?* `error` is the relative standard
-/// deviation that the formulas of the papers give if a tenth of the datagrams is lost.
+/// *How long?* A run reaches all members in about log2(N) + ln(N) rounds. Then it continues for a
+/// fixed number of rounds, in which the values mix.
+///
+/// *How exact?* The starter measures it. Each exchange moves its result towards that of another
+/// member, so the range of its results in the last kWatchedRounds shows how much members still
+/// disagree. That does not show amounts that a restart or a partition has destroyed. But every
+/// exchange also moves the instances, whose right mean is known: 1 / (members in the view). So
+/// they serve as a checksum. The run is refused if an instance, or the size of the view, is off
+/// by more than kDisturbanceMax. A count by averaging runs beside push-sum and extrema, and shows
+/// whether they could reach all members. These two add the error of their method.
 ///
 /// *What can a liar do?* Change the answer in any way, because the values have no signatures.
 /// To us it can cause at most kAggregateRunsMax runs with one datagram per round each.
@@ -67,9 +76,11 @@ public:
     struct Estimate {
         std::uint64_t run = 0;
         std::optional<double> value;  ///< Nothing: no participant has the number.
-        double error = 0;             ///< Relative standard deviation, as computed beforehand.
+        /// The truth is within `value` * (1 +- `error`) in at least 95 of 100 runs.
+        double error = 0;
         std::uint32_t rounds = 0;
         std::optional<double> contributors;  ///< Estimated number of members that have it.
+        std::optional<Refusal> refusal;      ///< The run was disturbed, and has no value.
     };
     using Action = std::variant<Send, Estimate>;
     /// Returns our own number; nothing if we have none under that key.
@@ -92,6 +103,13 @@ public:
     /// does not know if the other moved its half. With 10% of datagrams lost, one exchange in 16
     /// million gets no reply. Exchanges with a dead partner end when its death is known.
     static constexpr std::uint32_t kOffersMax = 10;
+
+    /// The starter compares its results of so many last rounds. With 10% loss, it completes no
+    /// exchange in these in one run of a million.
+    static constexpr std::uint32_t kWatchedRounds = 6;
+    /// The share of members, or of an instance, that a run may gain or lose. Up to 200 members, one
+    /// member is more than this. Larger overlays get a value although single members come and go.
+    static constexpr double kDisturbanceMax = 0.005;
 
     /// `round`: duration of a round, above most round trips. `peers` must outlive this object.
     Aggregates(MemberId self, const Peers& peers, Duration round, ValueOf value_of,
@@ -119,6 +137,16 @@ private:
     struct Extreme {
         std::optional<double> value;
     };
+    /// The smallest and the largest of some numbers.
+    struct Range {
+        double low = std::numeric_limits<double>::infinity();
+        double high = -std::numeric_limits<double>::infinity();
+
+        void add(double number) {
+            low = std::min(low, number);
+            high = std::max(high, number);
+        }
+    };
     struct Run {
         Step about;  ///< The fields that all our steps share; no amounts.
         std::uint32_t round = 0;
@@ -126,6 +154,8 @@ private:
         std::variant<Averaging, PushSum, Extrema, Extreme> state;
         std::uint32_t offers = 0;  ///< Offers sent in the open exchange.
         bool is_told = false;
+        Range members{};  ///< Of the starter: sizes of the view during the run.
+        Range results{};  ///< Of the starter: its results in the last kWatchedRounds.
     };
     /// Starter and number.
     using RunId = std::pair<MemberId, std::uint64_t>;
@@ -145,9 +175,11 @@ private:
     void take(Run& run, Extreme& extreme, MemberId from, const Step& step);
     void decline(MemberId from, const Step& step);
 
+    void watch(Run& run) const;
     void tell(Run& run);
-    void estimate(const Run& run, const Averaging& averaging, Estimate& estimate) const;
-    void estimate(const Run& run, const PushSum& sum, Estimate& estimate) const;
+    [[nodiscard]] static Estimate result_of(const Run& run);
+    static void estimate(const Run& run, const Averaging& averaging, Estimate& told);
+    static void estimate(const Run& run, const PushSum& sum, Estimate& told);
     [[nodiscard]] std::optional<MemberId> pick();
 
     MemberId self_;

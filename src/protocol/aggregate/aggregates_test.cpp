@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <gtest/gtest.h>
 #include <memory>
 #include <span>
@@ -42,6 +43,7 @@ public:
         return picked;
     }
     [[nodiscard]] std::vector<MemberId> neighbours(std::size_t) const override { return {}; }
+    void resize(std::uint64_t count) { count_ = count; }
 
 private:
     MemberId self_;
@@ -77,14 +79,23 @@ public:
     }
     [[nodiscard]] static double load(std::uint64_t id) { return static_cast<double>(id % 7); }
 
-    Aggregates::Estimate ask(Method method, Of of, std::string key) {
+    /// `fault` happens after ten rounds.
+    Aggregates::Estimate ask(Method method, Of of, std::string key,
+                             const std::function<void()>& fault = {}) {
         const auto run_id = at(kSelf).aggregates.begin(now(), method, of, std::move(key));
         EXPECT_TRUE(run_id);
         estimates.clear();
         settle(at(kSelf));
-        run_for(6s);
+        run_for(1s);
+        if (fault) fault();
+        run_for(5s);
         EXPECT_EQ(estimates.size(), 1U);
         return estimates.empty() ? Aggregates::Estimate{} : estimates.front();
+    }
+
+    void restart(std::uint64_t id) {
+        members_[id - 1] = std::make_unique<Host>(MemberId(id), members_.size(),
+                                                  [id](std::string_view) { return load(id); });
     }
 
     std::vector<Aggregates::Estimate> estimates;
@@ -116,12 +127,12 @@ TEST(Aggregates, push_pull_counts_and_sums_and_finds_the_mean) {
         Net net(100);
         net.faults.loss = loss;
         const auto count = net.ask(Method::push_pull, Of::count, "");
-        EXPECT_NEAR(*count.value / 100, 1, 4 * count.error) << loss;
+        EXPECT_NEAR(*count.value / 100, 1, count.error) << loss;
         EXPECT_LT(count.error, 0.01);
         const auto mean = net.ask(Method::push_pull, Of::mean, "load");
-        EXPECT_NEAR(*mean.value / mean_load(100), 1, 4 * mean.error) << loss;
+        EXPECT_NEAR(*mean.value / mean_load(100), 1, mean.error) << loss;
         const auto sum = net.ask(Method::push_pull, Of::sum, "load");
-        EXPECT_NEAR(*sum.value / mean_load(100) / 100, 1, 4 * sum.error) << loss;
+        EXPECT_NEAR(*sum.value / mean_load(100) / 100, 1, sum.error) << loss;
     }
 }
 
@@ -158,9 +169,9 @@ TEST(Aggregates, push_sum_finds_the_mean_and_says_how_wrong_it_may_be) {
         error += mean.error / kTrials;
     }
     const double deviation = std::sqrt(squares / kTrials);
-    EXPECT_LT(deviation, 1.5 * error);
-    EXPECT_GT(deviation, error / 5) << "stated far too large";
-    EXPECT_LT(error, 0.05);
+    EXPECT_LT(2 * deviation, error);
+    EXPECT_GT(deviation, error / 12) << "stated far too large";
+    EXPECT_LT(error, 0.1);
 }
 
 TEST(Aggregates, extrema_count_sum_and_find_extremes) {
@@ -168,13 +179,66 @@ TEST(Aggregates, extrema_count_sum_and_find_extremes) {
         Net net(100);
         net.faults.loss = loss;
         const auto count = net.ask(Method::extrema, Of::count, "");
-        EXPECT_NEAR(*count.value / 100, 1, 4 * count.error);
-        EXPECT_NEAR(count.error, 0.0627, 0.001);
+        EXPECT_NEAR(*count.value / 100, 1, 2 * count.error);
+        EXPECT_NEAR(count.error, 0.15, 0.001);
         const auto sum = net.ask(Method::extrema, Of::sum, "load");
-        EXPECT_NEAR(*sum.value / mean_load(100) / 100, 1, 4 * sum.error);
+        EXPECT_NEAR(*sum.value / mean_load(100) / 100, 1, 2 * sum.error);
         EXPECT_EQ(net.ask(Method::extrema, Of::max, "load").value, 6);
         EXPECT_EQ(net.ask(Method::extrema, Of::min, "load").value, 0);
     }
+}
+
+// The view does not change, so only the instances show that amounts were destroyed.
+TEST(Aggregates, are_refused_if_a_member_restarts_during_the_run) {
+    Net net(12);
+    const auto told = net.ask(Method::push_pull, Of::mean, "load", [&] { net.restart(5); });
+    EXPECT_FALSE(told.value);
+    ASSERT_TRUE(told.refusal);
+    EXPECT_EQ(told.refusal->code, Refusal::Code::unavailable);
+    EXPECT_NE(told.refusal->message.find("restarted"), std::string::npos);
+}
+
+TEST(Aggregates, are_refused_if_more_than_one_member_in_200_comes_or_goes) {
+    for (const std::uint64_t members : {200U, 202U}) {
+        Net net(members);
+        const auto told = net.ask(Method::extrema, Of::max, "load",
+                                  [&] { net.at(kSelf).peers.resize(members - 1); });
+        EXPECT_EQ(told.refusal.has_value(), members == 200);
+        EXPECT_EQ(told.value.has_value(), members == 202);
+    }
+}
+
+TEST(Aggregates, of_any_method_are_refused_if_a_member_is_not_reached) {
+    for (const auto& [method, of] : {std::pair(Method::push_pull, Of::mean),
+                                     {Method::push_sum, Of::mean},
+                                     {Method::extrema, Of::max}}) {
+        Net net(12);
+        net.at(6).is_up = false;
+        EXPECT_TRUE(net.ask(method, of, "load").refusal);
+    }
+}
+
+TEST(Aggregates, state_a_larger_error_after_a_worse_run) {
+    Net net(100);
+    const double calm = net.ask(Method::push_pull, Of::mean, "load").error;
+    net.faults.loss = 0.2;
+    const auto lossy = net.ask(Method::push_pull, Of::mean, "load");
+    ASSERT_TRUE(lossy.value);
+    EXPECT_GT(lossy.error, 10 * calm);
+    EXPECT_NEAR(*lossy.value / mean_load(100), 1, lossy.error);
+}
+
+TEST(Averaging, a_reply_after_giving_up_still_moves_its_amount_once) {
+    Averaging ours({{4}, {}});
+    Averaging theirs({{8}, {}});
+    const auto offer = ours.begin(MemberId(2)).value();
+    ours.give_up();
+    ASSERT_TRUE(ours.begin(MemberId(3)));
+    const auto reply = theirs.handle(kSelf, offer).value();
+    ours.handle(MemberId(2), reply);
+    ours.handle(MemberId(2), reply);
+    EXPECT_EQ(ours.now(), theirs.now());
+    EXPECT_EQ(ours.open_with(), MemberId(3));
 }
 
 TEST(Aggregates, alone_estimate_at_once_what_they_have) {
@@ -214,6 +278,10 @@ TEST(Aggregates, as_many_run_at_once_as_the_limit_says) {
     Others others(kSelf, 10);
     Aggregates aggregates(kSelf, others, kRound, [](std::string_view) { return 1.0; }, 1);
     for (std::size_t count = 0; count < kAggregateRunsMax; ++count) {
+        if (count + 1 == kAggregateRunsMax) {
+            EXPECT_FALSE(aggregates.begin(Instant{}, Method::extrema, Of::count, ""))
+                << "its check is a run too";
+        }
         ASSERT_TRUE(aggregates.begin(Instant{}, Method::push_pull, Of::count, ""));
         drain(aggregates);
     }

@@ -1,7 +1,6 @@
 #include "protocol/aggregate/averaging.hpp"
 
 #include <algorithm>
-#include <cassert>
 #include <iterator>
 #include <utility>
 
@@ -57,9 +56,10 @@ void Averaging::move(Link& link, const Amounts& amounts, double sign) {
 }
 
 std::optional<Averaging::Offer> Averaging::begin(MemberId partner) {
-    if (open_with_ != kNobody || link_to(partner) == nullptr) return std::nullopt;
+    Link* const link = open_with_ == kNobody ? link_to(partner) : nullptr;
+    if (link == nullptr) return std::nullopt;
     open_with_ = partner;
-    ++sequence_;
+    link->awaited = ++sequence_;
     return Offer{sequence_, now_};
 }
 
@@ -81,12 +81,13 @@ std::optional<Averaging::Reply> Averaging::handle(MemberId from, const Offer& of
 }
 
 void Averaging::handle(MemberId from, const Reply& reply) {
-    if (from != open_with_ || reply.sequence != sequence_) return;
-    if (reply.moved.values.size() != now_.values.size()) return;
-    open_with_ = kNobody;
-    Link* const link = link_to(from);
-    assert(link != nullptr && "made when the offer was");
-    move(*link, reply.moved, -1);
+    const auto found = links_.find(from);
+    if (found == links_.end() || reply.moved.values.size() != now_.values.size()) return;
+    Link& link = found->second;
+    if (link.awaited == 0 || reply.sequence != link.awaited) return;
+    link.awaited = 0;
+    if (from == open_with_) open_with_ = kNobody;
+    move(link, reply.moved, -1);
 }
 
 void Averaging::peer_left(MemberId member) {

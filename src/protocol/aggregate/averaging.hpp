@@ -60,12 +60,13 @@ public:
     /// The open offer, with our present amounts. The partner uses only the first that it receives.
     [[nodiscard]] std::optional<Offer> repeat() const;
     [[nodiscard]] MemberId open_with() const { return open_with_; }
-    /// Ends the open offer without a reply. The partner may have moved its half or not.
+    /// Allows the next offer. The partner may have moved its half or not, so a late reply still
+    /// counts, until we make another offer to that partner.
     void give_up() { open_with_ = kNobody; }
 
     /// Nothing if there is no room for one more partner, or the offer does not match our values.
     [[nodiscard]] std::optional<Reply> handle(MemberId from, const Offer& offer);
-    /// Replies to no open offer are dropped.
+    /// Replies that we do not wait for are dropped.
     void handle(MemberId from, const Reply& reply);
     /// Takes back what we gave to `member`, and removes what it gave to us.
     void peer_left(MemberId member);
@@ -73,6 +74,7 @@ public:
 private:
     struct Link {
         std::uint32_t last_sequence = 0;  ///< Sequence of its last offer.
+        std::uint32_t awaited = 0;        ///< Sequence of our offer without a reply; 0: none.
         Amounts last_moved;               ///< What its last offer moved to it.
         Amounts given;                    ///< Total given to it, minus what it gave us.
     };

@@ -38,13 +38,13 @@ Estimate ask(World& world, Method method, Of of, const std::string& key) {
     return *world.estimated(0, *run);
 }
 
-/// Deviations over many seeds against what was stated: not larger, and no more than four of them.
+/// Deviations over many seeds against what was stated: half as large, and never twice as large.
 class Deviation {
 public:
     void add(const Estimate& estimate, double truth) {
         ASSERT_TRUE(estimate.value);
         const double deviation = *estimate.value / truth - 1;
-        EXPECT_LE(std::abs(deviation), 4 * estimate.error) << *estimate.value;
+        EXPECT_LE(std::abs(deviation), 2 * estimate.error) << *estimate.value;
         squares_ += deviation * deviation;
         stated_ += estimate.error;
         ++count_;
@@ -53,7 +53,7 @@ public:
         const double measured = std::sqrt(squares_ / count_);
         std::cout << name << ": " << measured << " measured, " << stated_ / count_ << " stated\n";
         // The deviation of n samples is itself off by one in sqrt(2 n): three of these.
-        EXPECT_LE(measured, (1 + 3 / std::sqrt(2.0 * count_)) * stated_ / count_);
+        EXPECT_LE(measured, (1 + 3 / std::sqrt(2.0 * count_)) * stated_ / count_ / 2);
     }
 
 private:
@@ -89,7 +89,7 @@ TEST(Estimates, of_100_members_at_ten_percent_loss_are_as_wrong_as_they_say) {
     extrema.expect_as_stated("extrema count");
 }
 
-TEST(Estimates, while_members_die_are_those_of_the_living) {
+TEST(Estimates, while_members_die_are_refused_and_then_are_those_of_the_living) {
     for_each_seed(3, [](std::uint64_t seed) {
         World world(world_config(kMembers, protocol::Profile::fast, seed));
         prepare(world);
@@ -98,7 +98,9 @@ TEST(Estimates, while_members_die_are_those_of_the_living) {
         world.run_for(500ms);
         for (HostIndex host = 90; host < kMembers; ++host) world.kill(host, Crash::power);
         ASSERT_TRUE(world.run_until([&] { return world.estimated(0, *run) != nullptr; }, 30s));
-        EXPECT_NEAR(*world.estimated(0, *run)->value, 90, 5);
+        EXPECT_TRUE(world.estimated(0, *run)->refusal);
+        ASSERT_TRUE(world.run_until([&] { return world.has_converged(); }, 30s));
+        EXPECT_NEAR(ask(world, Method::push_pull, Of::count, "").value.value_or(0), 90, 0.5);
     });
 }
 

@@ -331,6 +331,7 @@ void QueryRequests::on_estimated(const overlay::Overlay::Estimated& told) {
     if (found == estimating_.end()) return;
     Estimating waiting = std::move(found->second);
     estimating_.erase(found);
+    if (told.refusal) return waiting.reply(std::unexpected(*told.refusal));
     waiting.view.value = told.value;
     waiting.view.error = told.error;
     waiting.view.rounds = told.rounds;
