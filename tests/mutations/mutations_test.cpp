@@ -18,6 +18,7 @@
 #include "overlay/admin/rotation.hpp"
 #include "sim/chaos.hpp"
 #include "sim/testing.hpp"
+#include "sim/testing/answer_chaos.hpp"
 #include "sim/testing/service_scenarios.hpp"
 #include "sim/world.hpp"
 #include "support/seeds.hpp"
@@ -347,6 +348,15 @@ Finding services(std::uint64_t seed) {
     return {};
 }
 
+/// Summaries, estimates and owners. Three runs, because a wrong estimate alone is no finding.
+Finding whole_group(std::uint64_t seed) {
+    AnswerTally tally;
+    for (std::uint64_t run = 3 * seed; run < 3 * seed + 3; ++run) {
+        if (Finding finding = answer_chaos(run, tally); !finding.empty()) return finding;
+    }
+    return tally.finding();
+}
+
 /// The scenario that is known to show a mutant; all of them for the others.
 auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
     using enum Mutant;
@@ -383,6 +393,11 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
         case keep_every_link:
         case graft_nobody:
             return trees;
+        case ignore_the_census:
+        case keep_dead_zones:
+        case renew_changed_rows:
+        case trust_every_run:
+            return whole_group;
         default:
             return any_finding;
     }
