@@ -72,9 +72,10 @@ bool World::copy_state(HostIndex index) {
     overlay::Overlay& to = *hosts_[index].overlay;
     const Instant now = clock(index);
     std::optional<wire::StatePosition> next;
-    if (is_there) next = wire::kStateBegin;
+    if (is_there) next = state(index).copy_start();
     while (next) {
         const auto page = state(owner->second).copy_page(*next, 16 * 1024);
+        statistics_.sent(owner->second, page.body.size());
         const bool is_right = to.node(now)->state(now)->take_copy(to.node().moment(now), page.body);
         assert(is_right);
         while (auto action = to.poll()) execute(index, std::move(*action));

@@ -92,6 +92,25 @@ class SharedMap(unittest.TestCase):
         dumped = self.ok(three.run("state", "dump", "bulk/"))
         self.assertEqual(len(dumped.splitlines()), 5000)
 
+    def test_a_member_that_was_away_copies_only_what_it_missed(self):
+        def load(count, value):
+            lines = "".join(json.dumps({"key": f"bulk/{n:05}", "value": value}) + "\n"
+                            for n in range(count))
+            self.ok(self.one.run("state", "load", "-", stdin=lines))
+
+        def count_of(value):
+            return sum(entry["value"] == value for entry in self.entries(self.two, "bulk/"))
+
+        load(5000, "old" * 30)
+        self.assertTrue(until(lambda: count_of("old" * 30) == 5000))
+        self.two.stop(signal.SIGTERM)
+        load(2000, "new" * 30)
+        self.two.start()
+        self.assertTrue(until(lambda: count_of("new" * 30) == 2000))
+        self.assertTrue(until(lambda: "a copy of the newest part" in self.two.log()),
+                        self.two.log())
+        self.assertNotIn("took a", self.one.log())
+
     def test_changes_are_followed(self):
         watcher = subprocess.Popen([BINARY, "state", "watch", "app/", "--json", "--url",
                                     self.two.url, "--token-file", str(self.two.state / "token")],

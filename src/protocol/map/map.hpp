@@ -67,10 +67,11 @@ Outcome<void> check_elements(const std::vector<std::string>& elements);
 ///    the two members compare ranges (range_sync.hpp), and each one asks for what it lacks,
 ///    from one member at a time, so that it does not get the same from many. What was written
 ///    in the last kSettle is left out, because it is still on its way, except after a restart
-///    (`introduce`).
-/// 3. *Copy.* A member that lacks more than a twentieth gets all of it as a stream
-///    (`WantCopy`): the driver transfers it from `copy_page` of one member to `take_copy` of
-///    the other.
+///    (`introduce`). A member that is far ahead waits for the other to catch up
+///    (RangeExchange::Scope::needs), and compares all only if the other makes no progress.
+/// 3. *Copy.* A member that lacks more than kCopyCellsMin cells gets the newest part of the map
+///    as a stream, or all of it if it has little (`WantCopy`): the driver transfers it from
+///    `copy_page` of one member to `take_copy` of the other.
 ///
 /// Each key consists of cells that can be merged (cell.hpp). Deletions are remembered until the
 /// floor rises above them (floor.hpp), so that deleted entries do not return.
@@ -117,7 +118,7 @@ public:
         Reason reason = Reason::copied;
         std::size_t dropped = 0;  ///< Cells.
     };
-    /// Begin a full copy from this member. Answered by `copy_ended`.
+    /// Begin a copy from this member, at `copy_start`. Answered by `copy_ended`.
     struct WantCopy {
         MemberId from;
     };
@@ -173,7 +174,7 @@ public:
     static constexpr int kAttempts = 3;
     /// Cells that one step of a long task changes, to stay below a millisecond.
     static constexpr std::size_t kStepCells = 32;
-    /// Two maps whose sizes differ by more than this and a twentieth do not compare ranges.
+    /// A member that lacks more cells than this asks for a copy.
     static constexpr std::size_t kCopyCellsMin = 512;
 
     /// A wipe reaches the entries of services this long after its date. Their hosts date them again
@@ -260,6 +261,8 @@ public:
         Bytes body;
         std::optional<wire::StatePosition> next;  ///< Nothing: this is the last page.
     };
+    /// Where the copy of the last `WantCopy` begins.
+    [[nodiscard]] const wire::StatePosition& copy_start() const { return copy_start_; }
     /// Cells from `start`, in the order of the tree, about `bytes_max` bytes.
     [[nodiscard]] CopyPage copy_page(const wire::StatePosition& start, std::size_t bytes_max) const;
     /// Takes a page of a copy. False if the page is invalid.
@@ -314,6 +317,12 @@ private:
         int attempts = 0;
         bool is_heard = false;
         std::size_t unasked = 0;  ///< Cells that we sent without a request.
+    };
+    /// Comparisons in a row that left out ranges, because the other was behind.
+    struct Wait {
+        Instant progress_at{};
+        Instant last_at{};
+        std::uint64_t left_out_min = 0;
     };
     enum class Source : std::uint8_t { told, copy };
     struct Refused {
@@ -375,7 +384,11 @@ private:
     wire::StateHello hello(bool wants_reply) const;
     /// Takes over the other's salt and floor if needed. True if its cells may be compared to ours.
     bool agree(MemberId from, const wire::StateHello& theirs);
-    bool want_copy(MemberId from);
+    void note_left_out(std::uint64_t count);
+    [[nodiscard]] wire::StatePosition start_of_newest(std::uint64_t bytes_max) const;
+    bool want_newest(MemberId from, std::uint64_t lacking);
+    [[nodiscard]] bool may_copy() const;
+    void want_copy(MemberId from, const wire::StatePosition& start, std::uint64_t lacking);
     void push(MemberId to, const std::vector<CellMap::Handle>& handles);
     void note_agreed(MemberId member, bool is_agreed);
     void adopt_salt(const wire::StateSalt& salt);
@@ -412,8 +425,12 @@ private:
     Instant next_exchange_{};
     Instant catch_up_until_{};  ///< kNever: cells were restored, and no member has answered yet.
     std::uint32_t next_number_ = 0;
+    std::optional<Wait> wait_;
+    Instant compare_all_until_{};
     MemberId copying_from_ = kNobody;
-    Instant copy_allowed_at_{};  ///< No new copy before this, after one failed.
+    wire::StatePosition copy_start_;
+    std::uint64_t copy_goal_ = 0;  ///< `counters_.taken` after a copy that was worth its cost.
+    Instant copy_allowed_at_{};    ///< No new copy before this, after one failed or was useless.
     std::size_t fetching_ = 0;
     CellMap::End expired_up_to_{};
     std::optional<CellMap::Handle> sweep_at_;  ///< The next cell that a wipe looks at.

@@ -282,9 +282,10 @@ private:
 
     void copy(std::size_t by, std::size_t from) {
         if (!members_[by].is_up) return;
-        std::optional<wire::StatePosition> next = wire::kStateBegin;
+        std::optional<wire::StatePosition> next = map(by).copy_start();
         while (next && reaches(from, by)) {
             const auto page = map(from).copy_page(*next, 4096);
+            members_[from].sent_bytes += page.body.size();
             const bool is_right = map(by).take_copy(moment(by), page.body);
             assert(is_right);
             drain(by);

@@ -30,6 +30,16 @@ constexpr std::size_t kUnaskedCellsMax = 64;
 /// are still being sent.
 constexpr Duration kMapCatchUpPause = std::chrono::milliseconds(100);
 constexpr Duration kCopyRetry = std::chrono::seconds(5);
+/// Bytes of cells that we hold already and that a copy may repeat, for each cell that we lack. This
+/// is less than the smallest cell.
+constexpr std::uint64_t kCopyRepeatBytes = 16;
+/// Cells that are read to find the start of a copy: about a millisecond.
+constexpr std::uint64_t kCopyRepeatCells = 4096;
+/// Intervals for which a member that is behind may make no progress. It may be unable to take our
+/// cells, and still have some that we need.
+constexpr int kWaitIntervals = 6;
+/// Intervals for which comparisons then leave nothing out, and after which a wait is forgotten.
+constexpr int kCompareAllIntervals = 20;
 /// How often the floor is checked.
 constexpr Duration kUpkeep = std::chrono::seconds(5);
 /// Between two steps of a long task: about as long as a step.
@@ -96,7 +106,10 @@ void SharedMap::begin(MemberId peer) {
     const std::uint64_t last_ms = milliseconds_of(clock_.last());
     if (last_ms > dating_ms() + kSettleMs && !is_ahead()) end_ms = last_ms + 1;
     const wire::StatePosition upper = {stamp_at(end_ms), 0};
-    exchange_.emplace(Exchange{peer, RangeExchange(++next_number_, wire::kStateBegin, upper)});
+    const auto scope =
+        moment_.now < compare_all_until_ ? RangeExchange::Scope::all : RangeExchange::Scope::needs;
+    exchange_.emplace(
+        Exchange{peer, RangeExchange(++next_number_, wire::kStateBegin, upper, scope)});
     outbox_.push(Send{peer, hello(true)});
     step();
 }
@@ -114,9 +127,13 @@ void SharedMap::step() {
         lacking.push_back(item.handle);
     }
     push(peer, lacking);
-    if (exchange_->is_heard && exchange_->ranges.is_mostly_different(cells_.tree()) &&
-        want_copy(peer)) {
-        return finish_exchange(false);
+    if (exchange_->is_heard && may_copy()) {
+        const RangeExchange& ranges = exchange_->ranges;
+        if (want_newest(peer, ranges.lacking_count())) return finish_exchange(false);
+        if (ranges.is_mostly_different(cells_.tree())) {
+            want_copy(peer, wire::kStateBegin, kStateFoundMax);
+            return finish_exchange(false);
+        }
     }
     if (exchange_->ranges.is_answered()) {
         for (wire::StateRanges& section : exchange_->ranges.next(cells_.tree(), kBudget, kWindow)) {
@@ -129,7 +146,10 @@ void SharedMap::step() {
 
 void SharedMap::finish_exchange(bool is_complete) {
     const bool has_needs = exchange_->ranges.need_count() > 0;
-    if (is_complete && !has_needs && exchange_->ranges.have_count() == 0 && exchange_->is_heard) {
+    const std::uint64_t left_out = exchange_->ranges.left_out_count();
+    if (left_out > 0 && !has_needs && copying_from_ == kNobody) note_left_out(left_out);
+    if (is_complete && left_out == 0 && !has_needs && exchange_->ranges.have_count() == 0 &&
+        exchange_->is_heard) {
         floor_.note_synced(stamp_at(moment_.unix_ms));
         has_synced_ = true;
     }
@@ -138,6 +158,15 @@ void SharedMap::finish_exchange(bool is_complete) {
     const Duration pause = jittered(random_, interval_);
     next_exchange_ =
         moment_.now + (has_needs ? std::min<Duration>(kMapCatchUpPause, pause) : pause);
+}
+
+void SharedMap::note_left_out(std::uint64_t count) {
+    const Instant now = moment_.now;
+    const bool is_new = !wait_ || now - wait_->last_at >= kCompareAllIntervals * interval_;
+    if (is_new || count < wait_->left_out_min) wait_ = Wait{now, now, count};
+    wait_->last_at = now;
+    if (now - wait_->progress_at >= kWaitIntervals * interval_)
+        compare_all_until_ = now + kCompareAllIntervals * interval_;
 }
 
 // -- Both sides --
@@ -165,9 +194,7 @@ bool SharedMap::agree(MemberId from, const wire::StateHello& theirs) {
         adopt_salt(theirs.salt);
     }
     const std::size_t ours = cells_.count();
-    if (theirs.cells > ours + std::max<std::uint64_t>(kCopyCellsMin, theirs.cells / 20)) {
-        (void)want_copy(from);
-    }
+    if (theirs.cells > ours && may_copy()) want_newest(from, theirs.cells - ours);
     return true;
 }
 
@@ -308,13 +335,42 @@ void SharedMap::peer_left(MemberId peer) {
 
 // -- Full copies --
 
-/// False: no copy can begin now. The comparison continues, even if it costs more.
-bool SharedMap::want_copy(MemberId from) {
-    if (copying_from_ != kNobody || sweep_at_ || moment_.now < copy_allowed_at_) return false;
+/// While no copy can begin, comparisons continue, even if they cost more.
+bool SharedMap::may_copy() const {
+    return copying_from_ == kNobody && !sweep_at_ && moment_.now >= copy_allowed_at_;
+}
+
+/// The earliest position after which we hold at most `bytes_max`.
+wire::StatePosition SharedMap::start_of_newest(std::uint64_t bytes_max) const {
+    if (cells_.bytes() <= bytes_max) return wire::kStateBegin;
+    const RangeTree& tree = cells_.tree();
+    const std::uint64_t first = tree.count() - std::min(tree.count(), kCopyRepeatCells);
+    auto cursor = tree.from_index(first);
+    std::vector<RangeTree::Item> items;
+    while (const auto item = cursor.next()) items.push_back(*item);
+    std::uint64_t bytes = 0;
+    while (items.size() > 1) {
+        bytes += cells_.bytes_at(items.back().handle).size();
+        if (bytes > bytes_max) break;
+        items.pop_back();
+    }
+    return {items.back().stamp, items.back().hash.low + 1};
+}
+
+/// Asks for a copy if we lack many cells. They were probably written after most of ours. If not,
+/// the copy costs little, and comparisons find them.
+bool SharedMap::want_newest(MemberId from, std::uint64_t lacking) {
+    if (lacking <= kCopyCellsMin) return false;
+    want_copy(from, start_of_newest(lacking * kCopyRepeatBytes), lacking);
+    return true;
+}
+
+void SharedMap::want_copy(MemberId from, const wire::StatePosition& start, std::uint64_t lacking) {
     ++counters_.copies;
     copying_from_ = from;
+    copy_start_ = start;
+    copy_goal_ = counters_.taken + lacking / 2;
     outbox_.push(WantCopy{from});
-    return true;
 }
 
 SharedMap::CopyPage SharedMap::copy_page(const wire::StatePosition& start,
@@ -341,7 +397,8 @@ bool SharedMap::take_copy(Moment moment, ByteView body) {
 void SharedMap::copy_ended(Moment moment, bool is_whole) {
     observe(moment);
     copying_from_ = kNobody;
-    copy_allowed_at_ = is_whole ? moment_.now : moment_.now + kCopyRetry;
+    const bool was_useful = is_whole && counters_.taken >= copy_goal_;
+    copy_allowed_at_ = was_useful ? moment_.now : moment_.now + kCopyRetry;
     next_exchange_ = moment_.now;
     outbox_.push(Reloaded{});
     settle();

@@ -168,7 +168,7 @@ TEST(SharedMap, a_large_value_that_was_lost_is_fetched) {
     EXPECT_EQ(net.map(1).counters().fetched, 1U);
 }
 
-TEST(SharedMap, who_lacks_more_than_a_twentieth_takes_a_full_copy) {
+TEST(SharedMap, a_newcomer_takes_a_full_copy) {
     MapNetwork net(2, 10);
     net.stop(1);
     for (int i = 0; i < 2000; ++i) net.put(0, "k" + std::to_string(i), "x");
@@ -179,6 +179,40 @@ TEST(SharedMap, who_lacks_more_than_a_twentieth_takes_a_full_copy) {
     EXPECT_EQ(net.map(1).cells().count(), 2000U);
     EXPECT_EQ(net.at(1).reloads, 1U);
     EXPECT_TRUE(net.at(1).changed.empty());
+}
+
+TEST(SharedMap, a_member_that_was_away_copies_only_the_newest_cells) {
+    for (const std::size_t missed : {SharedMap::kCopyCellsMin, SharedMap::kCopyCellsMin + 1}) {
+        MapNetwork net(2, 10);
+        const std::string value(100, 'x');
+        for (int i = 0; i < 5000; ++i) net.put(0, "old" + std::to_string(i), value);
+        net.run(seconds(2));
+        net.stop(1);
+        for (std::size_t i = 0; i < missed; ++i) net.put(0, "new" + std::to_string(i), value);
+        net.run(seconds(2));
+        net.at(0).sent_bytes = 0;
+        const std::uint64_t copies = net.copies();
+        net.start(1);
+        ASSERT_TRUE(net.converge(seconds(10)));
+        EXPECT_EQ(net.copies() - copies, missed - SharedMap::kCopyCellsMin);
+        EXPECT_LE(net.at(0).sent_bytes, 2 * missed * value.size());
+    }
+}
+
+// Member 1 refuses the cells of member 0, which are older than its wipe, so it stays behind.
+TEST(SharedMap, a_member_that_stays_behind_still_passes_on_its_older_cells) {
+    MapNetwork net(2, 10);
+    for (int i = 0; i < 200; ++i) net.put(0, "common" + std::to_string(i), "x");
+    net.run(seconds(2));
+    net.lose_spreads(true);
+    net.put(1, "older", "x");
+    for (int i = 0; i < 100; ++i) net.put(0, "bad/" + std::to_string(i), "x");
+    net.map(1).wipe(net.moment(1), "bad/", stamp_at(net.moment(1).unix_ms + 1));
+    // Only member 0 compares, so member 1 sends nothing without a request.
+    net.map(1).use_interval(hours(1));
+    net.map(1).compare(net.moment(1), MemberId(1), 0);
+    net.run(seconds(10));
+    EXPECT_EQ(net.value(0, "older"), "x");
 }
 
 TEST(SharedMap, a_restart_forgets_nothing) {

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cassert>
 #include <cmath>
+#include <cstdlib>
 #include <utility>
 
 #include "base/math.hpp"
@@ -18,8 +19,8 @@ using wire::StateRange;
 using wire::StateRanges;
 
 RangeExchange::RangeExchange(std::uint32_t number, const StatePosition& lower,
-                             const StatePosition& upper)
-    : number_(number) {
+                             const StatePosition& upper, Scope scope)
+    : number_(number), scope_(scope) {
     assert(lower < upper);
     todo_.emplace(lower, Open{upper, false});
 }
@@ -51,11 +52,12 @@ std::vector<StateRanges> RangeExchange::next(const RangeTree& tree, std::size_t 
     RangeCutter<StateRanges> cutter(blank, budget_bytes, sections_max);
     for (const Turn& turn : newest(tree, sections_max * budget_bytes)) {
         StatePosition reached = turn.lower;
-        if (turn.sum.count >= kStateListBelow) {
+        const bool is_long = turn.sum.count >= kStateListBelow;
+        if (is_long && scope_ == Scope::all) {
             reached = add_parts(cutter, tree, turn.lower, turn.open.upper, false);
         } else {
             StateRange range{turn.open.upper, StateRange::Ask{}};
-            if (!turn.open.is_different) range.content = fingerprint_of(turn.sum);
+            if (is_long || !turn.open.is_different) range.content = fingerprint_of(turn.sum);
             if (cutter.add(turn.lower, std::move(range))) reached = turn.open.upper;
         }
         if (reached == turn.lower) break;
@@ -103,6 +105,7 @@ void RangeExchange::handle(const RangeTree& tree, const StateRanges& reply) {
         }
     }
     learn(tally);
+    if (scope_ == Scope::needs) leave_out(tally);
 }
 
 void RangeExchange::take_counted(const RangeTree& tree, const StatePosition& lower,
@@ -116,9 +119,9 @@ void RangeExchange::take_counted(const RangeTree& tree, const StatePosition& low
     }
     if (counted.fingerprint == fingerprint_of(sum)) return;
     tally.differing += 1;
-    const std::uint64_t apart =
-        sum.count > counted.count ? sum.count - counted.count : counted.count - sum.count;
-    open(lower, {range.upper, true, false, static_cast<double>(std::max<std::uint64_t>(1, apart))});
+    const auto surplus = std::int64_t{counted.count} - static_cast<std::int64_t>(sum.count);
+    const auto expected = static_cast<double>(std::max<std::int64_t>(1, std::abs(surplus)));
+    open(lower, {range.upper, true, false, expected, surplus});
     tally.opened.push_back(lower);
 }
 
@@ -142,9 +145,38 @@ void RangeExchange::learn(const Tally& tally) {
     }
 }
 
+/// An entry that was written again is in an old range on one side and in a new range on the other.
+/// When the new one has arrived, the old range is equal too, without any search.
+void RangeExchange::leave_out(const Tally& tally) {
+    // So few differences cost little, and are repaired sooner if both members look for them.
+    constexpr std::int64_t kFew = 8;
+    std::vector<Ranges::iterator> ranges;
+    std::int64_t apart = 0;
+    for (const StatePosition& lower : tally.opened) {
+        const auto place = todo_.find(lower);
+        if (place == todo_.end()) continue;
+        ranges.push_back(place);
+        apart += std::abs(place->second.surplus);
+    }
+    if (apart <= kFew) return;
+    std::ranges::reverse(ranges);
+    std::int64_t ahead = 0;  // Our newer entries that explain no older ones of the other yet.
+    for (const auto place : ranges) {
+        const std::int64_t surplus = place->second.surplus;
+        if (surplus == 0 || surplus > 2 * ahead) continue;
+        ahead = std::max<std::int64_t>(0, ahead - surplus);
+        left_out_count_ += static_cast<std::uint64_t>(std::abs(surplus));
+        todo_.erase(place);
+    }
+}
+
 void RangeExchange::take_ids(const RangeTree& tree, const StatePosition& lower,
                              const StateRange& range, const Open& parent) {
     const auto items = tree.items(lower, range.upper, kStateScanMax + 1);
+    if (items.size() > kStateScanMax && scope_ == Scope::needs) {
+        left_out_count_ += tree.in(lower, range.upper).count;
+        return;
+    }
     if (items.size() > kStateScanMax) {
         Open longer = parent;
         longer.upper = range.upper;
@@ -267,6 +299,12 @@ std::uint64_t RangeExchange::peer_total(const RangeTree& tree) const {
     return is_peer_heard_ ? peer_total_ : tree.count();
 }
 
+std::uint64_t RangeExchange::lacking_count() const {
+    std::int64_t count = 0;
+    for (const auto& [lower, open] : todo_) count += std::max<std::int64_t>(0, open.surplus);
+    return static_cast<std::uint64_t>(count);
+}
+
 std::uint64_t RangeExchange::differing_estimate(const RangeTree& tree) const {
     const std::uint64_t ours = tree.count();
     const std::uint64_t theirs = peer_total(tree);
@@ -288,10 +326,9 @@ std::uint64_t RangeExchange::differing_estimate(const RangeTree& tree) const {
 }
 
 bool RangeExchange::is_mostly_different(const RangeTree& tree) const {
-    constexpr std::uint64_t kShare = 20;
-    const std::uint64_t differing = differing_estimate(tree);
-    return differing > kStateFoundMax &&
-           differing * kShare > std::max(tree.count(), peer_total(tree));
+    // The estimate is needs + haves, and the totals differ by needs - haves.
+    const std::uint64_t needs = (differing_estimate(tree) + peer_total(tree) - tree.count()) / 2;
+    return needs > kStateFoundMax && 2 * needs > peer_total(tree);
 }
 
 }  // namespace grapevine::protocol

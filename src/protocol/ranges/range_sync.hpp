@@ -80,11 +80,22 @@ public:
         std::uint64_t ranges_unasked = 0;
     };
 
+    /// What an exchange looks for.
+    enum class Scope : std::uint8_t {
+        all,
+        /// Only entries that we probably need. If many entries differ, it leaves out the ranges in
+        /// which we have more: the other asks for these itself. It also leaves out as many older
+        /// entries of the other, because ours may have replaced them. Only the other divides
+        /// ranges, so that each reply has counts.
+        needs,
+    };
+
     /// Compares the entries in [lower, upper). Omit entries of about the last second: they are
     /// still being sent as rumors.
     explicit RangeExchange(std::uint32_t number,
                            const wire::StatePosition& lower = wire::kStateBegin,
-                           const wire::StatePosition& upper = wire::kStateEnd);
+                           const wire::StatePosition& upper = wire::kStateEnd,
+                           Scope scope = Scope::all);
 
     /// The next requests, at most `sections_max` of at most `budget_bytes` each, newest entries
     /// first. Empty if we have asked about all known differences.
@@ -109,6 +120,10 @@ public:
 
     [[nodiscard]] std::uint64_t need_count() const { return need_count_; }
     [[nodiscard]] std::uint64_t have_count() const { return have_count_; }
+    /// By how many entries the counts differ in the ranges that `Scope::needs` has left out.
+    [[nodiscard]] std::uint64_t left_out_count() const { return left_out_count_; }
+    /// The least number of entries that we lack in the ranges about which we have not asked yet.
+    [[nodiscard]] std::uint64_t lacking_count() const;
     /// Number of entries of the other, from its last reply; before the first reply, our own number.
     [[nodiscard]] std::uint64_t peer_total(const RangeTree& tree) const;
     /// Estimates how many entries differ: those found, plus an expected number for each range that
@@ -117,8 +132,8 @@ public:
     /// neighbours differ, the share found in such ranges that were examined more closely. The
     /// estimate rises towards the true number. Costs a walk over the open ranges.
     [[nodiscard]] std::uint64_t differing_estimate(const RangeTree& tree) const;
-    /// More than a twentieth of the entries differ, and more than `kStateFoundMax`: a full copy of
-    /// the larger side costs less.
+    /// We lack more than half of the other's entries, and more than `kStateFoundMax`: a full copy
+    /// costs at most twice the difference.
     [[nodiscard]] bool is_mostly_different(const RangeTree& tree) const;
 
     [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -130,7 +145,8 @@ private:
         bool is_different = true;
         /// All its neighbours differ too, so we cannot estimate how many entries differ in each.
         bool is_saturated = false;
-        double expected = 0;  ///< Least number of differences in it.
+        double expected = 0;       ///< Least number of differences in it.
+        std::int64_t surplus = 0;  ///< The other's entries in it minus ours; 0 if unknown.
     };
     /// By lower bound; ranges do not overlap.
     using Ranges = std::map<wire::StatePosition, Open>;
@@ -170,12 +186,14 @@ private:
     void take_ids(const RangeTree& tree, const wire::StatePosition& lower,
                   const wire::StateRange& range, const Open& parent);
     void learn(const Tally& tally);
+    void leave_out(const Tally& tally);
     void compare(const std::vector<RangeTree::Item>& items, const wire::StatePosition& lower,
                  const wire::StatePosition& upper, wire::StateRange::Ids ids);
     void add_have(const RangeTree::Item& item);
     void add_need(Need need);
 
     std::uint32_t number_;
+    Scope scope_;
     Ranges todo_;
     Ranges asked_;
     std::vector<Need> needs_;
@@ -183,6 +201,7 @@ private:
     std::vector<RangeTree::Item> haves_;
     std::uint64_t need_count_ = 0;
     std::uint64_t have_count_ = 0;
+    std::uint64_t left_out_count_ = 0;
     /// For saturated ranges that we examined more closely: their number of entries, and the number
     /// of differences found or expected in them.
     double explored_entries_ = 0;

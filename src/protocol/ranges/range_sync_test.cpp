@@ -227,7 +227,7 @@ TEST(RangeSync, one_who_was_away_learns_from_the_second_reply_that_much_was_rewr
     Random random(1);
     Pair pair;
     for (std::uint64_t ms = 1; ms <= 100'000; ++ms) {
-        const bool is_rewritten = random.chance(0.3);
+        const bool is_rewritten = random.chance(0.7);
         const auto side = is_rewritten ? Pair::Side::asker : Pair::Side::both;
         pair.add(sample_item(random, stamp_at(ms)), side);
         if (!is_rewritten) continue;
@@ -242,6 +242,26 @@ TEST(RangeSync, one_who_was_away_learns_from_the_second_reply_that_much_was_rewr
         }
     }
     EXPECT_TRUE(exchange.is_mostly_different(pair.asker));
+}
+
+TEST(RangeSync, of_rewritten_entries_only_the_new_ones_are_looked_for) {
+    for (const auto behind : {Pair::Side::asker, Pair::Side::answerer}) {
+        const bool is_behind = behind == Pair::Side::asker;
+        Random random(1);
+        Pair pair;
+        for (std::uint64_t ms = 1; ms <= 10'000; ++ms) {
+            const bool is_rewritten = ms % 100 == 0;
+            pair.add(sample_item(random, stamp_at(ms)), is_rewritten ? behind : Pair::Side::both);
+            if (!is_rewritten) continue;
+            pair.add(sample_item(random, stamp_at(20'000 + ms)),
+                     is_behind ? Pair::Side::answerer : Pair::Side::asker);
+        }
+        RangeExchange exchange(7, wire::kStateBegin, wire::kStateEnd, RangeExchange::Scope::needs);
+        EXPECT_LE(run(exchange, pair.asker, pair.answerer, random).bytes(),
+                  is_behind ? 2500U : 500U);
+        EXPECT_EQ(exchange.need_count() >= 80, is_behind);
+        EXPECT_GT(exchange.left_out_count(), 80U);
+    }
 }
 
 /// The estimate after so many requests, one at a time.

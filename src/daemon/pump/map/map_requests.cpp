@@ -266,7 +266,10 @@ void MapRequests::note_reload(const overlay::Overlay::StateReloaded& reloaded) {
     const std::string& name = overlay_.settings().name;
     switch (reloaded.reason) {
         case Reason::copied:
-            runtime::log::info("state", "{}: took a full copy of the shared map", name);
+            runtime::log::info("state", "{}: took {} of the shared map", name,
+                               overlay_.node().state().copy_start() == wire::kStateBegin
+                                   ? "a full copy"
+                                   : "a copy of the newest part");
             return pump_.note(control::LogItem::StateReload{"copied", 0});
         case Reason::wiped:
             runtime::log::warn("state", "{}: {} cells of the shared map were wiped", name,
@@ -344,7 +347,7 @@ void MapRequests::note_large_set() {
 
 void MapRequests::fetch_copy(std::vector<Endpoint> holders) {
     assert(copies_ && "an overlay asks for a copy only after it has begun");
-    copies_->fetch(std::move(holders));
+    copies_->fetch(std::move(holders), overlay_.node().state().copy_start());
 }
 
 void MapRequests::update_copy_keys() {

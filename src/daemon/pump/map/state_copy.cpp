@@ -122,8 +122,9 @@ void StateCopies::send_page(const std::shared_ptr<Serving>& serving) {
 
 // -- Fetching --
 
-void StateCopies::fetch(std::vector<Endpoint> from) {
+void StateCopies::fetch(std::vector<Endpoint> from, const wire::StatePosition& start) {
     fetching_.emplace(std::move(from));
+    fetching_->next = start;
     loop_.post(lifetime_.guard([this] { connect(); }));
 }
 

@@ -62,7 +62,7 @@ public:
     /// Where others can fetch copies from us; nothing if the port was taken.
     [[nodiscard]] std::optional<Endpoint> bound() const;
     /// One at a time. Calls `ended` at the end, never from within this call.
-    void fetch(std::vector<Endpoint> from);
+    void fetch(std::vector<Endpoint> from, const wire::StatePosition& start);
 
 private:
     struct Serving {

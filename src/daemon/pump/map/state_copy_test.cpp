@@ -98,7 +98,7 @@ TEST_F(Copies, end_while_somebody_copies) {
 
 TEST_F(Copies, pages_that_nobody_asked_for_do_no_harm) {
     listen(psk_of(1));
-    copies->fetch({listener->bound()});
+    copies->fetch({listener->bound()}, wire::kStateBegin);
     for (int attempt = 0; attempt < StateCopies::kAttempts; ++attempt) {
         EXPECT_FALSE(copied);
         ASSERT_TRUE(wait_for([&] { return servers.size() > static_cast<std::size_t>(attempt); }));
