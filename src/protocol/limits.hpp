@@ -57,8 +57,12 @@ inline constexpr std::size_t kQuorumExemptMembers = 3;
 /// Accusers whose refuted accusations are remembered; the one refuted longest ago is displaced. Few
 /// members are unhealthy. If more than these accuse in turn, none is considered unreliable.
 inline constexpr std::size_t kAccusersMax = 256;
-/// Members whose returns after a suspicion or death are remembered: 120 kB.
+/// Members whose recent deaths are remembered: 120 kB.
 inline constexpr std::size_t kFlapsMax = 1024;
+/// Members that a host declares dead or suspects together if none of them answers. Each one must
+/// refute that when the link works again, and each refutation goes to all members.
+/// At the limit: the host finds them dead a few at a time.
+inline constexpr std::size_t kRollCallMembersMax = 256;
 /// Counters of the heartbeat detector in one round: eight packets, the first counter of each is the
 /// sender's own. At one round per second that is 9 kB/s, for any number of members.
 inline constexpr std::size_t kHeartbeatsPerRoundMax = 8 * (kHeartbeatsPerPacketMax - 1);

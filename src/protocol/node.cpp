@@ -139,6 +139,7 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
     if (from == membership_.self()) return;
     counters_.sections_received += packet.size();
     told_by_ = from;
+    note_contact(now, from);
     membership_.heard_from(now, from);
     paths_.heard(now, from);
     zones_.heard(now, from);
@@ -155,6 +156,7 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
 void Node::introduce(Instant now, MemberId peer) {
     if (peer == membership_.self()) return;
     tell(peer, membership_.self());
+    note_contact(now, peer);
     membership_.heard_from(now, peer);
     settle(now);
     begin_sync(now, peer);
@@ -178,6 +180,7 @@ void Node::advance(Instant now) {
     };
     advance(membership_, now);
     advance(*detector_, now);
+    advance_roll_call(now);
     advance(paths_, now);
     if (now >= path_watch_.deadline()) advance(path_watch_, now);
     advance(zones_, now);
@@ -259,9 +262,9 @@ void Node::leave(Instant now) {
 
 Instant Node::deadline() const {
     return std::min(
-        {membership_.deadline(), telling_.deadline(), detector_->deadline(), paths_.deadline(),
-         path_watch_.deadline(), zones_.deadline(), records_.deadline(), rumors_.deadline(),
-         events_.deadline(), channels_.deadline(), state_.deadline(),
+        {membership_.deadline(), telling_.deadline(), detector_->deadline(), roll_call_.deadline(),
+         paths_.deadline(), path_watch_.deadline(), zones_.deadline(), records_.deadline(),
+         rumors_.deadline(), events_.deadline(), channels_.deadline(), state_.deadline(),
          is_state_told() ? state_events_.deadline() : kNever, gather_.deadline(),
          clocks_.deadline(), aggregates_.deadline(), reach_deadline(), catch_up_, next_reconnect_});
 }

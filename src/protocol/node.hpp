@@ -20,6 +20,7 @@
 #include "protocol/coordinates/path_watch.hpp"
 #include "protocol/coordinates/paths.hpp"
 #include "protocol/detection/detector.hpp"
+#include "protocol/detection/roll_call.hpp"
 #include "protocol/events/channels.hpp"
 #include "protocol/events/events.hpp"
 #include "protocol/events/publish_options.hpp"
@@ -267,6 +268,11 @@ private:
     bool confirm_outside(Instant now, MemberId member);
     [[nodiscard]] bool may_tell(MemberId to) const;
     void ask_for_own(MemberId from);
+    void advance_roll_call(Instant now);
+    /// Call this for each sign of life of another member.
+    void note_contact(Instant now, MemberId from);
+    /// What `to` may be told about `member`; kNobody stands for any receiver.
+    [[nodiscard]] std::optional<wire::RumorItem> item_for(MemberId to, MemberId member) const;
     [[nodiscard]] bool is_competent(const wire::Accusation& accusation) const;
     void pass_on(MemberId from, const wire::Accusation& accusation);
     [[nodiscard]] bool is_worth_telling() const;
@@ -340,6 +346,11 @@ private:
     Telling telling_;
     Zones zones_;
     std::unique_ptr<Detector> detector_;
+    RollCall roll_call_;
+    /// Members that we declared dead because we were alone, and that have not returned. Others
+    /// learn of these deaths only after `unreached_until_`, which is kNever while we are alone.
+    std::set<MemberId> unreached_;
+    Instant unreached_until_ = kNever;
     Coordinates coordinates_;
     Paths paths_;
     PathWatch path_watch_;

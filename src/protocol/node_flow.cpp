@@ -59,6 +59,7 @@ void Node::apply_change(Instant now, const MemberChange& change) {
     if (id == membership_.self()) {
         place(*change.member.record);
     } else {
+        if (change.kind != MemberChange::Kind::died) unreached_.erase(id);
         follow_paths(now, change);
         channels_.note_member(now, id, is_peer(id));
         switch (change.kind) {
@@ -147,6 +148,8 @@ bool Node::settle_detector(Instant now) {
         [&](const Detector::Missed& missed) {
             membership_.missed(now, missed.member);
             paths_.missed(now, missed.member);
+            // The silence of the only other member says nothing more.
+            if (membership_.peer_count() > 1) roll_call_.missed(now, config_);
         },
         [&](const Detector::Answered& answer) { answered(now, answer); },
         [&](const Detector::Declared& declared) {
@@ -220,7 +223,7 @@ void Node::refresh_entry(MemberId id) {
 }
 
 void Node::repair(MemberId to, MemberId member) {
-    if (auto item = membership_.item_for(member)) {
+    if (auto item = item_for(to, member)) {
         ++counters_.records_pushed;
         waiting_for(to).repairs.push_back(std::move(*item));
     }
@@ -228,14 +231,14 @@ void Node::repair(MemberId to, MemberId member) {
 
 void Node::tell(MemberId to, MemberId member) {
     if (to == membership_.self()) return;
-    if (auto item = membership_.item_for(member)) {
+    if (auto item = item_for(to, member)) {
         ++counters_.records_pushed;
         waiting_for(to).items.push_back(std::move(*item));
     }
 }
 
 std::optional<wire::RumorItem> Node::render(const RumorKey& key) const {
-    if (key.kind == RumorKey::Kind::member) return membership_.item_for(key.subject);
+    if (key.kind == RumorKey::Kind::member) return item_for(kNobody, key.subject);
     if (key.kind == RumorKey::Kind::notice) {
         const wire::SharedNotice notice = notices_.in_slot(key.subject.value());
         if (notice == nullptr) return std::nullopt;

@@ -78,6 +78,8 @@ void Swim::remove(MemberId member) {
     std::erase(probe_.silent_helpers, member);
     std::erase_if(last_chances_, [&](const LastChance& chance) { return chance.member == member; });
     std::erase(waiting_, member);
+    // Without members no probe can lower it, and it would slow the first probes after a partition.
+    if (round_.empty()) health_ = LocalHealth(config_.local_health_max);
 }
 
 MemberId Swim::next_target() {

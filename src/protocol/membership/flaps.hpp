@@ -11,74 +11,75 @@
 
 namespace grapevine::protocol {
 
-/// Members that are suspected and return again and again. They get more time.
+/// Members that die and return again and again. Their return is believed later.
 ///
-/// The problem: a member that receives a fifth of its datagrams is found silent again and
-/// again, and refutes each time, sooner or later. With a short suspicion, it dies and returns
-/// several times a minute, and all that depends on it does the same.
+/// The problem: a member with a loose cable, or one that receives a fifth of its datagrams, is
+/// found silent again and again, and refutes each time. So it dies and returns several times a
+/// minute, and all that depends on it does the same.
 ///
-/// The idea: a *return* of a member is a refuted suspicion, or a return from death in the same
-/// life (a restart does not count). With r returns in the last `kWindow`, its suspicion lasts
-/// at least
+/// The idea: a silent member must go out of use at once, whatever it did before. So only its
+/// return waits. With d deaths in the same life within `kWindow`, it stays dead for
 ///
-///     r      0, 1    2       3       4 and more
+///     d      1, 2    3       4       5 and more
 ///            -       15 s    30 s    60 s
 ///
-/// before a member may declare it dead, whatever the profile and the confirmations say, and
-/// observers that agree only suspect it. The first return does not count, because each member has
-/// one after a partition, and its crash must still be detected fast.
+/// from its last death. An absence that is longer than this costs nothing more. `Membership`
+/// decides which deaths count.
 ///
-/// The price: if a host was stopped twice for longer than its profile allows, and really
-/// crashes within five minutes, its death is reported after 15 s. Returns before a restart do
-/// not count, because a busy daemon may stop for a moment at each start, and a bad link
-/// restarts no daemon. No return counts if the host refuses datagrams (wire::Vote::is_refused),
-/// because a member that only receives badly does not refuse.
+/// If more than one member, and more than a quarter as many as are alive, died within `kHoldMax`,
+/// the cause is the network or this host. Then no member is held.
 ///
-/// Why 15 s? Each peer reports the suspicion to the suspect once per probe period. So the suspect
-/// receives one within some periods even if 80% of the datagrams are lost; the longest period, of
-/// `wan`, is 5 s. Why not more than 60 s? Then it dies and returns at most once a minute, and a
-/// real crash is noticed within a minute.
+/// The price: a host that was found dead three times in five minutes is out of use for up to a
+/// minute although it works again. A restart of its daemon ends that.
 ///
-/// Memory: kFlapsMax members with four times each; if the table is full, the one that returned
-/// longest ago is removed.
+/// Source: route flap damping (RFC 2439), which also passes on withdrawals at once and suppresses
+/// announcements.
+///
+/// Memory: kFlapsMax members with five times each; if the table is full, the one that died longest
+/// ago is removed.
 class Flaps {
 public:
     static constexpr Duration kWindow = std::chrono::minutes(5);
     static constexpr Duration kFirstHold = std::chrono::seconds(15);
-    /// The maximum number of returns that count.
-    static constexpr std::size_t kReturnsMax = 4;
+    static constexpr Duration kHoldMax = std::chrono::seconds(60);
 
-    void returned(Instant now, MemberId member) {
+    void died(Instant now, MemberId member) {
         if (!members_.contains(member) && members_.size() >= kFlapsMax) {
             members_.erase(std::ranges::min_element(
                 members_, {}, [](const auto& entry) { return entry.second.latest.front(); }));
         }
-        Returns& returns = members_[member];
-        std::shift_right(returns.latest.begin(), returns.latest.end(), 1);
-        returns.latest.front() = now;
-        returns.count = std::min(returns.count + 1, kReturnsMax);
+        Deaths& deaths = members_[member];
+        std::shift_right(deaths.latest.begin(), deaths.latest.end(), 1);
+        deaths.latest.front() = now;
+        deaths.count = std::min(deaths.count + 1, kDeathsMax);
+        while (now - deaths.latest.at(deaths.count - 1) > kWindow) --deaths.count;
     }
-    /// The minimum duration of a suspicion of `member`; zero if it does not flap.
-    [[nodiscard]] Duration hold(Instant now, MemberId member) const {
+    /// Whether the return of `member` must wait. `alive_count`: alive and suspect members.
+    [[nodiscard]] bool is_held(Instant now, MemberId member, std::size_t alive_count) const {
         const auto found = members_.find(member);
-        if (found == members_.end()) return {};
-        const Returns& returns = found->second;
-        const auto end = returns.latest.begin() + static_cast<std::ptrdiff_t>(returns.count);
-        const auto recent = std::count_if(returns.latest.begin(), end,
-                                          [now](Instant when) { return now - when <= kWindow; });
-        if (recent < 2) return {};
-        return kFirstHold * (1 << (recent - 2));
+        if (found == members_.end() || found->second.count <= kFreeDeaths) return false;
+        const Duration hold = kFirstHold * (1U << (found->second.count - kFreeDeaths - 1));
+        if (now - found->second.latest.front() >= hold) return false;
+        const auto recent =
+            static_cast<std::size_t>(std::ranges::count_if(members_, [now](const auto& entry) {
+                return now - entry.second.latest.front() < kHoldMax;
+            }));
+        return recent == 1 || (4 * recent <= alive_count && recent < kFlapsMax);
     }
     void forget(MemberId member) { members_.erase(member); }
 
     [[nodiscard]] std::size_t size() const { return members_.size(); }
 
 private:
-    struct Returns {
-        std::array<Instant, kReturnsMax> latest{};  ///< Newest first; `count` of them.
-        std::size_t count = 0;
+    static constexpr std::size_t kFreeDeaths = 2;
+    static constexpr std::size_t kDeathsMax = 5;
+    static_assert(kFirstHold * (1U << (kDeathsMax - kFreeDeaths - 1)) == kHoldMax);
+
+    struct Deaths {
+        std::array<Instant, kDeathsMax> latest{};  ///< Newest first; `count` of them.
+        std::size_t count = 0;                     ///< Within kWindow before the newest.
     };
-    std::map<MemberId, Returns> members_;
+    std::map<MemberId, Deaths> members_;
 };
 
 }  // namespace grapevine::protocol

@@ -110,9 +110,13 @@ bool Membership::merge_record(Instant now, MemberId from, Position position,
     }
     if (told <= held && !is_newer_record) return false;
 
-    if (told > held) cleared(now, position, *record);
+    const bool is_restart = members_[position].record->boot != record->boot;
+    if (told > held && !is_restart && !record->leaving) {
+        if (is_held_dead(now, member)) return drop_input(counters_.dropped_held, false);
+        cleared(now, member);
+    }
     if (is_newer_record) {
-        if (members_[position].record->boot != record->boot) flaps_.forget(member);
+        if (is_restart) flaps_.forget(member);
         members_[position].record = record;
     }
     if (told > held) set_claim(now, position, told);
@@ -170,6 +174,7 @@ bool Membership::handle_accusation(Instant now, MemberId from, const wire::Accus
 
 bool Membership::hear_suspicion(Instant now, Position position, Incarnation incarnation,
                                 const Votes& votes) {
+    if (is_held_dead(now, id_at(position))) return drop_input(counters_.dropped_held, false);
     if (claim_of(position) != Claim{incarnation, Status::suspect}) {
         begin_suspicion(now, position, incarnation, votes);
         return true;
@@ -182,7 +187,10 @@ bool Membership::hear_suspicion(Instant now, Position position, Incarnation inca
 void Membership::hear_death(Instant now, Position position, Incarnation incarnation, Votes votes) {
     const MemberId member = id_at(position);
     const Kind kind = claim_of(position).status == Status::dead ? Kind::updated : Kind::died;
-    if (kind == Kind::died) ++counters_.deaths_heard;
+    if (kind == Kind::died) {
+        ++counters_.deaths_heard;
+        count_death(now, member, votes);
+    }
     set_claim(now, position,
               {incarnation, GV_MUTANT(death_is_leaving) ? Status::left : Status::dead});
     if (votes.size() > kVotesMax) votes.resize(kVotesMax);

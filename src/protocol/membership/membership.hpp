@@ -101,10 +101,11 @@ struct MemberChange {
 ///
 /// A member whose accusations are refuted again and again (accusers.hpp) has less weight: its
 /// vote alone begins no suspicion and is no part of a quorum; it counts together with the vote
-/// of a reliable member. The same is true for ourselves. This is the only rule that depends on
+/// of a reliable member. The same is true for ourselves. This rule depends on
 /// more than the claims, so two members may disagree about an accusation for a while, until
-/// there is evidence that convinces both. A member that returns again and again (flaps.hpp) is
-/// suspected for longer, and is dead at once only if its host refuses datagrams.
+/// there is evidence that convinces both. The same is true for a member that dies again and
+/// again (flaps.hpp): news of its return is dropped for up to a minute. Anti-entropy brings it
+/// again if the member is still alive then.
 ///
 /// Source: Das et al., "SWIM", DSN 2002, section 4.2 (suspicion, incarnations); Dadgar et al.,
 /// "Lifeguard", 2018 (timers in suspicion.hpp; buddy rule: the suspect is informed first); Demers
@@ -176,6 +177,7 @@ public:
         std::uint64_t dropped_unknown = 0;     ///< Accusations of members we have no record of.
         std::uint64_t dropped_unproven = 0;    ///< Accusations without votes.
         std::uint64_t dropped_unreliable = 0;  ///< Accusations only by unreliable members.
+        std::uint64_t dropped_held = 0;        ///< Returns of flapping members.
         std::uint64_t dropped_full = 0;        ///< New members refused at kMembersMax.
         std::uint64_t dropped_forged = 0;      ///< Accusations of an impossible incarnation.
     };
@@ -196,6 +198,9 @@ public:
     /// otherwise it is suspect, with all votes. Does nothing if it has refuted, died or left since.
     void declared(Instant now, MemberId member, Incarnation incarnation,
                   const std::vector<wire::Vote>& votes);
+    /// No member answers us (detection/roll_call.hpp): all are dead, with our vote alone. Returns
+    /// those that were alive or suspect.
+    std::vector<MemberId> declare_all_dead(Instant now);
     /// Detector: the last-chance probe ended. Ignored if we no longer wait for its result.
     void confirmed(Instant now, MemberId member, bool is_alive);
     /// Call this for each authenticated packet of `from`. If `from` is suspect or dead to us, we
@@ -248,8 +253,8 @@ public:
     [[nodiscard]] bool has_full_vote(Instant now, MemberId voter) const;
     /// The votes of its suspicion; none if it is not suspect.
     [[nodiscard]] std::vector<wire::Vote> votes_against(MemberId member) const;
-    /// It was suspect or dead and returned several times, so its suspicions last longer.
-    [[nodiscard]] bool is_flapping(Instant now, MemberId member) const;
+    /// It is dead and has died several times, so only a restart ends its death now.
+    [[nodiscard]] bool is_held_dead(Instant now, MemberId member) const;
     /// What to send to others about `member`: its record if it is alive or left, else an accusation
     /// with its evidence, in which our own vote is blank. A forgotten member counts as dead.
     /// Nothing for a member that we never had.
@@ -306,12 +311,13 @@ private:
     bool add_vote(Position position, const wire::Vote& vote);
     bool strengthen(Instant now, Position position, const Votes& votes);
     void declare_dead(Instant now, Position position, Votes votes);
+    void count_death(Instant now, MemberId member, const Votes& votes);
     void suspicion_is_due(Instant now, Position position);
     [[nodiscard]] Votes with_own(Votes votes) const;
     [[nodiscard]] Votes of_witnesses(MemberId accused, const Votes& votes) const;
     [[nodiscard]] bool is_quorum(Instant now, const Votes& votes) const;
     [[nodiscard]] bool is_credible(Instant now, const Votes& votes) const;
-    void cleared(Instant now, Position position, const wire::MemberRecord& record);
+    void cleared(Instant now, MemberId member);
     void forget_at(Instant now, Position position);
 
     void set_claim(Instant now, Position position, Claim claim);

@@ -34,8 +34,8 @@ public:
         return floor != floors_.end() && incarnation <= floor->second;
     }
     /// What an accusation amounts to by its votes; nothing if no known member has voted. The
-    /// machine itself decides which members are unreliable or new, because the twin checks only
-    /// merging.
+    /// machine itself decides which members are unreliable, new or held, because the twin checks
+    /// only merging.
     [[nodiscard]] std::optional<Claim> weigh(Instant now, const Membership& machine,
                                              const wire::Accusation& accusation) const {
         std::set<MemberId> voters;
@@ -54,6 +54,7 @@ public:
             voters, [&](MemberId voter) { return machine.has_full_vote(now, voter); });
         const bool is_quorum = is_credible && (full >= 2 || are_few);
         const bool is_death = accusation.status == Status::dead && is_quorum;
+        if (!is_death && machine.is_held_dead(now, accusation.member)) return std::nullopt;
         return Claim{accusation.incarnation, is_death ? Status::dead : Status::suspect};
     }
     [[nodiscard]] std::optional<Claim> believed(MemberId member) const {
@@ -122,7 +123,8 @@ private:
     void hear_record(MemberId from, MemberId member, Incarnation incarnation, bool leaving) {
         const Status status = leaving ? Status::left : Status::alive;
         const bool is_ignored =
-            !twin_.believed(member) && twin_.is_below_floor(member, incarnation);
+            (!twin_.believed(member) && twin_.is_below_floor(member, incarnation)) ||
+            (!leaving && membership_.is_held_dead(now_, member));
         const auto before = twin_.believed(member);
         if (!is_ignored) twin_.claim(member, {incarnation, status});
         const bool was_news = membership_.handle_record(
@@ -147,9 +149,8 @@ private:
         const auto believed = twin_.believed(member);
         const wire::Vote vote{MemberId(2 + random_.below(kMembers))};
         if (believed && believed->first == incarnation && believed->second < Status::dead) {
-            wire::Accusation accusation{
+            const wire::Accusation accusation{
                 member, incarnation, Status::dead, vote.voter, {vote, {MemberId(1)}}};
-            if (membership_.is_flapping(now_, member)) accusation.status = Status::suspect;
             const auto weight = twin_.weigh(now_, membership_, accusation);
             if (weight) twin_.claim(member, *weight);
         }
@@ -250,7 +251,7 @@ TEST(MembershipModel, the_same_news_in_any_order_and_number_ends_in_the_same_vie
             random.shuffle(std::span(news));
             for (int times = 0; times < 2; ++times) {
                 for (const auto& item : news) {
-                    now += 1ms;
+                    now += Flaps::kHoldMax;  // A hold depends on the order too.
                     if (const auto* record = std::get_if<wire::SharedRecord>(&item)) {
                         membership.handle_record(now, MemberId(2), *record);
                     } else {

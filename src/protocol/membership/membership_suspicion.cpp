@@ -45,8 +45,23 @@ Membership::Votes Membership::votes_against(MemberId member) const {
     return suspicion == suspicions_.end() ? Votes() : suspicion->second.votes;
 }
 
-bool Membership::is_flapping(Instant now, MemberId member) const {
-    return flaps_.hold(now, member) > Duration{};
+bool Membership::is_held_dead(Instant now, MemberId member) const {
+    const Member* held = find(member);
+    return held != nullptr && held->status == Status::dead &&
+           flaps_.is_held(now, member, alive_count());
+}
+
+/// When a partition ends, each side gets the deaths that the other side has declared, also those of
+/// its own healthy members. They must not count as flaps. Their voters are dead here, or have just
+/// returned.
+void Membership::count_death(Instant now, MemberId member, const Votes& votes) {
+    constexpr Duration kSteady = std::chrono::seconds(10);
+    const bool is_witnessed = std::ranges::any_of(votes, [&](const wire::Vote& vote) {
+        const Member* voter = find(vote.voter);
+        return vote.voter == self_ ||
+               (voter != nullptr && voter->is_present() && now - voter->since >= kSteady);
+    });
+    if (is_witnessed) flaps_.died(now, member);
 }
 
 bool Membership::has_full_vote(Instant now, MemberId voter) const {
@@ -116,8 +131,7 @@ void Membership::begin_suspicion(Instant now, Position position, Incarnation inc
     set_claim(now, position, {incarnation, Status::suspect});
     position = *members_.find(member);
     Suspicion& suspicion = suspicions_[member];
-    suspicion.times =
-        SuspicionTimes::make(config_, alive_count()).held_for(flaps_.hold(now, member));
+    suspicion.times = SuspicionTimes::make(config_, alive_count());
     suspicion.start = now;
     if (votes.size() > suspicion.times.confirmations_max + 1) {
         votes.resize(suspicion.times.confirmations_max + 1);
@@ -157,27 +171,32 @@ void Membership::declared(Instant now, MemberId member, Incarnation incarnation,
     if (is_gone(held.status) || held.incarnation != incarnation) return;
     const Votes witnesses = of_witnesses(member, votes);
     Votes evidence = with_own(witnesses);
-    // A member that only receives badly does not refuse datagrams. So after a refusal, its process
-    // has ended, even if it was flapping. If the refusal is forged, a quorum still got no answer.
-    const bool is_refused = std::ranges::any_of(witnesses, &wire::Vote::is_refused);
-    if ((is_refused || !is_flapping(now, member)) && is_quorum(now, evidence)) {
-        return declare_dead(now, *position, std::move(evidence));
-    }
+    if (is_quorum(now, evidence)) return declare_dead(now, *position, std::move(evidence));
     if (!witnesses.empty() && is_credible(now, witnesses)) {
         hear_suspicion(now, *position, incarnation, witnesses);
     }
     missed(now, member);
 }
 
-/// Call this before we accept a record that refutes the claim about the member.
-void Membership::cleared(Instant now, Position position, const wire::MemberRecord& record) {
-    const Member& held = members_[position];
-    const bool is_restart = held.record->boot != record.boot;
-    if (held.status == Status::alive || is_restart || record.leaving) return;
-    flaps_.returned(now, record.member);
-    const auto suspicion = suspicions_.find(record.member);
+std::vector<MemberId> Membership::declare_all_dead(Instant now) {
+    std::vector<MemberId> peers;
+    peers.reserve(peer_count_);
+    for (Position at = 0; at < peer_count_; ++at) peers.push_back(id_at(at));
+    for (const MemberId member : peers) {
+        declare_dead(now, *members_.find(member), with_own({}));
+        // The fault is probably ours.
+        flaps_.forget(member);
+    }
+    return peers;
+}
+
+/// Call this before we accept a record of the same life that refutes the claim about the member.
+void Membership::cleared(Instant now, MemberId member) {
+    const auto suspicion = suspicions_.find(member);
     if (suspicion == suspicions_.end() || suspicion->second.votes.size() != 1) return;
-    accusers_.refuted(now, suspicion->second.votes.front().voter, record.member);
+    // A suspect that took this long was out of reach, as in a partition. The accuser was right.
+    if (now - suspicion->second.start > SuspicionTimes::make(config_, 0).minimum) return;
+    accusers_.refuted(now, suspicion->second.votes.front().voter, member);
 }
 
 void Membership::suspicion_is_due(Instant now, Position position) {
@@ -215,6 +234,7 @@ void Membership::declare_dead(Instant now, Position position, Votes votes) {
     if (GV_MUTANT(never_declare_dead)) return;
     const MemberId member = id_at(position);
     ++counters_.deaths;
+    count_death(now, member, votes);
     set_claim(now, position, {claim_of(position).incarnation, Status::dead});
     evidence_[member] = std::move(votes);
     emit(Kind::died, *members_.find(member));

@@ -264,7 +264,16 @@ TEST(Unreliable, a_restart_is_no_refutation) {
         view.membership.handle_record(view.now, kNobody, record_of(MemberId(victim), 6, 99));
     }
     EXPECT_TRUE(view.accuse(2, Status::suspect, {3})) << "they had been down indeed";
-    EXPECT_FALSE(view.membership.is_flapping(view.now, MemberId(10)));
+}
+
+TEST(Unreliable, a_refutation_after_a_partition_is_held_against_nobody) {
+    View view(20);
+    for (std::uint64_t victim = 10; victim < 16; ++victim)
+        view.accuse(victim, Status::suspect, {3});
+    view.now += 5s;
+    for (std::uint64_t victim = 10; victim < 16; ++victim)
+        view.membership.handle_record(view.now, kNobody, record_of(MemberId(victim), 6));
+    EXPECT_TRUE(view.accuse(2, Status::suspect, {3}));
 }
 
 TEST(Unreliable, we_hold_ourselves_to_the_same) {
@@ -280,73 +289,59 @@ TEST(Unreliable, we_hold_ourselves_to_the_same) {
     EXPECT_EQ(view.voters_told(2), (Voters{3, 1}));
 }
 
-/// Taken for dead and back in the same life, so often.
-std::uint32_t come_back(View& view, std::uint64_t member, int times, std::uint32_t incarnation) {
-    for (; times > 0; --times) {
-        view.accuse(member, Status::dead, {3, 4}, incarnation);
-        view.membership.handle_record(view.now, kNobody,
-                                      record_of(MemberId(member), ++incarnation));
+/// Member 2 has died three times by the votes of 3 and 4, and is dead with incarnation 7.
+struct Flapper : View {
+    explicit Flapper(bool were_voters_away = false) : View(20) {
+        now += 1min;
+        if (were_voters_away) {
+            accuse(3, Status::dead, {5, 6});
+            accuse(4, Status::dead, {5, 6});
+            membership.handle_record(now, kNobody, record_of(MemberId(4), 6));
+        }
+        for (std::uint32_t incarnation = 5; incarnation <= 7; ++incarnation) {
+            EXPECT_EQ(after(record_of(MemberId(2), incarnation)), Status::alive);
+            accuse(2, Status::dead, {3, 4}, incarnation);
+        }
     }
-    return incarnation;
+    Status after(const wire::SharedRecord& record) {
+        membership.handle_record(now, kNobody, record);
+        return status(2);
+    }
+};
+
+TEST(Flapping, the_third_return_is_believed_after_the_hold) {
+    Flapper view;
+    view.now += Flaps::kFirstHold - 1ns;
+    EXPECT_EQ(view.after(record_of(MemberId(2), 8)), Status::dead);
+    EXPECT_FALSE(view.accuse(2, Status::suspect, {3}, 8)) << "a suspect would count as returned";
+    EXPECT_EQ(view.membership.counters().dropped_held, 2U);
+    view.now += 1ns;
+    EXPECT_EQ(view.after(record_of(MemberId(2), 8)), Status::alive);
 }
 
-TEST(Flapping, who_keeps_coming_back_is_suspected_for_longer_and_not_declared_dead_at_once) {
-    View view(20);
-    const Incarnation incarnation(come_back(view, 2, 2, 5));
-    EXPECT_TRUE(view.membership.is_flapping(view.now, MemberId(2)));
-    view.membership.declared(view.now, MemberId(2), incarnation, votes_of({3, 4, 5}));
-    EXPECT_EQ(view.status(2), Status::suspect);
-    EXPECT_EQ(view.voters_told(2), (Voters{4, 5, 1}));
-    // Four accusers: it would be alpha log10(20) T = 5.2 s.
-    EXPECT_EQ(view.membership.deadline(), view.now + Flaps::kFirstHold);
-}
-
-// A member that receives badly answers late or not at all, but does not refuse datagrams.
-TEST(Flapping, whose_host_says_that_nobody_listens_is_dead_at_once) {
-    View view(20);
-    const Incarnation incarnation(come_back(view, 2, 4, 5));
-    auto votes = votes_of({3});
-    votes.front().is_refused = true;
-    view.membership.declared(view.now, MemberId(2), incarnation, votes);
+TEST(Flapping, the_next_silence_is_a_death_at_once) {
+    Flapper view;
+    view.now += Flaps::kFirstHold;
+    ASSERT_EQ(view.after(record_of(MemberId(2), 8)), Status::alive);
+    view.membership.declared(view.now, MemberId(2), Incarnation(8), votes_of({3}));
     EXPECT_EQ(view.status(2), Status::dead);
 }
 
-TEST(Flapping, a_refusal_that_nobody_confirms_is_no_death) {
-    View view(20);
-    const Incarnation incarnation(come_back(view, 2, 4, 5));
-    auto votes = votes_of({4711});
-    votes.front().is_refused = true;
-    view.membership.declared(view.now, MemberId(2), incarnation, votes);
-    EXPECT_EQ(view.status(2), Status::suspect) << "nobody knows that voter";
+TEST(Flapping, a_restart_is_believed_at_once_and_begins_anew) {
+    Flapper view;
+    EXPECT_EQ(view.after(record_of(MemberId(2), 8, 99)), Status::alive);
+    view.accuse(2, Status::dead, {3, 4}, 8);
+    EXPECT_EQ(view.after(record_of(MemberId(2), 9, 99)), Status::alive);
 }
 
-TEST(Flapping, a_restart_begins_anew) {
-    View view(20);
-    const std::uint32_t incarnation = come_back(view, 2, 2, 5);
-    EXPECT_TRUE(view.membership.is_flapping(view.now, MemberId(2)));
-    view.membership.handle_record(view.now, kNobody, record_of(MemberId(2), incarnation + 1, 99));
-    EXPECT_FALSE(view.membership.is_flapping(view.now, MemberId(2)));
-    view.accuse(2, Status::suspect, {3}, incarnation + 1);
-    view.membership.handle_record(view.now, kNobody, record_of(MemberId(2), incarnation + 2, 99));
-    EXPECT_FALSE(view.membership.is_flapping(view.now, MemberId(2))) << "its first in this life";
+TEST(Flapping, a_member_that_leaves_is_believed_at_once) {
+    Flapper view;
+    EXPECT_EQ(view.after(record_of(MemberId(2), 8, 1, true)), Status::left);
 }
 
-// The suspicion of the new life arrives before its record does.
-TEST(Flapping, a_restart_that_was_suspected_before_it_was_known_begins_anew) {
-    View view(20);
-    const std::uint32_t incarnation = come_back(view, 2, 2, 5);
-    view.accuse(2, Status::suspect, {3}, incarnation + 1);
-    view.membership.handle_record(view.now, kNobody, record_of(MemberId(2), incarnation + 1, 99));
-    EXPECT_EQ(view.status(2), Status::suspect);
-    EXPECT_FALSE(view.membership.is_flapping(view.now, MemberId(2)));
-}
-
-TEST(Flapping, one_return_after_a_healed_partition_costs_nothing) {
-    View view(20);
-    view.accuse(2, Status::dead, {3, 4});
-    view.membership.handle_record(view.now, kNobody, record_of(MemberId(2), 6));
-    view.membership.declared(view.now, MemberId(2), Incarnation(6), votes_of({3}));
-    EXPECT_EQ(view.status(2), Status::dead);
+TEST(Flapping, deaths_from_the_other_side_of_a_partition_do_not_count) {
+    Flapper view(true);
+    EXPECT_EQ(view.after(record_of(MemberId(2), 8)), Status::alive);
 }
 
 // -- Verdicts of observers -----------------------------------------------------------------------

@@ -48,11 +48,6 @@ struct SuspicionTimes {
         };
     }
 
-    /// The same times, but at least `hold`, the minimum for a flapping member (flaps.hpp).
-    [[nodiscard]] SuspicionTimes held_for(Duration hold) const {
-        return {std::max(minimum, hold), std::max(maximum, hold), confirmations_max};
-    }
-
     /// `confirmations` is C: independent accusers after the first.
     [[nodiscard]] Duration timeout(std::uint32_t confirmations) const {
         if (confirmations_max == 0) return minimum;

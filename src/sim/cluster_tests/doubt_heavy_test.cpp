@@ -65,60 +65,41 @@ TEST(HalfReachable, a_member_that_hears_little_flaps_once_a_minute_at_most) {
         World world(world_config(24, kFast, seed));
         ASSERT_TRUE(start_and_converge(world));
         world.network().set_inbound_loss(5, 0.8);
-        world.run_for(30s);
+        world.run_for(120s);
         const MemberId sick = world.member_of(5);
         const std::uint64_t at_first = world.statistics().false_deaths(sick);
-        EXPECT_LE(at_first, 2U) << "before it is known for it";
+        EXPECT_LE(at_first, 5U) << "until its hold has grown to a minute";
         world.run_for(180s);
         EXPECT_LE(world.statistics().false_deaths(sick) - at_first, 3U);
     });
 }
 
 /// How long the crash of a member takes to be known to the other four, after two stops of a second
-/// for which all have taken it for dead; it may have restarted in between.
-Duration death_after_two_stops(std::uint64_t seed, Crash how, bool restarts) {
+/// for which all have taken it for dead.
+Duration death_after_two_stops(std::uint64_t seed, Crash how) {
     World world(world_config(5, kFast, seed));
     EXPECT_TRUE(start_and_converge(world));
     for (int stops = 0; stops < 2; ++stops) {
-        world.run_for(3s);
+        world.run_for(10s);
         world.stall(3, 1s);
         world.run_for(1s);
         EXPECT_TRUE(world.run_until([&] { return world.has_converged(); }, 10s));
-        if (restarts) {
-            world.kill(3, Crash::process);
-            world.run_for(5s);
-            world.start(3);
-            EXPECT_TRUE(world.run_until([&] { return world.has_converged(); }, 10s));
-        }
     }
     world.run_for(3s);
     const Moment begin = world.now();
     world.kill(3, how);
     EXPECT_TRUE(world.run_until([&] { return world.has_converged(); }, 40s));
+    const Duration took = world.now() - begin;
+    world.start(3);
+    EXPECT_TRUE(world.run_until([&] { return world.has_converged(); }, 3s)) << "a restart";
     EXPECT_EQ(violations_of(world), "");
-    return world.now() - begin;
+    return took;
 }
 
-// It flaps, as far as the others know, so silence alone is no proof of its death for a while.
-TEST(Flapping, the_end_of_a_machine_that_stopped_twice_is_known_after_fifteen_seconds) {
+TEST(Flapping, the_end_of_a_member_that_stopped_twice_is_known_at_once) {
     for_each_seed(5, [](std::uint64_t seed) {
-        const Duration took = death_after_two_stops(seed, Crash::power, false);
-        EXPECT_GE(took, protocol::Flaps::kFirstHold);
-        EXPECT_LE(took, protocol::Flaps::kFirstHold + 2s);
-    });
-}
-
-// Its host says that nobody listens, which no member says that merely hears little.
-TEST(Flapping, the_end_of_a_process_that_stopped_twice_is_known_at_once) {
-    for_each_seed(5, [](std::uint64_t seed) {
-        EXPECT_LE(death_after_two_stops(seed, Crash::process, false), 500ms);
-    });
-}
-
-// Each start of a busy daemon stops it for a moment; that is not flapping.
-TEST(Flapping, what_a_member_did_before_a_restart_is_not_held_against_it) {
-    for_each_seed(5, [](std::uint64_t seed) {
-        EXPECT_LE(death_after_two_stops(seed, Crash::power, true), 1s);
+        EXPECT_LE(death_after_two_stops(seed, Crash::power), 1s);
+        EXPECT_LE(death_after_two_stops(seed, Crash::process), 500ms);
     });
 }
 

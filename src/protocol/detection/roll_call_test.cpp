@@ -1,0 +1,82 @@
+#include "protocol/detection/roll_call.hpp"
+
+#include <gtest/gtest.h>
+
+#include "protocol/limits.hpp"
+#include "protocol/node.hpp"
+#include "protocol/testing.hpp"
+
+namespace grapevine::protocol::roll_call_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Step = RollCall::Step;
+
+constexpr Instant kMissed = Instant{} + 10s;
+
+/// A roll call with `lan` whose pings are all sent.
+struct Called {
+    ProtocolConfig config = profile_config(Profile::lan);
+    RollCall call;
+
+    Called() {
+        call.missed(kMissed, config);
+        for (int round = 0; round < RollCall::kRounds; ++round)
+            EXPECT_EQ(call.advance(call.deadline(), config), Step::ping);
+    }
+    Step at(Duration time) { return call.advance(kMissed + time, config); }
+};
+
+TEST(RollCall, without_any_answer_we_are_alone_after_half_a_ring_period) {
+    Called called;
+    EXPECT_EQ(called.at(1s - 1ns), Step::wait);
+    EXPECT_EQ(called.at(1s), Step::alone);
+    EXPECT_EQ(called.call.deadline(), kNever);
+}
+
+TEST(RollCall, one_packet_from_our_zone_ends_it) {
+    Called called;
+    called.call.heard_inside(kMissed + 999ms);
+    EXPECT_EQ(called.at(1s), Step::wait);
+}
+
+TEST(RollCall, a_packet_from_another_zone_shows_that_only_our_zone_is_silent) {
+    Called called;
+    called.call.heard_outside();
+    EXPECT_EQ(called.at(1s), Step::zone_silent);
+}
+
+TEST(RollCall, a_late_driver_gets_no_result) {
+    Called called;
+    EXPECT_EQ(called.at(1s + called.config.lateness_max + 1ns), Step::wait);
+    EXPECT_EQ(called.call.deadline(), kNever);
+}
+
+TEST(RollCall, none_begins_while_members_answer_or_without_the_rings) {
+    RollCall call;
+    call.missed(kMissed, profile_config(Profile::wan));
+    call.heard_inside(kMissed - 100ms);
+    call.missed(kMissed, profile_config(Profile::lan));
+    EXPECT_EQ(call.deadline(), kNever);
+}
+
+/// How many of `peers` members that never answer are still present after ten seconds.
+std::size_t present_after_silence(std::size_t peers) {
+    Node node(*testing::record_of(MemberId(1), 1), {}, Epoch(1), profile_config(Profile::lan), 1);
+    Instant now = Instant{} + 1s;
+    for (std::uint64_t id = 2; id < 2 + peers; ++id)
+        node.membership(now)->handle_record(now, kNobody, testing::record_of(MemberId(id), 1));
+    for (const Instant end = now + 10s; now < end; now += 10ms) {
+        node.advance(now);
+        testing::drain(node);
+    }
+    return node.membership().peer_count();
+}
+
+TEST(RollCall, a_node_declares_all_members_dead_only_up_to_the_limit) {
+    EXPECT_EQ(present_after_silence(kRollCallMembersMax), 0U);
+    EXPECT_EQ(present_after_silence(kRollCallMembersMax + 1), kRollCallMembersMax + 1);
+}
+
+}  // namespace
+}  // namespace grapevine::protocol::roll_call_test
