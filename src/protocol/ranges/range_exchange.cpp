@@ -150,20 +150,26 @@ void RangeExchange::learn(const Tally& tally) {
 void RangeExchange::leave_out(const Tally& tally) {
     // So few differences cost little, and are repaired sooner if both members look for them.
     constexpr std::int64_t kFew = 8;
+    // If one member is behind, the lead changes once between old and new ranges, and once more if
+    // that member has written too. More changes mean that both wrote at the same time.
+    constexpr int kLeadChangesMax = 2;
     std::vector<Ranges::iterator> ranges;
     std::int64_t apart = 0;
+    int lead_changes = 0;
     for (const StatePosition& lower : tally.opened) {
         const auto place = todo_.find(lower);
-        if (place == todo_.end()) continue;
+        if (place == todo_.end() || place->second.surplus == 0) continue;
+        if (!ranges.empty() && (ranges.back()->second.surplus > 0) != (place->second.surplus > 0))
+            ++lead_changes;
         ranges.push_back(place);
         apart += std::abs(place->second.surplus);
     }
-    if (apart <= kFew) return;
+    if (apart <= kFew || lead_changes > kLeadChangesMax) return;
     std::ranges::reverse(ranges);
     std::int64_t ahead = 0;  // Our newer entries that explain no older ones of the other yet.
     for (const auto place : ranges) {
         const std::int64_t surplus = place->second.surplus;
-        if (surplus == 0 || surplus > 2 * ahead) continue;
+        if (surplus > 2 * ahead) continue;
         ahead = std::max<std::int64_t>(0, ahead - surplus);
         left_out_count_ += static_cast<std::uint64_t>(std::abs(surplus));
         todo_.erase(place);
