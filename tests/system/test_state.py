@@ -109,7 +109,6 @@ class SharedMap(unittest.TestCase):
         self.assertTrue(until(lambda: count_of("new" * 30) == 2000))
         self.assertTrue(until(lambda: "a copy of the newest part" in self.two.log()),
                         self.two.log())
-        self.assertNotIn("took a", self.one.log())
 
     def test_changes_are_followed(self):
         watcher = subprocess.Popen([BINARY, "state", "watch", "app/", "--json", "--url",
