@@ -8,6 +8,7 @@
 #include "base/checksum.hpp"
 #include "base/error.hpp"
 #include "base/overloaded.hpp"
+#include "protocol/detection/ring_sequence.hpp"
 #include "protocol/random_times.hpp"
 #include "protocol/records/reserved_keys.hpp"
 
@@ -16,6 +17,8 @@ namespace {
 
 /// Peers that we inform directly when we leave, before rumors spread it.
 constexpr std::size_t kFarewellsMax = 8;
+/// Members that we keep pinging after a roll call without answers; nothing special in this value.
+constexpr std::size_t kPingsWhileAlone = 8;
 
 template <typename T, typename... Types>
 concept OneOf = (std::same_as<T, Types> || ...);
@@ -202,6 +205,13 @@ void Node::advance(Instant now) {
         next_reconnect_ = now + jittered(random_, config_.reconnect_interval);
         const auto dead = has_left_ ? std::nullopt : pick_lost();
         if (dead) outbox_.push(Reach{*dead});
+        // If we are alone because we receive nothing, only our pings show others that we can send.
+        std::size_t pings_left = dead ? kPingsWhileAlone : 0;
+        for (const MemberId member : unreached_) {
+            if (pings_left-- == 0) break;
+            ProbeMessage ping = wire::Ping{ring_sequence(kNoRing, 0), {}};
+            send_probe(member, ping);
+        }
     }
     finish(now);
 }
