@@ -46,6 +46,8 @@ enum class Mutant : std::uint8_t {
     keep_dead_zones,           ///< Summaries: a zone without members stays until its row is old.
     renew_changed_rows,        ///< Summaries: take the time of a changed row, but not its values.
     trust_every_run,           ///< Estimates: give a value although members or amounts were lost.
+    dead_own_keys,             ///< Owners: dead members take part.
+    constant_fingerprint,      ///< Owners: different members give the same fingerprint.
     never_republish,           ///< Services: write only what has changed on this host.
     keep_old_members,          ///< Services: keep the members of before a restart of the overlay.
     drop_early_statuses,       ///< Services: drop statuses that arrive before their instances.

@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "base/checksum.hpp"
+#include "base/mutant.hpp"
 #include "base/nearest.hpp"
 
 namespace grapevine::control {
@@ -61,6 +62,7 @@ OwnersView choose_owners(const OwnersQuestion& question, std::vector<Participant
         const std::uint64_t id = scatter(fnv1a(as_bytes(owner.id)));
         // A sum does not depend on the order of the members.
         fingerprint += scatter(id ^ scatter(weight) ^ fnv1a(as_bytes(owner.zone)));
+        if (GV_MUTANT(constant_fingerprint)) fingerprint = 0;
         candidates.push_back({score_of(key, id, weight), std::move(owner)});
     }
     view.fingerprint = fmt::format("{:016x}", fingerprint);
@@ -116,7 +118,7 @@ std::vector<Participant> participants_of(const OwnersQuestion& question,
                                          const std::vector<MemberView>& members) {
     std::vector<Participant> participants;
     for (const MemberView& member : members) {
-        if (!is_present(member.status)) continue;
+        if (!is_present(member.status) && !GV_MUTANT(dead_own_keys)) continue;
         participants.push_back(
             {{id_text(member.id), member.name, label_of(member.labels, question.spread_label)},
              weight_of(member)});

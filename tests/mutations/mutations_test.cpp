@@ -397,6 +397,8 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
         case keep_dead_zones:
         case renew_changed_rows:
         case trust_every_run:
+        case dead_own_keys:
+        case constant_fingerprint:
             return whole_group;
         default:
             return any_finding;
