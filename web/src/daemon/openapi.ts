@@ -1024,7 +1024,7 @@ export interface components {
                 status_age_ms: number;
                 is_canary: boolean;
                 health: "steady" | "well" | "unwell" | "refused" | "silent";
-                reason: "none" | "slow" | "suspects" | "deaths" | "suspected" | "lost-events" | "restarted" | "unknown" | "vanished" | "stuck";
+                reason: "none" | "slow" | "suspects" | "deaths" | "suspected" | "lost-events" | "restarted" | "unknown" | "vanished" | "stuck" | "traffic";
                 running?: number;
                 intervals: number;
             }[];
@@ -1035,6 +1035,7 @@ export interface components {
             };
             canary_permille?: number;
             health_interval_ms?: number;
+            is_traffic_allowed?: boolean;
             operator?: string;
             draft?: string;
             signatures?: string[];
