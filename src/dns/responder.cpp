@@ -94,18 +94,16 @@ std::optional<Code> Responder::resolve(Instant now, const Question& question, co
     return Code::no_error;
 }
 
-Code Responder::resolve_reverse(const Question& question, const ReverseName& name,
+Code Responder::resolve_reverse(const Question& question, const std::string& address,
                                 AnswerWriter& writer) {
-    Name owner;
-    if (name.kind == ReverseName::Kind::address) {
-        const auto services = source_("");
-        if (!services || !(*services)->lookup().is_settled()) return Code::server_failure;
-        owner = address_owners_.find(**services, options_.default_overlay(), name.address);
-    }
-    if (owner.empty() || (question.type != Type::ptr && question.type != Type::any)) {
+    const auto services = source_("");
+    if (!services || !(*services)->lookup().is_settled()) return Code::server_failure;
+    Name owner = address_owners_.find(**services, options_.default_overlay(), address);
+    // Not NXDOMAIN: systemd-resolved sends all reverse lookups of the host here too.
+    if (owner.empty()) return Code::refused;
+    if (question.type != Type::ptr && question.type != Type::any) {
         writer.add_soa(AnswerWriter::Section::authority, kReverseZoneLabels);
-        const bool exists = !owner.empty() || name.kind == ReverseName::Kind::network;
-        return exists ? Code::no_error : Code::no_such_name;
+        return Code::no_error;
     }
     const Name& domain = options_.domains.front();
     owner.insert(owner.end(), domain.begin(), domain.end());

@@ -107,7 +107,8 @@ private:
     /// Nothing: a lookup is awaited.
     std::optional<Code> resolve(Instant now, const Question& question, const Endpoint& from,
                                 Wait wait, AnswerWriter& writer);
-    Code resolve_reverse(const Question& question, const ReverseName& name, AnswerWriter& writer);
+    Code resolve_reverse(const Question& question, const std::string& address,
+                         AnswerWriter& writer);
     /// Of the domain itself, and of its name server. Nothing for other names.
     [[nodiscard]] std::optional<Records> zone_records(const Question& question, std::size_t labels,
                                                       const Endpoint& from) const;

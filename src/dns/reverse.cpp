@@ -11,39 +11,37 @@
 namespace grapevine::dns {
 namespace {
 
-ReverseName reverse_of_v4(NameView labels) {
+std::optional<std::string> reverse_of_v4(NameView labels) {
     constexpr std::size_t kBytes = 4;
-    if (labels.size() > kBytes) return {};
+    if (labels.size() != kBytes) return std::nullopt;
     std::string address;
     for (const std::string& label : std::views::reverse(labels)) {
         const auto byte = parse_number<std::uint8_t>(label);
-        if (!byte || std::to_string(*byte) != label) return {};
+        if (!byte || std::to_string(*byte) != label) return std::nullopt;
         address += static_cast<char>(*byte);
     }
-    if (labels.size() < kBytes) return {ReverseName::Kind::network};
-    return {ReverseName::Kind::address, std::move(address)};
+    return address;
 }
 
-ReverseName reverse_of_v6(NameView labels) {
+std::optional<std::string> reverse_of_v6(NameView labels) {
     constexpr std::size_t kDigits = 32;
-    if (labels.size() > kDigits) return {};
+    if (labels.size() != kDigits) return std::nullopt;
     std::string address;
     unsigned byte = 0;
     bool is_half = false;
     for (const std::string& label : std::views::reverse(labels)) {
         const auto digit = parse_number<std::uint8_t>(label, 16);
-        if (!digit || label.size() != 1) return {};
+        if (!digit || label.size() != 1) return std::nullopt;
         byte = ((byte << 4U) | *digit) & 0xffU;
         is_half = !is_half;
         if (!is_half) address += static_cast<char>(byte);
     }
-    if (labels.size() < kDigits) return {ReverseName::Kind::network};
-    return {ReverseName::Kind::address, std::move(address)};
+    return address;
 }
 
 }  // namespace
 
-std::optional<ReverseName> read_reverse_name(NameView name) {
+std::optional<std::string> read_reverse_name(NameView name) {
     if (name.size() < kReverseZoneLabels || name.back() != "arpa") return std::nullopt;
     const NameView front = name.first(name.size() - kReverseZoneLabels);
     if (name[front.size()] == "in-addr") return reverse_of_v4(front);

@@ -16,18 +16,8 @@ namespace grapevine::dns {
 /// The labels of in-addr.arpa, and of ip6.arpa.
 inline constexpr std::size_t kReverseZoneLabels = 2;
 
-struct ReverseName {
-    enum class Kind : std::uint8_t {
-        address,
-        network,  ///< The beginning of an address: it has names below it.
-        malformed,
-    };
-    Kind kind = Kind::malformed;
-    std::string address{};  ///< 4 or 16 bytes, as `address_bytes` has them.
-};
-
-/// Nothing for a name of another zone.
-[[nodiscard]] std::optional<ReverseName> read_reverse_name(NameView name);
+/// 4 or 16 bytes, as `address_bytes` has them. Nothing if the name is not that of a whole address.
+[[nodiscard]] std::optional<std::string> read_reverse_name(NameView name);
 
 /// Who has an address in one overlay. A question costs a lookup. After a change, the next one reads
 /// the hosts again, or those services that have changed.

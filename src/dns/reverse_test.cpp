@@ -49,26 +49,23 @@ TEST_F(Reverse, an_address_of_ipv6_is_found) {
         Texts{"six.service.prod.gv.internal."});
 }
 
-TEST_F(Reverse, only_an_address_that_nobody_has_or_a_malformed_one_does_not_exist) {
-    for (const char* name : {"7.0.0.10.in-addr.arpa", "01.0.0.10.in-addr.arpa", "256.in-addr.arpa",
-                             "1.1.0.0.10.in-addr.arpa", "g.ip6.arpa", "0a.ip6.arpa"}) {
-        EXPECT_EQ(ask(name).code, Code::no_such_name) << name;
+TEST_F(Reverse, other_addresses_are_left_to_other_servers) {
+    for (const char* name : {"7.0.0.10.in-addr.arpa", "01.0.0.10.in-addr.arpa",
+                             "256.0.0.10.in-addr.arpa", "1.1.0.0.10.in-addr.arpa",
+                             "0.10.in-addr.arpa", "in-addr.arpa", "g.ip6.arpa", "1.home.arpa"}) {
+        EXPECT_EQ(ask(name).code, Code::refused) << name;
     }
-    for (const Answer& empty : {ask("0.10.in-addr.arpa"), ask("2.ip6.arpa"), ask("in-addr.arpa"),
-                                ask("1.0.0.10.in-addr.arpa", Type::a)}) {
-        EXPECT_EQ(empty.code, Code::no_error) << empty.name;
-        EXPECT_EQ(empty.records, Texts{});
-        EXPECT_EQ(empty.authority.size(), 1U);
-    }
-    EXPECT_EQ(ask("1.home.arpa").code, Code::refused);
+    const Answer empty = ask("1.0.0.10.in-addr.arpa", Type::a);
+    EXPECT_EQ(empty.code, Code::no_error);
+    EXPECT_EQ(empty.records, Texts{});
     services->has_settled = false;
     EXPECT_EQ(ask("7.0.0.10.in-addr.arpa").code, Code::server_failure);
 }
 
 TEST_F(Reverse, only_what_has_changed_is_read_again) {
-    EXPECT_EQ(ask("8.9.9.10.in-addr.arpa").code, Code::no_such_name);
+    EXPECT_EQ(ask("8.9.9.10.in-addr.arpa").code, Code::refused);
     services->finds = 0;
-    EXPECT_EQ(ask("7.9.9.10.in-addr.arpa").code, Code::no_such_name);
+    EXPECT_EQ(ask("7.9.9.10.in-addr.arpa").code, Code::refused);
     services->add("web", 1, "10.9.9.8");
     std::erase_if(services->instances, [](const auto& each) { return each.name == "Shop.Api"; });
     ++services->present.registrations;

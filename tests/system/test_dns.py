@@ -39,7 +39,7 @@ class Names(Case):
     def test_addresses_lead_back_to_members_and_services(self):
         self.becomes(lambda: self.short("-x", "127.0.0.1"),
                      ["one-example.node.demo.grapevine.internal."])
-        self.assertIn("status: NXDOMAIN", dig(self.one, "-x", "fd00::1"))
+        self.assertIn("status: REFUSED", dig(self.one, "-x", "fd00::1"))
         self.register("a", port=80, address="fd00::1")
         self.becomes(lambda: self.short("-x", "fd00::1"), ["web.service.demo.grapevine.internal."])
         self.one.ask_overlay("DELETE", "/services/a")
