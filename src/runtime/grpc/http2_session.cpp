@@ -20,7 +20,7 @@ Http2Session::Attempt<void> http2_result(std::int64_t code) {
 /// Views into `fields`, which the library copies.
 std::vector<nghttp2_nv> http2_fields(HttpHeaders& fields) {
     const auto bytes = [](std::string& text) {
-        return static_cast<std::uint8_t*>(static_cast<void*>(text.data()));
+        return reinterpret_cast<std::uint8_t*>(text.data());
     };
     std::vector<nghttp2_nv> all;
     all.reserve(fields.size());
