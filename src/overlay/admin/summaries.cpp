@@ -24,6 +24,9 @@ constexpr std::uint32_t kMeetRounds = 8;
 /// See Astrolabe::Config. With it, the digests of 120 rows cost less than 900 bytes per round.
 constexpr std::uint32_t kQuietRoundsMax = 9;
 constexpr Duration kPatienceMin = std::chrono::seconds(2);
+/// The tables are made anew when the time of the overlay has moved by this much. Rows of a clock
+/// that is off by less are neither too old nor too new for other members.
+constexpr Duration kClockShiftMax = std::chrono::seconds(20);
 constexpr std::string_view kUnlabelled = "none";
 /// The attributes of a host besides its values.
 constexpr std::string_view kNameKey = "name";
@@ -187,10 +190,13 @@ void Summaries::build(Instant now, const protocol::Node& node) {
     Astrolabe::Config config;
     config.path = path_of(*membership_.self_record());
     config.path.push_back(row_name_of(membership_.self()));
-    if (zones_ && zones_->path() == config.path) return;
     config.round = settings_.protocol.summary_interval;
     config.clock_zero = std::chrono::milliseconds(node.moment(now).unix_ms) -
                         std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
+    // A daemon corrects a wrong clock only when it has met other members.
+    const bool is_on_time = std::chrono::abs(config.clock_zero - clock_zero_) < kClockShiftMax;
+    if (zones_ && zones_->path() == config.path && is_on_time) return;
+    clock_zero_ = config.clock_zero;
     config.quiet_rounds_max = kQuietRoundsMax;
     config.fail_rounds *= kQuietRoundsMax + 1;
     config.evaluate_later = [this](const Astrolabe::Evaluation& evaluation) {

@@ -113,6 +113,7 @@ private:
     std::vector<std::string> labels_;
     Random random_;
     std::optional<protocol::Astrolabe> zones_;
+    Duration clock_zero_{};  ///< Of `zones_`.
     std::optional<Counted> counted_;
     protocol::ZoneAttributes own_;
     std::vector<protocol::SummaryStatement> statements_;

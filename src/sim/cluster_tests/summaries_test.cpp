@@ -123,6 +123,15 @@ struct Planet {
     }
 };
 
+TEST(Summaries, a_host_that_starts_with_a_wrong_clock_is_counted) {
+    for (const Duration error : {Duration(1h), Duration(-1h)}) {
+        Planet planet(2, 1, 3, 1);
+        planet.world.set_wall_error(2, error);
+        planet.begin();
+        EXPECT_TRUE(planet.until_all_say(6, 6)) << planet.story();
+    }
+}
+
 TEST(Summaries, everybody_comes_to_the_same_totals_and_holds_few_rows) {
     for_each_seed(4, [](std::uint64_t seed) {
         Planet planet(4, 4, 4, seed);
