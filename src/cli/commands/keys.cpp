@@ -2,6 +2,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "base/text.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/deciding.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -145,11 +146,13 @@ private:
             json::value answer = GV_TRY(remote.get("/keys"));
             if (truth_at(answer, "is_complete")) return answer;
             if (clock.now() >= end) {
-                return fail(
-                    ExitCode::timed_out,
-                    fmt::format("the rotation is at stage {} after {:.0f} s; {}",
-                                text_at(answer, "stage"), *give_up_seconds, hindrances_of(answer)),
-                    "it continues without this command: grapevine keys status");
+                std::string hindrances(trim(hindrances_of(answer), "\n"));
+                if (const std::size_t end = hindrances.find('\n'); end != std::string::npos)
+                    hindrances.replace(end, 1, "; ");
+                return fail(ExitCode::timed_out,
+                            fmt::format("the rotation is at stage {} after {:.0f} s; {}",
+                                        text_at(answer, "stage"), *give_up_seconds, hindrances),
+                            "it continues without this command: grapevine keys status");
             }
             std::this_thread::sleep_for(kLookInterval);
         }

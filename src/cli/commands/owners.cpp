@@ -27,7 +27,13 @@ struct Owners : OverlayCommand {
         std::string path = fmt::format("/owners?key={}&n={}", percent_encoded(*key), *count);
         if (!spread->empty()) path += "&spread=" + percent_encoded(*spread);
         if (!service->empty()) path += "&service=" + percent_encoded(*service);
-        return print(GV_TRY(remote.get(path)), owners_table);
+        const json::value answer = GV_TRY(remote.get(path));
+        if (!service->empty() && items_at(answer, "owners").empty()) {
+            console.err << fmt::format(
+                "no instance of '{}' is available; see: grapevine service list\n",
+                safe_text(*service));
+        }
+        return print(answer, owners_table);
     }
 };
 

@@ -32,8 +32,12 @@ std::string entry_lines(const json::value& entry, const Paint& paint) {
     std::string text = is_away ? away_text(entry) : safe_text(text_at(entry, "text"));
     text = paint(style, text);
     const std::string reason = safe_lines(text_at(entry, "reason"));
-    if (!reason.empty()) text += ": " + reason;
-    if (const std::int64_t count = number_at(entry, "count"); count > 1) {
+    const std::int64_t count = number_at(entry, "count");
+    // A folded entry keeps the reason of the last trouble, also when that is over.
+    const std::string event = text_at(entry, "event");
+    const bool is_earlier = count > 1 && (event == "passing" || event == "returned");
+    if (!reason.empty()) text += (is_earlier ? "; before that: " : ": ") + reason;
+    if (count > 1) {
         text += fmt::format("\n(the last of {} changes, at {})", count,
                             format_date(number_at(entry, "last_at_ms")));
     }

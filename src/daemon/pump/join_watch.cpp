@@ -118,6 +118,23 @@ control::Condition join_refused(const std::string& name,
             "if that host belongs here, give it a new invitation: grapevine invite"};
 }
 
+/// Without it, a member that runs again would be shown as one that does not answer.
+void add_flapping(Instant now, const overlay::Overlay& overlay,
+                  std::vector<control::Condition>& present) {
+    const protocol::Membership& membership = overlay.node().membership();
+    membership.for_each([&](const protocol::Member& member) {
+        if (member.status != wire::Status::dead ||
+            !membership.is_held_dead(now, member.record->member))
+            return;
+        const std::string& name = member.record->name;
+        present.push_back({"member_flapping", overlay.settings().name + "/" + name, "warning",
+                           fmt::format("'{}' has died several times within five minutes, so its "
+                                       "return is believed only up to a minute after its death",
+                                       name),
+                           "check its link and its load; a restart of its daemon ends the wait"});
+    });
+}
+
 }  // namespace
 
 std::vector<SeedReport> seed_reports(Instant now, const overlay::Overlay& overlay,
@@ -166,6 +183,7 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
                            "the shared map is full, so changes of other hosts are dropped",
                            "delete keys, or wipe a prefix: grapevine wipe"});
     }
+    add_flapping(now, overlay, present);
     if (now - had_company_at_ >= kAlonePatience) {
         if (auto alone = find_alone(now, overlay, bound)) present.push_back(*std::move(alone));
     }

@@ -1,0 +1,44 @@
+"""A member that keeps dying returns late, and the others say so."""
+
+import json
+import signal
+import unittest
+
+from daemons import OK, Daemon, until
+
+FLAGS = ("--bind", "127.0.0.1:0", "--profile", "fast")
+
+
+class Flapping(unittest.TestCase):
+    def start(self, *arguments: str) -> Daemon:
+        daemon = Daemon(*arguments, *FLAGS)
+        self.addCleanup(daemon.__exit__)
+        return daemon.start()
+
+    def test_the_wait_is_a_condition_and_a_restart_ends_it(self) -> None:
+        first = self.start("--name", "a", "--overlay", "demo")
+        code, token, err = first.run("invite")
+        self.assertEqual(code, OK, err)
+        second = self.start("--name", "b", "--join", token.strip())
+        self.addCleanup(lambda: second.process.send_signal(signal.SIGCONT))
+
+        def is_alive() -> bool:
+            members = json.loads(first.run("members", "--status", "alive", "--json")[1])
+            return any(member["name"] == "b" for member in members["members"])
+
+        def is_held() -> bool:
+            return "'b' has died several times" in first.run("info")[1]
+        for _ in range(3):
+            # On a busy machine it may have died by itself too.
+            self.assertTrue(until(lambda: is_alive() or is_held()))
+            second.process.send_signal(signal.SIGSTOP)
+            self.assertTrue(until(lambda: not is_alive()))
+            second.process.send_signal(signal.SIGCONT)
+        self.assertTrue(until(is_held))
+        second.stop()
+        second.start()
+        self.assertTrue(until(lambda: is_alive() and not is_held()))
+
+
+if __name__ == "__main__":
+    unittest.main()
