@@ -6,7 +6,8 @@ install(FILES packaging/prometheus/rules.yml DESTINATION share/grapevine/prometh
 install(PROGRAMS packaging/setup.sh packaging/uninstall.sh DESTINATION share/grapevine)
 install(FILES README.md CHANGELOG.md GLOSSARY.md LICENSE DESTINATION share/doc/grapevine)
 install(FILES packaging/README.md DESTINATION share/doc/grapevine/packaging)
-install(DIRECTORY docs DESTINATION share/doc/grapevine)
+# Without the screenshots: the daemon serves the page that they show.
+install(DIRECTORY docs DESTINATION share/doc/grapevine PATTERN "*.png" EXCLUDE)
 install(CODE "
   set(program \"${CMAKE_CROSSCOMPILING_EMULATOR};$<TARGET_FILE:grapevine>\")
   set(source \"${CMAKE_SOURCE_DIR}\")")
