@@ -32,7 +32,7 @@ Rings::Rings(MemberId self, const ProtocolConfig& config, std::uint64_t seed)
     : self_(self),
       config_(config),
       random_(seed),
-      swim_(self, config, random_.next()),
+      swim_(self, config, random_.next(), Swim::Rounds::backstop),
       order_(self, config.ring_count),
       phases_(config.ring_count, config.ring_period) {
     check_times(config);

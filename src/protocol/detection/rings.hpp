@@ -56,6 +56,8 @@ namespace grapevine::protocol {
 ///
 /// Local health gets worse if there is evidence against ourselves: others reach a member that
 /// we do not reach, or no member answers us. A death that others confirm is no such evidence.
+/// Nor is a miss of `Swim`: on the small side of a partition its helpers are silent too, and two
+/// members with bad health would refuse each other their votes.
 ///
 /// "Port unreachable" counts as an unanswered ping: the next stage begins at once, for an observer
 /// and for each member that sent a datagram there. It is never a verdict, because anyone can forge

@@ -137,10 +137,10 @@ void Swim::begin_probe(Instant now, MemberId target, ProbeSequence sequence) {
 void Swim::end_period(Instant now) {
     if (probe_.stage == Stage::indirect) {
         ++counters_.missed;
-        health_.probe_failed();
-        if (!probe_.silent_helpers.empty()) {
-            ++counters_.nacks_missed;
-            health_.nack_missed();
+        if (!probe_.silent_helpers.empty()) ++counters_.nacks_missed;
+        if (rounds_ != Rounds::backstop) {
+            health_.probe_failed();
+            if (!probe_.silent_helpers.empty()) health_.nack_missed();
         }
         outbox_.push(Missed{probe_.target});
     }
@@ -334,7 +334,7 @@ void Swim::advance_favours(Instant now, bool is_late) {
 void Swim::advance(Instant now) {
     const Instant due = deadline();
     if (due > now) return;
-    if (probe_.stage == Stage::idle && !round_.empty() && rounds_ == Rounds::on) {
+    if (probe_.stage == Stage::idle && !round_.empty() && rounds_ != Rounds::off) {
         period_end_ = now + random_below(random_, config_.probe_period);
         probe_.stage = Stage::settled;
     }
@@ -360,7 +360,7 @@ Instant Swim::deadline() const {
     if (!waiting_.empty() && last_chances_.size() < kLastChancesMax) return Instant{};
     // At once: `add` does not get the time, so `advance` draws the phase.
     const bool is_idle = probe_.stage == Stage::idle;
-    if (is_idle && !round_.empty() && rounds_ == Rounds::on) return Instant{};
+    if (is_idle && !round_.empty() && rounds_ != Rounds::off) return Instant{};
     Instant due = is_idle ? kNever : period_end_;
     if (probe_.stage == Stage::direct) due = std::min(due, probe_.ask_at);
     for (const Favour& favour : favours_) {

@@ -65,7 +65,8 @@ public:
 
     /// Without rounds, it only answers pings, and sends pings for others and last-chance probes.
     /// All detectors must do this, so those of other papers contain a `Swim`.
-    enum class Rounds : std::uint8_t { on, off };
+    /// As a `backstop`, its misses do not change the local health, because the rings examine them.
+    enum class Rounds : std::uint8_t { on, off, backstop };
 
     /// `seed` determines the order of the rounds, the helpers and the phase. Nothing else is
     /// random.
