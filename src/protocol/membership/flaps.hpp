@@ -23,8 +23,7 @@ namespace grapevine::protocol {
 ///     d      1, 2    3       4       5 and more
 ///            -       15 s    30 s    60 s
 ///
-/// from its last death. An absence that is longer than this costs nothing more. `Membership`
-/// decides which deaths count.
+/// from its last death. An absence that is longer than this costs nothing more.
 ///
 /// If more than one member, and more than a quarter as many as are alive, died within `kHoldMax`,
 /// the cause is the network or this host. Then no member is held.

@@ -168,8 +168,20 @@ bool Membership::handle_accusation(Instant now, MemberId from, const wire::Accus
     if (told.status == Status::suspect || !is_quorum(now, votes)) {
         return hear_suspicion(now, *position, told.incarnation, votes);
     }
+    if (!is_gone(held.status) && are_from_away(now, votes)) {
+        return doubt_death(now, accusation.member, told.incarnation, votes);
+    }
     hear_death(now, *position, told.incarnation, votes);
     return true;
+}
+
+/// The voters may only have been cut off from `member`. A probe decides that now, so that a real
+/// death does not wait for the end of the suspicion.
+bool Membership::doubt_death(Instant now, MemberId member, Incarnation incarnation,
+                             const Votes& votes) {
+    const bool is_news = hear_suspicion(now, *members_.find(member), incarnation, votes);
+    if (!suspicions_.at(member).awaits_verdict) suspicion_is_due(now, *members_.find(member));
+    return is_news;
 }
 
 bool Membership::hear_suspicion(Instant now, Position position, Incarnation incarnation,
@@ -189,7 +201,7 @@ void Membership::hear_death(Instant now, Position position, Incarnation incarnat
     const Kind kind = claim_of(position).status == Status::dead ? Kind::updated : Kind::died;
     if (kind == Kind::died) {
         ++counters_.deaths_heard;
-        count_death(now, member, votes);
+        flaps_.died(now, member);
     }
     set_claim(now, position,
               {incarnation, GV_MUTANT(death_is_leaving) ? Status::left : Status::dead});
@@ -238,7 +250,8 @@ bool Membership::hear_own_accusation(Instant now, MemberId from,
         return drop_input(counters_.dropped_forged, false);
     ++counters_.refutations;
     raise_own(now, accusation.incarnation, *self_record());
-    outbox_.push(SelfRefuted{});
+    // An accusation from behind a partition does not show that we are slow.
+    if (!are_from_away(now, accusation.votes)) outbox_.push(SelfRefuted{});
     // Each member that accepted the accusation has a timer; the accuser's began first.
     tell(from, self_);
     if (accusation.accuser != from) {
@@ -324,6 +337,7 @@ void Membership::forget_at(Instant now, Position position) {
     evidence_.erase(member);
     flaps_.forget(member);
     newcomers_.forget(member);
+    returns_.erase(member);
     add_floor(now, member, incarnation);
 }
 

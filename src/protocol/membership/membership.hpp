@@ -99,6 +99,10 @@ struct MemberChange {
 /// Votes of new members (newcomers.hpp) begin and confirm suspicions like all others. They do
 /// not count for a quorum if more than kQuorumExemptMembers other members are here.
 ///
+/// When a partition ends, each side gets the deaths that the other side has declared, also those of
+/// its own healthy members. So if all voters are dead here or have just returned, a present member
+/// only becomes suspect, and gets its last-chance probe at once.
+///
 /// A member whose accusations are refuted again and again (accusers.hpp) has less weight: its
 /// vote alone begins no suspicion and is no part of a quorum; it counts together with the vote
 /// of a reliable member. The same is true for ourselves. This rule depends on
@@ -251,6 +255,8 @@ public:
     /// Its vote counts for the quorum of a death: it is no new member, or too few others are here
     /// to require that.
     [[nodiscard]] bool has_full_vote(Instant now, MemberId voter) const;
+    /// It is dead here or has just returned, so it may have voted behind a partition.
+    [[nodiscard]] bool was_away(Instant now, MemberId voter) const;
     /// The votes of its suspicion; none if it is not suspect.
     [[nodiscard]] std::vector<wire::Vote> votes_against(MemberId member) const;
     /// It is dead and has died several times, so only a restart ends its death now.
@@ -306,17 +312,18 @@ private:
     void raise_own(Instant now, Incarnation above, wire::MemberRecord next);
     bool hear_suspicion(Instant now, Position position, Incarnation incarnation,
                         const Votes& votes);
+    bool doubt_death(Instant now, MemberId member, Incarnation incarnation, const Votes& votes);
     void hear_death(Instant now, Position position, Incarnation incarnation, Votes votes);
     void begin_suspicion(Instant now, Position position, Incarnation incarnation, Votes votes);
     bool add_vote(Position position, const wire::Vote& vote);
     bool strengthen(Instant now, Position position, const Votes& votes);
     void declare_dead(Instant now, Position position, Votes votes);
-    void count_death(Instant now, MemberId member, const Votes& votes);
     void suspicion_is_due(Instant now, Position position);
     [[nodiscard]] Votes with_own(Votes votes) const;
     [[nodiscard]] Votes of_witnesses(MemberId accused, const Votes& votes) const;
     [[nodiscard]] bool is_quorum(Instant now, const Votes& votes) const;
     [[nodiscard]] bool is_credible(Instant now, const Votes& votes) const;
+    [[nodiscard]] bool are_from_away(Instant now, const Votes& votes) const;
     void cleared(Instant now, MemberId member);
     void forget_at(Instant now, Position position);
 
@@ -351,6 +358,8 @@ private:
     Accusers accusers_;
     Flaps flaps_;
     Newcomers newcomers_;
+    /// When a member last returned from death; at most one entry per member.
+    std::map<MemberId, Instant> returns_;
     TokenBucket incarnations_{kIncarnationsLostPerSecond, kIncarnationsLostMax};
     std::map<MemberId, Floor> floors_;
     /// When we may report its state to a suspect or dead member again; see `heard_from`.

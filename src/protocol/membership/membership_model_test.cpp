@@ -34,8 +34,8 @@ public:
         return floor != floors_.end() && incarnation <= floor->second;
     }
     /// What an accusation amounts to by its votes; nothing if no known member has voted. The
-    /// machine itself decides which members are unreliable, new or held, because the twin checks
-    /// only merging.
+    /// machine itself decides which members are unreliable, new, away or held, because the twin
+    /// checks only merging.
     [[nodiscard]] std::optional<Claim> weigh(Instant now, const Membership& machine,
                                              const wire::Accusation& accusation) const {
         std::set<MemberId> voters;
@@ -53,7 +53,12 @@ public:
         const auto full = std::ranges::count_if(
             voters, [&](MemberId voter) { return machine.has_full_vote(now, voter); });
         const bool is_quorum = is_credible && (full >= 2 || are_few);
-        const bool is_death = accusation.status == Status::dead && is_quorum;
+        const auto held = believed(accusation.member);
+        const bool is_doubted =
+            held && held->second < Status::dead &&
+            std::ranges::all_of(
+                voters, [&](MemberId voter) { return machine.was_away(now, voter); });
+        const bool is_death = accusation.status == Status::dead && is_quorum && !is_doubted;
         if (!is_death && machine.is_held_dead(now, accusation.member)) return std::nullopt;
         return Claim{accusation.incarnation, is_death ? Status::dead : Status::suspect};
     }
@@ -231,8 +236,9 @@ TEST(MembershipModel, the_same_news_in_any_order_and_number_ends_in_the_same_vie
             } else {
                 const Status status = random.chance(0.5) ? Status::suspect : Status::dead;
                 wire::Accusation accusation{member, Incarnation(incarnation), status, MemberId(2)};
+                // Voters that never die: the weight of a dead one depends on the order.
                 for (auto voter = 2 + random.below(3); voter < 5; ++voter) {
-                    if (MemberId(voter) != member) accusation.votes.push_back({MemberId(voter)});
+                    accusation.votes.push_back({MemberId(kMembers + voter)});
                 }
                 news.emplace_back(std::move(accusation));
             }
@@ -245,7 +251,7 @@ TEST(MembershipModel, the_same_news_in_any_order_and_number_ends_in_the_same_vie
             Membership membership(record_of(MemberId(1), 1), config);
             Instant now{};
             // An accusation needs a record to be held against; after that the order is free.
-            for (std::uint64_t id = 2; id < 2 + kMembers; ++id) {
+            for (std::uint64_t id = 2; id < 5 + kMembers; ++id) {
                 membership.handle_record(Instant{}, kNobody, record_of(MemberId(id), 0));
             }
             random.shuffle(std::span(news));

@@ -51,17 +51,18 @@ bool Membership::is_held_dead(Instant now, MemberId member) const {
            flaps_.is_held(now, member, alive_count());
 }
 
-/// When a partition ends, each side gets the deaths that the other side has declared, also those of
-/// its own healthy members. They must not count as flaps. Their voters are dead here, or have just
-/// returned.
-void Membership::count_death(Instant now, MemberId member, const Votes& votes) {
+bool Membership::was_away(Instant now, MemberId voter) const {
+    // By then, the members that it accused have received the accusations and refuted them.
     constexpr Duration kSteady = std::chrono::seconds(10);
-    const bool is_witnessed = std::ranges::any_of(votes, [&](const wire::Vote& vote) {
-        const Member* voter = find(vote.voter);
-        return vote.voter == self_ ||
-               (voter != nullptr && voter->is_present() && now - voter->since >= kSteady);
-    });
-    if (is_witnessed) flaps_.died(now, member);
+    const Member* held = find(voter);
+    if (held != nullptr && held->status == Status::dead) return true;
+    const auto returned = returns_.find(voter);
+    return returned != returns_.end() && now - returned->second < kSteady;
+}
+
+bool Membership::are_from_away(Instant now, const Votes& votes) const {
+    const auto is_from_away = [&](const wire::Vote& vote) { return was_away(now, vote.voter); };
+    return !votes.empty() && std::ranges::all_of(votes, is_from_away);
 }
 
 bool Membership::has_full_vote(Instant now, MemberId voter) const {
@@ -234,7 +235,7 @@ void Membership::declare_dead(Instant now, Position position, Votes votes) {
     if (GV_MUTANT(never_declare_dead)) return;
     const MemberId member = id_at(position);
     ++counters_.deaths;
-    count_death(now, member, votes);
+    flaps_.died(now, member);
     set_claim(now, position, {claim_of(position).incarnation, Status::dead});
     evidence_[member] = std::move(votes);
     emit(Kind::died, *members_.find(member));

@@ -28,6 +28,7 @@ void Membership::set_claim(Instant now, Position position, Claim claim) {
     if (held.status != claim.status || is_gone(claim.status)) held.since = now;
     if (is_gone(claim.status) && !is_gone(held.status)) newcomers_.went(now, member);
     if (is_gone(held.status) && !is_gone(claim.status)) newcomers_.returned(now, member);
+    if (held.status == Status::dead && !is_gone(claim.status)) returns_[member] = now;
     held.incarnation = claim.incarnation;
     held.status = claim.status;
     suspicions_.erase(member);
@@ -156,6 +157,7 @@ std::optional<MemberId> Membership::pick_dead(Random& random) const {
 
 void Membership::check_invariants() const {
     assert(members_.size() <= kMembersMax && floors_.size() <= kForgottenMax);
+    assert(returns_.size() <= members_.size());
     const auto assert_votes = [](MemberId accused, const Votes& votes) {
         assert(!votes.empty());
         for (auto vote = votes.begin(); vote != votes.end(); ++vote) {

@@ -344,6 +344,48 @@ TEST(Flapping, deaths_from_the_other_side_of_a_partition_do_not_count) {
     EXPECT_EQ(view.after(record_of(MemberId(2), 8)), Status::alive);
 }
 
+// -- Deaths from the other side of a partition ----------------------------------------------------
+
+/// 7 and 8 were cut off. 7 has just returned, 8 is still dead.
+struct Healed : View {
+    Healed() {
+        accuse(7, Status::dead, {3, 4});
+        accuse(8, Status::dead, {3, 4});
+        now += 1min;
+        membership.handle_record(now, kNobody, record_of(MemberId(7), 6));
+        drain(membership);
+    }
+};
+
+TEST(OtherSide, its_death_of_a_member_that_answers_is_a_suspicion) {
+    Healed view;
+    EXPECT_TRUE(view.accuse(2, Status::dead, {7, 8}));
+    EXPECT_FALSE(view.accuse(2, Status::dead, {7, 8}));
+    EXPECT_EQ(only<Membership::Confirm>(drain(view.membership)).size(), 1U);
+    view.membership.confirmed(view.now, MemberId(2), true);
+    EXPECT_EQ(view.status(2), Status::suspect);
+}
+
+TEST(OtherSide, its_death_of_a_silent_member_costs_one_probe) {
+    Healed view;
+    view.accuse(2, Status::dead, {7, 8});
+    view.membership.confirmed(view.now, MemberId(2), false);
+    EXPECT_EQ(view.status(2), Status::dead);
+    EXPECT_EQ(view.voters_told(2), (Voters{1, 7, 8}));
+}
+
+TEST(OtherSide, one_voter_that_has_stayed_for_ten_seconds_is_enough) {
+    Healed view;
+    view.accuse(2, Status::dead, {3, 8});
+    EXPECT_EQ(view.status(2), Status::dead);
+    view.now += 10s - 1ns;
+    view.accuse(5, Status::dead, {7, 8});
+    EXPECT_EQ(view.status(5), Status::suspect);
+    view.now += 1ns;
+    view.accuse(5, Status::dead, {7, 8});
+    EXPECT_EQ(view.status(5), Status::dead);
+}
+
 // -- Verdicts of observers -----------------------------------------------------------------------
 
 TEST(Declared, a_quorum_of_observers_is_a_death_at_once) {

@@ -68,7 +68,8 @@ TEST(HalfReachable, a_member_that_hears_little_flaps_once_a_minute_at_most) {
         world.run_for(120s);
         const MemberId sick = world.member_of(5);
         const std::uint64_t at_first = world.statistics().false_deaths(sick);
-        EXPECT_LE(at_first, 5U) << "until its hold has grown to a minute";
+        // Three deaths at once, and one after each hold of 15, 30 and 60 s.
+        EXPECT_LE(at_first, 6U) << "until its hold has grown to a minute";
         world.run_for(180s);
         EXPECT_LE(world.statistics().false_deaths(sick) - at_first, 3U);
     });

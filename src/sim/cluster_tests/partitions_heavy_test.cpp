@@ -110,6 +110,75 @@ TEST(Partitions, a_host_whose_cable_is_pulled_sees_within_seconds_that_it_is_alo
     });
 }
 
+/// The deaths that `hosts` have declared or believed.
+std::uint64_t deaths_on(Site& site, const Hosts& hosts) {
+    std::uint64_t sum = 0;
+    for (const HostIndex host : hosts) {
+        const auto& counters = site.world.membership(host).counters();
+        sum += counters.deaths + counters.deaths_heard;
+    }
+    return sum;
+}
+
+/// Separates the first `majority` of eight hosts from the rest. Returns the time until both sides
+/// list only themselves.
+Duration split(Site& site, HostIndex majority) {
+    const Hosts many = hosts_in(0, majority);
+    const Hosts few = hosts_in(majority, 8);
+    site.world.partition(many);
+    const Duration first = site.until_listed(many, many.size());
+    return first + site.until_listed(few, few.size());
+}
+
+TEST(Partitions, hosts_that_never_lost_each_other_stay_alive_when_a_split_heals) {
+    for (const HostIndex majority : {4, 5, 6}) {
+        for_each_seed(4, [&](std::uint64_t seed) {
+            Site site(seed, {8});
+            for (const Duration length : {3s, 25s}) {
+                split(site, majority);
+                site.world.run_for(length);
+                const std::uint64_t before = deaths_on(site, site.all);
+                EXPECT_LE(site.heal(), 10s);
+                site.world.run_for(20s);
+                EXPECT_EQ(deaths_on(site, site.all), before) << majority << " of 8";
+            }
+            EXPECT_EQ(violations_of(site.world), "");
+        });
+    }
+}
+
+TEST(Partitions, a_host_that_fails_just_after_a_split_has_healed_is_dropped_by_both_sides) {
+    for_each_seed(5, [](std::uint64_t seed) {
+        Site site(seed, {8});
+        split(site, 6);
+        site.world.run_for(3s);
+        site.heal();
+        site.services.kill(0, Crash::power);
+        const Duration took = site.until_listed(hosts_in(1, 8), 7);
+        print("out of use", {took});
+        EXPECT_LE(took, 6s);
+    });
+}
+
+TEST(Partitions, both_sides_see_the_tenth_split_as_quickly_as_the_first) {
+    for (const HostIndex majority : {5, 6, 7}) {
+        for_each_seed(4, [&](std::uint64_t seed) {
+            Site site(seed, {8});
+            std::vector<Duration> out;
+            for (int round = 0; round < 10; ++round) {
+                out.push_back(split(site, majority));
+                site.world.run_for(2s);
+                site.heal();
+                if (round % 2 == 0) site.world.run_for(3s);
+            }
+            print(std::to_string(majority) + " of 8, out of use", out);
+            // In one split of a hundred, one of two hosts misses a vote and needs 8 s.
+            EXPECT_LE(std::ranges::max(out), 10s);
+            EXPECT_EQ(violations_of(site.world), "");
+        });
+    }
+}
+
 TEST(Partitions, a_host_that_was_alone_does_not_make_others_drop_each_other) {
     for (const auto& zones : {std::vector<std::size_t>{24}, std::vector<std::size_t>{8, 8, 8}}) {
         for_each_seed(2, [&](std::uint64_t seed) {
