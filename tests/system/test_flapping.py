@@ -22,22 +22,22 @@ class Flapping(unittest.TestCase):
         second = self.start("--name", "b", "--join", token.strip())
         self.addCleanup(lambda: second.process.send_signal(signal.SIGCONT))
 
-        def is_alive() -> bool:
-            members = json.loads(first.run("members", "--status", "alive", "--json")[1])
+        def is_listed(status: str) -> bool:
+            members = json.loads(first.run("members", "--status", status, "--json")[1])
             return any(member["name"] == "b" for member in members["members"])
 
         def is_held() -> bool:
             return "'b' has died several times" in first.run("info")[1]
         for _ in range(3):
             # On a busy machine it may have died by itself too.
-            self.assertTrue(until(lambda: is_alive() or is_held()))
+            self.assertTrue(until(lambda: is_listed("alive") or is_held()))
             second.process.send_signal(signal.SIGSTOP)
-            self.assertTrue(until(lambda: not is_alive()))
+            self.assertTrue(until(lambda: is_listed("dead")))
             second.process.send_signal(signal.SIGCONT)
         self.assertTrue(until(is_held))
         second.stop()
         second.start()
-        self.assertTrue(until(lambda: is_alive() and not is_held()))
+        self.assertTrue(until(lambda: is_listed("alive") and not is_held()))
 
 
 if __name__ == "__main__":
