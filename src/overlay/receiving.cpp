@@ -297,7 +297,8 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
     Peer& peer = sessions_.peer(header.sender);
     peer.heard_under = header.key;
     peer.boot = header.boot;
-    if (is_hello || is_home) {
+    // The peer has no address if its member was forgotten after we sent the datagram.
+    if (is_hello || is_home || peer.endpoint.port == 0) {
         session.endpoint = at;
         peer.move_to(at);
         peer.is_guess = false;
