@@ -92,7 +92,7 @@ Attempt<void> show_self(const Call& call) {
     config["Server"] = false;
     config["Version"] = kConsulVersion;
     config["Revision"] = "";
-    // Nomad reads these to set up a service mesh. They say that there is none.
+    // These values tell Nomad that the service mesh is switched off.
     json::object& debug = self["DebugConfig"].emplace_object();
     debug["ConnectEnabled"] = false;
     for (const std::string_view port : {"GRPCPort", "GRPCTLSPort"}) debug[port] = -1;

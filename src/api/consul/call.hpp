@@ -83,7 +83,8 @@ struct Query {
     Filter filter;
 };
 
-/// The services of this name in any case of its letters, or only the name if there is none.
+/// The names of the services that equal `name` without regard to case. If no service matches, the
+/// result is `name` itself.
 [[nodiscard]] std::vector<std::string> spellings_of(const control::ServiceLookup& lookup,
                                                     const std::string& name);
 

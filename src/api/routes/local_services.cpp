@@ -272,7 +272,7 @@ void handle_import_service(Service& service, const CallPointer& call) {
     auto read = consul::read_service_registration(body->registration);
     if (!read) {
         return call->refuse(Refusal{Refusal::Code::invalid, read.error().text,
-                                    "change it in Consul, or register it anew", "registration"});
+                                    "change it in Consul, or register it again", "registration"});
     }
     if (body->has_tcp) read->spec.checks.push_back({.type = "tcp"});
     const auto services = services_of(service, *call);

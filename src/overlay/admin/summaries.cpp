@@ -24,7 +24,7 @@ constexpr std::uint32_t kMeetRounds = 8;
 /// See Astrolabe::Config. With it, the digests of 120 rows cost less than 900 bytes per round.
 constexpr std::uint32_t kQuietRoundsMax = 9;
 constexpr Duration kPatienceMin = std::chrono::seconds(2);
-/// The tables are made anew when the time of the overlay has moved by this much. Rows of a clock
+/// The tables are rebuilt when the time of the overlay has moved by this much. Rows of a clock
 /// that is off by less are neither too old nor too new for other members.
 constexpr Duration kClockShiftMax = std::chrono::seconds(20);
 constexpr std::string_view kUnlabelled = "none";

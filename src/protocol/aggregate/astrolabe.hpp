@@ -263,7 +263,7 @@ private:
     Random random_;
     std::vector<Table> tables_;  ///< By level, from 1.
     Bytes attributes_;
-    Census census_;  ///< Empty: there is none.
+    Census census_;  ///< Empty until the first `set_census`.
     Instant next_round_{};
     Instant next_hurried_ = kNever;
     Instant hurry_until_{};

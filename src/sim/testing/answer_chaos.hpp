@@ -40,7 +40,8 @@ struct AnswerTally {
 
 /// Nine hosts in three regions. One moves, a host or a datacenter dies, an estimate meets a restart
 /// or a split, and then come the faults of `Chaos`, with more moves and estimates. Returns
-/// "property: what happened" for the first violation, also of `Checkers`; empty if there is none.
+/// Returns the first violation as "property: what happened", including those that `Checkers` finds.
+/// Returns an empty text if all properties hold.
 std::string answer_chaos(std::uint64_t seed, AnswerTally& tally);
 
 }  // namespace grapevine::sim

@@ -11,7 +11,7 @@ namespace grapevine::daemon {
 
 inline constexpr std::string_view kIsAgentKey = "is a key of Consul or Serf";
 
-/// Our key for this one of theirs, or why there is none. Nothing if the name is not known.
+/// What to write instead of this key of Consul or Serf. Nothing if neither has such a key.
 [[nodiscard]] std::optional<std::string_view> cure_for_agent_key(std::string_view name);
 
 /// For a text that is not TOML. If it is JSON or HCL: one refusal that says so, and one for each
