@@ -241,6 +241,21 @@ print_slowest() {
     printf '\n'
 }
 
+# Once more at the very end, because people and CI often see only the last lines of a long run.
+print_causes() {
+    local row name
+    for row in "${STEP_ROWS[@]}"; do
+        name=${row%%|*}
+        [[ $row == "$name|failed|"* ]] || continue
+        printf '%swhy %s failed%s\n' "$BOLD" "${name//_/ }" "$PLAIN"
+        # System tests print their claim before FAILED; the others explain after their line.
+        { grep -h -B 4 -A 1 '^FAILED  ' "$LOG_FOLDER/$name.txt" ||
+            grep -h -A 5 -E 'error[: ]|ERROR: |Failure$|FAIL|Assertion' "$LOG_FOLDER/$name.txt" ||
+            tail -n 12 "$LOG_FOLDER/$name.txt"; } | awk 'NR <= 18 {print substr($0, 1, 500)}'
+        printf '\n'
+    done
+}
+
 # The table, the closing line, and the exit.
 print_summary() {
     local row name result seconds note
@@ -252,6 +267,7 @@ print_summary() {
     done
     printf '%-14s %-8s %7s\n\n' all '' "$SECONDS"
     print_slowest
+    print_causes
     ((TESTS_SKIPPED == 0)) || printf '%s tests were skipped\n' "$TESTS_SKIPPED"
     printf '%s passed, %s failed\n' "$TESTS_PASSED" "$TESTS_FAILED"
     ((STEPS_FAILED == 0)) || exit 1

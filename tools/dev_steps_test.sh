@@ -14,6 +14,7 @@ run_in_shell() {
         source "$0"
         step_plain() { run_logged true; }
         step_broken() { run_logged false; }
+        step_claiming() { printf "the claim\nFAILED  test_it\n" && seq 100 && false; }
         step_skipping() { skip_step "no network"; }
         step_pure() { skip_if_unchanged input; grep -q good input; }
         step_careless() { false; true; }
@@ -53,6 +54,7 @@ expect 0 'no network' skipping tested
 expect 1 '0 passed, 1 failed' plain broken
 expect 1 '20000 passed, 1 failed' broken tested
 expect 1 '0 passed, 1 failed' careless
+expect 1 $'why claiming failed\nthe claim\nFAILED  test_it' claiming plain
 expect 0 '20000 passed, 0 failed, beside other steps' waiting computing tested
 expect 1 '20000 passed, 2 failed' waiting computing broken careless tested
 expect 1 '0 passed, 2 failed' waiting computing killed tested
