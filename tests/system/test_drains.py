@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import json
 import resource
+import select
 import selectors
 import shutil
 import signal
@@ -143,7 +144,39 @@ def test_a_drain_waits_over_restarts_of_both_daemons():
         two.stop()
         process.send_signal(signal.SIGCONT)
         two.start()
-        check((drain.wait(PATIENCE), rendered(overlay)) == (OK, [82]), "it ends after the reload")
+        check((drain.wait(PATIENCE), rendered(overlay)) == (OK, [82]), "it ends after the reload",
+              drain.returncode, rendered(overlay))
+
+
+def test_a_drain_goes_on_when_its_daemon_ends_before_the_answer():
+    with two_servers() as (overlay, one, two), socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(str(overlay.folder / "relay.sock"))
+        listener.listen()
+        lost = []
+
+        def relay():
+            client = listener.accept()[0]
+            with client, socket.socket(socket.AF_UNIX) as daemon:
+                daemon.connect(str(one.state / "api.sock"))
+                is_put = False
+                while True:
+                    source = select.select([client, daemon], [], [])[0][0]
+                    data = source.recv(65536)
+                    is_put = is_put or data.startswith(b"PUT ")
+                    if is_put and source is daemon and not lost:
+                        lost.append(data)
+                        return
+                    if not data:
+                        return
+                    (daemon if source is client else client).sendall(data)
+
+        drain = subprocess.Popen([BINARY, "service", "drain", "web"], preexec_fn=end_with_parent,
+                                 env=environment(GRAPEVINE_URL=f"unix:{listener.getsockname()}"))
+        while drain.poll() is None:
+            if select.select([listener], [], [], 0.02)[0]:
+                relay()
+        check(lost and drain.returncode == OK, "it asks again, and succeeds", lost)
+        expect(lambda: two.ports("web") == [82], "the instance is out")
 
 
 def test_a_drain_that_is_undone_or_names_nothing_fails():

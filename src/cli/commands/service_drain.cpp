@@ -14,6 +14,25 @@
 
 // Taking instances out of the lists, and waiting for their readers.
 namespace grapevine::cli {
+namespace {
+
+/// Repeats a request while its daemon is away, until `end` at the latest.
+Attempt<json::value> over_a_restart(Instant end, const std::stop_token& stop,
+                                    const std::function<Attempt<json::value>()>& request) {
+    // A daemon that is restarted is back within seconds.
+    constexpr Duration kRestartMax = std::chrono::seconds(10);
+    const runtime::SteadyClock clock;
+    for (;;) {
+        auto answer = request();
+        const bool is_away = !answer && (answer.error().code == ExitCode::unreachable ||
+                                         answer.error().problem.ends_with(":unavailable"));
+        end = std::min(end, clock.now() + kRestartMax);
+        if (!is_away || stop.stop_requested() || clock.now() >= end) return answer;
+        std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    }
+}
+
+}  // namespace
 
 Attempt<json::value> await_readers(Connection connection, const Console& console,
                                    const std::string& name, ReaderWait purpose,
@@ -26,30 +45,18 @@ Attempt<json::value> await_readers(Connection connection, const Console& console
     };
     const runtime::SteadyClock clock;
     const Instant end = clock.now() + std::chrono::milliseconds(wait_ms);
-    std::optional<Instant> lost_at;
     for (;;) {
-        const std::int64_t left_ms = (end - clock.now()) / std::chrono::milliseconds(1);
-        auto answer =
-            remote.send("POST", service_path(name) + "/confirm",
-                        json::object{{"drain", purpose == ReaderWait::drain},
-                                     {"wait_ms", std::clamp<std::int64_t>(left_ms, 1, kRoundMs)}});
-        if (answer) {
-            if (left_ms <= kRoundMs ||
-                std::ranges::none_of(items_at(*answer, "readers"), is_behind))
-                return answer;
-            lost_at.reset();
-            continue;
-        }
-        // A daemon that is restarted is back within seconds.
-        constexpr Duration kRestartMax = std::chrono::seconds(10);
-        const Failure& failure = answer.error();
-        const bool is_away =
-            failure.code == ExitCode::unreachable || failure.problem.ends_with(":unavailable");
-        lost_at = lost_at.value_or(clock.now());
-        if (!is_away || stop.stop_requested() ||
-            clock.now() >= std::min(end, *lost_at + kRestartMax))
+        std::int64_t left_ms = 0;
+        auto answer = over_a_restart(end, stop, [&] {
+            left_ms = (end - clock.now()) / std::chrono::milliseconds(1);
+            return remote.send(
+                "POST", service_path(name) + "/confirm",
+                json::object{{"drain", purpose == ReaderWait::drain},
+                             {"wait_ms", std::clamp<std::int64_t>(left_ms, 1, kRoundMs)}});
+        });
+        if (!answer || left_ms <= kRoundMs ||
+            std::ranges::none_of(items_at(*answer, "readers"), is_behind))
             return answer;
-        std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }
 }
 
@@ -182,13 +189,20 @@ struct ServiceDrain : ServiceMaintenance {
             // A user may ask their own programs to end.
             if (!wait->empty()) GV_TRY_VOID(prefer_socket(asked));
             json::object sent = body;
-            if (wait->empty() && is_older(asked)) {
+            const auto probed = wait->empty() ? probe(asked) : Attempt<json::value>();
+            // Without a time, such a daemon would ask programs to end at once.
+            if (!probed && probed.error().is_unknown_route()) {
                 console.err << "this daemon is older than 0.3.0: it cannot wait for readers, and "
                                "asks connected programs to end after 10 s\n";
                 sent["drain_ms"] = 10'000;
             }
-            GV_TRY(asked.send("PUT", path(), sent));
-            return note_services(asked, named);
+            // A daemon that has just answered and is gone now may have begun the drain.
+            const Instant now = runtime::SteadyClock().now();
+            const bool was_there =
+                wait->empty() && (probed || probed.error().code != ExitCode::unreachable);
+            const Instant end = now + std::chrono::milliseconds(was_there ? wait_ms : 0);
+            GV_TRY(over_a_restart(end, {}, [&] { return asked.send("PUT", path(), sent); }));
+            return note_services(asked, named, end);
         }));
         if (!wait->empty()) return print(json::value());
         GV_TRY_VOID(await_all(wait_ms));
@@ -211,19 +225,18 @@ private:
         Attempt<json::value> answer{};
     };
 
-    /// Without a time, such a daemon would ask programs to end at once.
-    static bool is_older(Remote& asked) {
-        const auto tried =
-            asked.send("POST", "/services/none/confirm", json::object{{"wait_ms", 1}});
-        return !tried && tried.error().is_unknown_route();
+    /// Whether the daemon is there, and can wait for readers.
+    static Attempt<json::value> probe(Remote& asked) {
+        return asked.send("POST", "/services/none/confirm", json::object{{"wait_ms", 1}});
     }
 
-    Attempt<void> note_services(Remote& asked, const Connection& named) {
+    Attempt<void> note_services(Remote& asked, const Connection& named, Instant end) {
         if (!id->empty()) {
             drained_.push_back({named, *id});
             return {};
         }
-        const json::value own = GV_TRY(asked.get("/local-services"));
+        const json::value own =
+            GV_TRY(over_a_restart(end, {}, [&] { return asked.get("/local-services"); }));
         std::set<std::string> names;
         for (const json::value& each : own_instances(own))
             names.insert(text_at(value_at(each, "service"), "name"));

@@ -266,7 +266,7 @@ private:
         return refuse(Refusal::Code::unavailable,
                       fmt::format("{} ended the connection before its answer: {}", where(),
                                   failure.message()),
-                      other_scheme());
+                      options().socket.empty() ? other_scheme() : "has it stopped? see its log");
     }
 
     [[nodiscard]] std::string other_scheme() const {
