@@ -168,13 +168,6 @@ void Node::introduce(Instant now, MemberId peer) {
     finish(now);
 }
 
-void Node::hear_own_record(Instant now, const wire::SharedRecord& record) {
-    assert(record->member == membership_.self());
-    membership_.handle_record(now, kNobody, record);
-    follow_own_record(*record);
-    finish(now);
-}
-
 void Node::advance(Instant now) {
     note_lateness(now);
     const auto advance = [&](auto& machine, auto time) {
@@ -189,6 +182,7 @@ void Node::advance(Instant now) {
     advance(zones_, now);
     advance(records_, now);
     advance(rumors_, now);
+    follow_own_streams(now);
     advance(events_, now);
     advance(channels_, now);
     advance(clocks_, now);
@@ -401,23 +395,6 @@ void Node::handle_push(Instant now, MemberId from, const wire::RumorPush& push) 
     }
     if (push.number == wire::kToldDirectly || push.number == wire::kToldOnRequest) return;
     rumors_.handle_push(now, from, push, known);
-}
-
-void Node::follow_own_record(const wire::MemberRecord& record) {
-    const wire::MemberRecord& own = *membership_.self_record();
-    if (record.member != own.member || record.boot == own.boot) return;
-    // An earlier start of ours had reached the same incarnation, so we run from an old copy of the
-    // disk. Membership has raised the incarnation above all earlier ones. The stream begins again,
-    // because the clock, which should have given it a new epoch, may have been old too.
-    if (record.incarnation < born_as_) return;
-    // Each start that the copy does not know may have taken the next epoch.
-    const std::uint32_t starts = std::max(own.incarnation.value() - born_as_.value(), 1U);
-    born_as_ = own.incarnation;
-    epoch_ =
-        std::max({epoch_.next(), Epoch(epoch_.value() + starts), Epoch(own.incarnation.value())});
-    events_.begin_life(epoch_);
-    channels_.begin_life(epoch_);
-    state_events_.begin_life(epoch_);
 }
 
 bool Node::handle_delta(Instant now, MemberId from, const wire::StateDelta& delta) {

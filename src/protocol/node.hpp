@@ -128,6 +128,9 @@ public:
     void introduce(Instant now, MemberId peer);
     /// A signed record of ourselves from a sender that is not authenticated.
     void hear_own_record(Instant now, const wire::SharedRecord& record);
+    /// Another daemon has run with our identity, up to this incarnation: makes what we say from now
+    /// on newer than what it has said.
+    void outrank(Instant now, Incarnation incarnation);
     void advance(Instant now);
 
     Outcome<EventSequence> publish(Instant now, WallTime wall, std::string topic, Bytes payload,
@@ -249,6 +252,8 @@ private:
     void compare(Instant now, MemberId from, const wire::Summary& summary);
     void handle_push(Instant now, MemberId from, const wire::RumorPush& push);
     void follow_own_record(const wire::MemberRecord& record);
+    void begin_life();
+    void follow_own_streams(Instant now);
     void handle_digest(MemberId from, const wire::SyncDigest& digest);
     void handle_entries(Instant now, MemberId from, const wire::SyncEntries& entries);
     void handle_pull(MemberId from, const wire::SyncPull& pull);
@@ -376,6 +381,7 @@ private:
 
     Incarnation born_as_;  ///< Raised if an earlier start had reached a higher one.
     Epoch epoch_;
+    bool has_other_life_ = false;  ///< Our identity has run without this disk knowing it.
 
     Outbox<Action> outbox_;
     std::vector<Waiting> waiting_;  ///< Few: the peers to which this input made us write.

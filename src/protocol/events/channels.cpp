@@ -142,6 +142,13 @@ std::size_t Channels::retained_bytes() const {
 
 // -- Inputs ---------------------------------------------------------------------------------------
 
+Epoch Channels::later_own_epoch() const {
+    Epoch latest;
+    for (const auto& [number, channel] : channels_)
+        latest = std::max(latest, channel->events.later_own_epoch());
+    return latest;
+}
+
 void Channels::begin_life(Epoch epoch) {
     epoch_ = epoch;
     for (auto& [number, channel] : channels_) channel->events.begin_life(epoch);

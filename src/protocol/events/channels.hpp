@@ -103,6 +103,7 @@ public:
 
     /// See `Events::begin_life`.
     void begin_life(Epoch epoch);
+    [[nodiscard]] Epoch later_own_epoch() const;
     /// The patterns that local subscribers want now, any number. Patterns that are missing since
     /// the last call end after kInterestLife.
     void set_interest(Instant now, const std::vector<std::string>& patterns);

@@ -301,9 +301,11 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
     if (id.channel != own_.channel || known > kFirstSequenceMax)
         return drop_input(counters_.dropped_conflict, nullptr);
     if (!is_following_) return nullptr;
-    // We never had this later epoch: the sender invented it.
-    if (id.publisher == self_ && id.epoch > own_.epoch)
+    // We never had this later epoch: a twin has used it, or the sender invented it.
+    if (id.publisher == self_ && id.epoch > own_.epoch) {
+        later_own_epoch_ = std::max(later_own_epoch_, id.epoch);
         return drop_input(counters_.dropped_conflict, nullptr);
+    }
     if (flows_.size() >= kStreamsMax && !make_room())
         return drop_input(counters_.dropped_full, nullptr);
     std::uint64_t first = 1;

@@ -160,6 +160,8 @@ public:
     /// started from a restored snapshot and learns that it has used its epoch before: members would
     /// treat its new events as old ones. `epoch` is above all our earlier epochs.
     void begin_life(Epoch epoch);
+    /// The latest epoch above ours in which a member has said that we publish; 0 if none has.
+    [[nodiscard]] Epoch later_own_epoch() const { return later_own_epoch_; }
 
     /// For a channel (channels.hpp): drops the events of others and refuses new ones from now on.
     /// Our own events are published and repaired as before.
@@ -366,6 +368,7 @@ private:
     Instant gathered_at_ = kNever;
 
     Outbox<Action> outbox_;
+    Epoch later_own_epoch_;
     Counters counters_;
 };
 

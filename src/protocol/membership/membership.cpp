@@ -285,6 +285,11 @@ void Membership::change_self(Instant now, wire::MemberRecord next) {
     raise_own(now, self_record()->incarnation, std::move(next));
 }
 
+void Membership::raise_above(Instant now, Incarnation incarnation) {
+    const bool has_room = std::max(incarnation, self_record()->incarnation).value() < UINT32_MAX;
+    if (!is_leaving_ && has_room) raise_own(now, incarnation, *self_record());
+}
+
 void Membership::leave(Instant now) {
     if (is_leaving_) return;
     is_leaving_ = true;

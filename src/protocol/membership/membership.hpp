@@ -216,6 +216,8 @@ public:
     /// New name, labels, addresses or protocol range of our own; raises the incarnation. Identity,
     /// boot and incarnation of `next` are ignored. Does nothing after `leave`.
     void change_self(Instant now, wire::MemberRecord next);
+    /// Raises our incarnation above this one and its own. Does nothing after `leave`.
+    void raise_above(Instant now, Incarnation incarnation);
     /// Spreads our record with `leaving` set, at once. Afterwards, we refute nothing.
     void leave(Instant now);
     /// Removes a dead or left member from the view here (the node spreads nothing: the certificate

@@ -255,8 +255,13 @@ void Records::apply(const StateDelta& delta, Fit fit) {
 bool Records::handle_own(const StateDelta& delta) {
     const Version theirs = std::max(delta.to, delta.collected);
     if (theirs <= own().version) return drop_input(counters_.dropped_own, false);
+    ++counters_.adopted;
     adopt(theirs);
     return true;
+}
+
+void Records::renew(std::uint64_t random) {
+    if (own().version != Version{}) adopt(Version{own().version.value() + random % kAdoptStride});
 }
 
 // Another member holds a version of our record that we have not written: our disk was restored from
@@ -264,7 +269,6 @@ bool Records::handle_own(const StateDelta& delta) {
 // equal versions. So we write all items again above their version, and set `collected` between the
 // two: all copies are below it, and the reset rule replaces them completely.
 void Records::adopt(Version theirs) {
-    ++counters_.adopted;
     Record& record = own();
     const Version base{theirs.value() + kAdoptStride};
     drop_tombstones(record, record.version);

@@ -133,6 +133,9 @@ public:
 
     /// True if the delta contained news. Other deltas are dropped and counted, and change nothing.
     bool handle_delta(Instant now, const wire::StateDelta& delta);
+    /// Makes our record replace all copies, also those of another life with the same version.
+    /// `random` keeps two lives that both do this from choosing the same versions again.
+    void renew(std::uint64_t random);
     /// Drops the copy of a member that was forgotten. Our own is never dropped.
     void forget(MemberId member) {
         if (member != self_) records_.erase(member);

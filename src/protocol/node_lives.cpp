@@ -1,0 +1,63 @@
+// What the node does when its identity has had a life that its disk does not know: it runs from an
+// old copy, or a twin has run beside it.
+
+#include <algorithm>
+#include <cassert>
+
+#include "protocol/node.hpp"
+
+namespace grapevine::protocol {
+
+void Node::hear_own_record(Instant now, const wire::SharedRecord& record) {
+    assert(record->member == membership_.self());
+    membership_.handle_record(now, kNobody, record);
+    follow_own_record(*record);
+    finish(now);
+}
+
+void Node::follow_own_record(const wire::MemberRecord& record) {
+    const wire::MemberRecord& own = *membership_.self_record();
+    if (record.member != own.member || record.boot == own.boot) return;
+    // Membership has raised our incarnation above that of the record.
+    if (record.incarnation >= born_as_) begin_life();
+}
+
+void Node::outrank(Instant now, Incarnation incarnation) {
+    if (has_left_) return;
+    membership_.raise_above(now, incarnation);
+    begin_life();
+    finish(now);
+}
+
+// Our streams and our record begin again, because the other life may have used the same epoch and
+// the same versions for other content. The epoch is stored with the incarnation, which has risen.
+void Node::begin_life() {
+    const wire::MemberRecord& own = *membership_.self_record();
+    has_other_life_ = true;
+    // Each start that this disk does not know may have taken the next epoch.
+    const std::uint32_t starts = std::max(own.incarnation.value() - born_as_.value(), 1U);
+    born_as_ = own.incarnation;
+    epoch_ =
+        std::max({epoch_.next(), Epoch(epoch_.value() + starts), Epoch(own.incarnation.value())});
+    events_.begin_life(epoch_);
+    channels_.begin_life(epoch_);
+    state_events_.begin_life(epoch_);
+    records_.renew(own.boot.value());
+}
+
+// Epochs begin at the civil time of a start, so the other life may be far ahead. Members repair
+// only the latest stream of a publisher.
+void Node::follow_own_streams(Instant now) {
+    // Any member can name an epoch, so it must not be able to use all of them up.
+    constexpr Epoch kFollowedMax{0xf000'0000};
+    if (!has_other_life_ || has_left_) return;
+    const Epoch seen = std::max(
+        {events_.later_own_epoch(), state_events_.later_own_epoch(), channels_.later_own_epoch()});
+    if (seen <= epoch_ || seen > kFollowedMax) return;
+    epoch_ = seen;
+    membership_.raise_above(now, membership_.self_record()->incarnation);
+    begin_life();
+    settle(now);
+}
+
+}  // namespace grapevine::protocol
