@@ -17,6 +17,7 @@ constexpr Duration kStrangerPatience = std::chrono::seconds(60);
 // -- Actions of the node --
 
 void Overlay::finish(Instant now) {
+    drain_twins(now);
     do {
         while (auto action = node_.poll()) apply(now, std::move(*action));
         follow_ring(now);
@@ -77,14 +78,14 @@ void Overlay::persist(storage::Batch batch) {
 }
 
 void Overlay::follow_change(Instant now, const protocol::MemberChange& change) {
-    follow_record(change);
+    follow_record(now, change);
     const std::size_t others = node_.membership().peer_count();
     seeds_.company(now,
                    others == 0 ? discovery::Seeds::Company::none : discovery::Seeds::Company::some);
     if (announcer_) announcer_->company(now, others);
 }
 
-void Overlay::follow_record(const protocol::MemberChange& change) {
+void Overlay::follow_record(Instant now, const protocol::MemberChange& change) {
     const wire::MemberRecord& record = *change.member.record;
     if (record.member == identity_.member()) return;
     if (change.kind == protocol::MemberChange::Kind::forgotten) {
@@ -95,6 +96,8 @@ void Overlay::follow_record(const protocol::MemberChange& change) {
     Peer* peer = sessions_.find(record.member);
     if (peer == nullptr || record.addresses.empty()) return;  // Routed when first written to.
     const bool is_restart = peer->record_boot != record.boot;
+    if (is_restart && std::exchange(peer->earlier_boot, peer->record_boot) == record.boot)
+        twins_.note_twins_of(now, record.name);
     peer->record_boot = record.boot;
     const Session* session = sessions_.find_session(record.member, record.boot);
     if (is_restart && peer->boot != record.boot) {
@@ -130,6 +133,11 @@ void Overlay::keep_house(Instant now) {
     sessions_.sweep(now - kStrangerPatience,
                     [&](MemberId member) { return membership.find(member) != nullptr; });
     cache_peers();
+    if (now < next_mark_ && next_mark_ != kNever) return;
+    // Members that were started together must not all do this at once.
+    const Duration spread = kMarkInterval / 8 / 256 * static_cast<int>(boot_.value() % 256);
+    if (std::exchange(next_mark_, now + kMarkInterval - spread) != kNever)
+        node_.membership(now)->raise_above(now, membership.self_record()->incarnation);
 }
 
 /// Writes only if the cache lacks peers, because each write wears an SD card. So a member that is
@@ -159,6 +167,7 @@ void Overlay::cache_peers() {
 
 void Overlay::advance(Instant now) {
     if (now >= next_housekeeping_) keep_house(now);
+    twins_.advance(now, *node_.membership().self_record());
     seeds_.advance(now);
     if (announcer_) announcer_->advance(now);
     node_.advance(now);

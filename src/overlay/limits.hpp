@@ -11,6 +11,9 @@ namespace grapevine {
 /// Members with whom we hold a key of the pair, 250 bytes each. If full, the oldest key is
 /// displaced, and agreed on again when it is needed.
 inline constexpr std::size_t kPairKeysMax = 4096;
+/// Other lives of our own identity that are examined at once.
+/// At the limit: the one that was heard first is forgotten, until it is heard again.
+inline constexpr std::size_t kTwinsMax = 64;
 /// Addresses at which one member is tried: its four, the link-local ones on several interfaces.
 /// At the limit: the worst are left out.
 inline constexpr std::size_t kRoutesMax = 8;

@@ -55,6 +55,7 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
       node_(first_record(start), own_record(start), first_epoch(start), settings_.protocol,
             mix64(start.seed), settings_.subscriber_topics, keyed_state_hash(),
             [this](const wire::Notice& notice) { return judge(notice); }),
+      twins_(*node_.membership().self_record(), mix64(start.seed + 6)),
       summaries_(settings_, node_.membership(), mix64(start.seed + 4)),
       seeds_(
           settings_.seeds, cached_addresses(start),
@@ -136,7 +137,7 @@ void Overlay::join(Instant now, const std::vector<std::string>& seeds) {
 
 Instant Overlay::deadline() const {
     return std::min({node_.deadline(), seeds_.deadline(), next_housekeeping_, rotation_.deadline(),
-                     rollout_.deadline(), summaries_.deadline(),
+                     rollout_.deadline(), summaries_.deadline(), twins_.deadline(),
                      announcer_ ? announcer_->deadline() : kNever});
 }
 

@@ -34,6 +34,7 @@
 #include "overlay/peers/vote_cache.hpp"
 #include "overlay/seen_announcements.hpp"
 #include "overlay/settings.hpp"
+#include "overlay/twins/twins.hpp"
 #include "protocol/input.hpp"
 #include "protocol/node.hpp"
 #include "storage/batch.hpp"
@@ -236,6 +237,8 @@ public:
     [[nodiscard]] const Rotation& rotation() const { return rotation_; }
     [[nodiscard]] const Rollout& rollout() const { return rollout_; }
     [[nodiscard]] const Summaries& summaries() const { return summaries_; }
+    /// When it has yielded, the overlay sends nothing any more, and its driver should end it.
+    [[nodiscard]] const Twins& twins() const { return twins_; }
     /// To set our own values (`Summaries::set_own`), which causes no action.
     [[nodiscard]] Summaries& summaries() { return summaries_; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -322,6 +325,14 @@ private:
     bool begins_life(const native::DatagramHeader& header, ByteView sections);
     void look_for_own_record(Instant now, const Endpoint& from, MemberId sender, ByteView sections);
     void tell_record(Instant now, const Endpoint& to, const native::DatagramHeader& header);
+    void tell_former_life(Instant now, const Endpoint& to, const native::DatagramHeader& header);
+
+    // twins/greeting.cpp
+    void receive_from_twin(Instant now, const Endpoint& from, ByteView datagram,
+                           const native::DatagramHeader& header);
+    void look_for_twins(Instant now, const wire::Packet& packet);
+    /// `key`: of the datagram that is answered, if there is one.
+    void drain_twins(Instant now, std::optional<KeyId> key = std::nullopt);
 
     // routes.cpp
     /// The address that we use, then the others of its record.
@@ -341,6 +352,7 @@ private:
     Bytes seal(KeyId key, native::DatagramKind kind, MemberId receiver, Boot receiver_boot,
                std::uint64_t counter, Bytes body);
     void transmit(const Endpoint& to, Bytes bytes, const Endpoint& from = {});
+    void put_out(const Endpoint& to, Bytes bytes, const Endpoint& from);
     void remember_unanswered(Unanswered sent);
     void seek(Instant now, MemberId member, Peer& peer);
     Bytes encode_signed(const wire::Packet& packet);
@@ -373,7 +385,7 @@ private:
     void finish(Instant now);
     void apply(Instant now, protocol::Node::Action action);
     void follow_change(Instant now, const protocol::MemberChange& change);
-    void follow_record(const protocol::MemberChange& change);
+    void follow_record(Instant now, const protocol::MemberChange& change);
     void persist_state(const protocol::Node::PersistState& changed);
     void persist_incarnation(Incarnation incarnation);
     void persist(storage::Batch batch);
@@ -390,12 +402,21 @@ private:
     /// hundred overlays start at once stays below this.
     static constexpr double kAnnouncementsPerSecond = 200;
     static constexpr Duration kHousekeepingInterval = std::chrono::seconds(10);
+    /// Each costs two signatures, so a flood costs a fiftieth of a core.
+    static constexpr double kGreetingsPerSecond = 100;
+    /// The incarnation is raised this often, so that members can tell us when we start from a copy
+    /// of our disk that is older. It costs six flushed writes and six rumors a day.
+    static constexpr Duration kMarkInterval = std::chrono::hours(4);
 
     Settings settings_;
     Counters counters_;
     mutable std::uint64_t judged_count_ = 0;  ///< Signatures of notices that were computed.
     crypto::Identity identity_;
     protocol::Node node_;
+    Twins twins_;
+    TokenBucket greetings_{kGreetingsPerSecond, kGreetingsPerSecond};
+    std::uint64_t adopted_records_ = 0;  ///< As last passed to `twins_`.
+    Instant next_mark_ = kNever;
     Summaries summaries_;
     discovery::Seeds seeds_;
     std::optional<discovery::Announcer> announcer_;  ///< Only with groups in the settings.

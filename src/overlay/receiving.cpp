@@ -26,8 +26,11 @@ void Overlay::receive(Instant now, const Endpoint& from, ByteView datagram, cons
         transmit(from, Bytes(refusal.begin(), refusal.end()), to);
         return;
     }
-    if (header->sender == identity_.member())
-        return;  // Our own datagram, from a seed that is ourselves.
+    if (header->sender == identity_.member()) {
+        // With our boot it is our own datagram, from a seed that is ourselves.
+        if (header->boot != boot_) receive_from_twin(now, from, datagram, *header);
+        return;
+    }
     switch (header->kind) {
         case native::DatagramKind::data:
         case native::DatagramKind::paired:
@@ -161,6 +164,7 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
         return look_for_own_record(now, from, header.sender, body->sections);
     }
     const bool is_new = session == nullptr && is_proven;
+    if (is_new) tell_former_life(now, from, header);
     if (session == nullptr) {
         session = begin_session(now, from, header, is_proven);
         if (session == nullptr) return;
@@ -238,6 +242,7 @@ void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
         };
         if (std::ranges::any_of(decoded->packet, is_ack)) sessions_.peer(from).awaits_ack = false;
         check_votes(now, from, decoded->packet);
+        look_for_twins(now, decoded->packet);
         node_.receive(now, from, decoded->packet);
     } else {
         const bool is_record = decoded.error().field.starts_with("record.");

@@ -78,6 +78,10 @@ Bytes Overlay::seal(KeyId key, native::DatagramKind kind, MemberId receiver, Boo
 }
 
 void Overlay::transmit(const Endpoint& to, Bytes bytes, const Endpoint& from) {
+    if (!twins_.yielded_to()) put_out(to, std::move(bytes), from);
+}
+
+void Overlay::put_out(const Endpoint& to, Bytes bytes, const Endpoint& from) {
     ++counters_.datagrams_sent;
     counters_.bytes_sent += bytes.size();
     outbox_.push(Transmit{to, std::move(bytes), is_dependent_, from});

@@ -44,13 +44,16 @@ public:
     std::vector<std::uint8_t> announced = {0};
     /// The networks that carry datagrams.
     std::set<std::uint8_t> working = {0};
+    /// From which host to which nothing arrives.
+    std::set<std::pair<int, int>> cut;
+    protocol::Profile profile = protocol::Profile::fast;
 
     Overlay& add(int host, std::vector<std::string> seeds,
                  std::vector<crypto::OverlayKey> keys = {key(1)}, std::string name = "web") {
         Settings settings;
         settings.name = std::move(name);
         settings.keys = std::move(keys);
-        settings.protocol = protocol::profile_config(protocol::Profile::fast);
+        settings.protocol = protocol::profile_config(profile);
         settings.member_name = "host-" + std::to_string(host);
         for (const std::uint8_t network : announced)
             settings.addresses.push_back(address_of(host, network));
@@ -75,6 +78,7 @@ public:
 
     /// The civil time of all later starts.
     void set_clock(WallTime started) { started_ = started; }
+    void next_boots_from(std::uint64_t boot) { boots_ = boot; }
     const storage::OverlayImage& image(int host) { return images_[host]; }
     void restore(int host, const storage::OverlayImage& image) { images_[host] = image; }
     void remove(int host) { hosts_.erase(host); }
@@ -147,6 +151,7 @@ private:
             for (const auto& [host, overlay] : hosts_) {
                 if (!working.contains(datagram.to.ip[14])) break;
                 if (address_towards(host, datagram.to) != datagram.to) continue;
+                if (cut.contains({datagram.from.ip[15], host})) continue;
                 overlay->receive(now_, datagram.from, datagram.bytes);
                 drain(host);
             }

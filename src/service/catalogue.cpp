@@ -35,6 +35,16 @@ Catalogue::Catalogue(WallTime started, const std::map<MemberId, StoredHost>& rem
     }
 }
 
+void Catalogue::set_self(MemberId self) {
+    const auto former = hosts_.find(std::exchange(self_, self));
+    if (former == hosts_.end() || former->first == self) return;
+    ++own_version_;
+    touched_.insert(former->first);
+    drop_rows(former->second);
+    for (auto& [id, instance] : former->second.instances)
+        instance.index = wake(*instance.name).index;
+}
+
 Catalogue::Hosts::iterator Catalogue::host_at(Instant now, MemberId id) {
     if (id == self_) ++own_version_;
     touched_.insert(id);

@@ -92,8 +92,8 @@ public:
     /// `remembered`: what `take_unsaved` gave before the daemon started.
     explicit Catalogue(WallTime started, const std::map<MemberId, StoredHost>& remembered = {});
 
-    /// Which host is ours. Before any other input.
-    void set_self(MemberId self) { self_ = self; }
+    /// Which host is ours. Before any other input, and when the daemon has taken a new identity.
+    void set_self(MemberId self);
     void take_entry(Instant now, const Entry& entry);
     /// True if it holds this signed entry already, which then counts as taken.
     bool confirm(const EntryName& name, std::uint64_t digest);

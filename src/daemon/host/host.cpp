@@ -160,6 +160,8 @@ std::vector<control::Condition> Host::find_conditions() const {
     add_if_ambiguous("dns", config_.dns);
     add_if_ambiguous("consul", config_.consul);
     for (const auto& [name, entry] : overlays_) {
+        if (entry.new_identity && loop_.now() < entry.new_identity->second)
+            found.push_back(entry.new_identity->first);
         if (entry.state == OverlayState::running) {
             found.insert(found.end(), entry.conditions.begin(), entry.conditions.end());
             if (entry.obstacle)

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/event_log.hpp"
@@ -43,6 +44,10 @@ struct HostedOverlay {
     bool has_cached_peers = false;  ///< At its last start.
     /// Why it could not be opened; while it runs, why it has no address.
     std::optional<Refusal> obstacle;
+    /// The address of the twin that keeps the identity, until the overlay is opened again.
+    std::optional<std::string> displaced_by;
+    /// Why it has a new identity, and until when that is shown.
+    std::optional<std::pair<control::Condition, Instant>> new_identity;
     Instant retry_at{};
     Duration retry_pause{};
     std::uint64_t locating = 0;                   ///< The ticket of the latest `relocate`.

@@ -10,6 +10,7 @@
 #include "daemon/pump/pump.hpp"
 #include "daemon/services/saved_services.hpp"
 #include "daemon/settings/overlay_spec.hpp"
+#include "overlay/twins/conditions.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
@@ -124,6 +125,23 @@ Outcome<void> OverlayLauncher::prepare(const std::string& name) {
     return {};
 }
 
+Outcome<void> OverlayLauncher::give_way(HostedOverlay& entry, Stored& stored) {
+    if (!entry.displaced_by) return {};
+    const std::string twin = *std::exchange(entry.displaced_by, std::nullopt);
+    if (host_.config.on_clone == "stop") {
+        return refuse(Refusal::Code::conflict,
+                      fmt::format("the daemon at {} has the same identity, because one state "
+                                  "folder is a copy of the other",
+                                  twin),
+                      "stop that daemon, or set on_clone = \"new-identity\" here", "on_clone");
+    }
+    // The overlay makes and stores one, as at its first start. Its record keys stay.
+    stored.image.has_identity = false;
+    entry.new_identity = {overlay::new_identity_condition(entry.spec.name, twin),
+                          host_.loop.now() + overlay::kTwinConditionLife};
+    return {};
+}
+
 void OverlayLauncher::locate(const HostedOverlay& entry, control::Reply<Location> reply) {
     host_.network.locate(entry.spec, Endpoint::parse(entry.bound).value_or(Endpoint{}),
                          std::move(reply));
@@ -137,6 +155,8 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
         if (!key) return reply(std::unexpected(key.error()));
         entry.spec.keys = {std::move(*key)};
     }
+    if (const auto given = give_way(entry, stored); !given)
+        return reply(std::unexpected(given.error()));
     entry.has_cached_peers = !stored.image.peers.empty();
     overlay::Settings settings = settings_of(entry.spec);
     settings.addresses = location.addresses;
@@ -250,6 +270,17 @@ OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
         });
     sinks.paths = [&loop = host_.loop, on_paths](std::vector<service::PathVerdict> verdicts) {
         loop.post([on_paths, verdicts = std::move(verdicts)] { on_paths(verdicts); });
+    };
+    const auto on_displaced = lifetime_.guard([this, name](const std::string& twin) {
+        HostedOverlay* const target = overlays_.get(name);
+        if (target == nullptr) return;
+        runtime::log::warn("overlay", "'{}': the daemon at {} has the same identity, and keeps it",
+                           name, twin);
+        target->displaced_by = twin;
+        on_moved_(name);
+    });
+    sinks.displaced = [&loop = host_.loop, on_displaced](std::string twin) {
+        loop.post([on_displaced, twin = std::move(twin)] { on_displaced(twin); });
     };
     sinks.query = host_.queries.make_sink(name);
     return sinks;

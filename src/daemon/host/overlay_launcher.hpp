@@ -59,7 +59,8 @@ public:
         const ConditionBook& conditions;
     };
 
-    /// `on_moved` is called with an overlay that must be opened again on another address.
+    /// `on_moved` is called with an overlay that must be opened again: on another address, or
+    /// because a twin has displaced it.
     OverlayLauncher(const Context& host, OverlayTable& overlays,
                     std::function<void(const std::string&)> on_moved)
         : host_(host), overlays_(overlays), on_moved_(std::move(on_moved)) {}
@@ -96,6 +97,8 @@ private:
 
     /// Makes what stays when the overlay is opened again, unless it has that already.
     Outcome<void> prepare(const std::string& name);
+    /// Before an overlay that a twin has displaced is opened again: a new identity, or a refusal.
+    Outcome<void> give_way(HostedOverlay& entry, Stored& stored);
     void locate(const HostedOverlay& entry, control::Reply<Location> reply);
     void open_native(const std::string& name, Stored stored, const Location& location, Shown reply);
     void open_gossiperl(const std::string& name, Stored stored, Shown reply);

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <fmt/format.h>
+#include <iterator>
 #include <utility>
 
 #include "overlay/services.hpp"
+#include "overlay/twins/conditions.hpp"
 #include "protocol/find.hpp"
 
 namespace grapevine::daemon {
@@ -184,6 +186,8 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
                            "delete keys, or wipe a prefix: grapevine wipe"});
     }
     add_flapping(now, overlay, present);
+    std::ranges::move(overlay::twin_conditions(now, overlay.settings().name, overlay.twins()),
+                      std::back_inserter(present));
     if (now - had_company_at_ >= kAlonePatience) {
         if (auto alone = find_alone(now, overlay, bound)) present.push_back(*std::move(alone));
     }

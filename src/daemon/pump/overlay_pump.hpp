@@ -47,6 +47,8 @@ public:
         /// All that is wrong with the overlay now; empty: nobody reads it.
         std::function<void(std::vector<control::Condition>, std::int64_t clock_correction_ms)>
             conditions;
+        /// The daemon at this address keeps our identity (overlay::Twins), so the pump must end.
+        std::function<void(std::string twin)> displaced;
         /// Whether the hosts of `watch_paths` answer; empty: nobody reads it.
         std::function<void(std::vector<service::PathVerdict>)> paths;
     };

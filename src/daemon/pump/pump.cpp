@@ -264,6 +264,8 @@ void Pump::settle() {
     if (!news_.empty()) sinks_.news(std::exchange(news_, {}));
     auto verdicts = overlay::path_verdicts(*overlay_, paths_version_);
     if (verdicts && sinks_.paths) sinks_.paths(*std::move(verdicts));
+    if (const auto& twin = overlay_->twins().yielded_to(); twin && sinks_.displaced)
+        std::exchange(sinks_.displaced, nullptr)(twin->where);
 }
 
 void Pump::watch_paths(const std::vector<MemberId>& hosts) {

@@ -89,6 +89,7 @@ struct Config {
     std::string name;          ///< Of this host; the default member name of its overlays.
     std::string state_folder;  ///< Identity, tokens, overlays made at run time.
     std::int64_t start_patience_seconds = 0;
+    std::string on_clone;  ///< new-identity, stop
     std::int64_t reader_delay_seconds = 0;
     std::vector<std::string> check_networks;
     std::uint32_t workers = 1;

@@ -24,6 +24,7 @@ constexpr std::int64_t kSecond = 1000;
 constexpr std::int64_t kDay = 86'400 * kSecond;
 
 constexpr std::array<std::string_view, 5> kLevels = {"debug", "info", "warn", "error", "off"};
+constexpr std::array<std::string_view, 2> kOnClone = {"new-identity", "stop"};
 constexpr std::array<std::string_view, 2> kFormats = {"text", "json"};
 constexpr std::array<std::string_view, 2> kAnonymous = {"refused", "loopback"};
 constexpr std::array<std::string_view, 2> kConsulDatacenters = {"overlay", "zones"};
@@ -93,6 +94,10 @@ const OwnKey kDaemonKeys[] = {
         "disk, before it ends with an error. Under systemd, or beside an overlay that runs, "
         "overlays wait without a limit.",
         {.default_text = "15s"}),
+    own("on_clone", at<&Config::on_clone>, kOnClone,
+        "What this daemon does if another one, which started earlier, runs from a copy of the same "
+        "state folder: it goes on as a new member, or it stops that overlay and is not ready.",
+        {.default_text = "new-identity", .change = kAtReload}),
     own("reader_delay", at<&Config::reader_delay_seconds>, KeyType::duration, {0, 100 * kSecond},
         "How long a drain waits for readers that cannot confirm that they have let go: clients of "
         "DNS, pollers and event streams on this host, and older daemons. Give the longest time for "

@@ -108,6 +108,7 @@ void Overlay::look_for_own_record(Instant now, const Endpoint& from, MemberId se
     if (push == nullptr || push->items.size() != 1) return;
     const auto* record = std::get_if<wire::SharedRecord>(&push->items.front());
     if (record == nullptr || (*record)->member != identity_.member()) return;
+    look_for_twins(now, decoded->packet);
     node(now)->hear_own_record(now, *record);
 }
 
@@ -128,6 +129,15 @@ void Overlay::tell_record(Instant now, const Endpoint& to, const native::Datagra
         to,
         seal(header.key, native::DatagramKind::data, header.sender, header.boot, ++counter_, body),
         asked_at_);
+}
+
+/// A member that begins a life elsewhere gets its former record. If the former life goes on, the
+/// two then find each other at once (twins/twins.hpp).
+void Overlay::tell_former_life(Instant now, const Endpoint& to,
+                               const native::DatagramHeader& header) {
+    const protocol::Member* known = node_.membership().find(header.sender);
+    if (known == nullptr || known->record->boot == header.boot || known->record->leaving) return;
+    if (!is_at_home(header.sender, to)) tell_record(now, to, header);
 }
 
 }  // namespace grapevine::overlay

@@ -8,6 +8,7 @@
 #include "wire/native/announcement.hpp"
 #include "wire/native/codec.hpp"
 #include "wire/native/extensions.hpp"
+#include "wire/native/greeting.hpp"
 #include "wire/testing/samples.hpp"
 
 // The bytes of every message of version 1, in tests/golden/native-v1. GV_REWRITE=1 writes the files
@@ -347,6 +348,20 @@ TEST(Golden, what_tells_members_apart) {
     Bytes body = encode_data_prefix(std::nullopt);
     append_pair_tag(body, Bytes(16, 0x7a));
     expect_golden("pair_tag", "a data body without sections, and its pair tag", body);
+}
+
+TEST(Golden, the_greeting_of_a_twin) {
+    Greeting greeting{1, 2, 3, Incarnation(4), Greeting::Verdict::receiver_keeps};
+    greeting.signature.fill(0x5a);
+    Bytes body = encode_greeting(greeting);
+    expect_golden("greeting", "the body of a greeting", body);
+    expect_golden("greeting_signed", "what its signature covers, from boot 5 to boot 6",
+                  encode_greeting_signed_part(greeting, Boot(5), Boot(6)));
+    EXPECT_EQ(decode_greeting(body).value(), greeting);
+    for (std::size_t size = 0; size < body.size(); ++size)
+        EXPECT_FALSE(decode_greeting(ByteView(body).first(size)));
+    ++body[body.size() - sizeof(Signature) - 1];
+    EXPECT_EQ(decode_greeting(body).error().code, Error::Code::unsupported);
 }
 
 }  // namespace

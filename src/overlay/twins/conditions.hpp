@@ -1,0 +1,23 @@
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "control/conditions.hpp"
+#include "overlay/twins/twins.hpp"
+
+// What users are told about copies of a state folder.
+namespace grapevine::overlay {
+
+/// What is told here has ended within seconds. It stays this long, so that people and alerts see
+/// it.
+inline constexpr Duration kTwinConditionLife = std::chrono::hours(1);
+
+std::vector<control::Condition> twin_conditions(Instant now, const std::string& overlay,
+                                                const Twins& twins);
+
+/// For the daemon that has yielded to the one at `twin`.
+control::Condition new_identity_condition(const std::string& overlay, const std::string& twin);
+
+}  // namespace grapevine::overlay
