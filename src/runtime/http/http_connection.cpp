@@ -8,9 +8,9 @@
 #include <fmt/core.h>
 
 #include "base/limits.hpp"
-#include "runtime/http/http_fields.hpp"
 #include "runtime/http/http_head.hpp"
 #include "runtime/http/http_websocket.hpp"
+#include "runtime/http/request_head.hpp"
 
 namespace grapevine::runtime {
 namespace asio = boost::asio;
@@ -99,6 +99,9 @@ void HttpConnection::close_now() {
     leave_idle();
     hold(0);
     if (shared_body_) server_->shared_bodies.remove(*shared_body_);
+    // Nothing waits to be sent, so the kernel takes the close_notify of TLS at once.
+    if (phase_ == Phase::idle && transport_->is_tls())
+        transport_->end_sending([self](error_code) {});
     phase_ = Phase::gone;
     timer_.cancel();
     if (transport_) transport_->close();
@@ -161,7 +164,7 @@ void HttpConnection::await_request() {
     parser_.emplace();
     parser_->header_limit(static_cast<std::uint32_t>(server_->options.header_bytes_max));
     parser_->body_limit(server_->options.body_bytes_max);
-    parser_->eager(true);
+    skip_empty_lines();
     if (input_.size() == 0) {
         enter(Phase::idle, server_->options.idle_timeout);
         if (is_keep_alive_) idle_place_ = server_->idle.insert(server_->idle.end(), this);
@@ -170,6 +173,15 @@ void HttpConnection::await_request() {
     }
     enter(Phase::header, server_->options.header_timeout);
     feed();
+}
+
+std::string_view HttpConnection::unparsed() const {
+    return {static_cast<const char*>(input_.data().data()), input_.size()};
+}
+
+/// RFC 9112, section 2.2: some clients send one after a body. It does not begin a request.
+void HttpConnection::skip_empty_lines() {
+    input_.consume(std::min(unparsed().find_first_not_of("\r\n"), input_.size()));
 }
 
 /// For the time in which a client waits: for an answer, for events, or before its next request.
@@ -199,14 +211,18 @@ void HttpConnection::on_read(error_code failure, std::size_t count) {
         case Phase::body:
             if (failure) return close_now();
             input_.commit(count);
-            leave_idle();
-            if (phase_ == Phase::idle) enter(Phase::header, server_->options.header_timeout);
+            if (phase_ == Phase::idle) {
+                skip_empty_lines();
+                if (input_.size() == 0) return read();
+                leave_idle();
+                enter(Phase::header, server_->options.header_timeout);
+            }
             return feed();
         case Phase::streaming:
             // Only the end can arrive. It shows that the reader has closed the connection.
             return failure ? close_now() : read();
         case Phase::lingering:
-            return failure ? say_goodbye() : read();
+            return failure ? close_now() : read();
         case Phase::handshake:
         case Phase::handling:
         case Phase::replying:
@@ -219,17 +235,50 @@ void HttpConnection::on_read(error_code failure, std::size_t count) {
 }
 
 void HttpConnection::feed() {
-    error_code failure;
-    const std::size_t used = parser_->put(input_.data(), failure);
-    input_.consume(used);
-    if (failure && failure != http::error::need_more) return refuse_request(failure);
-    if (parser_->is_header_done() && !admit_request()) return;
+    if (phase_ == Phase::header) {
+        if (!parse()) return;
+        if (!parser_->is_header_done()) return read();
+        if (!accept_head()) return;
+    }
+    // Beast 1.81 fails an assertion if it gets only one more byte after a first chunk of size 0.
+    const bool must_wait =
+        parser_->chunked() && input_.size() == 4 && unparsed().starts_with("0\r\n");
+    if (!parser_->is_done() && input_.size() > 0 && !must_wait && !parse()) return;
+    if (!admit_request()) return;
     if (parser_->is_done()) return dispatch();
-    if (phase_ == Phase::header && parser_->is_header_done()) on_header_done();
+    // Beast has no limit for the line before a chunk, and for the fields after the last one.
+    if (input_.size() > server_->options.header_bytes_max)
+        return refuse_request(http::error::header_limit);
+    if (phase_ == Phase::header) await_body();
     read();
 }
 
-void HttpConnection::on_header_done() {
+/// False if the request was refused.
+bool HttpConnection::parse() {
+    error_code failure;
+    input_.consume(parser_->put(input_.data(), failure));
+    if (!failure || failure == http::error::need_more) return true;
+    refuse_request(failure);
+    return false;
+}
+
+/// False if the request was refused. Runs before the body is parsed, because Beast adds the fields
+/// after the last chunk to the header, and a proxy has not checked those.
+bool HttpConnection::accept_head() {
+    auto request = read_request_head(parser_->get());
+    if (!request) {
+        HttpCounters& counters = server_->counters;
+        const bool is_too_long = request.error().status == 414;
+        ++(is_too_long ? counters.refused_header_bytes : counters.refused_malformed);
+        refuse_and_linger(std::move(request.error()));
+        return false;
+    }
+    request_ = std::make_unique<HttpRequest>(*std::move(request));
+    parser_->eager(true);
+    return true;
+}
+
+void HttpConnection::await_body() {
     enter(Phase::body, server_->options.body_timeout);
     if (parser_->get().version() >= 11 &&
         boost::beast::iequals(parser_->get()[http::field::expect], "100-continue")) {
@@ -241,10 +290,7 @@ void HttpConnection::on_header_done() {
 /// Whether there is room for the request whose header is complete. If not, it is refused here.
 bool HttpConnection::admit_request() {
     hold(parser_->get().body().size());
-    const std::string_view target = parser_->get().target();
-    const auto& reserved = server_->options.reserved_paths;
-    const auto found = std::ranges::find(reserved, target.substr(0, target.find('?')));
-    if (found != reserved.end()) return true;
+    if (std::ranges::count(server_->options.reserved_paths, request_->path) > 0) return true;
     if (admission_ == Admission::reserved_paths) {
         refuse_full();
         return false;
@@ -265,6 +311,10 @@ void HttpConnection::refuse_request(error_code reason) {
     HttpCounters& counters = server_->counters;
     if (reason == http::error::header_limit) {
         ++counters.refused_header_bytes;
+        // Beast has the target only if it has seen the whole first line.
+        const std::string_view target = parser_->get().target();
+        const std::size_t bytes = target.empty() ? unparsed().find('\n') : target.size();
+        if (bytes > kHttpTargetBytesMax) return refuse_and_linger(target_too_long());
         return refuse_and_linger(problem(431, fmt::format("the header is longer than {} bytes",
                                                           server_->options.header_bytes_max)));
     }
@@ -280,14 +330,7 @@ void HttpConnection::refuse_request(error_code reason) {
 
 HttpRequest HttpConnection::take_request() {
     auto& message = parser_->get();
-    HttpRequest request;
-    request.method = std::string(message.method_string());
-    const std::string_view target(message.target().data(), message.target().size());
-    const std::size_t question = target.find('?');
-    request.path = std::string(target.substr(0, question));
-    if (question != std::string_view::npos)
-        request.query = std::string(target.substr(question + 1));
-    request.headers = headers_of(message);
+    HttpRequest request = std::move(*std::exchange(request_, nullptr));
     request.peer = origin_.address;
     request.local_peer = origin_.process;
     request.is_tls = transport_->is_tls();
@@ -311,6 +354,8 @@ void HttpConnection::dispatch() {
     // An upgrade needs the request again.
     if (!is_upgrade) parser_.reset();
     release_buffers();
+    // RFC 9110, section 9.3.7: this only asks whether the server answers.
+    if (request.method == "OPTIONS" && request.path == "*") return reply({});
     server_->handler(std::move(request), std::make_shared<ConnectionResponder>(shared_from_this()));
 }
 
@@ -347,6 +392,7 @@ void HttpConnection::reply(HttpResponse response) {
 void HttpConnection::refuse_and_linger(HttpResponse response) {
     is_keep_alive_ = false;
     is_head_request_ = false;
+    request_.reset();
     phase_ = Phase::handling;
     reply(std::move(response));
 }
@@ -376,7 +422,7 @@ std::shared_ptr<HttpStream> HttpConnection::start_stream(HttpResponse head) {
 }
 
 std::shared_ptr<WebSocket> HttpConnection::accept_websocket(std::string_view subprotocol) {
-    std::string unread(static_cast<const char*>(input_.data().data()), input_.size());
+    std::string unread(unparsed());
     // Closed already if the client has gone; then the WebSocket is closed from the start.
     auto transport = std::exchange(transport_, nullptr);
     close_now();
@@ -501,16 +547,10 @@ void HttpConnection::on_output_empty() {
 // answer. So: announce the end of our data, and drop what arrives for a while.
 void HttpConnection::linger() {
     enter(Phase::lingering, kLingerTimeout);
-    if (is_input_ended_) return say_goodbye();
-    // With TLS the length of the answer marks its end, because a TLS shutdown would end our reading
-    // too.
-    if (!transport_->is_tls()) transport_->shutdown([](error_code) {});
-    read();
-}
-
-void HttpConnection::say_goodbye() {
-    if (!transport_->is_tls()) return close_now();
-    transport_->shutdown([self = shared_from_this()](error_code) { self->close_now(); });
+    transport_->end_sending([self = shared_from_this()](error_code failure) {
+        if (self->phase_ != Phase::lingering) return;
+        return failure || self->is_input_ended_ ? self->close_now() : self->read();
+    });
 }
 
 }  // namespace grapevine::runtime

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "runtime/http/http_head.hpp"
 #include "runtime/http/http_peers.hpp"
@@ -77,11 +78,15 @@ private:
     void release_buffers();
     void on_timer();
     void await_request();
+    [[nodiscard]] std::string_view unparsed() const;
+    void skip_empty_lines();
     void read();
     void on_read(boost::system::error_code failure, std::size_t count);
     void watch_for_end();
     void feed();
-    void on_header_done();
+    [[nodiscard]] bool parse();
+    [[nodiscard]] bool accept_head();
+    void await_body();
     [[nodiscard]] bool admit_request();
     void refuse_full();
     void refuse_request(boost::system::error_code reason);
@@ -95,7 +100,6 @@ private:
     void on_written(boost::system::error_code failure, std::size_t count);
     void on_output_empty();
     void linger();
-    void say_goodbye();
 
     std::shared_ptr<HttpServerShared> server_;
     std::unique_ptr<Transport> transport_;
@@ -108,6 +112,7 @@ private:
 
     boost::beast::flat_buffer input_;
     std::optional<Parser> parser_;
+    std::unique_ptr<HttpRequest> request_;  ///< From the end of its header until it is handled.
     bool is_reading_ = false;
     bool is_watching_ = false;
     bool is_input_ended_ = false;

@@ -41,8 +41,13 @@ void append_head(std::string& out, const HttpResponse& response,
         append_header(out, "retry-after", kRetryAfterSeconds);
     }
     if (content_length) append_header(out, "content-length", std::to_string(*content_length));
-    if (ending == HttpEnding::close) append_header(out, "connection", "close");
-    if (ending == HttpEnding::keep_alive_1_0) append_header(out, "connection", "keep-alive");
+    // RFC 9110, section 7.8: who sends Upgrade must name it in Connection.
+    std::string options = find_header(response.headers, "upgrade").empty() ? "" : "Upgrade";
+    if (ending != HttpEnding::keep_alive) {
+        if (!options.empty()) options += ", ";
+        options += ending == HttpEnding::close ? "close" : "keep-alive";
+    }
+    if (!options.empty()) append_header(out, "connection", options);
 }
 
 }  // namespace grapevine::runtime

@@ -136,8 +136,8 @@ struct HttpCounters {
     std::uint64_t connections_displaced = 0;  ///< Idle ones that were closed for a new one.
     std::uint64_t requests_refused = 0;       ///< Above `held_bytes_max`; 503.
     std::uint64_t requests = 0;               ///< Complete ones, passed to the handler.
-    std::uint64_t refused_malformed = 0;      ///< 400
-    std::uint64_t refused_header_bytes = 0;   ///< 431
+    std::uint64_t refused_malformed = 0;      ///< 400 and 501
+    std::uint64_t refused_header_bytes = 0;   ///< 414 and 431
     std::uint64_t refused_body_bytes = 0;     ///< 413
     std::uint64_t timed_out_reading = 0;      ///< 408: header, body or handshake took too long.
     std::uint64_t timed_out_writing = 0;      ///< Slow readers that were disconnected.

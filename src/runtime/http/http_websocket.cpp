@@ -120,6 +120,19 @@ std::string fit_reason(std::string_view reason) {
     return std::string(reason.substr(0, end));
 }
 
+/// Beast refuses a wrong handshake itself, and then we close the connection.
+void complete_handshake_answer(websocket::response_type& response, const std::string& subprotocol) {
+    using beast::http::field;
+    if (response.result() == beast::http::status::switching_protocols) {
+        if (!subprotocol.empty()) response.set(field::sec_websocket_protocol, subprotocol);
+    } else if (response.result() == beast::http::status::upgrade_required) {
+        response.set(field::upgrade, "websocket");
+        response.set(field::connection, "Upgrade, close");
+    } else {
+        response.set(field::connection, "close");
+    }
+}
+
 class Session final : public HttpPeer,
                       public WebSocket,
                       public std::enable_shared_from_this<Session> {
@@ -139,12 +152,10 @@ public:
         stream_.set_option(patience);
         stream_.read_message_max(server_->options.body_bytes_max);
         stream_.text(true);
-        if (!subprotocol.empty()) {
-            stream_.set_option(websocket::stream_base::decorator(
-                [name = std::move(subprotocol)](websocket::response_type& response) {
-                    response.set(beast::http::field::sec_websocket_protocol, name);
-                }));
-        }
+        stream_.set_option(websocket::stream_base::decorator(
+            [name = std::move(subprotocol)](websocket::response_type& response) {
+                complete_handshake_answer(response, name);
+            }));
         stream_.next_layer().on_progress([this] { expect_progress(); });
     }
 

@@ -56,12 +56,26 @@ public:
 
     void handshake(Done done) override { stream_.async_handshake(role_, std::move(done)); }
     void read_some(asio::mutable_buffer room, Transferred done) override {
-        stream_.async_read_some(room, std::move(done));
+        if (has_ended_sending_) return socket().async_read_some(room, std::move(done));
+        stream_.async_read_some(
+            room, [this, done = std::move(done)](error_code failure, std::size_t count) mutable {
+                // After `end_sending` OpenSSL fails on any data. The next read shows a real error.
+                done(has_ended_sending_ ? error_code() : failure, count);
+            });
     }
     void write_some(asio::const_buffer bytes, Transferred done) override {
         stream_.async_write_some(bytes, std::move(done));
     }
     void shutdown(Done done) override { stream_.async_shutdown(std::move(done)); }
+    void end_sending(Done done) override {
+        has_ended_sending_ = true;
+        // With this flag OpenSSL sends its close_notify and does not wait for the other one.
+        SSL_set_shutdown(native_tls(), SSL_get_shutdown(native_tls()) | SSL_RECEIVED_SHUTDOWN);
+        stream_.async_shutdown([this, done = std::move(done)](error_code failure) mutable {
+            if (!failure) socket().shutdown(asio::socket_base::shutdown_send, failure);
+            done(failure);
+        });
+    }
     [[nodiscard]] bool is_tls() const override { return true; }
     [[nodiscard]] ssl_st* native_tls() override { return stream_.native_handle(); }
     [[nodiscard]] StreamSocket& socket() override { return stream_.next_layer(); }
@@ -73,6 +87,7 @@ private:
     TlsContext context_;
     asio::ssl::stream<StreamSocket> stream_;
     Role role_;
+    bool has_ended_sending_ = false;
 };
 
 Outcome<void> check_file(const error_code& failure, std::string_view what, std::string cure) {

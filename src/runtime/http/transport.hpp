@@ -42,6 +42,9 @@ public:
     /// Signals to the other side that no more data follows. With TLS, `done` is called after its
     /// answer.
     virtual void shutdown(Done done) = 0;
+    /// The same without waiting for an answer. Later reads only serve to wait for the end of the
+    /// connection: with TLS their bytes are not decrypted.
+    virtual void end_sending(Done done) { shutdown(std::move(done)); }
     [[nodiscard]] virtual bool is_tls() const = 0;
     /// The connection of OpenSSL; null without TLS.
     [[nodiscard]] virtual ssl_st* native_tls() { return nullptr; }
