@@ -16,9 +16,9 @@
 
 namespace grapevine::api {
 
-/// How long a stream may send nothing. Many proxies close connections that are idle for 30 or 60
-/// seconds. With half of 30 seconds one heartbeat can be lost.
-inline constexpr Duration kHeartbeatPeriod = std::chrono::seconds(15);
+/// No stream is silent for more than 15 seconds, half the time after which some proxies close an
+/// idle connection. One second is left for a timer that is late.
+inline constexpr Duration kHeartbeatPeriod = std::chrono::seconds(14);
 
 class Service;
 
@@ -70,8 +70,8 @@ struct Options {
 ///
 /// The API owns its streams (server-sent events and WebSockets) until they close. A stream reads
 /// the log only while less than `kStreamPendingBytesMax` wait to be sent, so a slow reader needs a
-/// bounded buffer. The stream reports the items that the reader missed. It sends a heartbeat after
-/// each `kHeartbeatPeriod` without another message.
+/// bounded buffer. The stream reports the items that the reader missed. It sends a heartbeat in
+/// each `kHeartbeatPeriod`.
 ///
 /// One thread. `control` and `tokens` must outlive the API. A callback of `control` after the end
 /// of the API still answers its exchange. No sockets and no clock: the driver passes `now`, and

@@ -202,10 +202,9 @@ TEST(AggregateStream, sends_a_heartbeat_and_ends_with_the_overlay) {
     Follower follower(bench);
     (void)follower.take();
     bench.api.advance(bench.now + kHeartbeatPeriod);
-    bench.api.advance(bench.now + 2 * kHeartbeatPeriod);
     EXPECT_NE(follower.exchange->stream->take().find(": heartbeat\n\n"), std::string::npos);
     bench.control.current_aggregates = std::make_shared<FakeAggregates>();
-    bench.api.advance(bench.now + 3 * kHeartbeatPeriod);
+    bench.api.advance(bench.now + 2 * kHeartbeatPeriod);
     EXPECT_EQ(follower.take(), Items{"- ended"});
 }
 

@@ -355,8 +355,8 @@ Routes event_routes() {
             .never_ends()
             .about("Follow an overlay",
                    "Server-sent events: each has `id` (a cursor), `event` (event, gap, member, "
-                   "record, missed or ended) and `data` (a StreamItem). After 15 seconds without "
-                   "one a comment is sent. With \"Accept: application/json\" it answers one page: "
+                   "record, missed or ended) and `data` (a StreamItem). At least every 15 seconds "
+                   "a comment is sent. With \"Accept: application/json\" it answers one page: "
                    "ask again with its `next` as the cursor.")
             .on_both_protocols()
             .keys("topic", "A topic pattern of events; all (\">\") when none is given.")

@@ -182,8 +182,6 @@ TEST(Serving, is_kept_awake_and_ends_with_the_api) {
     exchange->stream->drain();
     bench.now += kHeartbeatPeriod;
     bench.api.advance(bench.now);
-    bench.now += kHeartbeatPeriod;
-    bench.api.advance(bench.now);
     EXPECT_EQ(exchange->stream->take(), ": heartbeat\n\n");
     bench.api.close_streams();
     EXPECT_NE(exchange->stream->take().find("shutting_down"), std::string::npos);

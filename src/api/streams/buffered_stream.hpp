@@ -45,14 +45,13 @@ protected:
     }
 
     void write(std::string message) {
-        has_written_ = true;
         outlet_.write(std::move(message));
         if (outlet_.is_lost()) set_closed();
     }
-    /// Writes `heartbeat` if nothing was written since the last call.
+    /// Writes `heartbeat` unless messages wait. Also after other messages: if it were left out
+    /// then, the stream could be silent for two periods.
     void keep_alive(std::string heartbeat) {
-        if (!has_written_) write(std::move(heartbeat));
-        has_written_ = false;
+        if (!is_backed_up()) write(std::move(heartbeat));
     }
     /// Reads no source any more, and closes when all that was written is sent.
     void close_when_sent() {
@@ -96,7 +95,6 @@ private:
     }
 
     Outlet<Sink> outlet_;
-    bool has_written_ = false;  ///< Since the last heartbeat was due.
     bool is_pumping_ = false;
     bool is_ended_ = false;  ///< The last message was written, but may not be sent yet.
 };

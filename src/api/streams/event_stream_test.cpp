@@ -262,19 +262,21 @@ TEST(EventStream, the_largest_event_passes_when_nothing_else_is_pending) {
     EXPECT_EQ(follower.take().size(), 1U);
 }
 
-TEST(EventStream, a_heartbeat_comes_after_a_silent_period_and_not_before) {
+TEST(EventStream, is_never_silent_for_fifteen_seconds) {
     Bench bench;
     Follower follower(bench, "");
-    follower.sink().take();
-    EXPECT_EQ(bench.api.deadline(), Instant{} + kHeartbeatPeriod);
-    // The greeting counts as something sent: the first period is not silent.
-    bench.api.advance(Instant{} + kHeartbeatPeriod);
-    EXPECT_EQ(follower.sink().take(), "");
-    bench.api.advance(Instant{} + 2 * kHeartbeatPeriod - Duration(1));
-    EXPECT_EQ(follower.sink().take(), "");
-    bench.api.advance(Instant{} + 2 * kHeartbeatPeriod);
-    EXPECT_EQ(follower.sink().take(), ": heartbeat\nid: life1-1\n\n");
-    EXPECT_EQ(bench.api.deadline(), Instant{} + 3 * kHeartbeatPeriod);
+    for (int period = 0; period < 3; ++period) {
+        // An item right after a heartbeat must not put off the next one.
+        if (period == 1) bench.control.current_log->append_event("topic", "x");
+        follower.sink().take();
+        const Instant due = bench.api.deadline();
+        ASSERT_LT(due, bench.now + std::chrono::seconds(15));
+        bench.api.advance(due - Duration(1));
+        EXPECT_EQ(follower.sink().take(), "");
+        bench.now = due;
+        bench.api.advance(due);
+        EXPECT_TRUE(follower.sink().take().starts_with(": heartbeat\nid: life1-")) << period;
+    }
 }
 
 TEST(EventStream, a_heartbeat_carries_the_place_that_the_filter_has_come_to) {

@@ -46,8 +46,7 @@ void LabSession::start(std::unique_ptr<control::LabDesk> desk, std::shared_ptr<S
 
 void LabSession::advance() {
     if (is_closed_ || is_ended_) return;
-    if (!has_written_) write(encode_heartbeat());
-    has_written_ = false;
+    if (outlet_->is_empty()) write(encode_heartbeat());
 }
 
 void LabSession::end(std::string_view reason) {
@@ -100,7 +99,6 @@ void LabSession::pump() {
 
 void LabSession::write(std::string message) {
     if (is_closed_ || is_ended_) return;
-    has_written_ = true;
     outlet_->write(std::move(message));
     if (outlet_->is_lost()) return finish();
     if (outlet_->unsent_bytes() > kSocketUnsentBytesMax) {

@@ -18,7 +18,7 @@ namespace grapevine::api {
 /// client sends commands (`decode_lab_message`). The daemon sends the messages of the run, and
 ///
 ///     error {problem}   a command was refused, and changed nothing
-///     heartbeat {}      nothing else was sent for a while
+///     heartbeat {}      the daemon is still there
 ///     closed {reason}   the last message
 ///
 /// The session asks for the next frame when few bytes wait for the client. A slow client receives
@@ -47,7 +47,6 @@ private:
     std::optional<Outlet<SocketSink>> outlet_;  ///< From `start` on.
     std::unique_ptr<control::LabDesk> desk_;
     bool is_frame_owed_ = false;  ///< Ask for a frame as soon as there is room.
-    bool has_written_ = false;
     std::string end_reason_;
     bool is_ended_ = false;
 };

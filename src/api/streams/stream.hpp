@@ -20,8 +20,7 @@ public:
     Stream(const Stream&) = delete;
     Stream& operator=(const Stream&) = delete;
 
-    /// Sends a heartbeat if nothing was sent since the last call. Ends the stream of a removed
-    /// overlay.
+    /// Sends a heartbeat. Ends the stream of a removed overlay.
     virtual void advance() = 0;
     /// Sends the reason, and closes.
     virtual void end(std::string_view reason) = 0;
