@@ -6,6 +6,7 @@
 
 #include "api/auth/access.hpp"
 #include "api/auth/origins.hpp"
+#include "api/headers.hpp"
 #include "api/limits.hpp"
 #include "api/problem.hpp"
 #include "api/routes.hpp"
@@ -95,19 +96,39 @@ struct Found {
     PathValues path;
 };
 
-Checked<Found> find_route(const std::string& method, const std::vector<std::string>& segments) {
+/// An endless stream has no length that HEAD could report.
+bool takes_head(const Route& route) {
+    return route.method == "GET" && !route.is_endless;
+}
+
+/// "GET, HEAD, PUT"; empty if no route has this path.
+std::string methods_of(const std::vector<std::string>& segments) {
     std::string allowed;
     for (const Route& route : routes()) {
-        auto values = match(route.pattern, segments);
-        if (!values) continue;
-        // An endless stream has no length that HEAD could report.
-        const bool takes_head = route.method == "GET" && !route.is_endless;
-        const bool fits = route.method == method || (takes_head && method == "HEAD");
-        if (fits) return Found{&route, *std::move(values)};
+        if (!match(route.pattern, segments)) continue;
         if (!allowed.empty()) allowed += ", ";
         allowed += route.method;
-        if (takes_head) allowed += ", HEAD";
+        if (takes_head(route)) allowed += ", HEAD";
     }
+    return allowed;
+}
+
+/// Needs no token: the OpenAPI document, which is open, says the same.
+Checked<Response> answer_options(const Request& request) {
+    const auto target = parse_target(request.target);
+    if (!target) return std::unexpected(to_problem(target.error()));
+    const std::string allowed = methods_of(target->segments);
+    if (allowed.empty()) return std::unexpected(no_such_route(target->segments));
+    GV_TRY_VOID(check_site(request, Access::read));
+    return options_response(allowed);
+}
+
+Checked<Found> find_route(const std::string& method, const std::vector<std::string>& segments) {
+    for (const Route& route : routes()) {
+        if (route.method != method && !(method == "HEAD" && takes_head(route))) continue;
+        if (auto values = match(route.pattern, segments)) return Found{&route, *std::move(values)};
+    }
+    const std::string allowed = methods_of(segments);
     if (allowed.empty()) return std::unexpected(no_such_route(segments));
     return std::unexpected(
         Problem{.kind = ProblemKind::wrong_method,
@@ -159,6 +180,7 @@ Checked<void> check_body(const Call& call) {
                                        .cure = "send the request without a body",
                                        .field = "body"});
     }
+    GV_TRY_VOID(check_not_compressed(call.request));
     GV_TRY_VOID(single_header(call.request, "content-type"));
     const std::string type = call.body_type();
     const bool is_taken = body == Body::event || body == Body::value ||
@@ -202,6 +224,7 @@ Checked<std::shared_ptr<Call>> prepare(Service& service, Instant now, Request re
     GV_TRY_VOID(authorize(call->caller, *call->route,
                           has_overlay ? call->path_value("overlay") : std::string()));
     GV_TRY_VOID(check_body(*call));
+    if (!call->route->has_tags) GV_TRY_VOID(check_unconditional(call->request));
     return call;
 }
 
@@ -217,6 +240,10 @@ void Api::handle(Instant now, Request request, std::shared_ptr<Exchange> exchang
     if (auto origin = allowed_origin(request, service_->options().origins)) {
         exchange = readable_by(*std::move(origin), std::move(exchange));
         if (request.method == "OPTIONS") return exchange->reply(preflight_response());
+    }
+    if (request.method == "OPTIONS") {
+        auto answer = answer_options(request);
+        return exchange->reply(answer ? *std::move(answer) : to_response(answer.error()));
     }
     auto call = prepare(*service_, now, std::move(request));
     if (!call) {

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <string>
 
+#include "api/headers.hpp"
 #include "api/problem.hpp"
 #include "api/text.hpp"
 #include "base/text.hpp"
@@ -22,19 +23,12 @@ constexpr std::string_view kPolicy =
 constexpr std::string_view kNoPage =
     "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Grapevine</title>"
     "<p>This daemon was built without its page (GRAPEVINE_WEB=OFF). "
-    "<p>Its API is at <a href=\"/v1/openapi.json\">/v1/openapi.json</a>, and "
+    "<p>Its API is at <a href=\"../v1/openapi.json\">/v1/openapi.json</a>, and "
     "<code>grapevine top</code> shows an overlay in a terminal.</html>\n";
-
-/// The first value; a browser sends one.
-std::string_view header(const Request& request, std::string_view name) {
-    const auto found = std::ranges::find(
-        request.headers, name, [](const auto& entry) { return std::string_view(entry.first); });
-    return found == request.headers.end() ? std::string_view() : std::string_view(found->second);
-}
 
 /// Accept-Encoding names gzip, and not to refuse it.
 bool takes_gzip(const Request& request) {
-    for (const std::string_view coding : split_list(header(request, "accept-encoding"))) {
+    for (const std::string_view coding : list_header(request, "accept-encoding")) {
         const std::string_view name = coding.substr(0, coding.find(';'));
         const bool is_gzip = to_lower(name) == "gzip" || name == "*";
         if (is_gzip) return !coding.ends_with("q=0") && !coding.ends_with("q=0.0");
@@ -59,19 +53,23 @@ Response with_policy(Response response) {
 }
 
 Response give(const Request& request, const PageAsset& asset) {
+    const bool is_gzip = takes_gzip(request);
+    // RFC 9110, section 8.8.3: other bytes need another tag.
+    std::string tag(asset.tag);
+    if (is_gzip) tag.insert(tag.size() - 1, "-gzip");
     Response response;
     response.headers = {
-        {"etag", std::string(asset.tag)},
+        {"etag", tag},
         {"vary", "accept-encoding"},
         {"cache-control",
          asset.is_named_by_content ? "public, max-age=31536000, immutable" : "no-cache"},
     };
-    if (header(request, "if-none-match") == asset.tag) {
+    if (Preconditions(request).evaluate(tag) == Preconditions::Result::if_none_match_failed) {
         response.status = 304;
         return with_policy(std::move(response));
     }
     response.headers.emplace_back("content-type", asset.media_type);
-    if (takes_gzip(request)) {
+    if (is_gzip) {
         response.headers.emplace_back("content-encoding", "gzip");
         response.body = asset.gzip;
     } else {
@@ -98,13 +96,14 @@ std::optional<Response> page_response(const Request& request, std::span<const Pa
     const std::string_view path =
         std::string_view(request.target).substr(0, request.target.find('?'));
     if (path != "/" && path != "/ui" && !path.starts_with(kRoot)) return std::nullopt;
+    if (request.method == "OPTIONS") return with_policy(options_response("GET, HEAD"));
     if (request.method != "GET" && request.method != "HEAD") {
         return refuse({.kind = ProblemKind::wrong_method,
                        .detail = "the page can only be read",
                        .cure = "use GET, or the API below /v1",
                        .headers = {{"allow", "GET, HEAD"}}});
     }
-    if (!path.starts_with(kRoot)) return redirect_to(kRoot);
+    if (!path.starts_with(kRoot)) return redirect_to(relative_reference(request, kRoot));
     const std::string_view name = path == kRoot ? kIndex : path.substr(kRoot.size());
     if (assets.empty() && name == kIndex) return no_page();
     const auto asset = std::ranges::find(assets, name, &PageAsset::path);

@@ -31,7 +31,7 @@ TEST(Pages, what_is_below_ui_is_the_page_and_the_rest_the_api) {
     EXPECT_FALSE(page_response(ask("/v1/info"), kAssets));
     EXPECT_FALSE(page_response(ask("/uix"), kAssets));
     EXPECT_EQ(page_response(ask("/"), kAssets)->status, 302);
-    EXPECT_EQ(header(*page_response(ask("/ui"), kAssets), "location"), "/ui/");
+    EXPECT_EQ(header(*page_response(ask("/ui"), kAssets), "location"), "ui/");
     EXPECT_EQ(page_response(ask("/ui/"), kAssets)->body, "<html>");
     EXPECT_EQ(page_response(ask("/ui/assets/main-1.js?x=1"), kAssets)->body, "code");
     EXPECT_EQ(page_response(ask("/ui/../secret"), kAssets)->status, 404);
@@ -50,6 +50,19 @@ TEST(Pages, what_the_browser_has_is_not_sent_again) {
     const auto answer = page_response(ask("/ui/", {{"if-none-match", "\"i\""}}), kAssets);
     EXPECT_EQ(answer->status, 304);
     EXPECT_TRUE(answer->body.empty());
+}
+
+TEST(Pages, compressed_and_plain_have_different_tags) {
+    const auto ask_for = [](const std::string& coding, const std::string& tags) {
+        return *page_response(ask("/ui/", {{"accept-encoding", coding}, {"if-none-match", tags}}),
+                              kAssets);
+    };
+    const std::string plain = header(ask_for("identity", ""), "etag");
+    const std::string zipped = header(ask_for("gzip", ""), "etag");
+    EXPECT_EQ(ask_for("gzip", plain).status, 200);
+    EXPECT_EQ(ask_for("identity", zipped).status, 200);
+    for (const std::string& tags : {zipped, "W/" + zipped, plain + ", " + zipped, std::string("*")})
+        EXPECT_EQ(ask_for("gzip", tags).status, 304) << tags;
 }
 
 TEST(Pages, only_what_changes_its_name_with_its_content_is_kept) {

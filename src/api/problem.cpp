@@ -20,6 +20,8 @@ constexpr std::array kKinds = {
     ProblemInfo{Kind::wrong_method, 405, "wrong-method", "The route does not take this method"},
     ProblemInfo{Kind::not_acceptable, 406, "not-acceptable", "No accepted media type is available"},
     ProblemInfo{Kind::conflict, 409, "conflict", "The request does not fit the present state"},
+    ProblemInfo{Kind::precondition_failed, 412, "precondition-failed",
+                "The condition of the request is not met"},
     ProblemInfo{Kind::too_large, 413, "too-large", "The content is too large"},
     ProblemInfo{Kind::unsupported_media_type, 415, "unsupported-media-type",
                 "The content has a type that is not taken here"},
@@ -36,8 +38,10 @@ ProblemKind kind_of(const Refusal& refusal) {
             return Kind::invalid;
         case Refusal::Code::not_found:
             return Kind::not_found;
-        case Refusal::Code::conflict:
-            return Kind::conflict;
+        case Refusal::Code::conflict: {
+            const bool is_header = refusal.field == "if-match" || refusal.field == "if-none-match";
+            return is_header ? Kind::precondition_failed : Kind::conflict;
+        }
         case Refusal::Code::forbidden:
             return Kind::forbidden;
         case Refusal::Code::over_limit: {

@@ -22,6 +22,7 @@ enum class ProblemKind : std::uint8_t {
     wrong_method,
     not_acceptable,
     conflict,
+    precondition_failed,
     too_large,
     unsupported_media_type,
     over_limit,
@@ -53,7 +54,7 @@ struct Problem {
 };
 
 /// A payload, value or body over its limit is too_large; everything else over a limit is
-/// over_limit.
+/// over_limit. A conflict with the field if-match or if-none-match is precondition_failed.
 Problem to_problem(const Refusal& refusal);
 
 class AnswerFields;

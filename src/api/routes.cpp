@@ -47,6 +47,11 @@ Route& Route::never_ends() {
     return *this;
 }
 
+Route& Route::compares_tags() {
+    has_tags = true;
+    return *this;
+}
+
 Route& Route::key(std::string_view name, std::string_view text) {
     query.push_back({name, text});
     return *this;
@@ -91,6 +96,10 @@ std::span<const Route> routes() {
         const auto add = [&table](std::string_view tag, Routes section) {
             for (Route& route : section) {
                 route.tag = tag;
+                if (route.method != "GET" || route.has_tags)
+                    route.fails_with({ProblemKind::precondition_failed});
+                if (route.body != Body::none)
+                    route.fails_with({ProblemKind::unsupported_media_type});
                 table.push_back(std::move(route));
             }
         };

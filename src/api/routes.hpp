@@ -86,6 +86,8 @@ struct Route {
     Route& on_both_protocols();
     /// The answer is a stream without an end, so HEAD cannot ask for its length.
     Route& never_ends();
+    /// The handler obeys If-Match and If-None-Match. Other routes refuse a write that has them.
+    Route& compares_tags();
 
     // Query keys: text, text that can be repeated, a whole number, and 0 or 1.
     Route& key(std::string_view name, std::string_view description);
@@ -125,6 +127,7 @@ struct Route {
     SchemaSource body_schema = nullptr;
     int status = 204;  ///< Of success.
     bool is_endless = false;
+    bool has_tags = false;
     std::vector<Content> content{};
     std::vector<SchemaSource> messages{};
     std::vector<ProblemKind> problems{};

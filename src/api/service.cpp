@@ -4,6 +4,7 @@
 #include <cassert>
 #include <fmt/core.h>
 
+#include "api/headers.hpp"
 #include "api/limits.hpp"
 #include "api/sessions/session.hpp"
 #include "api/text.hpp"
@@ -61,6 +62,9 @@ void Call::reply(std::string json, Headers headers) const {
     Response response;
     response.status = route->status;
     response.headers = std::move(headers);
+    for (auto& [name, value] : response.headers) {
+        if (name == "location" && is_forwarded(request)) value = relative_reference(request, value);
+    }
     response.headers.emplace_back("cache-control", "no-store");
     if (!json.empty()) {
         response.headers.emplace_back("content-type", "application/json");

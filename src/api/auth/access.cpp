@@ -4,6 +4,7 @@
 #include <array>
 #include <fmt/core.h>
 
+#include "api/headers.hpp"
 #include "api/text.hpp"
 #include "base/text.hpp"
 
@@ -86,14 +87,13 @@ bool names_allowed_host(const Request& request, const Options& options) {
     return names_this_host(request, options.allowed_hosts);
 }
 
-/// A proxy marks the requests that it forwards with one of these headers.
-bool is_forwarded(const Request& request) {
-    static constexpr std::array<std::string_view, 6> kOfProxies = {
-        "forwarded", "via", "x-real-ip", "x-client-ip", "true-client-ip", "cf-connecting-ip"};
-    return std::ranges::any_of(request.headers, [](const auto& entry) {
-        return entry.first.starts_with("x-forwarded") ||
-               std::ranges::find(kOfProxies, entry.first) != kOfProxies.end();
-    });
+/// "https://ops.example" is the origin of the hosts "ops.example" and "ops.example:443". Either
+/// scheme counts, because a proxy in front may end TLS.
+bool is_origin_of(std::string_view origin, std::string_view host) {
+    const std::string from = to_lower(origin);
+    const std::string here = to_lower(host);
+    return !here.empty() && (from == "http://" + here || from + ":80" == "http://" + here ||
+                             from == "https://" + here || from + ":443" == "https://" + here);
 }
 
 /// A program of this host sent the request for itself.
@@ -131,9 +131,7 @@ Checked<std::optional<std::string_view>> find_token(const Request& request) {
         return token;
     }
     if (!is_websocket_request(request)) return std::nullopt;
-    const auto protocols = first_header(request, "sec-websocket-protocol");
-    if (!protocols) return std::nullopt;
-    for (const std::string_view protocol : split_list(*protocols)) {
+    for (const std::string_view protocol : list_header(request, "sec-websocket-protocol")) {
         if (protocol.starts_with(kTokenProtocol)) return protocol.substr(kTokenProtocol.size());
     }
     return std::nullopt;
@@ -141,9 +139,9 @@ Checked<std::optional<std::string_view>> find_token(const Request& request) {
 
 /// Browsers drop a connection whose offer was ignored, so an offer without ours is a problem.
 Checked<std::string_view> select_subprotocol(const Request& request) {
-    const auto offered = first_header(request, "sec-websocket-protocol");
-    if (!offered) return std::string_view();
-    for (const std::string_view protocol : split_list(*offered)) {
+    const auto offered = list_header(request, "sec-websocket-protocol");
+    if (offered.empty()) return std::string_view();
+    for (const std::string_view protocol : offered) {
         if (protocol == kProtocol) return kProtocol;
     }
     return std::unexpected(
@@ -168,6 +166,15 @@ Checked<std::optional<std::string_view>> single_header(const Request& request,
         found = value;
     }
     return found;
+}
+
+bool is_forwarded(const Request& request) {
+    static constexpr std::array<std::string_view, 6> kOfProxies = {
+        "forwarded", "via", "x-real-ip", "x-client-ip", "true-client-ip", "cf-connecting-ip"};
+    return std::ranges::any_of(request.headers, [](const auto& entry) {
+        return entry.first.starts_with("x-forwarded") ||
+               std::ranges::find(kOfProxies, entry.first) != kOfProxies.end();
+    });
 }
 
 std::string local_rules_of(const Options& options) {
@@ -271,12 +278,16 @@ Checked<void> check_site(const Request& request, Access access) {
     const auto origin = GV_TRY(single_header(request, "origin"));
     if (!origin) return {};
     const auto host = GV_TRY(single_header(request, "host"));
-    const std::string from = to_lower(*origin);
-    const std::string here = host ? to_lower(*host) : "";
-    // Either scheme: a proxy in front may end TLS.
-    if (!here.empty() && (from == "http://" + here || from == "https://" + here)) return {};
+    if (is_origin_of(*origin, host.value_or(""))) return {};
+    // A page of another site cannot send this header: the browser would ask us first. Whoever sends
+    // it counts as a proxy, and has no rights without a token. Further proxies append their hosts.
+    const auto forwarded = list_header(request, "x-forwarded-host");
+    if (!forwarded.empty() && is_origin_of(*origin, forwarded.front())) return {};
     return std::unexpected(cross_origin(
-        "origin", "the Origin header names another host than the Host header", std::string(kCure)));
+        "origin", "the Origin header names another host or port than Host and X-Forwarded-Host",
+        fmt::format("{}; a proxy must send the browser's Host, with its port, in one of the two "
+                    "(nginx: $http_host)",
+                    kCure)));
 }
 
 bool is_websocket_request(const Request& request) {
@@ -292,7 +303,9 @@ Checked<std::string_view> check_websocket(const Request& request, std::string_vi
     return std::unexpected(
         Problem{.kind = ProblemKind::upgrade_required,
                 .detail = "this route is a WebSocket, and the request does not ask for one",
-                .cure = fmt::format("connect with a WebSocket client, or {}", otherwise),
+                .cure = fmt::format("connect with a WebSocket client, or {}; a proxy must pass on "
+                                    "the headers Upgrade and Connection",
+                                    otherwise),
                 .field = "upgrade",
                 .headers = {{"upgrade", "websocket"}}});
 }

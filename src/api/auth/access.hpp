@@ -40,6 +40,9 @@ struct Caller {
                                            const TokenBook& tokens, const Logins& logins,
                                            Instant now, const Options& options);
 
+/// The request has one of the headers with which a proxy marks what it forwards.
+[[nodiscard]] bool is_forwarded(const Request& request);
+
 /// For `Logins`: the options that give rights to callers without a token, as a text.
 [[nodiscard]] std::string local_rules_of(const Options& options);
 
@@ -59,7 +62,7 @@ struct Caller {
 /// Refuses requests that a page of another site sent, by the browser's headers Origin and
 /// Sec-Fetch-Site. This applies to every route: browsers hide the answers from that page, but they
 /// send its GETs and open its WebSockets, and a GET can cause work. Exception: a link on another
-/// site may lead to an open route.
+/// site may lead to an open route. Our own site is that of Host, or of X-Forwarded-Host.
 [[nodiscard]] Checked<void> check_site(const Request& request, Access access);
 
 /// The request asks for a WebSocket (RFC 6455, section 4.2.1).

@@ -49,7 +49,8 @@ std::shared_ptr<Exchange> readable_by(std::string origin, std::shared_ptr<Exchan
 Response preflight_response() {
     return {204,
             {{"access-control-allow-methods", "GET, POST, PUT, PATCH, DELETE"},
-             {"access-control-allow-headers", "authorization, content-type, last-event-id"},
+             {"access-control-allow-headers",
+              "authorization, content-type, last-event-id, if-match, if-none-match"},
              // Chromium asks for this before a public page may reach a private address.
              {"access-control-allow-private-network", "true"},
              {"access-control-max-age", "600"}},

@@ -41,7 +41,7 @@ TEST_F(Origins, an_allowed_site_needs_a_token_where_local_programs_do_not) {
 TEST_F(Origins, similar_sites_are_refused) {
     for (const char* other : {"http://app.example", "https://app.example:1", "null"}) {
         EXPECT_EQ(ask(other, bench.root, "GET", "/v1/info"), "403");
-        EXPECT_EQ(ask(other, "", "OPTIONS", "/v1/info"), "405");
+        EXPECT_EQ(ask(other, "", "OPTIONS", "/v1/info"), "403");
     }
 }
 

@@ -9,6 +9,7 @@
 #include "api/auth/access.hpp"
 #include "api/consul/call.hpp"
 #include "api/consul/documents.hpp"
+#include "api/headers.hpp"
 #include "api/reading.hpp"
 #include "api/text.hpp"
 #include "base/random.hpp"
@@ -230,6 +231,15 @@ struct Api::State {
         if (request.target == "/") {
             reply_to({exchange}, 0).text("Grapevine's API for clients of Consul\n");
             return std::nullopt;
+        }
+        if (request.method == "OPTIONS") {
+            const std::string methods = GV_TRY(methods_of(request));
+            // With 200, as in Consul.
+            reply_to({exchange}, 0).send({200, options_response(methods).headers, ""});
+            return std::nullopt;
+        }
+        if (const auto checked = check_unconditional(request); !checked) {
+            return fail(412, fmt::format("{}; {}", checked.error().detail, checked.error().cure));
         }
         Pending pending;
         pending.query = GV_TRY(Query::read(request));

@@ -57,23 +57,33 @@ constexpr Missing kMissingValues[] = {
     {"sameness-group", "sameness groups", kOwnOverlayOnly},
 };
 
-Attempt<const Route*> find_route(std::string_view method, std::string_view path) {
-    std::string allowed;
-    std::string_view chosen;
+/// The path below /v1/.
+Attempt<std::string> route_path(const Target& target) {
+    constexpr std::string_view kRoot = "/v1/";
+    std::string path;
+    for (const std::string& segment : target.segments) path.append(1, '/').append(segment);
+    if (!path.starts_with(kRoot)) {
+        return fail(404,
+                    "this is Grapevine's API for clients of Consul; its paths begin with /v1/");
+    }
+    path.erase(0, kRoot.size());
+    if (path == "kv") path += '/';
+    return path;
+}
+
+/// One for each method; at least one.
+Attempt<std::vector<const Route*>> routes_at(std::string_view path) {
+    std::vector<const Route*> found;
     for (const auto table :
          {agent_routes(), catalog_routes(), kv_routes(), event_routes(), coordinate_routes()}) {
         for (const Route& route : table) {
             if (route.path.ends_with('/') ? !path.starts_with(route.path) : path != route.path)
                 continue;
             // The first path that fits decides: "agent/service/register" names no service.
-            if (chosen.empty()) chosen = route.path;
-            if (route.path != chosen) continue;
-            if (route.method == method) return &route;
-            allowed += fmt::format(" {}", route.method);
+            if (found.empty() || route.path == found.front()->path) found.push_back(&route);
         }
     }
-    if (!allowed.empty())
-        return fail(405, fmt::format("/v1/{} does not take {}; use{}", path, method, allowed));
+    if (!found.empty()) return found;
     for (const Missing& missing : kMissingRoutes) {
         if (path.starts_with(missing.name)) return unsupported(missing.what, missing.why);
     }
@@ -81,6 +91,16 @@ Attempt<const Route*> find_route(std::string_view method, std::string_view path)
     return unsupported(fmt::format("/v1/{}", path),
                        "it has Consul's routes for services, keys and events only; "
                        "docs/guide/consul.md lists them");
+}
+
+Attempt<const Route*> find_route(std::string_view method, std::string_view path) {
+    const std::vector<const Route*> found = GV_TRY(routes_at(path));
+    std::string allowed;
+    for (const Route* const route : found) {
+        if (route->method == method) return route;
+        allowed += fmt::format(" {}", route->method);
+    }
+    return fail(405, fmt::format("/v1/{} does not take {}; use{}", path, method, allowed));
 }
 
 Attempt<void> check_supported(const Query& query) {
@@ -142,17 +162,19 @@ std::unexpected<Failure> unsupported(std::string_view what, std::string_view why
 
 // -- Requests --
 
+Attempt<std::string> methods_of(const Request& request) {
+    const Target target = GV_TRY(parse_target(request.target));
+    const std::string path = GV_TRY(route_path(target));
+    const std::vector<const Route*> found = GV_TRY(routes_at(path));
+    std::string methods;
+    for (const Route* const route : found)
+        methods.append(methods.empty() ? "" : ", ").append(route->method);
+    return methods;
+}
+
 Attempt<Query> Query::read(const Request& request) {
-    constexpr std::string_view kRoot = "/v1/";
     Target target = GV_TRY(parse_target(request.target));
-    std::string path;
-    for (const std::string& segment : target.segments) path.append(1, '/').append(segment);
-    if (!path.starts_with(kRoot)) {
-        return fail(404,
-                    "this is Grapevine's API for clients of Consul; its paths begin with /v1/");
-    }
-    path.erase(0, kRoot.size());
-    if (path == "kv") path += '/';
+    const std::string path = GV_TRY(route_path(target));
     Query query;
     query.route = GV_TRY(find_route(request.method == "HEAD" ? "GET" : request.method, path));
     query.argument = path.substr(query.route->path.size());

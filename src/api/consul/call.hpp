@@ -83,6 +83,9 @@ struct Query {
     Filter filter;
 };
 
+/// The methods that the path of the request takes: "GET, PUT".
+[[nodiscard]] Attempt<std::string> methods_of(const Request& request);
+
 /// The names of the services that equal `name` without regard to case. If no service matches, the
 /// result is `name` itself.
 [[nodiscard]] std::vector<std::string> spellings_of(const control::ServiceLookup& lookup,

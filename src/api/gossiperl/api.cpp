@@ -9,6 +9,7 @@
 
 #include "api/auth/access.hpp"
 #include "api/gossiperl/service.hpp"
+#include "api/headers.hpp"
 #include "api/limits.hpp"
 #include "api/text.hpp"
 
@@ -74,6 +75,13 @@ void go_on(const CallPointer& call) {
         return call->reply(413,
                            fmt::format("A body has at most {} bytes.", kOldRequestBodyBytesMax));
     }
+    for (const auto check : {check_not_compressed, check_unconditional}) {
+        const auto checked = check(call->request);
+        if (checked) continue;
+        const Problem& problem = checked.error();
+        return call->reply(info(problem.kind).status,
+                           fmt::format("{}; {}", problem.detail, problem.cure), problem.headers);
+    }
     call->route->handler(call);
 }
 
@@ -122,6 +130,8 @@ Api::Api(control::Control& control, Environment environment)
 Api::~Api() = default;
 
 void Api::handle(WallTime now, Request request, std::shared_ptr<Exchange> exchange) {
+    // The default check of HAProxy.
+    if (request.method == "OPTIONS" && request.target == "/") return exchange->reply({204, {}, ""});
     std::vector<std::string> segments = segments_of(request.target);
     auto route = find_route(request.method, segments);
     if (!route) return exchange->reply(std::move(route.error()));

@@ -1,8 +1,10 @@
+#include <boost/json/parse.hpp>
 #include <cmath>
 #include <fmt/core.h>
 #include <utility>
 
 #include "api/asking.hpp"
+#include "api/headers.hpp"
 #include "api/json/body_fields.hpp"
 #include "api/json/decode.hpp"
 #include "api/json/encode.hpp"
@@ -216,9 +218,72 @@ namespace {
 constexpr std::size_t kLimitDefault = 100;
 constexpr std::string_view kReserved = ".grapevine/";
 
+std::string tag_of(const control::StateEntryView& entry) {
+    return fmt::format("\"{}\"", control::version_text(entry.version));
+}
+
 void reply_entry(const Call& call, const control::StateEntryView& entry) {
-    call.reply(encode(entry),
-               {{"etag", fmt::format("\"{}\"", control::version_text(entry.version))}});
+    call.reply(encode(entry), {{"etag", tag_of(entry)}});
+}
+
+Refusal tag_differs() {
+    return {Refusal::Code::conflict, "the key is missing here, or has another version",
+            "read it again, and send its ETag with the quotes", "if-match"};
+}
+
+void reply_entry_if_wanted(const Call& call, const control::StateEntryView& entry) {
+    const std::string tag = tag_of(entry);
+    const auto result = Preconditions(call.request).evaluate(tag);
+    if (result == Preconditions::Result::if_match_failed) return call.refuse(tag_differs());
+    // An older change of a counter or set can arrive late, and need not change the version.
+    if (result == Preconditions::Result::met || entry.type != StateType::value)
+        return reply_entry(call, entry);
+    call.exchange->reply({304, {{"etag", tag}, {"cache-control", "no-store"}}, ""});
+}
+
+/// In the same question as the write, so that no other write is between the two.
+Outcome<void> check_preconditions(const Preconditions& wanted, control::OverlayMap& map,
+                                  const std::string& key) {
+    if (wanted.given().empty()) return {};
+    const auto entry = map.state(key, {});
+    if (!entry && entry.error().code != Refusal::Code::not_found)
+        return std::unexpected(entry.error());
+    const auto result = entry ? wanted.evaluate(tag_of(*entry)) : wanted.evaluate(std::nullopt);
+    if (result == Preconditions::Result::met) return {};
+    if (result == Preconditions::Result::if_match_failed) return std::unexpected(tag_differs());
+    return refuse(Refusal::Code::conflict, "the key exists, and the header excludes its version",
+                  "choose another key, or leave the header out", "if-none-match");
+}
+
+/// A JSON object with "value", or one that is a valid change.
+bool looks_like_change(std::string_view body) {
+    constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+    if (body.starts_with(kByteOrderMark)) body.remove_prefix(kByteOrderMark.size());
+    boost::json::error_code failure;
+    const boost::json::value document = boost::json::parse(body, failure);
+    if (failure || !document.is_object()) return false;
+    return document.get_object().contains("value") || decode_state_change(body).has_value();
+}
+
+/// Refuses two mistakes that would overwrite the key. curl states the type of a form unless it is
+/// given another one, so that type says as little as none.
+Checked<void> check_intent(const Call& call) {
+    const std::string type = call.body_type();
+    if (type.empty() && call.request.body.empty()) {
+        return std::unexpected(
+            Problem{.detail = "the request has neither a body nor a content type",
+                    .cure = "send the value as the body; for an empty value send \"Content-Type: "
+                            "text/plain\"; to remove the key use DELETE",
+                    .field = "body"});
+    }
+    const bool is_unstated = type.empty() || type == "application/x-www-form-urlencoded";
+    if (!is_unstated || !looks_like_change(call.request.body)) return {};
+    return std::unexpected(Problem{
+        .kind = ProblemKind::unsupported_media_type,
+        .detail = "the body looks like a change in JSON, but its content type is not JSON",
+        .cure = "send \"Content-Type: application/json\" (curl: --json) to make the change, or "
+                "\"Content-Type: text/plain\" to store this text itself",
+        .field = "content-type"});
 }
 
 /// What the daemon itself keeps in the map has commands of its own.
@@ -248,6 +313,11 @@ Outcome<StateChange> read_change(const Call& call) {
         return refuse(Refusal::Code::invalid, "only values are written against a version",
                       "counters and sets merge: leave \"version\" out", "version");
     }
+    const std::string_view header = Preconditions(call.request).given();
+    if (!header.empty() && !std::holds_alternative<StateChange::Value>(change.what)) {
+        return refuse(Refusal::Code::conflict, "only values are written against a version",
+                      "counters and sets merge: leave the header out", header);
+    }
     return change;
 }
 
@@ -256,7 +326,7 @@ void handle_get_state(Service& service, const CallPointer& call) {
         service, call,
         [key = call->path_value("key"), after = call->query_value("elements_after").value_or("")](
             control::OverlayMap& overlay) { return overlay.state(key, after); },
-        reply_entry);
+        reply_entry_if_wanted);
 }
 
 void handle_list_state(Service& service, const CallPointer& call) {
@@ -286,15 +356,18 @@ void handle_load_state(Service& service, const CallPointer& call) {
 }
 
 void handle_put_state(Service& service, const CallPointer& call) {
+    if (const auto checked = check_intent(*call); !checked) return call->refuse(checked.error());
     auto change = read_change(*call);
     if (!change) return call->refuse(change.error());
     const std::string& key = call->path_value("key");
     const auto put = [&](auto question) { ask(service, call, std::move(question), reply_entry); };
     if (const auto* value = std::get_if<StateChange::Value>(&change->what)) {
         return put([wanted = control::PutState{key, value->bytes, value->lifetime_ms},
-                    version = call->query_value("version")](
+                    version = call->query_value("version"),
+                    conditions = Preconditions(call->request)](
                        control::OverlayMap& map) mutable -> Outcome<control::StateEntryView> {
             wanted.expected = GV_TRY(parse_version(version));
+            GV_TRY_VOID(check_preconditions(conditions, map, wanted.key));
             return map.put_state(wanted);
         });
     }
@@ -314,7 +387,9 @@ void handle_erase_state(Service& service, const CallPointer& call) {
     const std::string& key = call->path_value("key");
     if (const auto checked = check_key(*call, key); !checked) return call->refuse(checked.error());
     ask(service, call,
-        [key, version = call->query_value("version")](control::OverlayMap& map) -> Outcome<void> {
+        [key, version = call->query_value("version"),
+         conditions = Preconditions(call->request)](control::OverlayMap& map) -> Outcome<void> {
+            GV_TRY_VOID(check_preconditions(conditions, map, key));
             return map.erase_state(key, GV_TRY(parse_version(version)));
         });
 }
@@ -344,22 +419,26 @@ Routes state_routes() {
             .about("Show one key of the shared map",
                    "A value, a counter or a set. Write a slash in the key as %2F.")
             .key("elements_after", "Of a set, list the elements after this one.")
+            .compares_tags()
             .answers<control::StateEntryView>(),
         Route("PUT /v1/overlays/{overlay}/state/{key}", "putState", Access::publish,
               handle_put_state)
             .about("Write one key of the shared map",
                    "JSON sets a value, adds to a counter, or adds and removes elements of a set. "
-                   "Any other body is the value itself, at most 64 KiB.")
+                   "A body of another type is the value itself, at most 64 KiB. A value is only "
+                   "written if the key meets If-Match and If-None-Match.")
             .number("ttl_ms", 1, kStateLifetimeMaxMs,
                     "All members delete the key after this time. For a body that is the value.")
             .key("version", kVersion)
+            .compares_tags()
             .takes<ChangeFields>(Body::value)
             .answers<control::StateEntryView>(),
         Route("DELETE /v1/overlays/{overlay}/state/{key}", "eraseState", Access::publish,
               handle_erase_state)
             .about("Delete one key of the shared map",
                    "On all members. A member that was away does not bring it back.")
-            .key("version", kVersion),
+            .key("version", kVersion)
+            .compares_tags(),
     };
 }
 
