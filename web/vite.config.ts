@@ -1,9 +1,9 @@
 import { defineConfig } from "vitest/config";
 
-// The daemon serves the page below /ui/. Its policy forbids inline scripts and styles. For `npm run dev`,
-// GRAPEVINE_URL names the daemon that answers /v1.
+// The daemon serves the page below /ui/, and a proxy may put a path before that, so all links are relative.
+// Its policy forbids inline scripts and styles. For `npm run dev`, GRAPEVINE_URL names the daemon that answers /v1.
 export default defineConfig({
-  base: "/ui/",
+  base: "./",
   build: {
     target: "es2022",
     assetsInlineLimit: 0,

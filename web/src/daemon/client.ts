@@ -1,5 +1,6 @@
 // Requests to the daemon. Bodies are JSON; every failure is a Problem.
 import type { Problem as Refusal } from "./openapi";
+import { daemonUrl } from "./root";
 import { forgetSession, session } from "./session";
 
 /** Queries to all members take some seconds. */
@@ -92,7 +93,7 @@ export async function request<T = unknown>(
   }
   let response: Response;
   try {
-    response = await fetch(targetOf(path, options.query), init);
+    response = await fetch(daemonUrl(targetOf(path, options.query)), init);
   } catch (error) {
     throw unreachable(error, options.signal);
   }
@@ -119,8 +120,7 @@ function anyOf(...signals: AbortSignal[]): AbortSignal {
 
 /** Sends the token as a subprotocol, because addresses are logged. */
 export function openSocket(path: string): WebSocket {
-  const scheme = location.protocol === "https:" ? "wss:" : "ws:";
-  return new WebSocket(`${scheme}//${location.host}${path}`, [
+  return new WebSocket(daemonUrl(path).replace(/^http/, "ws"), [
     "grapevine.v1", `grapevine.token.${session.value?.token ?? ""}`,
   ]);
 }

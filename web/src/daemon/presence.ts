@@ -1,6 +1,7 @@
 // Whether the daemon answers. A frozen daemon keeps its connections open, so only a request with a
 // deadline finds it.
 import { signal } from "@preact/signals";
+import { daemonUrl } from "./root";
 
 /** With the pause between two probes, a silent daemon is found within 4 s. */
 const kProbeTimeoutMs = 3_000;
@@ -45,7 +46,7 @@ export function watchDaemon(): void {
   let heard_ms = Date.now();
   repeat(async (signal) => {
     // A proxy in front of a stopped daemon answers too, but not with success.
-    const isThere = await fetch("/v1/health", { cache: "no-store", signal: AbortSignal.timeout(kProbeTimeoutMs) })
+    const isThere = await fetch(daemonUrl("/v1/health"), { cache: "no-store", signal: AbortSignal.timeout(kProbeTimeoutMs) })
       .then((response) => response.ok, () => false);
     if (signal.aborted) return;
     if (isThere) heard_ms = Date.now();

@@ -1,8 +1,10 @@
 // The login of this browser: one token that all its tabs share. It is never part of an address.
 import { signal } from "@preact/signals";
 import type { Login } from "./openapi";
+import { kRoot } from "./root";
 
-const kStorageKey = "grapevine.token";
+/** A proxy may serve several daemons on one site, and each has its own logins. */
+const kStorageKey = `grapevine.token${kRoot}`;
 
 export type Session = Pick<Login, "token" | "scopes">;
 
