@@ -1,0 +1,109 @@
+//! Step 4, pull: members also ask for news, so the last ones need not wait to be told.
+
+use std::{env, io, net::UdpSocket};
+
+/// A number that the environment can change for one run, as in `SEED=7 ./PROGRAM`.
+fn setting(name: &str, default: usize) -> usize {
+    let parse = |text: String| text.parse().expect("a setting must be a whole number");
+    env::var(name).map_or(default, parse)
+}
+
+/// The algorithm. A member knows nothing but what it has heard.
+#[derive(Clone, Default)]
+struct Member {
+    rumor: String, // Empty until it hears the rumor.
+    knew: bool,    // Did it know the rumor when this round began?
+
+    spreads: bool,  // Does it pass the rumor on in this round?
+    useless: usize, // Rounds in which it spread the rumor since the last "thanks".
+}
+
+impl Member {
+    fn is_interested(&self) -> bool {
+        !self.rumor.is_empty() && self.useless < setting("K", 2)
+    }
+
+    fn begin_round(&mut self) {
+        self.knew = !self.rumor.is_empty();
+        self.spreads = self.is_interested();
+        if self.spreads {
+            self.useless += 1; // Unless somebody thanks it.
+        }
+    }
+
+    /// What it says in this round. Each message goes to a random other member.
+    fn speak(&self) -> Vec<String> {
+        let mut messages = Vec::new();
+        if self.spreads {
+            messages = vec![format!("rumor {}", self.rumor); setting("FANOUT", 1)];
+        }
+        if setting("PULL", 1) != 0 {
+            messages.push("news?".into());
+        }
+        messages
+    }
+
+    /// Returns its answer, which is empty if it has nothing to say.
+    fn hear(&mut self, message: &str) -> String {
+        match message.split_once(' ').unwrap_or((message, "")) {
+            ("rumor", text) if !self.knew => {
+                self.rumor = text.into();
+                return "thanks".into();
+            }
+            ("thanks", _) => self.useless = 0,
+            ("news?", _) if self.spreads => return format!("rumor {}", self.rumor),
+            _ => {}
+        }
+        String::new()
+    }
+}
+
+/// Sends a datagram and returns what arrives. Those of strangers are skipped.
+fn carry(source: &UdpSocket, target: &UdpSocket, message: &str) -> io::Result<String> {
+    source.send_to(message.as_bytes(), target.local_addr()?)?;
+    let mut data = [0; 1500];
+    loop {
+        let (size, origin) = target.recv_from(&mut data)?;
+        if origin == source.local_addr()? {
+            return Ok(String::from_utf8_lossy(&data[..size]).into());
+        }
+    }
+}
+
+/// A random other member. The dice are the same in every language.
+fn partner_of(me: usize, count: usize, dice: &mut u64) -> usize {
+    *dice = dice.wrapping_mul(6364136223846793005).wrapping_add(1);
+    (me + 1 + (*dice >> 33) as usize % (count - 1)) % count
+}
+
+/// Each member has a UDP socket. One datagram travels at a time, so runs repeat.
+fn main() -> io::Result<()> {
+    let (count, mut dice) = (setting("MEMBERS", 100), setting("SEED", 5) as u64);
+    assert!(count >= 2, "gossip needs MEMBERS=2 or more");
+    assert!(setting("FANOUT", 1) >= 1, "gossip needs FANOUT=1 or more");
+    let bind = |_| UdpSocket::bind("127.0.0.1:0"); // Port 0 takes any free port.
+    let sockets = (0..count).map(bind).collect::<io::Result<Vec<_>>>()?;
+    let mut members = vec![Member::default(); count];
+    members[0].rumor = "The grapes are ripe.".into();
+    let (mut rounds, mut knowing, mut datagrams) = (0, 1, 0);
+    while members.iter().any(Member::is_interested) {
+        rounds += 1;
+        members.iter_mut().for_each(Member::begin_round);
+        for me in 0..count {
+            for mut message in members[me].speak() {
+                let (mut from, mut to) = (me, partner_of(me, count, &mut dice));
+                // The two answer each other until one has nothing to say.
+                while !message.is_empty() {
+                    message = members[to].hear(&carry(&sockets[from], &sockets[to], &message)?);
+                    datagrams += 1;
+                    (from, to) = (to, from);
+                }
+            }
+        }
+        knowing = members.iter().filter(|each| !each.rumor.is_empty()).count();
+        let bar = "#".repeat(25 * knowing / count);
+        println!("round {rounds:2} {bar:25} {knowing}");
+    }
+    println!("{knowing} of {count} know it, after {datagrams} datagrams");
+    Ok(())
+}
