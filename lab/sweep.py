@@ -2,7 +2,7 @@
 """Runs one experiment of the simulator over a grid of values, and prints a table.
 
 usage: lab/sweep.py lab/sweeps/loss.toml [--only AXIS=VALUE[,VALUE]]... [--seeds N] [--json FILE]
-                    [--docs docs/lab.md] [--program build/grapevine]
+                    [--docs docs/lab-results.md] [--program build/grapevine]
 
 A sweep file defines what to run and what to count:
 

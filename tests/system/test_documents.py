@@ -48,7 +48,7 @@ INSTEAD = (
             "it takes an hour", r"grep -r 'TEST(\2, \3' src/\1"),
     Instead("docs/benchmarks.md", r".*npm --prefix web run (\w+)", _MEASURES,
             r"""jq -e '.scripts["\1"]' web/package.json"""),
-    Instead("docs/lab.md", r"lab/sweep.py (\S+)(.*)", _MEASURES,
+    Instead(".*", r"lab/sweep.py (\S+)(.*)", _MEASURES,
             r"ls \1 && accepts lab/sweep.py\2"),
     Instead(".*", r"grapevine lab detectors(?: --members \d+ --crashes \d+)?(.*)",
             "it takes a minute", r"grapevine lab detectors --members 5 --crashes 1 --calm 1 "
