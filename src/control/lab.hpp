@@ -10,7 +10,7 @@
 #include "control/limits.hpp"
 
 // The lab as the outside sees it: runs of the simulator in the daemon's process, which a user
-// watches. docs/lab.md says what links, actions and messages mean.
+// watches. docs/reference/lab.md says what links, actions and messages mean.
 namespace grapevine::control {
 
 /// Begins a run, which replaces the current one. It starts paused.

@@ -126,7 +126,7 @@ json::object catalogue_schema(Schemas& schemas) {
 },
 "LabReply": {
   "type": "object", "required": ["type"],
-  "description": "A message from the daemon on the lab's stream; see docs/lab.md.",
+  "description": "A message from the daemon on the lab's stream; see docs/reference/lab.md.",
   "properties": {
     "type": {"type": "string",
              "enum": ["started", "frame", "acted", "paused", "playing", "ended", "error",

@@ -166,7 +166,7 @@ void add_lab_run(Commands& lab) {
   grapevine lab run 'experiment=average&loss=0.1' --svg average.svg
 
 The same link gives the same trace hash, here, on the page and on every machine.
-GET /v1/lab lists experiments and settings; docs/lab.md explains them.)");
+GET /v1/lab lists experiments and settings; docs/reference/lab.md explains them.)");
 }
 
 }  // namespace grapevine::cli

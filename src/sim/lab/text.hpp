@@ -8,7 +8,8 @@
 #include "sim/lab/run.hpp"
 #include "sim/lab/theory.hpp"
 
-// The lab as JSON: docs/lab.md. All texts are our own or checked, so they need no escaping.
+// The lab as JSON: docs/reference/lab.md. All texts are our own or checked, so they need no
+// escaping.
 namespace grapevine::sim::lab {
 
 /// The experiments: GET /v1/lab.
