@@ -1,8 +1,8 @@
-"""Step 1, push: in each round, every member that knows the rumor tells one other."""
+"""Gossip over UDP: one member knows a rumor, and it spreads."""
 
 import os
-import socket
 from dataclasses import dataclass
+from socket import SOCK_DGRAM, socket
 
 # Change them for one run with the environment, as in SEED=7 python3 FILE.
 MEMBERS = int(os.getenv("MEMBERS", "100"))
@@ -20,7 +20,7 @@ class Member:
         self.knew = self.rumor != ""
 
     def speak(self) -> list[str]:
-        """What it says in this round. Each message goes to a random other member."""
+        """Its messages of this round. Each goes to a random partner."""
         messages = []
         if self.knew:
             messages.append(f"rumor {self.rumor}")
@@ -33,22 +33,22 @@ class Member:
 
 
 class Network:
-    """A UDP socket for each member. One datagram travels at a time, so runs repeat."""
+    """A UDP socket for each member. One datagram travels at a time."""
 
     def __init__(self) -> None:
-        self.sockets = [socket.socket(type=socket.SOCK_DGRAM) for _ in range(MEMBERS)]
+        self.sockets = [socket(type=SOCK_DGRAM) for _ in range(MEMBERS)]
         for each in self.sockets:
             each.bind(("127.0.0.1", 0))  # Port 0 takes any free port.
         self.dice = SEED
         self.datagrams = 0
 
     def partner_of(self, me: int) -> int:
-        """A random other member. The dice are the same in every language."""
+        """A random other member. These dice are the same in all languages."""
         self.dice = (self.dice * 6364136223846793005 + 1) % 2**64
         return (me + 1 + (self.dice >> 33) % (MEMBERS - 1)) % MEMBERS
 
     def carry(self, sender: int, receiver: int, message: str) -> str:
-        """Sends a datagram and returns what arrives. Those of strangers are skipped."""
+        """Sends a datagram and returns what arrives. It ignores strangers."""
         source, target = self.sockets[sender], self.sockets[receiver]
         source.sendto(message.encode(), target.getsockname())
         self.datagrams += 1
@@ -71,7 +71,8 @@ def main() -> None:
         for me, member in enumerate(members):
             for message in member.speak():
                 sender, receiver = me, network.partner_of(me)
-                members[receiver].hear(network.carry(sender, receiver, message))
+                arrived = network.carry(sender, receiver, message)
+                members[receiver].hear(arrived)
         knowing = sum(each.rumor != "" for each in members)
         print(f"round {rounds:2} {'#' * (25 * knowing // MEMBERS):25} {knowing}")
     print(f"{knowing} of {MEMBERS} know it, after {network.datagrams} datagrams")

@@ -1,4 +1,4 @@
-//! Step 1, push: in each round, every member that knows the rumor tells one other.
+//! Gossip over UDP: one member knows a rumor, and it spreads.
 
 use std::{env, io, net::UdpSocket};
 
@@ -20,7 +20,7 @@ impl Member {
         self.knew = !self.rumor.is_empty();
     }
 
-    /// What it says in this round. Each message goes to a random other member.
+    /// Its messages of this round. Each goes to a random partner.
     fn speak(&self) -> Vec<String> {
         let mut messages = Vec::new();
         if self.knew {
@@ -37,7 +37,7 @@ impl Member {
     }
 }
 
-/// Sends a datagram and returns what arrives. Those of strangers are skipped.
+/// Sends a datagram and returns what arrives. It ignores strangers.
 fn carry(source: &UdpSocket, target: &UdpSocket, message: &str) -> io::Result<String> {
     source.send_to(message.as_bytes(), target.local_addr()?)?;
     let mut data = [0; 1500];
@@ -49,13 +49,13 @@ fn carry(source: &UdpSocket, target: &UdpSocket, message: &str) -> io::Result<St
     }
 }
 
-/// A random other member. The dice are the same in every language.
+/// A random other member. These dice are the same in all languages.
 fn partner_of(me: usize, count: usize, dice: &mut u64) -> usize {
     *dice = dice.wrapping_mul(6364136223846793005).wrapping_add(1);
     (me + 1 + (*dice >> 33) as usize % (count - 1)) % count
 }
 
-/// Each member has a UDP socket. One datagram travels at a time, so runs repeat.
+/// Each member has a UDP socket. One datagram travels at a time.
 fn main() -> io::Result<()> {
     let (count, mut dice) = (setting("MEMBERS", 100), setting("SEED", 5) as u64);
     assert!(count >= 2, "gossip needs MEMBERS=2 or more");
@@ -70,7 +70,8 @@ fn main() -> io::Result<()> {
         for me in 0..count {
             for message in members[me].speak() {
                 let (from, to) = (me, partner_of(me, count, &mut dice));
-                members[to].hear(&carry(&sockets[from], &sockets[to], &message)?);
+                let arrived = carry(&sockets[from], &sockets[to], &message)?;
+                members[to].hear(&arrived);
                 datagrams += 1;
             }
         }

@@ -1,4 +1,4 @@
-//! Step 4, pull: members also ask for news, so the last ones need not wait to be told.
+//! Gossip over UDP: one member knows a rumor, and it spreads.
 
 use std::{env, io, net::UdpSocket};
 
@@ -15,7 +15,7 @@ struct Member {
     knew: bool,    // Did it know the rumor when this round began?
 
     spreads: bool,  // Does it pass the rumor on in this round?
-    useless: usize, // Rounds in which it spread the rumor since the last "thanks".
+    useless: usize, // Its rounds of spreading since the last "thanks".
 }
 
 impl Member {
@@ -31,7 +31,7 @@ impl Member {
         }
     }
 
-    /// What it says in this round. Each message goes to a random other member.
+    /// Its messages of this round. Each goes to a random partner.
     fn speak(&self) -> Vec<String> {
         let mut messages = Vec::new();
         if self.spreads {
@@ -58,7 +58,7 @@ impl Member {
     }
 }
 
-/// Sends a datagram and returns what arrives. Those of strangers are skipped.
+/// Sends a datagram and returns what arrives. It ignores strangers.
 fn carry(source: &UdpSocket, target: &UdpSocket, message: &str) -> io::Result<String> {
     source.send_to(message.as_bytes(), target.local_addr()?)?;
     let mut data = [0; 1500];
@@ -70,13 +70,13 @@ fn carry(source: &UdpSocket, target: &UdpSocket, message: &str) -> io::Result<St
     }
 }
 
-/// A random other member. The dice are the same in every language.
+/// A random other member. These dice are the same in all languages.
 fn partner_of(me: usize, count: usize, dice: &mut u64) -> usize {
     *dice = dice.wrapping_mul(6364136223846793005).wrapping_add(1);
     (me + 1 + (*dice >> 33) as usize % (count - 1)) % count
 }
 
-/// Each member has a UDP socket. One datagram travels at a time, so runs repeat.
+/// Each member has a UDP socket. One datagram travels at a time.
 fn main() -> io::Result<()> {
     let (count, mut dice) = (setting("MEMBERS", 100), setting("SEED", 5) as u64);
     assert!(count >= 2, "gossip needs MEMBERS=2 or more");
@@ -94,7 +94,8 @@ fn main() -> io::Result<()> {
                 let (mut from, mut to) = (me, partner_of(me, count, &mut dice));
                 // The two answer each other until one has nothing to say.
                 while !message.is_empty() {
-                    message = members[to].hear(&carry(&sockets[from], &sockets[to], &message)?);
+                    let arrived = carry(&sockets[from], &sockets[to], &message)?;
+                    message = members[to].hear(&arrived);
                     datagrams += 1;
                     (from, to) = (to, from);
                 }

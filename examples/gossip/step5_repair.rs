@@ -1,4 +1,4 @@
-//! Step 5, repair: now and then members compare what they know, so nobody is left out.
+//! Gossip over UDP: one member knows a rumor, and it spreads.
 
 use std::{env, io, net::UdpSocket};
 
@@ -15,7 +15,7 @@ struct Member {
     knew: bool,    // Did it know the rumor when this round began?
 
     spreads: bool,  // Does it pass the rumor on in this round?
-    useless: usize, // Rounds in which it spread the rumor since the last "thanks".
+    useless: usize, // Its rounds of spreading since the last "thanks".
 }
 
 impl Member {
@@ -31,7 +31,7 @@ impl Member {
         }
     }
 
-    /// What it says in this round. Each message goes to a random other member.
+    /// Its messages of this round. Each goes to a random partner.
     fn speak(&self, is_time_to_repair: bool) -> Vec<String> {
         let mut messages = Vec::new();
         if self.spreads {
@@ -56,7 +56,7 @@ impl Member {
             ("thanks", _) => self.useless = 0,
             ("news?", _) if self.spreads => return format!("rumor {}", self.rumor),
             ("compare", text) if text != self.rumor => {
-                self.rumor = text.max(&self.rumor).into(); // Any rumor is more than none.
+                self.rumor = text.max(&self.rumor).into(); // A rumor beats none.
                 return format!("compare {}", self.rumor);
             }
             _ => {}
@@ -65,7 +65,7 @@ impl Member {
     }
 }
 
-/// Sends a datagram and returns what arrives. Those of strangers are skipped.
+/// Sends a datagram and returns what arrives. It ignores strangers.
 fn carry(source: &UdpSocket, target: &UdpSocket, message: &str) -> io::Result<String> {
     source.send_to(message.as_bytes(), target.local_addr()?)?;
     let mut data = [0; 1500];
@@ -77,16 +77,16 @@ fn carry(source: &UdpSocket, target: &UdpSocket, message: &str) -> io::Result<St
     }
 }
 
-/// A random other member. The dice are the same in every language.
+/// A random other member. These dice are the same in all languages.
 fn partner_of(me: usize, count: usize, dice: &mut u64) -> usize {
     *dice = dice.wrapping_mul(6364136223846793005).wrapping_add(1);
     (me + 1 + (*dice >> 33) as usize % (count - 1)) % count
 }
 
-/// Each member has a UDP socket. One datagram travels at a time, so runs repeat.
+/// Each member has a UDP socket. One datagram travels at a time.
 fn main() -> io::Result<()> {
     let (count, mut dice) = (setting("MEMBERS", 100), setting("SEED", 5) as u64);
-    let repair = setting("REPAIR", 15); // Rounds between comparisons; 0: never.
+    let repair = setting("REPAIR", 15); // Every so many rounds; 0: never.
     assert!(count >= 2, "gossip needs MEMBERS=2 or more");
     assert!(setting("FANOUT", 1) >= 1, "gossip needs FANOUT=1 or more");
     let bind = |_| UdpSocket::bind("127.0.0.1:0"); // Port 0 takes any free port.
@@ -102,7 +102,8 @@ fn main() -> io::Result<()> {
                 let (mut from, mut to) = (me, partner_of(me, count, &mut dice));
                 // The two answer each other until one has nothing to say.
                 while !message.is_empty() {
-                    message = members[to].hear(&carry(&sockets[from], &sockets[to], &message)?);
+                    let arrived = carry(&sockets[from], &sockets[to], &message)?;
+                    message = members[to].hear(&arrived);
                     datagrams += 1;
                     (from, to) = (to, from);
                 }

@@ -20,7 +20,7 @@ import tempfile
 from collections.abc import Mapping
 
 from daemons import BINARY, PATIENCE
-from harness import Failed, check, main
+from harness import Failed, check, main, wait_until
 
 FOLDER = pathlib.Path(__file__).resolve().parents[2] / "examples/gossip"
 STEPS = ("step1_push", "step2_fanout", "step3_interest", "step4_pull", "step5_repair")
@@ -76,6 +76,13 @@ def final_residues(language: str, settings: Settings) -> list[float]:
     return [residue_of(output_of(final, {**settings, "SEED": seed})) for seed in SEEDS]
 
 
+def ports_of(process: int, count: int) -> set[str]:
+    """Empty unless there are so many: the list can lack sockets while other tests open theirs."""
+    sockets = output_of(["ss", "--udp", "--all", "--numeric", "--processes"])
+    ports = set(re.findall(rf"127\.0\.0\.1:(\d+) .*pid={process},", sockets))
+    return ports if len(ports) == count else set()
+
+
 def test_each_step_prints_what_the_page_shows() -> None:
     for step in STEPS:
         path = FOLDER / f"{step}.txt"
@@ -119,6 +126,11 @@ def test_the_residue_is_that_of_the_lab() -> None:
                   f"{algorithm} in .{language} misses {own:.2f} %, and in the lab {lab:.2f} %")
 
 
+def test_pull_can_miss_members_as_its_exercise_says() -> None:
+    output = output_of(program(STEPS[3], "py"), {"K": 1, "SEED": 2})
+    check(residue_of(output) > 0, "with K=1 SEED=2, pull leaves a residue", output)
+
+
 def test_repair_leaves_no_residue() -> None:
     for language in LANGUAGES:
         residues = final_residues(language, {"K": 2, "PULL": 0})
@@ -134,14 +146,13 @@ def test_datagrams_of_strangers_change_nothing() -> None:
                               text=True) as running:
             assert running.stdout
             first = running.stdout.readline()
-            ports = re.findall(rf"127\.0\.0\.1:(\d+) .*pid={running.pid},",
-                               output_of(["ss", "--udp", "--all", "--numeric", "--processes"]))
-            check(len(ports) == 10, f"each member in .{language} has a UDP socket on loopback")
+            ports, _ = wait_until(lambda: ports_of(running.pid, 10), PATIENCE,
+                                  f"each member in .{language} has a UDP socket on loopback")
             with socket.socket(type=socket.SOCK_DGRAM) as stranger:
                 for port in ports:
                     stranger.sendto(b"rumor of a stranger \xff", ("127.0.0.1", int(port)))
             check(first + running.stdout.read() == output_of(final, settings),
-                  "and the run is the same after a stranger has sent to them")
+                  f"the run in .{language} is the same after a stranger has sent to its sockets")
 
 
 def test_settings_that_cannot_work_are_refused() -> None:
