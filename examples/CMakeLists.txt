@@ -1,5 +1,5 @@
-# Programs to learn from, against the core of the daemon. docs/tutorial/build-your-own.md explains
-# them; the tests run them.
+# Programs to learn from, against the core of the daemon. docs/tutorial/use-the-library.md explains
+# them; the tests run them. Those of gossip/ need no build: tests/system/test_build_your_own.py.
 add_executable(example_rumor ${CMAKE_CURRENT_SOURCE_DIR}/rumor/main.cpp)
 target_link_libraries(example_rumor PRIVATE gv_protocol)
 set_target_properties(example_rumor PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

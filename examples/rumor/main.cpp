@@ -1,5 +1,5 @@
 // Rumor mongering, complete: members on UDP sockets of this machine, one of whom says something
-// new. docs/tutorial/build-your-own.md goes through it. Usage: rumor [MEMBERS [K [FANOUT]]]
+// new. docs/tutorial/use-the-library.md goes through it. Usage: rumor [MEMBERS [K [FANOUT]]]
 
 #include <algorithm>
 #include <arpa/inet.h>

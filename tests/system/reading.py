@@ -24,7 +24,8 @@ _STAYS = re.compile(r"grapevine agent(?!.* --check)|grapevine (demo|top|subscrib
                     r"state watch|service (run|watch))\b(?!.* (-n|--count|--seconds) )|"
                     r"grapevine .*(--watch|-w)\b|"
                     r"curl .*-s?N\b", re.S)
-_IN_CLONE = re.compile(r"([A-Z_]+=\S+ )*(\./|cmake |install |bench/|build/|lab/|npm |.*\$PWD)")
+_IN_CLONE = re.compile(r"([A-Z_]+=\S+ )*(\./|cmake |install |bench/|build/|lab/|npm |"
+                       r"(python3|rustc) examples/|.*\$PWD)")
 _PLACES = {"alpha": "alpha", "beta": "beta", "one host": "alpha", "the first host": "alpha",
            "another": "beta", "the second host": "beta", "one machine": "one machine",
            "every host": "", "each host": "", "each member": "", "all hosts": ""}

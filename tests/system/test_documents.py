@@ -108,7 +108,7 @@ BEFORE = {
 
 # What these pages run beside the program; ctest builds it, and who has the program alone has not.
 NEEDS = {"docs/guide/maelstrom.md": "grapevine-maelstrom",
-         "docs/tutorial/build-your-own.md": "example_rumor"}
+         "docs/tutorial/use-the-library.md": "example_rumor"}
 
 # From this heading on, another test follows the page.
 ELSEWHERE_FROM = {
