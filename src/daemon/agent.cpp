@@ -187,7 +187,8 @@ private:
                 OldRest::open(loop_, host_, config_.gossiperl, config_.http.connections_max));
             adapter_->serve_also(old_rest_->api());
             if (old_rest_->influx()) {
-                host_.write_statistics_to(std::make_shared<InfluxWriter>(*old_rest_->influx()));
+                host_.write_statistics_to(
+                    std::make_shared<InfluxWriter>(*old_rest_->influx(), config_.name));
             }
         }
 

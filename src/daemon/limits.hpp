@@ -32,6 +32,10 @@ inline constexpr std::size_t kInfluxQueueMax = 100'000;
 /// Points sent in one request, some 400 kB; the original's database took no more than a megabyte or
 /// so in good time.
 inline constexpr std::size_t kInfluxBatchMax = 4096;
+/// Seconds that statistics pause when the database asks for it with Retry-After. Nothing special in
+/// this value.
+/// At the limit: the next request is sent after this time.
+inline constexpr std::size_t kInfluxPauseSecondsMax = 3600;
 /// The original's settings.json; the one it came with has 800 bytes.
 inline constexpr std::size_t kSettingsJsonBytesMax = 1024 * 1024;
 /// Conditions that are reported at once.

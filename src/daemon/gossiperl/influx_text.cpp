@@ -1,14 +1,17 @@
 #include "daemon/gossiperl/influx_text.hpp"
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <cassert>
+#include <ctime>
 #include <fmt/core.h>
 #include <map>
 #include <utility>
 
 #include "api/text.hpp"
+#include "daemon/limits.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -32,9 +35,9 @@ const std::string& database_of(const InfluxSettings& settings, const std::string
     return settings.database.empty() ? overlay : settings.database;
 }
 
-/// A name in line protocol. Commas, blanks and equal signs are escaped; line protocol has no way to
-/// write a line break or a backslash at the end.
-std::string escape(std::string_view name) {
+/// A name in line protocol, with a backslash before each letter of `special`. Line protocol has no
+/// way to write a line break or a backslash at the end.
+std::string escape(std::string_view name, std::string_view special) {
     std::string text;
     for (const char letter : api::to_utf8(name)) {
         const auto byte = static_cast<unsigned char>(letter);
@@ -42,17 +45,28 @@ std::string escape(std::string_view name) {
             text += '_';
             continue;
         }
-        if (letter == ',' || letter == ' ' || letter == '=') text += '\\';
+        if (special.contains(letter)) text += '\\';
         text += letter;
     }
     return text;
 }
 
-std::string lines_of(std::span<const InfluxPoint> points) {
+/// Line protocol does not escape an equal sign in a measurement.
+std::string measurement_of(std::string_view name) {
+    std::string text = escape(name, ", ");
+    // The server skips such a line as a comment, and keeps a backslash before the sign.
+    if (text.starts_with('#')) text.front() = '_';
+    return text;
+}
+
+std::string lines_of(std::string_view host_name, std::span<const InfluxPoint> points) {
+    // Without the host, points of two daemons with the same time would replace each other.
+    const std::string tags = fmt::format("host={},overlay={}", escape(host_name, ", ="),
+                                         escape(points.front().overlay, ", ="));
     std::string lines;
     for (const InfluxPoint& point : points) {
-        lines += fmt::format("{},overlay={} count={}i", escape(point.series.name),
-                             escape(point.overlay), point.series.packets);
+        lines += fmt::format("{},{} count={}i", measurement_of(point.series.name), tags,
+                             point.series.packets);
         if (point.series.bytes) lines += fmt::format(",size={}i", *point.series.bytes);
         lines += fmt::format(" {}\n", point.at.unix_ms);
     }
@@ -114,7 +128,8 @@ InfluxRequest influx_creation(const InfluxSettings& settings, std::string_view o
     return request;
 }
 
-InfluxRequest influx_write(const InfluxSettings& settings, std::span<const InfluxPoint> points) {
+InfluxRequest influx_write(const InfluxSettings& settings, std::string_view host_name,
+                           std::span<const InfluxPoint> points) {
     assert(!points.empty());
     const std::string& overlay = points.front().overlay;
     InfluxRequest request;
@@ -128,17 +143,28 @@ InfluxRequest influx_write(const InfluxSettings& settings, std::span<const Influ
             request.url =
                 fmt::format("{}/write?db={}&precision=ms&{}", base_url(settings),
                             percent_encode(database_of(settings, overlay)), login(settings));
-            request.body = lines_of(points);
+            request.body = lines_of(host_name, points);
             break;
         case Dialect::v2:
             request.url =
                 fmt::format("{}/api/v2/write?org={}&bucket={}&precision=ms", base_url(settings),
                             percent_encode(settings.org), percent_encode(settings.bucket));
             request.authorization = "Token " + settings.token;
-            request.body = lines_of(points);
+            request.body = lines_of(host_name, points);
             break;
     }
     return request;
+}
+
+Duration influx_retry_after(std::string_view text, WallTime now) {
+    constexpr std::uint64_t kSecondsMax = kInfluxPauseSecondsMax;
+    if (const auto seconds = api::parse_whole(text))
+        return std::chrono::seconds(static_cast<std::int64_t>(std::min(*seconds, kSecondsMax)));
+    std::tm date{};
+    const std::string terminated(text);
+    if (::strptime(terminated.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &date) == nullptr) return {};
+    const std::int64_t seconds = ::timegm(&date) - now.unix_ms / 1000;
+    return std::chrono::seconds(std::clamp<std::int64_t>(seconds, 0, kSecondsMax));
 }
 
 }  // namespace grapevine::daemon

@@ -32,18 +32,23 @@ struct InfluxRequest {
 [[nodiscard]] InfluxRequest influx_creation(const InfluxSettings& settings,
                                             std::string_view overlay);
 
-/// Writes `points`, all of one overlay.
+/// Writes `points`, all of one overlay, as those of the host `host_name`.
 ///
 ///     v08  POST /db/OVERLAY/series?u=U&p=P   [{"points":[[1,SIZE]],"name":"digest-in",
 ///                                              "columns":["count","size"]}]
 ///     v1   POST /write?db=DATABASE&precision=ms&u=U&p=P          lines
 ///     v2   POST /api/v2/write?org=O&bucket=B&precision=ms        lines; Authorization: Token T
 ///
-/// A line is `digest-in,overlay=OVERLAY count=1i,size=330i UNIX_MS`; `size` only if it is known. In
-/// v08 points are grouped by series, and the server adds the time, as with the original. Control
-/// characters and backslashes in names could end a line: they are written as "_".
-[[nodiscard]] InfluxRequest influx_write(const InfluxSettings& settings,
+/// A line is `digest-in,host=HOST,overlay=OVERLAY count=1i,size=330i UNIX_MS`; `size` only if it is
+/// known. What a line cannot hold is written as "_": control characters, backslashes, and a "#" at
+/// its start. v08 has no tags: points are grouped by series, and the server adds the time and a
+/// sequence number, as with the original.
+[[nodiscard]] InfluxRequest influx_write(const InfluxSettings& settings, std::string_view host_name,
                                          std::span<const InfluxPoint> points);
+
+/// The pause that a header Retry-After asks for, in seconds or as a date (RFC 9110, 10.2.3); at
+/// most kInfluxPauseSecondsMax. Zero if the text is neither.
+[[nodiscard]] Duration influx_retry_after(std::string_view text, WallTime now);
 
 /// "host:port", for logs.
 [[nodiscard]] std::string influx_place(const InfluxSettings& settings);

@@ -30,8 +30,11 @@ enum class Fate : std::uint8_t { taken, refused, failed };
 }  // namespace
 
 struct InfluxWriter::State {
-    State(InfluxSettings settings_wanted, Pace pace_wanted)
-        : settings(std::move(settings_wanted)), pace(pace_wanted), next_log(clock.now()) {}
+    State(InfluxSettings settings_wanted, std::string own_name, Pace pace_wanted)
+        : settings(std::move(settings_wanted)),
+          host_name(std::move(own_name)),
+          pace(pace_wanted),
+          next_log(clock.now()) {}
 
     void serve() {
         Duration pause = pace.batch;
@@ -53,7 +56,7 @@ struct InfluxWriter::State {
 
     Duration next_pause() {
         retry = std::clamp(retry * 2, pace.retry_min, pace.retry_max);
-        return retry;
+        return std::max(retry, retry_after);
     }
 
     /// Sends the waiting points, overlay by overlay. Begins after the overlay that failed last, so
@@ -102,15 +105,20 @@ struct InfluxWriter::State {
     }
 
     Fate send(const std::string& overlay, std::span<const InfluxPoint> batch) {
-        if (!databases.contains(overlay)) {
-            const InfluxRequest creation = influx_creation(settings, overlay);
-            // A refusal can mean that the database exists (409), or that this user may only write:
-            // the answer to the points decides.
-            if (!creation.url.empty() && post(creation) == Fate::failed) return Fate::failed;
-            if (databases.size() >= kDatabasesMax) databases.clear();
-            databases.insert(overlay);
+        const InfluxRequest creation = influx_creation(settings, overlay);
+        const InfluxRequest points = influx_write(settings, host_name, batch);
+        if (creation.url.empty()) return post(points);
+        if (databases.contains(overlay)) {
+            if (const Fate fate = post(points); fate != Fate::refused) return fate;
+            // The database may have been dropped. Not all versions say so with 404.
+            databases.erase(overlay);
         }
-        return post(influx_write(settings, batch));
+        // A refusal can mean that the database exists (409), or that this user may only write: the
+        // answer to the points decides.
+        if (post(creation) == Fate::failed) return Fate::failed;
+        if (databases.size() >= kDatabasesMax) databases.clear();
+        databases.insert(overlay);
+        return post(points);
     }
 
     Fate post(const InfluxRequest& request) {
@@ -124,6 +132,10 @@ struct InfluxWriter::State {
         }
         const auto answer = runtime::HttpClient(std::move(options))
                                 .request("POST", request.url, headers, request.body);
+        retry_after = answer
+                          ? influx_retry_after(runtime::find_header(answer->headers, "retry-after"),
+                                               runtime::wall_now())
+                          : Duration{};
         if (!answer) {
             // The error text would contain the URL, and so the password.
             const bool is_url = answer.error().code == Refusal::Code::invalid;
@@ -139,6 +151,7 @@ struct InfluxWriter::State {
     }
 
     const InfluxSettings settings;
+    const std::string host_name;
     const Pace pace;
     const runtime::SteadyClock clock;
 
@@ -155,14 +168,16 @@ struct InfluxWriter::State {
     Instant next_log;
     std::uint64_t dropped_full_said = 0;
     Duration retry{};
-    std::string trouble;  ///< The last problem, for the log; never a URL with its password.
+    Duration retry_after{};  ///< The pause that the last answer asked for.
+    std::string trouble;     ///< The last problem, for the log; never a URL with its password.
     std::set<std::string> databases;  ///< Those that exist, by overlay.
 };
 
-InfluxWriter::InfluxWriter(InfluxSettings settings) : InfluxWriter(std::move(settings), Pace{}) {}
+InfluxWriter::InfluxWriter(InfluxSettings settings, std::string host_name)
+    : InfluxWriter(std::move(settings), std::move(host_name), Pace{}) {}
 
-InfluxWriter::InfluxWriter(InfluxSettings settings, Pace pace)
-    : state_(std::make_shared<State>(std::move(settings), pace)) {}
+InfluxWriter::InfluxWriter(InfluxSettings settings, std::string host_name, Pace pace)
+    : state_(std::make_shared<State>(std::move(settings), std::move(host_name), pace)) {}
 
 InfluxWriter::~InfluxWriter() {
     {

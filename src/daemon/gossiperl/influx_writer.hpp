@@ -14,9 +14,10 @@ namespace grapevine::daemon {
 ///
 /// `write` never blocks: it puts points into a queue. The thread sends them about once per
 /// `Pace::batch`, the points of one overlay in one request. Before the first points of an overlay
-/// it creates the database. If the server is absent, slow or answers with 5xx, the thread tries
-/// again after pauses that double; the points wait in their order. Points that the server refuses
-/// (4xx) are dropped. Dropped points are counted, and logged once per `Pace::log`.
+/// it creates the database. If the server is absent, slow or answers with 429 or 5xx, the thread
+/// tries again after pauses that double, and not before its Retry-After; the points wait in their
+/// order. Points that the server refuses (4xx), also after their database was created again, are
+/// dropped. Dropped points are counted, and logged once per `Pace::log`.
 ///
 /// At most `kInfluxQueueMax` points wait; newer ones are dropped. The destructor does not wait: a
 /// running request ends by itself, and waiting points are lost.
@@ -36,8 +37,9 @@ public:
         std::uint64_t points_waiting = 0;          ///< Now.
     };
 
-    explicit InfluxWriter(InfluxSettings settings);
-    InfluxWriter(InfluxSettings settings, Pace pace);
+    /// `host_name`: of this host, for the tag `host`.
+    InfluxWriter(InfluxSettings settings, std::string host_name);
+    InfluxWriter(InfluxSettings settings, std::string host_name, Pace pace);
     ~InfluxWriter();
     InfluxWriter(const InfluxWriter&) = delete;
     InfluxWriter& operator=(const InfluxWriter&) = delete;

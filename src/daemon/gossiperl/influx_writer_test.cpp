@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 #include <mutex>
 #include <thread>
+#include <utility>
 
 #include "daemon/limits.hpp"
 #include "runtime/clock.hpp"
@@ -31,7 +32,8 @@ class Database {
 public:
     using Answer = std::function<unsigned(const runtime::HttpRequest&)>;
 
-    explicit Database(Answer answer) : answer_(std::move(answer)) {
+    explicit Database(Answer answer, runtime::HttpHeaders headers = {})
+        : answer_(std::move(answer)), headers_(std::move(headers)) {
         runtime::HttpServerOptions options;
         options.bind = Endpoint::v4(127, 0, 0, 1, 0);
         auto listening = runtime::HttpServer::listen(
@@ -73,10 +75,11 @@ private:
         }
         come_.notify_all();
         if (status == 0) return held_.push_back(std::move(responder));
-        responder->reply({status, {}, ""});
+        responder->reply({status, headers_, ""});
     }
 
     Answer answer_;
+    runtime::HttpHeaders headers_;
     runtime::Loop loop_;
     std::optional<runtime::HttpServer> server_;
     std::vector<std::shared_ptr<runtime::Responder>> held_;
@@ -114,7 +117,7 @@ std::string target(const runtime::HttpRequest& request) {
 
 TEST(InfluxWriter, an_old_server_is_asked_for_the_database_and_then_given_the_points) {
     Database database([](const auto&) { return 200U; });
-    InfluxWriter writer(at(database.port), kFast);
+    InfluxWriter writer(at(database.port), "h", kFast);
     writer.write("o", {{"digest-in", 3, 330}, {"message-failed-decode-in", 2, std::nullopt}},
                  WallTime{5});
     const auto requests = database.wait_for(2);
@@ -133,7 +136,7 @@ TEST(InfluxWriter, an_old_server_is_asked_for_the_database_and_then_given_the_po
 
 TEST(InfluxWriter, a_database_is_asked_for_once_and_may_be_there_already) {
     Database database([](const auto& request) { return request.path == "/db" ? 409U : 200U; });
-    InfluxWriter writer(at(database.port), kFast);
+    InfluxWriter writer(at(database.port), "h", kFast);
     writer.write("o", {{"digest-in", 1, 1}}, {});
     database.wait_for(2);
     writer.write("o", {{"digest-in", 2, 2}}, {});
@@ -148,13 +151,14 @@ TEST(InfluxWriter, a_server_of_version_one_is_given_lines) {
     Database database([](const auto&) { return 204U; });
     InfluxSettings settings = at(database.port, Dialect::v1);
     settings.database = "my db";
-    InfluxWriter writer(settings, kFast);
+    InfluxWriter writer(settings, "h", kFast);
     writer.write("o", {{"digest-in", 3, 330}, {"failed", 2, std::nullopt}}, WallTime{1500});
     const auto requests = database.wait_for(2);
     EXPECT_EQ(target(requests[0]), "/query?u=u%26&p=p%3D&q=CREATE%20DATABASE%20%22my%20db%22");
     EXPECT_EQ(target(requests[1]), "/write?db=my%20db&precision=ms&u=u%26&p=p%3D");
     EXPECT_EQ(requests[1].body,
-              "digest-in,overlay=o count=3i,size=330i 1500\nfailed,overlay=o count=2i 1500\n");
+              "digest-in,host=h,overlay=o count=3i,size=330i 1500\nfailed,host=h,overlay=o "
+              "count=2i 1500\n");
 }
 
 TEST(InfluxWriter, a_server_of_version_two_is_given_lines_and_a_token) {
@@ -163,29 +167,47 @@ TEST(InfluxWriter, a_server_of_version_two_is_given_lines_and_a_token) {
     settings.org = "our org";
     settings.bucket = "b";
     settings.token = "t0ken";
-    InfluxWriter writer(settings, kFast);
+    InfluxWriter writer(settings, "h", kFast);
     writer.write("o", {{"digest-in", 3, 330}}, WallTime{1500});
     const auto requests = database.wait_for(1);
     EXPECT_EQ(target(requests[0]), "/api/v2/write?org=our%20org&bucket=b&precision=ms");
     EXPECT_EQ(runtime::find_header(requests[0].headers, "authorization"), "Token t0ken");
-    EXPECT_EQ(requests[0].body, "digest-in,overlay=o count=3i,size=330i 1500\n");
+    EXPECT_EQ(requests[0].body, "digest-in,host=h,overlay=o count=3i,size=330i 1500\n");
 }
 
-TEST(InfluxText, a_name_cannot_end_its_line) {
+TEST(InfluxText, names_are_written_as_the_server_reads_them) {
     const auto line = [](const char* name) {
         const InfluxPoint point{"o", {name, 1, std::nullopt}, WallTime{7}};
-        return influx_write(at(1, Dialect::v1), std::span(&point, 1)).body;
+        return influx_write(at(1, Dialect::v1), "h", std::span(&point, 1)).body;
     };
-    EXPECT_EQ(line("a b,c=d"), "a\\ b\\,c\\=d,overlay=o count=1i 7\n");
-    EXPECT_EQ(line("a\nb count=9i\n"), "a_b\\ count\\=9i_,overlay=o count=1i 7\n");
-    EXPECT_EQ(line("a\\"), "a_,overlay=o count=1i 7\n");
-    EXPECT_EQ(line("a\xff"), "a\xef\xbf\xbd,overlay=o count=1i 7\n");
+    EXPECT_EQ(line("a b,c=d"), "a\\ b\\,c=d,host=h,overlay=o count=1i 7\n");
+    EXPECT_EQ(line("a\nb count=9i\n"), "a_b\\ count=9i_,host=h,overlay=o count=1i 7\n");
+    EXPECT_EQ(line("#a#"), "_a#,host=h,overlay=o count=1i 7\n");
+    EXPECT_EQ(line("a\\"), "a_,host=h,overlay=o count=1i 7\n");
+    EXPECT_EQ(line("a\xff"), "a\xef\xbf\xbd,host=h,overlay=o count=1i 7\n");
+}
+
+TEST(InfluxText, an_equal_sign_is_escaped_in_tags) {
+    const InfluxPoint point{"o=p", {"a", 1, std::nullopt}, WallTime{7}};
+    EXPECT_EQ(influx_write(at(1, Dialect::v2), "h=i, j", std::span(&point, 1)).body,
+              "a,host=h\\=i\\,\\ j,overlay=o\\=p count=1i 7\n");
+}
+
+TEST(InfluxText, retry_after_is_seconds_or_a_date_up_to_the_limit) {
+    constexpr WallTime kNow{784'111'777'000};  // Sun, 06 Nov 1994 08:49:37 GMT
+    constexpr std::chrono::seconds kLongest(kInfluxPauseSecondsMax);
+    EXPECT_EQ(influx_retry_after("120", kNow), 2min);
+    EXPECT_EQ(influx_retry_after("Sun, 06 Nov 1994 08:50:07 GMT", kNow), 30s);
+    EXPECT_EQ(influx_retry_after(std::to_string(kInfluxPauseSecondsMax + 1), kNow), kLongest);
+    EXPECT_EQ(influx_retry_after("Fri, 31 Dec 9999 23:59:59 GMT", kNow), kLongest);
+    for (const char* text : {"", "-1", "soon", "Sun, 06 Nov 1994 08:49:00 GMT"})
+        EXPECT_EQ(influx_retry_after(text, kNow), 0s) << text;
 }
 
 TEST(InfluxText, points_of_one_series_stand_together) {
     const InfluxPoint points[] = {
         {"o", {"a", 1, 10}, {}}, {"o", {"b", 2, 20}, {}}, {"o", {"a", 3, 30}, {}}};
-    EXPECT_EQ(influx_write(at(1), points).body,
+    EXPECT_EQ(influx_write(at(1), "h", points).body,
               R"([{"points":[[1,10],[3,30]],"name":"a","columns":["count","size"]},)"
               R"({"points":[[2,20]],"name":"b","columns":["count","size"]}])");
 }
@@ -205,7 +227,7 @@ TEST(InfluxWriter, a_server_that_is_absent_loses_nothing_and_keeps_nobody_waitin
         const Database gone([](const auto&) { return 200U; });
         port = gone.port;
     }
-    InfluxWriter writer(at(port), kFast);
+    InfluxWriter writer(at(port), "h", kFast);
     writer.write("o", {{"digest-in", 1, 1}}, {});
     const auto counters =
         wait_for(writer, [](const auto& now) { return now.requests_failed >= 3; });
@@ -217,7 +239,7 @@ TEST(InfluxWriter, a_server_that_is_absent_loses_nothing_and_keeps_nobody_waitin
 TEST(InfluxWriter, a_server_that_recovers_is_given_everything_in_order) {
     int count = 0;
     Database database([&](const auto&) { return ++count <= 3 ? 503U : 204U; });
-    InfluxWriter writer(at(database.port, Dialect::v2), kFast);
+    InfluxWriter writer(at(database.port, Dialect::v2), "h", kFast);
     writer.write("o", {{"a", 1, 1}}, WallTime{1});
     database.wait_for(2);
     writer.write("o", {{"a", 2, 2}}, WallTime{2});
@@ -227,9 +249,41 @@ TEST(InfluxWriter, a_server_that_recovers_is_given_everything_in_order) {
     EXPECT_EQ(counters.points_dropped_refused, 0U);
 }
 
+TEST(InfluxWriter, no_request_is_sent_before_retry_after) {
+    const runtime::SteadyClock clock;
+    std::vector<Instant> asked;
+    Database database(
+        [&](const auto&) {
+            asked.push_back(clock.now());
+            return asked.size() == 1 ? 429U : 204U;
+        },
+        {{"retry-after", "1"}});
+    InfluxWriter writer(at(database.port, Dialect::v2), "h", kFast);
+    writer.write("o", {{"a", 1, 1}}, {});
+    ASSERT_EQ(database.wait_for(2).size(), 2U);
+    EXPECT_GE(asked[1] - asked[0], 1s);
+}
+
+TEST(InfluxWriter, a_database_that_has_vanished_is_created_again_and_loses_no_point) {
+    bool exists = false;
+    // It is dropped after each write.
+    Database database([&](const auto& request) {
+        if (request.path == "/write") return std::exchange(exists, false) ? 204U : 404U;
+        exists = true;
+        return 200U;
+    });
+    InfluxWriter writer(at(database.port, Dialect::v1), "h", kFast);
+    writer.write("o", {{"a", 1, 1}}, {});
+    database.wait_for(2);
+    writer.write("o", {{"a", 2, 2}}, {});
+    const auto counters = wait_for(writer, [](const auto& now) { return now.points_waiting == 0; });
+    EXPECT_EQ(counters.points_written, 2U);
+    EXPECT_EQ(counters.points_dropped_refused, 0U);
+}
+
 TEST(InfluxWriter, what_the_server_refuses_is_dropped_and_counted) {
     Database database([](const auto& request) { return request.path == "/db" ? 200U : 401U; });
-    InfluxWriter writer(at(database.port), kFast);
+    InfluxWriter writer(at(database.port), "h", kFast);
     writer.write("o", {{"a", 1, 1}, {"b", 1, 1}}, {});
     const auto counters =
         wait_for(writer, [](const auto& now) { return now.points_dropped_refused == 2; });
@@ -240,7 +294,7 @@ TEST(InfluxWriter, what_the_server_refuses_is_dropped_and_counted) {
 TEST(InfluxWriter, an_overlay_that_the_server_cannot_take_keeps_no_other_back) {
     Database database(
         [](const auto& request) { return request.path == "/db/a/series" ? 500U : 200U; });
-    InfluxWriter writer(at(database.port), kFast);
+    InfluxWriter writer(at(database.port), "h", kFast);
     writer.write("a", {{"x", 1, 1}}, {});
     writer.write("b", {{"x", 1, 1}}, {});
     const auto counters = wait_for(writer, [](const auto& now) { return now.points_written == 1; });
@@ -252,7 +306,7 @@ TEST(InfluxWriter, a_server_that_does_not_answer_lets_points_wait_up_to_the_limi
     Database database([](const auto&) { return 0U; });
     InfluxSettings settings = at(database.port);
     settings.timeout = 1min;
-    InfluxWriter writer(settings, kFast);
+    InfluxWriter writer(settings, "h", kFast);
     writer.write("o", {{"a", 1, 1}}, {});
     // It holds the request for the database; from now on nothing leaves the queue.
     database.wait_for(1);
@@ -280,7 +334,7 @@ TEST(InfluxWriter, points_without_room_are_said_though_the_server_is_well) {
         lines.emplace_back(line);
     });
     {
-        InfluxWriter writer(at(database.port, Dialect::v2), kFast);
+        InfluxWriter writer(at(database.port, Dialect::v2), "h", kFast);
         writer.write("o", std::vector<Series>(kInfluxQueueMax + 7, {"a", 1, 1}), {});
         release.set_value();
         wait_for(writer, [](const auto& now) { return now.points_written == kInfluxQueueMax; });
@@ -304,7 +358,7 @@ TEST(InfluxWriter, trouble_is_said_once_a_minute_and_without_passwords) {
         Database database([](const auto&) { return 500U; });
         InfluxSettings settings = at(database.port);
         settings.password = "sesame";
-        InfluxWriter writer(settings, kFast);
+        InfluxWriter writer(settings, "h", kFast);
         writer.write("o", {{"a", 1, 1}}, {});
         wait_for(writer, [](const auto& now) { return now.requests_failed >= 5; });
     }
@@ -317,7 +371,7 @@ TEST(InfluxWriter, trouble_is_said_once_a_minute_and_without_passwords) {
 
 TEST(InfluxWriter, many_points_are_sent_in_several_requests) {
     Database database([](const auto&) { return 204U; });
-    InfluxWriter writer(at(database.port, Dialect::v2), kFast);
+    InfluxWriter writer(at(database.port, Dialect::v2), "h", kFast);
     writer.write("o", std::vector<Series>(kInfluxBatchMax + 1, {"a", 1, 1}), {});
     const auto requests = database.wait_for(2);
     EXPECT_EQ(std::ranges::count(requests[0].body, '\n'),
