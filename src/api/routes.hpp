@@ -137,6 +137,7 @@ std::span<const Route> routes();
 
 // Schemas of events.cpp that are made elsewhere.
 boost::json::object stream_item_schema(Schemas& schemas);
+boost::json::object ended_item_schema(Schemas& schemas);
 boost::json::object event_page_schema(Schemas& schemas);
 boost::json::object socket_request_schema(Schemas& schemas);
 boost::json::object socket_reply_schema(Schemas& schemas);

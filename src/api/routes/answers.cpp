@@ -223,6 +223,11 @@ void handle_follow_aggregate(Service& service, const CallPointer& call) {
 }  // namespace
 
 Routes answer_routes() {
+    const SchemaSource item_schema = [](Schemas& schemas) {
+        return schemas.add("AggregateItem",
+                           {{"oneOf", json::array{schema_of_answer<AggregateView>(schemas),
+                                                  ended_item_schema(schemas)}}});
+    };
     return {
         Route("POST /v1/overlays/{overlay}/sql", "runSql", Access::read, handle_sql)
             .about("Ask in SQL",
@@ -254,7 +259,7 @@ Routes answer_routes() {
                    "and `ended` with a reason. `id` is the revision. A slow reader receives only "
                    "the newest value.")
             .on_both_protocols()
-            .answers_as("text/event-stream", schema_of_answer<AggregateView>),
+            .answers_as("text/event-stream", item_schema),
     };
 }
 

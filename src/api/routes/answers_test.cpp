@@ -153,8 +153,8 @@ struct Follower {
             start = end + 1;
             if (line.starts_with("id: ")) id = line.substr(4);
             if (line.starts_with("event: ")) items.push_back(id + " " + line.substr(7));
-            if (line.starts_with("data: {\"name\"")) {
-                EXPECT_EQ(violation(line.substr(6), "Aggregate"), "");
+            if (line.starts_with("data: ")) {
+                EXPECT_EQ(violation(line.substr(6), "AggregateItem"), "");
             }
             if (line.empty()) id = "-";
         }

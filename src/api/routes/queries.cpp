@@ -35,6 +35,7 @@ struct Serving {
     std::string_view name;
 };
 void add_fields(AnswerFields& to, const Serving& serving) {
+    to.name("QueryServing", "The first item, `serving`.");
     to.add("name", serving.name);
 }
 
@@ -309,9 +310,17 @@ Routes query_routes() {
     const SchemaSource item_schema = [](Schemas& schemas) {
         return schemas.add(
             "QueryItem",
-            {{"description", "An item `answer`, or the last one, `end`."},
+            {{"description", "An item `answer`, or the last one, `end` or `ended`."},
              {"oneOf", boost::json::array{schema_of_answer<control::QueryAnswer>(schemas),
-                                          schema_of_answer<control::QueryEnd>(schemas)}}});
+                                          schema_of_answer<control::QueryEnd>(schemas),
+                                          ended_item_schema(schemas)}}});
+    };
+    const SchemaSource served_schema = [](Schemas& schemas) {
+        return schemas.add(
+            "ServedItem",
+            {{"oneOf", boost::json::array{schema_of_answer<Serving>(schemas),
+                                          schema_of_answer<control::QueryCall>(schemas),
+                                          ended_item_schema(schemas)}}});
     };
     return {
         Route("POST /v1/overlays/{overlay}/queries", "askQuery", Access::publish, handle_ask_query)
@@ -332,7 +341,7 @@ Routes query_routes() {
                    "the query, and the first answer counts. At the end of the stream the open "
                    "queries are reported as abandoned.")
             .key("name", "The name of the queries to answer.")
-            .answers_as("text/event-stream", schema_of_answer<control::QueryCall>),
+            .answers_as("text/event-stream", served_schema),
         Route("POST /v1/overlays/{overlay}/queries/{query}/answer", "answerQuery", Access::publish,
               handle_answer_query)
             .about("Answer one query",

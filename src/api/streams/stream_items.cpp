@@ -130,7 +130,8 @@ void add_fields(AnswerFields& to, const EndedItem& item) {
     to.add_constant("type", "ended");
     to.add("reason", item.reason,
            {.one_of = {"overlay_removed", "overlay_left", "token_deleted", "shutting_down",
-                       "not_reading"}});
+                       "not_reading", "aggregate_removed", "service_removed", "unavailable",
+                       "refused"}});
 }
 
 /// For the schema. `encode_page` puts complete items together.
@@ -197,6 +198,10 @@ json::object stream_item_schema(Schemas& schemas) {
     kinds.push_back(schema_of_answer<MissedItem>(schemas));
     kinds.push_back(schema_of_answer<EndedItem>(schemas));
     return schemas.add("StreamItem", {{"oneOf", std::move(kinds)}});
+}
+
+json::object ended_item_schema(Schemas& schemas) {
+    return schema_of_answer<EndedItem>(schemas);
 }
 
 json::object event_page_schema(Schemas& schemas) {
