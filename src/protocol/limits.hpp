@@ -246,6 +246,10 @@ inline constexpr std::size_t kAskersMax = 1024;
 /// Aggregation runs that a member takes part in at the same time. If full, the newest is ignored.
 /// At the limit: a local one is refused; of others the newest is ignored.
 inline constexpr std::size_t kAggregateRunsMax = 8;
+/// The size of a member's number in an estimate of a count, mean or sum. Its square must be finite,
+/// and its inverse must fit a float.
+/// At the limit: the member counts as one without a number.
+inline constexpr double kAggregateNumberMax = 1e30;
 /// Members with which one run has exchanged data: some 60 in 30 rounds.
 /// At the limit: no more exchanges.
 inline constexpr std::size_t kAggregatePartnersMax = 512;

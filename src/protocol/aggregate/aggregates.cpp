@@ -93,6 +93,14 @@ Outcome<void> check_question(Method method, Step::Of of, const std::string& key)
     return {};
 }
 
+/// Older members send any number, and no step may carry an infinite sum of them.
+bool could_overflow(const Step& step) {
+    constexpr double kAddendMax = 1e250;  // Far from kAggregateNumberMax squared, and from 1e308.
+    return step.method != Method::extrema && std::ranges::any_of(step.values, [](double value) {
+               return std::abs(value) > kAddendMax;
+           });
+}
+
 Averaging::Amounts amounts_of(const Step& step) {
     Averaging::Amounts amounts{step.values, {}};
     for (const auto& [starter, amount] : step.instances) amounts.instances[starter] = amount;
@@ -171,7 +179,9 @@ Outcome<std::uint64_t> Aggregates::begin(Instant now, Method method, Step::Of of
 }
 
 Aggregates::Run Aggregates::make_run(Instant now, const Step& about) {
-    const auto number = about.key.empty() ? std::nullopt : value_of_(about.key);
+    auto number = about.key.empty() ? std::nullopt : value_of_(about.key);
+    const bool is_extreme = about.of == Step::Of::max || about.of == Step::Of::min;
+    if (number && !is_extreme && std::abs(*number) > kAggregateNumberMax) number.reset();
     const bool takes_part = about.key.empty() || number;
     const double value = number.value_or(0);
     Run run{about, about.round, {}, Extreme{number}, 0, false};
@@ -221,6 +231,7 @@ Aggregates::Run* Aggregates::join(Instant now, const Step& step) {
 }
 
 void Aggregates::handle(Instant now, MemberId from, const Step& step) {
+    if (could_overflow(step)) return drop_input(counters_.dropped);
     Run* const run = join(now, step);
     if (run == nullptr) return decline(from, step);
     std::visit([&](auto& state) { take(*run, state, from, step); }, run->state);

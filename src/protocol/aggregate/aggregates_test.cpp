@@ -72,6 +72,9 @@ public:
             const auto value_of = [id](std::string_view key) -> std::optional<double> {
                 if (key == "load") return load(id);
                 if (key == "rare" && id % 10 == 0) return 5.0;
+                if (key == "huge" && id == 1) return kAggregateNumberMax;
+                if (key == "huge")
+                    return id == 2 ? -1e308 : std::nextafter(kAggregateNumberMax, 1e308);
                 return std::nullopt;
             };
             members_.push_back(std::make_unique<Host>(MemberId(id), count, value_of));
@@ -340,6 +343,33 @@ TEST(Aggregates, drop_steps_that_fit_no_run) {
     step.run = *run + 1;
     aggregates.handle(Instant{}, MemberId(2), step);
     EXPECT_EQ(aggregates.run_count(), 1U);
+}
+
+TEST(Aggregates, leave_out_numbers_that_are_too_large_to_add) {
+    const auto ask = [](Method method, Of of) {
+        return Net(10).ask(method, of, "huge").value.value_or(0);
+    };
+    EXPECT_NEAR(ask(Method::push_sum, Of::mean) / kAggregateNumberMax, 1, 0.01);
+    EXPECT_NEAR(ask(Method::push_pull, Of::sum) / kAggregateNumberMax, 1, 0.01);
+    EXPECT_NEAR(ask(Method::extrema, Of::sum) / kAggregateNumberMax, 1, 0.3);
+    EXPECT_EQ(ask(Method::extrema, Of::min), -1e308);
+}
+
+TEST(Aggregates, drop_steps_whose_sum_could_be_infinite) {
+    Others others(kSelf, 10);
+    Aggregates aggregates(kSelf, others, kRound, [](std::string_view) { return 1.0; }, 1);
+    Step step;
+    step.starter = MemberId(2);
+    step.method = Method::push_sum;
+    step.of = Of::mean;
+    step.key = "load";
+    step.rounds = static_cast<std::uint8_t>(Aggregates::rounds_for(Method::push_sum, 10));
+    step.values = {1e154, 1, 1e308, 1};
+    aggregates.handle(Instant{}, MemberId(2), step);
+    EXPECT_EQ(aggregates.counters().dropped, 1U);
+    step.values = {1, 1, 1, 1};
+    aggregates.handle(Instant{}, MemberId(2), step);
+    EXPECT_EQ(aggregates.counters().dropped, 1U);
 }
 
 TEST(Aggregates, go_on_when_a_partner_does_not_reply) {
