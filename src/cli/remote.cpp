@@ -233,9 +233,7 @@ Attempt<std::string> Remote::token() {
 }
 
 std::string Remote::origin() const {
-    if (!options_.socket.empty()) return local_.url;
-    const std::size_t host = url_.find("://") + 3;
-    return url_.substr(0, url_.find('/', host));
+    return options_.socket.empty() ? url_ : local_.url;
 }
 
 Attempt<std::string> Remote::overlay() {

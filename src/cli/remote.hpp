@@ -87,8 +87,8 @@ public:
     /// The access token. Fails if none was found, and says where we looked.
     Attempt<std::string> token();
 
-    /// "http://127.0.0.1:9470", without a path: where a browser finds the daemon. Known after the
-    /// first request.
+    /// Where a browser finds the daemon: "http://127.0.0.1:9470", or with the path of a proxy.
+    /// Known after the first request.
     [[nodiscard]] std::string origin() const;
 
     /// The overlay that was named, or the daemon's only one.
