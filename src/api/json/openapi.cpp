@@ -110,6 +110,8 @@ json::object responses_of(const Route& route, Schemas& schemas) {
     }
     if (!content.empty()) success["content"] = std::move(content);
     json::object responses{{std::to_string(route.status), std::move(success)}};
+    if (route.has_tags && route.method == "GET")
+        responses["304"] = json::object{{"description", "The value has not changed"}};
 
     // Several kinds can have the same status: its description lists them.
     std::map<int, std::string> texts;
