@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstddef>
+#include <filesystem>
+#include <string>
+#include <string_view>
+
+#include "base/error.hpp"
+#include "base/text/encoding.hpp"
+
+// Paths as users write them, and texts as users save them.
+namespace grapevine::runtime {
+
+/// Reads a file with `read_file`, and returns what `decode_text` makes of it.
+Outcome<std::string> read_text_file(const std::filesystem::path& path, std::size_t bytes_max,
+                                    Encoding encoding = Encoding::utf8);
+
+struct ExpandedPath {
+    std::string path;     ///< Relative if it was written so.
+    std::string warning;  ///< Why `~` was not replaced; else empty.
+};
+
+/// Replaces `~`, `$HOME` or `${HOME}` at the start of a path, as a shell does for an argument but
+/// not in a file, a unit of systemd or behind `--flag=`. Refuses `~USER` and other variables.
+///
+/// What exists under the name as it is written stays in use, because it may be a state folder with
+/// an identity. Relative paths count from `folder`, or if that is empty from the working directory.
+/// An empty `home` means that of this process.
+Outcome<ExpandedPath> expand_path(const std::string& written, const std::filesystem::path& folder,
+                                  const std::string& home = {});
+
+}  // namespace grapevine::runtime
