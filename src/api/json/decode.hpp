@@ -107,10 +107,13 @@ using SocketMessage = std::variant<SubscribeMessage, UnsubscribeMessage, Publish
 /// A topic or a pattern: 1 to `kTopicBytesMax` bytes, without blanks and control characters.
 [[nodiscard]] Outcome<void> check_topic(std::string_view topic, std::string_view field);
 /// At most `kStreamTopicsMax` patterns. None means all topics (">"), or with `Events::unwanted` no
-/// topics; then there must be none.
+/// topics; then there must be none. Refuses what `client::TopicPattern` refuses, with its field.
 enum class Events : std::uint8_t { wanted, unwanted };
 [[nodiscard]] Outcome<std::vector<std::string>> check_topics(std::vector<std::string> topics,
                                                              Events events, std::string_view field);
+/// Refuses a pattern or a list in place of a name: only "*" alone matches other names.
+[[nodiscard]] Outcome<void> check_followed_services(const std::vector<std::string>& names,
+                                                    std::string_view field);
 [[nodiscard]] Outcome<void> check_payload(std::size_t bytes, std::string_view field);
 
 }  // namespace grapevine::api

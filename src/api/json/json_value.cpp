@@ -9,6 +9,7 @@
 
 #include "api/limits.hpp"
 #include "api/text.hpp"
+#include "base/text/encoding.hpp"
 
 namespace grapevine::api {
 namespace {
@@ -86,7 +87,9 @@ private:
 
 }  // namespace
 
-Outcome<json::value> parse_json(std::string_view text) {
+Outcome<json::value> parse_json(std::string_view bytes) {
+    // RFC 8259, section 8.1, lets a parser ignore the mark.
+    const std::string_view text = without_byte_order_mark(bytes);
     json::parse_options options;
     options.max_depth = kJsonDepthMax;
     json::error_code error;
@@ -106,8 +109,10 @@ Outcome<json::value> parse_json(std::string_view text) {
                       "no request needs more than three");
     }
     if (error) {
+        GV_TRY_VOID(decode_text(bytes, "not valid JSON: the text"));
         return refuse(Refusal::Code::invalid,
-                      fmt::format("not valid JSON at byte {}: {}", taken, error.message()),
+                      fmt::format("not valid JSON at byte {}: {}",
+                                  bytes.size() - text.size() + taken, error.message()),
                       "send one JSON document (RFC 8259) in UTF-8");
     }
     json::value value = json::parse({text.data(), text.size()}, error, {}, options);

@@ -14,6 +14,6 @@ namespace grapevine::api {
 /// `kJsonDepthMax`, and duplicate keys, because two readers could use different ones. Each refusal
 /// has the place. The caller limits the size of the text: a value needs up to 24 times as much
 /// memory.
-[[nodiscard]] Outcome<boost::json::value> parse_json(std::string_view text);
+[[nodiscard]] Outcome<boost::json::value> parse_json(std::string_view bytes);
 
 }  // namespace grapevine::api

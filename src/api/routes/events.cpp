@@ -203,6 +203,7 @@ Outcome<FollowRequest> read_follow(const Call& call) {
         return refuse(Refusal::Code::over_limit, "there are too many services",
                       fmt::format("give at most {}, or *", kStreamTopicsMax), "service");
     }
+    GV_TRY_VOID(check_followed_services(follow.filter.services, "service"));
     auto cursor = call.query_value("cursor");
     auto from = call.query_value("from");
     // A browser that reconnects repeats its first target, and adds what it saw last: that is newer.

@@ -7,6 +7,7 @@
 #include "api/limits.hpp"
 #include "api/routes.hpp"
 #include "api/text.hpp"
+#include "client/topic_pattern.hpp"
 
 // The messages of a WebSocket, in both directions.
 namespace grapevine::api {
@@ -22,6 +23,7 @@ void add_fields(BodyFields& from, SubscribeMessage& message) {
                       {.about = "Prefixes of keys of the shared map.", .max = kStreamTopicsMax});
     from.add_optional("services", message.services,
                       {.about = "Names of services; * for all.", .max = kStreamTopicsMax});
+    from.check(check_followed_services(message.services, "services"));
     from.add_optional("events", has_events);
     from.add_optional("cursor", message.cursor);
     from.add_optional("from", message.from, {.one_of = {"oldest", "now"}});
@@ -106,8 +108,22 @@ Outcome<std::vector<std::string>> check_topics(std::vector<std::string> topics, 
         return refuse(Refusal::Code::over_limit, fmt::format("has {} patterns", topics.size()),
                       fmt::format("give at most {}, or a wider one", kStreamTopicsMax), field);
     }
-    for (const std::string& topic : topics) GV_TRY_VOID(check_topic(topic, field));
+    for (const std::string& topic : topics) {
+        GV_TRY_VOID(check_topic(topic, field));
+        GV_TRY_VOID(client::TopicPattern::parse(topic));
+    }
     return topics;
+}
+
+Outcome<void> check_followed_services(const std::vector<std::string>& names,
+                                      std::string_view field) {
+    for (const std::string& name : names) {
+        if (name == "*" || name.find_first_of("*>,") == std::string::npos) continue;
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("no service can have the name \"{}\"", name),
+                      "give each name in full and by itself, or * for all services", field);
+    }
+    return {};
 }
 
 Outcome<SocketMessage> decode_socket_message(std::string_view json, std::string& id_out) {

@@ -107,6 +107,8 @@ TEST(Socket, bad_messages_are_answered_with_their_id_and_the_field) {
         {R"({"type":"subscrib","id":"x"})", "x", "type", 400},
         {R"({"type":"subscribe","id":"x","topic":"t"})", "x", "topic", 400},
         {R"({"type":"subscribe","id":"x","topics":[""]})", "x", "topics", 400},
+        {R"({"type":"subscribe","id":"x","topics":["a","b*"]})", "x", "topic", 400},
+        {R"({"type":"subscribe","id":"x","services":["w*"]})", "x", "services", 400},
         {R"({"type":"subscribe","id":"x","members":1})", "x", "members", 400},
         {R"({"type":"subscribe","id":"x","cursor":"y"})", "x", "cursor", 400},
         {R"({"type":"subscribe","id":"x","from":"y"})", "x", "from", 400},
