@@ -124,6 +124,29 @@ CLI::App& selected(CLI::App& root) {
     return *app;
 }
 
+/// A flag takes all words up to the next flag. Limits each to one; false if that changes nothing.
+bool limit_flags_to_one_value(CLI::App& app) {
+    bool is_changed = false;
+    for (CLI::Option* option : app.get_options()) {
+        if (option->get_positional() || !option->get_allow_extra_args()) continue;
+        is_changed = is_changed || option->count() > 1;
+        option->allow_extra_args(false);
+    }
+    return is_changed;
+}
+
+/// The cure for a missing argument, which a flag with an optional value may have taken.
+std::string cure_of_missing(const CLI::App& app) {
+    for (const CLI::Option* option : app.get_options()) {
+        if (option->get_expected_min() > 0 || option->get_expected_max() != 1) continue;
+        if (option->get_positional() || option->count() == 0) continue;
+        if (option->results().back() == option->get_default_str()) continue;
+        return fmt::format("{} has taken '{}' as its value: write the name before the flags",
+                           option->get_name(), option->results().back());
+    }
+    return see_help(app);
+}
+
 void describe_into(CLI::App& app, const std::string& path, std::vector<CommandInfo>& into) {
     into.push_back({path, app.get_description(), flags_of(app), names_of_commands(app)});
     for (CLI::App* command : commands_of(app)) {
@@ -169,6 +192,10 @@ public:
             return show(help_of(selected(root_)));
         } catch (const CLI::CallForVersion& version) {
             return show(std::string(version.what()) + "\n");
+        } catch (const CLI::RequiredError& error) {
+            // In `--bind ADDRESS NAME --json` the second word is the argument that seems missing.
+            if (limit_flags_to_one_value(selected(root_))) return parse(arguments);
+            return fail(ExitCode::usage, error.what(), cure_of_missing(selected(root_)));
         } catch (const CLI::ParseError& error) {
             return fail(ExitCode::usage, error.what(), see_help(selected(root_)));
         }
