@@ -14,10 +14,10 @@ namespace grapevine::cli {
 
 namespace {
 
-Attempt<json::array> checked_seeds(const Texts& seeds) {
+Attempt<json::array> checked_seeds(Texts pasted) {
+    for (std::string& text : pasted) text = std::string(trim(text, " \t\r\n\"',"));
     json::array checked;
-    for (const std::string& pasted : seeds) {
-        const std::string seed = daemon::with_seed_port(std::string(trim(pasted, " \t\r\n\"',")));
+    for (const std::string& seed : daemon::seeds_in(pasted)) {
         GV_TRY_VOID(attempt(daemon::check_seed(seed), ExitCode::usage));
         checked.emplace_back(seed);
     }

@@ -122,7 +122,10 @@ struct KeysRotate : OverlayCommand {
 
     Attempt<void> run() override {
         json::object wanted;
-        if (!key->empty()) wanted["key"] = key->substr(key->find(':') + 1);
+        if (!key->empty()) {
+            if (key->contains(':')) GV_TRY_VOID(attempt(daemon::parse_key(*key)));
+            wanted["key"] = key->substr(key->find(':') + 1);
+        }
         if (!without->empty()) wanted["without"] = json::array(without->begin(), without->end());
         std::string file = *operator_file;
         if (file.empty()) {

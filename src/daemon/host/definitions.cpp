@@ -8,6 +8,7 @@
 #include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "daemon/settings/protocol_settings.hpp"
+#include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
 
 namespace grapevine::daemon {
@@ -25,12 +26,30 @@ Bytes to_bytes(std::string_view text) {
     return {view.begin(), view.end()};
 }
 
+/// Another version may have stored a seed that this one refuses. The overlay must still start.
+void drop_invalid_seeds(control::OverlaySpec& spec) {
+    if (!spec.seeds) return;
+    spec.seeds = seeds_in(*spec.seeds);
+    std::erase_if(*spec.seeds, [&spec](const std::string& seed) {
+        const auto checked = check_seed(seed);
+        if (!checked) {
+            runtime::log::warn("store",
+                               "overlay '{}' ignores a stored seed: {}; replace it with: "
+                               "grapevine overlay change {} --seed HOST:PORT",
+                               spec.name, checked.error().message, spec.name);
+        }
+        return !checked;
+    });
+    if (spec.seeds->size() > kSeedsMax) spec.seeds->resize(kSeedsMax);
+}
+
 }  // namespace
 
 Outcome<std::vector<control::OverlaySpec>> Definitions::load(std::vector<std::string>& damaged) {
     std::vector<control::OverlaySpec> specs;
     for (const storage::Entry& entry : GV_TRY(store_.list(kOverlaysBucket))) {
         auto spec = api::decode_overlay_spec(as_text(entry.value), api::OverlayName::required);
+        if (spec) drop_invalid_seeds(*spec);
         if (spec && check_overlay_spec(*spec).empty() && spec->keys) {
             specs.push_back(std::move(*spec));
         } else {

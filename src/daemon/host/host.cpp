@@ -309,8 +309,7 @@ std::vector<std::pair<std::string, std::uint64_t>> Host::queue_counters() const 
 
 void Host::add_seeds(const std::string& name, const std::vector<std::string>& seeds,
                      control::Reply<void> reply) {
-    std::vector<std::string> whole(seeds.size());
-    std::ranges::transform(seeds, whole.begin(), with_seed_port);
+    std::vector<std::string> whole = seeds_in(seeds);
     const auto kept = [&]() -> Outcome<void> {
         for (const std::string& seed : whole) GV_TRY_VOID(check_seed(seed));
         HostedOverlay* const entry = GV_TRY(overlays_.find_native(name));
@@ -392,8 +391,13 @@ void Host::invite(const std::string& name, std::vector<std::string> seeds,
                   control::Reply<std::string> reply) {
     const auto entry = overlays_.find_native(name);
     if (!entry) return reply(std::unexpected(entry.error()));
-    for (std::string& seed : seeds) {
-        seed = with_seed_port(seed);
+    seeds = seeds_in(seeds);
+    if (seeds.size() > kSeedsMax) {
+        return reply(refuse(Refusal::Code::over_limit,
+                            fmt::format("an invitation has at most {} seeds", kSeedsMax),
+                            "give fewer: one that answers is enough", "seeds"));
+    }
+    for (const std::string& seed : seeds) {
         if (auto checked = check_seed(seed); !checked) {
             return reply(std::unexpected(checked.error()));
         }

@@ -291,9 +291,9 @@ INSTANTIATE_TEST_SUITE_P(
                  "`grapevine keys generate` prints it: a number from 0 to 255, a colon and 43 "
                  "characters"},
         BadValue{"[overlay.a]\nkeys = ['1:AAAA']",
-                 "/etc/g.toml:2:8: overlay.a.keys: the secret of key 1 has 3 bytes, not 32 | write "
-                 "ID:SECRET as `grapevine keys generate` prints it: a number from 0 to 255, a "
-                 "colon and 43 characters"},
+                 "/etc/g.toml:2:8: overlay.a.keys: the secret of key 1 is too short: it has 4 "
+                 "characters, not 43 | write ID:SECRET as `grapevine keys generate` prints it: a "
+                 "number from 0 to 255, a colon and 43 characters"},
         BadValue{"[overlay.a]\nkeys = []",
                  "/etc/g.toml:2:8: overlay.a.keys: there is no key | make one with: grapevine keys "
                  "generate"},

@@ -212,8 +212,12 @@ Outcome<Invitation> parse_invitation(std::string_view token) {
                         describe(invitation.error())),
             "update Grapevine on both hosts and invite again");
     }
-    control::OverlaySpec spec = to_spec(*invitation);
-    if (auto refusals = check_overlay_spec(spec); !refusals.empty()) {
+    std::vector<Refusal> refusals = check_overlay_spec(to_spec(*invitation));
+    // A daemon has written them, so they have none of the other forms that users may write.
+    for (const std::string& seed : invitation->seeds) {
+        if (const auto checked = check_seed(seed); !checked) refusals.push_back(checked.error());
+    }
+    if (!refusals.empty()) {
         return refuse_token(fmt::format("the token is whole, but its {} is not legal: {}",
                                         refusals.front().field, refusals.front().message),
                             "invite again with the same version of Grapevine on both hosts");

@@ -10,6 +10,7 @@
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "client/topic_pattern.hpp"
 #include "control/choice/policy.hpp"
 #include "crypto/key_ring.hpp"
@@ -114,6 +115,45 @@ Outcome<void> check_summary_path(const std::string& path) {
     return {};
 }
 
+/// Empty for the 43 characters of a secret. Never repeats one of them.
+std::string fault_of_secret(std::string_view secret) {
+    constexpr std::size_t kCharacters = 43;
+    for (const char c : secret) {
+        if (is_alphanumeric(c) || c == '-' || c == '_') continue;
+        if (c == ',' || c == ':') return "is followed by another key; give each by itself";
+        if (c == '+' || c == '/' || c == '=') return "is base64, but must be base64url without '='";
+        return "has a character that is not base64url";
+    }
+    if (secret.size() != kCharacters) {
+        return fmt::format("is too {}: it has {} characters, not {}",
+                           secret.size() < kCharacters ? "short" : "long", secret.size(),
+                           kCharacters);
+    }
+    return from_base64url(secret) ? "" : "is damaged: its last character was changed";
+}
+
+/// The seeds in `texts`, without "udp://". A text that has none stays, for the check.
+std::vector<std::string> split_seeds(const std::vector<std::string>& texts) {
+    constexpr std::string_view kSeparators = ",; \t\r\n";
+    constexpr std::string_view kScheme = "udp://";
+    std::vector<std::string> seeds;
+    for (const std::string& text : texts) {
+        std::string_view rest = trim(text, kSeparators);
+        // The parts of an invitation must not reach a name server.
+        if (rest.empty() || looks_like_invitation(text)) {
+            seeds.push_back(text);
+            continue;
+        }
+        while (!rest.empty()) {
+            std::string_view seed = rest.substr(0, rest.find_first_of(kSeparators));
+            rest = trim(rest.substr(seed.size()), kSeparators);
+            if (to_lower(seed).starts_with(kScheme)) seed = trim(seed.substr(kScheme.size()), "/");
+            seeds.emplace_back(seed);
+        }
+    }
+    return seeds;
+}
+
 }  // namespace
 
 std::string printable(std::string_view text, std::size_t bytes_max) {
@@ -147,26 +187,33 @@ Outcome<KeyText> parse_key(std::string_view text) {
     const std::string cure =
         "write ID:SECRET as `grapevine keys generate` prints it: a number from 0 to 255, a colon "
         "and 43 characters";
+    if (text.find_first_of(kBlanksAndLineEnds) != std::string_view::npos) {
+        return refuse(Refusal::Code::invalid, "a key has a blank or a line end",
+                      "remove it; a key is ID:SECRET, as `grapevine keys generate` prints it",
+                      "keys");
+    }
+    if (text.find_first_of("\"'") != std::string_view::npos)
+        return refuse(Refusal::Code::invalid, "a key contains a quote", cure, "keys");
     const std::size_t colon = text.find(':');
+    if (colon == std::string_view::npos && text.ends_with('=')) {
+        return refuse(Refusal::Code::invalid,
+                      "a key is base64 without an id, as for Consul or Serf",
+                      "make a new one with: grapevine keys generate", "keys");
+    }
     if (colon == std::string_view::npos)
         return refuse(Refusal::Code::invalid, "a key has no colon", cure, "keys");
     const auto id = parse_integer(text.substr(0, colon), 0, 255);
     if (!id || colon > 3)
         return refuse(Refusal::Code::invalid, "a key's id is not a number from 0 to 255", cure,
                       "keys");
-    const auto secret = from_base64url(text.substr(colon + 1));
-    if (!secret) {
-        return refuse(Refusal::Code::invalid,
-                      fmt::format("the secret of key {} is not base64url", *id), cure, "keys");
-    }
-    KeyText key{static_cast<std::uint8_t>(*id), {}};
-    if (secret->size() != key.secret.size()) {
-        return refuse(Refusal::Code::invalid,
-                      fmt::format("the secret of key {} has {} bytes, not {}", *id, secret->size(),
-                                  key.secret.size()),
+    const std::string_view secret = text.substr(colon + 1);
+    if (const std::string fault = fault_of_secret(secret); !fault.empty()) {
+        return refuse(Refusal::Code::invalid, fmt::format("the secret of key {} {}", *id, fault),
                       cure, "keys");
     }
-    std::ranges::copy(*secret, key.secret.begin());
+    KeyText key{static_cast<std::uint8_t>(*id), {}};
+    const Bytes bytes = from_base64url(secret).value();
+    std::ranges::copy(bytes, key.secret.begin());
     return key;
 }
 
@@ -208,6 +255,12 @@ std::string with_seed_port(std::string seed) {
     return !may_have_port && check_seed(in_brackets(seed)) ? in_brackets(seed) : seed;
 }
 
+std::vector<std::string> seeds_in(const std::vector<std::string>& texts) {
+    std::vector<std::string> seeds = split_seeds(texts);
+    std::ranges::transform(seeds, seeds.begin(), with_seed_port);
+    return seeds;
+}
+
 Outcome<void> check_seed(std::string_view seed) {
     const std::size_t colon = std::min(seed.rfind(':'), seed.size());
     const std::string_view host = seed.substr(0, colon);
@@ -222,7 +275,9 @@ Outcome<void> check_seed(std::string_view seed) {
                       "use it with: grapevine agent --join TOKEN, or grapevine join TOKEN",
                       "seeds");
     }
-    if (seed.contains("://")) {
+    if (seed.empty()) {
+        problem = "is empty: look for an extra comma, or a variable without a value";
+    } else if (seed.contains("://")) {
         problem = "is a URL, but a seed is the UDP address of an overlay";
     } else if (seed.size() > kSeedBytesMax) {
         problem = "is longer than any host name";
@@ -320,12 +375,12 @@ void set_defaults(control::OverlaySpec& spec, const std::string& host_name) {
     }
     if (!spec.member_name) spec.member_name = host_name;
     if (!spec.seeds) spec.seeds.emplace();
-    if (!is_gossiperl(spec))
-        std::ranges::transform(*spec.seeds, spec.seeds->begin(), with_seed_port);
+    spec.seeds = is_gossiperl(spec) ? split_seeds(*spec.seeds) : seeds_in(*spec.seeds);
     if (!spec.labels) spec.labels.emplace();
 }
 
-std::vector<Refusal> check_overlay_spec(const control::OverlaySpec& spec) {
+std::vector<Refusal> check_overlay_spec(control::OverlaySpec spec) {
+    if (spec.seeds && !is_gossiperl(spec)) spec.seeds = seeds_in(*spec.seeds);
     std::vector<Refusal> refusals;
     const auto note = [&refusals](const auto& outcome, std::string_view field) {
         if (outcome) return;
@@ -359,8 +414,7 @@ std::vector<Refusal> check_overlay_spec(const control::OverlaySpec& spec) {
                             "set protocol = \"gossiperl\", or leave them out", "protocol"});
     }
     check_each(spec.advertise, "advertise", check_advertised);
-    check_each(spec.seeds, "seeds",
-               [](const std::string& seed) { return check_seed(with_seed_port(seed)); });
+    check_each(spec.seeds, "seeds", check_seed);
     check(spec.keys, "keys", check_keys);
     check_each(spec.operators, "operators", parse_operator);
     check(spec.multicast, "multicast", [&spec](const std::string& multicast) {

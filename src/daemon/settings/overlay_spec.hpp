@@ -43,11 +43,15 @@ Outcome<void> check_seed(std::string_view seed);
 /// Adds the default port to a name or an IP address that has none. Other texts stay as they are.
 [[nodiscard]] std::string with_seed_port(std::string seed);
 
+/// The seeds that a user means by these texts, each with its port. A text may have several, with
+/// commas, semicolons or blanks between them, and `udp://` before each. The caller checks them.
+[[nodiscard]] std::vector<std::string> seeds_in(const std::vector<std::string>& texts);
+
 Outcome<void> check_labels(const control::Labels& labels);
 
 /// All errors in a specification, in the order of its fields. `Refusal::field` is the field's name
 /// ("bind", "keys"). Absent fields are accepted: the caller checks whether one may be absent.
-std::vector<Refusal> check_overlay_spec(const control::OverlaySpec& spec);
+std::vector<Refusal> check_overlay_spec(control::OverlaySpec spec);
 
 /// As JSON for the API; definitions.cpp.
 std::string overlay_json(const control::OverlaySpec& spec);
