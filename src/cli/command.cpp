@@ -4,8 +4,39 @@
 #include <CLI/Validators.hpp>
 #include <cmath>
 #include <fmt/core.h>
+#include <ostream>
 
 namespace grapevine::cli {
+
+namespace {
+
+/// Replaces `~` before the command gets the value.
+CLI::Validator as_path(const Console& console) {
+    const auto expand = [&console](std::string& text) {
+        const auto path = console.path(text);
+        if (!path) return fmt::format("{}; {}", path.error().message, path.error().cure);
+        text = *path;
+        return std::string();
+    };
+    return CLI::Validator(expand, "");
+}
+
+/// The flags of settings separate labels by commas. Here a comma is part of the value.
+CLI::Validator as_one_pair(const Console& console, const std::string& flag) {
+    const auto warn = [&console, flag](const std::string& text) {
+        const std::size_t comma = text.find(',');
+        if (comma != std::string::npos && text.find('=', comma) != std::string::npos) {
+            console.err << fmt::format(
+                "warning: '{}' is one KEY=VALUE with a comma in its value; for several, repeat "
+                "{}\n",
+                safe_text(text), flag);
+        }
+        return std::string();
+    };
+    return CLI::Validator(warn, "");
+}
+
+}  // namespace
 
 template <typename T>
 CLI::Option& Option<T>::declare(const Command& command, const std::string& usage,
@@ -19,7 +50,11 @@ CLI::Option& Option<T>::declare(const Command& command, const std::string& usage
         // An option of the command replaces one of the same name that many commands share.
         if (CLI::Option* shared = app.get_option_no_throw(names)) app.remove_option(shared);
         CLI::Option* option = app.add_option(names, value_, help);
-        option->type_name(usage.substr(blank + 1));
+        const std::string kind = usage.substr(blank + 1);
+        option->type_name(kind);
+        if (kind == "KEY=VALUE") option->check(as_one_pair(command.console, names));
+        if (!std::same_as<T, Texts> && (kind == "FILE" || kind == "FOLDER" || kind == "PATH"))
+            option->transform(as_path(command.console));
         if (std::same_as<T, Texts> && names.starts_with('-')) {
             option->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
             // Else a "--" behind it would be taken for its end, and not for that of all options.

@@ -83,7 +83,7 @@ template <typename T>
 class Option {
 public:
     /// `usage`: as in the help, "-n,--count N" or "topic TOPIC". An option that is a list may be
-    /// repeated.
+    /// repeated. A single FILE, FOLDER or PATH passes `Console::path`.
     template <typename... Rules>
     Option(Command* command, const std::string& usage, const std::string& help,
            const Rules&... rules)

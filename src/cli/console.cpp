@@ -8,6 +8,7 @@
 
 #include "daemon/settings/config.hpp"
 #include "runtime/files/files.hpp"
+#include "runtime/files/user_files.hpp"
 
 namespace grapevine::cli {
 
@@ -30,8 +31,8 @@ void InPlace::show(std::ostream& out, std::string_view picture) {
     lines_drawn_ = line_count(picture);
 }
 
-Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,
-                               const Console& console) {
+Attempt<std::string> read_bytes(const std::string& file, std::size_t bytes_max,
+                                const Console& console) {
     if (file != "-") {
         const Bytes content = GV_TRY(attempt(runtime::read_file(file, bytes_max)));
         return std::string(as_text(content));
@@ -46,9 +47,29 @@ Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,
     return text;
 }
 
+Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,
+                               const Console& console, Encoding encoding) {
+    if (file != "-") {
+        const std::string path = GV_TRY(console.path(file));
+        return attempt(runtime::read_text_file(path, bytes_max, encoding));
+    }
+    const std::string bytes = GV_TRY(read_bytes(file, bytes_max, console));
+    if (bytes.size() > bytes_max) {
+        return fail(ExitCode::failed,
+                    fmt::format("standard input is longer than {} bytes", bytes_max),
+                    "check that this is the input you meant");
+    }
+    return std::string(GV_TRY(attempt(decode_text(bytes, "standard input", encoding))));
+}
+
 Attempt<void> write_text(const std::string& file, const std::string& text) {
     constexpr unsigned kReadableByAll = 0644;
     return attempt(runtime::write_file_atomic(file, as_bytes(text), kReadableByAll));
+}
+
+Attempt<std::string> Console::path(const std::string& written) const {
+    return GV_TRY(attempt(runtime::expand_path(written, {}, variable("HOME")), ExitCode::usage))
+        .path;
 }
 
 std::string Console::as_output(std::string_view value) const {

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/text/encoding.hpp"
 #include "cli/failure.hpp"
 #include "cli/views/text.hpp"
 
@@ -26,6 +27,8 @@ struct Console {
         const auto found = environment.find(name);
         return found == environment.end() ? std::string() : found->second;
     }
+    /// A path from an argument or a variable, as `runtime::expand_path` reads it.
+    [[nodiscard]] Attempt<std::string> path(const std::string& written) const;
     /// A value that is the whole output. Files and pipes get its bytes; a terminal gets no control
     /// characters but line feeds and tabs.
     [[nodiscard]] std::string as_output(std::string_view value) const;
@@ -52,10 +55,14 @@ private:
     std::size_t lines_drawn_ = 0;
 };
 
-/// The content of a file, or of standard input if it is called "-". A file with more than
-/// `bytes_max` is refused; of standard input at most one byte more is read.
+/// The bytes of a file, or of standard input if it is called "-". A file with more than `bytes_max`
+/// is refused; of standard input at most one byte more is read.
+Attempt<std::string> read_bytes(const std::string& file, std::size_t bytes_max,
+                                const Console& console);
+
+/// The same for a text, by the rules of `decode_text`. More than `bytes_max` is always refused.
 Attempt<std::string> read_text(const std::string& file, std::size_t bytes_max,
-                               const Console& console);
+                               const Console& console, Encoding encoding = Encoding::utf8);
 
 /// Replaces a file that everybody may read, such as a picture.
 Attempt<void> write_text(const std::string& file, const std::string& text);

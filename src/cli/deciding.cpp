@@ -5,6 +5,7 @@
 
 #include "control/operator.hpp"
 #include "runtime/files/files.hpp"
+#include "runtime/files/user_files.hpp"
 
 namespace grapevine::cli {
 
@@ -12,8 +13,10 @@ namespace fs = std::filesystem;
 
 Attempt<daemon::OperatorKey> read_operator_file(const std::string& file) {
     constexpr std::size_t kBytesMax = 1024;
-    const Bytes bytes = GV_TRY(attempt(runtime::read_file(file, kBytesMax)));
-    return attempt(daemon::read_operator_key(as_text(bytes)));
+    auto key = daemon::read_operator_key(
+        GV_TRY(attempt(runtime::read_text_file(file, kBytesMax, Encoding::like_ascii))));
+    if (!key) key.error().message.insert(0, file + ": ");
+    return attempt(std::move(key));
 }
 
 Attempt<daemon::OperatorKey> make_operator_file(const std::string& file) {

@@ -4,6 +4,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/url/encode.hpp>
+#include <boost/url/pct_string_view.hpp>
 #include <boost/url/rfc/unreserved_chars.hpp>
 #include <filesystem>
 #include <fmt/core.h>
@@ -15,9 +16,10 @@
 #include "base/text.hpp"
 #include "cli/json.hpp"
 #include "control/service_readers.hpp"
-#include "daemon/token_store.hpp"
+#include "daemon/settings/overlay_spec.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/files/files.hpp"
+#include "runtime/files/tls_files.hpp"
+#include "runtime/files/user_files.hpp"
 #include "runtime/net/server_owner.hpp"
 
 namespace grapevine::cli {
@@ -41,6 +43,19 @@ std::string first_set(const std::string& flag, const std::string& variable,
 
 std::string without_padding(const std::string& pasted) {
     return std::string(trim(pasted, " \t\r\n\"'"));
+}
+
+/// The API takes only UTF-8. Its refusal would be about a request that the user has not written.
+Attempt<void> check_utf8(std::string_view sent) {
+    const std::size_t valid = utf8_prefix_bytes(sent);
+    if (valid == sent.size()) return {};
+    constexpr std::string_view kDelimiters = "\"/?&= ";
+    const std::string_view rest = sent.substr(sent.find_last_of(kDelimiters, valid) + 1);
+    return fail(
+        ExitCode::failed,
+        fmt::format("an argument is not UTF-8: '{}'",
+                    daemon::printable(rest.substr(0, rest.find_first_of(kDelimiters)))),
+        "set the terminal to UTF-8, or convert the script with: iconv -f WINDOWS-1252 -t UTF-8");
 }
 
 ExitCode code_of(unsigned status) {
@@ -106,7 +121,7 @@ Attempt<void> Remote::use_url(const std::string& named) {
             return fail(ExitCode::usage, fmt::format("\"{}\" names no socket", named),
                         "write it like unix:/run/grapevine/api.sock");
         }
-        options_.socket = path;
+        options_.socket = GV_TRY(console_.path(path));
         url_ = "http://localhost";
     }
     while (url_.ends_with('/')) url_.pop_back();
@@ -123,8 +138,8 @@ void Remote::change_to_socket() {
 Attempt<void> Remote::find_daemon() {
     const std::string url =
         without_padding(first_set(connection_.url, console_.variable("GRAPEVINE_URL")));
-    const std::string token_file =
-        first_set(connection_.token_file, console_.variable("GRAPEVINE_TOKEN_FILE"));
+    const std::string token_file = GV_TRY(console_.path(
+        first_set(connection_.token_file, console_.variable("GRAPEVINE_TOKEN_FILE"))));
     if (!url.empty()) GV_TRY_VOID(use_url(url));
     local_ = find_local_daemon(
         console_, url.starts_with(kSocketScheme) ? options_.socket.string() : token_file);
@@ -143,7 +158,8 @@ Attempt<void> Remote::open() {
     if (overlay_.empty())
         overlay_ = first_set(connection_.overlay, console_.variable("GRAPEVINE_OVERLAY"));
     options_.timeout = duration_of(connection_.timeout_seconds);
-    options_.ca_file = first_set(connection_.ca_file, console_.variable("GRAPEVINE_CA"));
+    options_.ca_file =
+        GV_TRY(console_.path(first_set(connection_.ca_file, console_.variable("GRAPEVINE_CA"))));
     options_.is_insecure = connection_.is_insecure;
 
     const runtime::SteadyClock clock;
@@ -155,6 +171,8 @@ Attempt<void> Remote::open() {
         std::this_thread::sleep_for(kStartingPause);
     }
     GV_TRY_VOID(find_daemon());
+    if (url_.starts_with("https") && !options_.ca_file.empty() && !options_.is_insecure)
+        GV_TRY_VOID(attempt(runtime::check_pem_file(options_.ca_file), ExitCode::unreachable));
     is_open_ = true;
     return {};
 }
@@ -179,9 +197,10 @@ Attempt<void> Remote::find_token(const std::string& named) {
         file = local_.token_file;
         is_token_sent_ = options_.socket.empty();
     }
-    const auto content = runtime::read_file(file, kTokenFileBytesMax);
+    const auto content = runtime::read_text_file(file, kTokenFileBytesMax, Encoding::like_ascii);
     if (content) {
-        token_ = trim(as_text(*content), daemon::kTokenFilePadding);
+        token_ = without_padding(*content);
+        if (token_.empty()) token_hint_ = fmt::format("{} is empty: write the token into it", file);
         guard_token_of(file);
         return {};
     }
@@ -267,6 +286,8 @@ Attempt<std::string> Remote::overlay() {
 // -- Requests ------------------------------------------------------------------------------------
 
 Attempt<std::string> Remote::url_of(std::string_view path) {
+    if (const auto encoded = boost::urls::make_pct_string_view(path))
+        GV_TRY_VOID(check_utf8(encoded->decode()));
     GV_TRY_VOID(open());
     if (path.starts_with("/v1/")) return fmt::format("{}{}", url_, path);
     const std::string name = GV_TRY(overlay());
@@ -336,7 +357,9 @@ Attempt<json::value> Remote::get(std::string_view path) {
 
 Attempt<json::value> Remote::send(std::string_view method, std::string_view path,
                                   const json::value& body) {
-    return send_bytes(method, path, json::serialize(body), "application/json");
+    const std::string text = json::serialize(body);
+    GV_TRY_VOID(check_utf8(text));
+    return send_bytes(method, path, text, "application/json");
 }
 
 Attempt<void> Remote::remove(std::string_view path) {
@@ -349,6 +372,8 @@ Attempt<void> Remote::remove(std::string_view path) {
 Attempt<bool> Remote::stream(std::string_view path, Duration silence_max, const OnLine& on_line,
                              const std::optional<json::value>& question) {
     const std::string url = GV_TRY(url_of(path));
+    const std::string body = question ? json::serialize(*question) : "";
+    GV_TRY_VOID(check_utf8(body));
     runtime::HttpClientOptions options = options_;
     options.stream_timeout = silence_max;
     if (question) options.timeout = silence_max;
@@ -360,8 +385,7 @@ Attempt<bool> Remote::stream(std::string_view path, Duration silence_max, const 
     const auto response = checked([&] {
         runtime::HttpClient client(options);
         const std::string_view accepted = "text/event-stream";
-        return question ? client.post_stream(url, headers(accepted, "application/json"),
-                                             json::serialize(*question), take)
+        return question ? client.post_stream(url, headers(accepted, "application/json"), body, take)
                         : client.stream(url, headers(accepted, ""), take);
     });
     if (is_enough) return true;

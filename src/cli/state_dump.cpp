@@ -6,6 +6,7 @@
 #include <unordered_map>
 
 #include "base/limits.hpp"
+#include "base/text/encoding.hpp"
 #include "cli/json.hpp"
 #include "daemon/dump_format.hpp"
 
@@ -28,11 +29,12 @@ public:
     Attempt<Dump> read(std::istream& in) {
         std::string room(daemon::kDumpLineBytesMax + 1, '\0');
         for (; in.getline(room.data(), std::ssize(room)); ++line_) {
-            std::string_view line(room.data(),
-                                  static_cast<std::size_t>(in.gcount()) - (in.eof() ? 0 : 1));
-            if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
-            if (line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
-            GV_TRY_VOID(take(json_or_null(line)));
+            const std::string_view bytes(
+                room.data(), static_cast<std::size_t>(in.gcount()) - (in.eof() ? 0 : 1));
+            const auto line = decode_text(bytes, "of the dump");
+            if (!line) return refuse(line.error().message, line.error().cure);
+            if (line->find_first_not_of(" \t\r") == std::string_view::npos) continue;
+            GV_TRY_VOID(take(json_or_null(*line)));
         }
         if (in.bad()) return refuse("cannot be read", "check the file and its disk");
         if (!in.eof())

@@ -25,6 +25,7 @@
 #include "daemon/gossiperl/old_rest.hpp"
 #include "daemon/host/host.hpp"
 #include "daemon/http_adapter.hpp"
+#include "daemon/named_files.hpp"
 #include "daemon/page_assets.hpp"
 #include "daemon/token_store.hpp"
 #include "runtime/files/files.hpp"
@@ -465,6 +466,10 @@ int run_agent(const Config& config) {
     ::mallopt(M_ARENA_MAX, kMallocArenasMax);
     configure_log(config.log);
     for (const std::string& warning : config.warnings) runtime::log::warn("config", "{}", warning);
+    if (const std::vector<Refusal> refusals = check_named_files(config); !refusals.empty()) {
+        for (const Refusal& refusal : refusals) fail(refusal);
+        return 1;
+    }
     auto manager = runtime::ServiceManager::from_environment();
     StartPatience patience(config, manager);
     for (;;) {

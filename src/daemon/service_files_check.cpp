@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <fmt/core.h>
+#include <functional>
 #include <grp.h>
 #include <pwd.h>
 #include <set>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "daemon/host/definitions.hpp"
+#include "daemon/named_files.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 #include "daemon/settings/service_files.hpp"
@@ -39,10 +41,12 @@ Outcome<std::vector<control::OverlaySpec>> read_stored_overlays(const fs::path& 
 }
 
 /// Root's rights would hide that the daemon cannot read a file.
-Outcome<ServiceFiles> read_as_daemon(const Config& config) {
+Outcome<void> run_as_daemon(const Config& config, const std::function<void()>& read) {
     struct stat state{};
-    if (::geteuid() != 0 || ::stat(config.state_folder.c_str(), &state) != 0 || state.st_uid == 0)
-        return read_service_files(config.services_folder);
+    if (::geteuid() != 0 || ::stat(config.state_folder.c_str(), &state) != 0 || state.st_uid == 0) {
+        read();
+        return {};
+    }
     runtime::Account account{.user = state.st_uid, .group = state.st_gid};
     if (const passwd* const entry = ::getpwuid(state.st_uid))
         account = GV_TRY(runtime::find_user(entry->pw_name));
@@ -55,24 +59,31 @@ Outcome<ServiceFiles> read_as_daemon(const Config& config) {
     };
     if (::setgroups(account.groups.size(), account.groups.data()) != 0) return refusal();
     const bool is_changed = ::setegid(account.group) == 0 && ::seteuid(account.user) == 0;
-    Outcome<ServiceFiles> read =
-        is_changed ? Outcome<ServiceFiles>(read_service_files(config.services_folder)) : refusal();
+    Outcome<void> result;
+    if (is_changed) {
+        read();
+    } else {
+        result = refusal();
+    }
     [[maybe_unused]] const bool is_back = ::seteuid(0) == 0 && ::setegid(own_group) == 0 &&
                                           ::setgroups(own_groups.size(), own_groups.data()) == 0;
     assert(is_back && "the real user is still root");
-    return read;
+    return result;
 }
 
 }  // namespace
 
 ServiceFilesCheck check_service_files(const Config& config) {
     ServiceFilesCheck check;
-    auto read = read_as_daemon(config);
-    if (!read) {
-        check.warnings.push_back(
-            "it is not checked whether the daemon may read the service files: " +
-            read.error().message);
+    ServiceFiles read;
+    const auto read_all = [&] {
         read = read_service_files(config.services_folder);
+        check.obstacles = check_named_files(config);
+    };
+    if (const auto done = run_as_daemon(config, read_all); !done) {
+        check.warnings.push_back("it is not checked whether the daemon may read its files: " +
+                                 done.error().message);
+        read_all();
     }
     std::set<std::string> overlays;
     for (const control::OverlaySpec& spec : config.overlays) {
@@ -81,7 +92,7 @@ ServiceFilesCheck check_service_files(const Config& config) {
     if (const auto invitation = parse_invitation(config.join_token.value_or("")))
         overlays.insert(invitation->overlay);
     std::set<std::string> unknown;
-    for (const ServiceFile& file : read->files) {
+    for (const ServiceFile& file : read.files) {
         for (const std::string& name : file.overlays) {
             if (!overlays.contains(name)) unknown.insert(name);
         }
@@ -96,7 +107,7 @@ ServiceFilesCheck check_service_files(const Config& config) {
             overlays.merge(unknown);
         }
     }
-    check.problems = select_service_files(*read, overlays, {}).problems;
+    check.problems = select_service_files(read, overlays, {}).problems;
     return check;
 }
 

@@ -9,11 +9,12 @@
 namespace grapevine::daemon {
 
 struct ServiceFilesCheck {
+    std::vector<Refusal> obstacles;  ///< Of `check_named_files`: the daemon would not start.
     std::vector<FileProblem> problems;
     std::vector<std::string> warnings;  ///< What could not be checked.
 };
 
-/// What a start with this configuration would report of its service files, for `agent --check`.
+/// What a start with this configuration would report of its files, for `agent --check`.
 ///
 /// Changes nothing in the state folder, and works while the daemon runs. Root reads the files with
 /// the rights of the owner of the state folder, as the daemon will; that affects all threads.

@@ -9,6 +9,7 @@
 #include "crypto/hash.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/files/files.hpp"
+#include "runtime/files/user_files.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
 
@@ -133,24 +134,6 @@ api::TokenBook::Environment environment_of(StoreGate& store) {
     return environment;
 }
 
-/// The token in an existing file; empty if the file is blank.
-Outcome<std::string> read_token_file(const std::string& file) {
-    constexpr std::size_t kSecretBytes = 32;
-    const auto foreign = refuse(
-        Refusal::Code::conflict, fmt::format("{} exists and holds no token", file),
-        "the daemon writes this file itself: name another one, or move it away", "http.token_file");
-    // What is not a regular file has the largest size here.
-    if (std::error_code failure; std::filesystem::file_size(file, failure) > kTextMax)
-        return foreign;
-    const Bytes content = GV_TRY(runtime::read_file(file, kTextMax));
-    std::string text(trim(as_text(content), kTokenFilePadding));
-    if (text.empty()) return text;
-    if (!text.starts_with("gv_")) return foreign;
-    const auto secret = from_base64url(text.substr(3));
-    if (!secret || secret->size() != kSecretBytes) return foreign;
-    return text;
-}
-
 void report_token_file(const api::TokenBook& book, const std::string& file) {
     using std::filesystem::perms;
     std::error_code failure;
@@ -170,6 +153,24 @@ void report_token_file(const api::TokenBook& book, const std::string& file) {
 }
 
 }  // namespace
+
+Outcome<std::string> read_token_file(const std::string& file) {
+    constexpr std::size_t kSecretBytes = 32;
+    const auto foreign = refuse(
+        Refusal::Code::conflict, fmt::format("{} exists and holds no token", file),
+        "the daemon writes this file itself: name another one, or move it away", "http.token_file");
+    // What is not a regular file has the largest size here.
+    if (std::error_code failure; std::filesystem::file_size(file, failure) > kTextMax)
+        return foreign;
+    const std::string content =
+        GV_TRY(runtime::read_text_file(file, kTextMax, Encoding::like_ascii));
+    std::string text(trim(content, kBlanksAndLineEnds));
+    if (text.empty()) return text;
+    if (!text.starts_with("gv_")) return foreign;
+    const auto secret = from_base64url(text.substr(3));
+    if (!secret || secret->size() != kSecretBytes) return foreign;
+    return text;
+}
 
 Outcome<std::unique_ptr<api::TokenBook>> open_token_book(StoreGate& store,
                                                          const std::string& token_file) {

@@ -2,7 +2,6 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include "api/auth/token_book.hpp"
 #include "base/error.hpp"
@@ -10,8 +9,8 @@
 
 namespace grapevine::daemon {
 
-/// What editors put around the token in its file: blanks, line ends and the byte order mark.
-inline constexpr std::string_view kTokenFilePadding = " \t\r\n\xEF\xBB\xBF";
+/// The token in an existing file; empty if the file is blank. Refuses any other content.
+Outcome<std::string> read_token_file(const std::string& file);
 
 /// The tokens of the API and the logins of pages; the store contains their hashes. The first start
 /// creates the administrator's token and writes it to `token_file`, which only its owner can read.

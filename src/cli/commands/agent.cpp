@@ -13,7 +13,8 @@ struct Agent : Command {
 
     Option<std::optional<std::string>> config_file{
         this, "--config FILE", std::string(daemon::find_key("config")->description)};
-    Flag is_check{this, "--check", "Check the configuration and the service files; start nothing."};
+    Flag is_check{this, "--check",
+                  "Check the configuration and the files it names; start nothing."};
     ConfigFlags flags{this, ConfigFlags::Keys::all};
 
     Attempt<void> run() override {
@@ -37,7 +38,9 @@ struct Agent : Command {
             console.err << fmt::format("warning: {}\n", safe_text(warning));
         }
         console.out << daemon::describe_config(*config) << std::flush;
-        return fail_with(daemon::refusals_of(files.problems));
+        for (const daemon::FileProblem& problem : files.problems)
+            files.obstacles.push_back(problem.why);
+        return fail_with(files.obstacles);
     }
 };
 

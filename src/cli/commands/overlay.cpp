@@ -78,14 +78,10 @@ struct OverlaySettingsCommand : NamedOverlayCommand {
         for (const auto& [key_name, texts] : *settings) {
             if (texts.empty()) continue;
             const daemon::Key& key = *daemon::find_key(key_name);
-            Texts parts;
-            for (const std::string& text : texts) {
-                const bool is_many =
-                    key.type == daemon::KeyType::list || key.type == daemon::KeyType::labels;
-                const Texts split = is_many ? daemon::split_list(text) : Texts{text};
-                parts.insert(parts.end(), split.begin(), split.end());
-            }
-            auto value = daemon::parse_key_value(key, parts);
+            for (const std::string& text : texts)
+                GV_TRY_VOID(attempt(decode_text(text, key.flag()), ExitCode::usage));
+            auto value = daemon::parse_key_value(
+                key, key.has_many_values() ? daemon::split_lists(texts) : texts);
             if (!value) {
                 return fail(ExitCode::usage,
                             fmt::format("{}: {}", key.flag(), value.error().message),

@@ -22,7 +22,7 @@ struct Publish : OverlayCommand {
     Attempt<void> run() override {
         const std::string source = file->empty() ? "-" : *file;
         const std::string bytes =
-            *payload ? **payload : GV_TRY(read_text(source, kEventPayloadBytesMax, console));
+            *payload ? **payload : GV_TRY(read_bytes(source, kEventPayloadBytesMax, console));
         if (bytes.size() > kEventPayloadBytesMax) {
             return fail(ExitCode::failed,
                         fmt::format("the payload is longer than {} bytes", kEventPayloadBytesMax),

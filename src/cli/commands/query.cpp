@@ -83,7 +83,7 @@ struct Query : OverlayCommand {
         json::object question{{"name", *name}, {"timeout_ms", *timeout_ms}};
         if (!filters->empty()) question["filter"] = json::array(filters->begin(), filters->end());
         const std::string bytes =
-            file->empty() ? *payload : GV_TRY(read_text(*file, kQueryPayloadBytesMax, console));
+            file->empty() ? *payload : GV_TRY(read_bytes(*file, kQueryPayloadBytesMax, console));
         if (!bytes.empty()) question["payload_base64"] = to_base64(as_bytes(bytes));
 
         EventLines lines;

@@ -189,7 +189,7 @@ private:
         if (url.ends_with('/')) url.pop_back();
         url += path;
         runtime::HttpClientOptions options;
-        options.ca_file = console.variable("CONSUL_CACERT");
+        options.ca_file = GV_TRY(console.path(console.variable("CONSUL_CACERT")));
         options.cure_when_absent = "name the address of a running Consul agent with --consul";
         runtime::HttpHeaders headers;
         const std::string token = console.variable("CONSUL_HTTP_TOKEN");

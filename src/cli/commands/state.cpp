@@ -71,8 +71,13 @@ struct StatePut : StateCommand {
 
     Attempt<void> run() override {
         json::object body;
-        body["value"] =
-            *value == "-" ? GV_TRY(read_text("-", kStateValueBytesMax, console)) : *value;
+        const std::string bytes =
+            *value == "-" ? GV_TRY(read_bytes("-", kStateValueBytesMax, console)) : *value;
+        if (utf8_prefix_bytes(bytes) == bytes.size()) {
+            body["value"] = bytes;
+        } else {
+            body["value_base64"] = to_base64(as_bytes(bytes));
+        }
         if (!ttl->empty()) {
             const auto lifetime = daemon::parse_duration_ms(*ttl);
             if (!lifetime || *lifetime <= 0) {

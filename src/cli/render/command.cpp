@@ -132,11 +132,8 @@ private:
         std::string text = "{{{.}}}";
         if (!*is_json) {
             spec.source = words->front();
-            text = GV_TRY(read_text(spec.source, render::kSourceBytesMax, console));
-        }
-        if (text.size() > render::kSourceBytesMax) {
-            return fail(ExitCode::failed, "the template is too long",
-                        fmt::format("give at most {} bytes", render::kSourceBytesMax));
+            text = GV_TRY(
+                read_text(spec.source, render::kSourceBytesMax, console, Encoding::like_ascii));
         }
         GV_TRY_VOID(attempt(check_not_empty(spec.source, text)));
         spec.text = GV_TRY(attempt(render::Template::parse(text)));

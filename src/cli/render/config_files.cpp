@@ -37,8 +37,9 @@ Outcome<void> check_trusted(const std::string& path) {
                   fmt::format("chown {0} {1} && chmod go-w {1}", ::geteuid(), path));
 }
 
-Outcome<std::string> read_trusted(const std::string& path) {
-    std::string content = GV_TRY(daemon::read_drop_in_file(path, render::kSourceBytesMax));
+Outcome<std::string> read_trusted(const std::string& path, Encoding encoding = Encoding::utf8) {
+    std::string content =
+        GV_TRY(daemon::read_drop_in_file(path, render::kSourceBytesMax, encoding));
     GV_TRY_VOID(check_trusted(path));
     return content;
 }
@@ -194,7 +195,8 @@ void read_rights(Settings& from, render::TemplateSpec& spec) {
 }
 
 Outcome<std::string> read_source(RenderFile& file, const std::string& path) {
-    if (!file.templates.contains(path)) file.templates.emplace(path, GV_TRY(read_trusted(path)));
+    if (!file.templates.contains(path))
+        file.templates.emplace(path, GV_TRY(read_trusted(path, Encoding::like_ascii)));
     GV_TRY_VOID(check_not_empty(path, file.templates.at(path)));
     return file.templates.at(path);
 }
@@ -512,7 +514,6 @@ RenderFiles read_good_files(const std::vector<std::string>& paths, const std::st
 }  // namespace
 
 Outcome<void> check_not_empty(const std::string& path, std::string_view text) {
-    if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
     if (!trim(text, kBlanksAndLineEnds).empty()) return {};
     return refuse(Refusal::Code::invalid, fmt::format("the template {} is empty", path),
                   "write it again; for an empty target, give text = \"\" instead of a source");

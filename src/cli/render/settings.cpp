@@ -9,6 +9,7 @@
 #include "base/wide.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "render/limits.hpp"
+#include "runtime/files/user_files.hpp"
 
 namespace grapevine::cli {
 
@@ -87,7 +88,10 @@ std::string Settings::folder() const {
 std::string Settings::path(std::string_view key) {
     const std::string value = text(key);
     if (value.empty()) return {};
-    return (std::filesystem::path(folder()) / value).lexically_normal();
+    const auto expanded = runtime::expand_path(value, folder());
+    if (!expanded) refuse(key, expanded.error());
+    return (std::filesystem::path(folder()) / (expanded ? expanded->path : value))
+        .lexically_normal();
 }
 
 std::size_t Settings::choice(std::string_view key, Words choices) {

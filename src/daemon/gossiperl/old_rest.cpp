@@ -18,8 +18,6 @@ namespace {
 /// connection at a time.
 constexpr std::uint32_t kConnectionsMax = 32;
 
-const char* const kDefaultSettings = "/etc/gossiperl/settings.json";
-
 Bytes random_bytes(std::size_t count) {
     Bytes bytes(count);
     runtime::os_random(bytes);
@@ -28,24 +26,15 @@ Bytes random_bytes(std::size_t count) {
 
 }  // namespace
 
-Outcome<std::optional<SettingsJson>> OldRest::read() const {
-    // A file that was named must exist; the default file need not.
-    if (config_.settings_file.empty()) return read_settings({kDefaultSettings});
-    auto settings = GV_TRY(read_settings({config_.settings_file}));
-    if (settings) return settings;
-    return refuse(Refusal::Code::not_found, config_.settings_file + " does not exist",
-                  "name the settings.json of the original, or leave it out", "gossiperl.settings");
-}
-
 Outcome<std::unique_ptr<OldRest>> OldRest::open(runtime::Loop& loop, control::Control& control,
                                                 const GossiperlConfig& config,
                                                 std::uint32_t connections_max) {
     std::unique_ptr<OldRest> rest(new OldRest(loop, config));
-    auto found = GV_TRY(rest->read());
+    auto found = GV_TRY(read_configured_settings(config.settings_file));
     if (!found) {
         runtime::log::warn("gossiperl",
                            "{} does not exist: the old REST API has no logins, and answers 412",
-                           kDefaultSettings);
+                           kDefaultSettingsJson);
     }
     rest->settings_ = std::move(found).value_or(SettingsJson{});
     for (const std::string& warning : rest->settings_.warnings) {
@@ -56,7 +45,7 @@ Outcome<std::unique_ptr<OldRest>> OldRest::open(runtime::Loop& loop, control::Co
     environment.random = random_bytes;
     environment.reread = [raw =
                               rest.get()]() -> Outcome<std::optional<api::gossiperl::Credentials>> {
-        const auto settings = GV_TRY(raw->read());
+        const auto settings = GV_TRY(read_configured_settings(raw->config_.settings_file));
         if (!settings) return std::nullopt;
         return settings->credentials;
     };

@@ -33,7 +33,6 @@ public:
 private:
     OldRest(runtime::Loop& loop, GossiperlConfig config)
         : loop_(loop), config_(std::move(config)) {}
-    [[nodiscard]] Outcome<std::optional<SettingsJson>> read() const;
 
     runtime::Loop& loop_;
     GossiperlConfig config_;

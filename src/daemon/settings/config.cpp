@@ -16,7 +16,7 @@
 #include "daemon/settings/gossiperl_settings.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "runtime/files/files.hpp"
+#include "runtime/files/user_files.hpp"
 #include "runtime/limits.hpp"
 
 namespace grapevine::daemon {
@@ -109,6 +109,10 @@ private:
         refusals_.push_back({refusal.code, std::move(message), refusal.cure, std::string(key)});
     }
 
+    void warn(std::string_view place, std::string_view key, std::string_view text) {
+        config_.warnings.push_back(fmt::format("{}: {}: {}", place, key, text));
+    }
+
     control::OverlaySpec& add_overlay(const std::string& name, const std::string& place) {
         const auto at =
             std::ranges::lower_bound(config_.overlays, name, {}, &control::OverlaySpec::name);
@@ -128,7 +132,20 @@ private:
             shown = fmt::format("overlay.{}.{}", assignment.overlay, key.last_name());
         }
         if (key.name == "overlay.name") return;
-        auto value = parse_key_value(key, assignment.texts, assignment.folder);
+        std::vector<std::string> texts = assignment.texts;
+        if (key.type == KeyType::path) {
+            auto expanded = runtime::expand_path(texts.back(), assignment.folder,
+                                                 variable(config_.sources, "HOME"));
+            if (!expanded) return refuse(assignment.place, shown, expanded.error());
+            if (!expanded->warning.empty()) warn(assignment.place, shown, expanded->warning);
+            texts.back() = std::move(expanded->path);
+        }
+        for (const std::string& text : texts) {
+            if (key.type != KeyType::labels || utf8_prefix_bytes(text) == text.size()) continue;
+            warn(assignment.place, shown,
+                 fmt::format("'{}' is not UTF-8, so lists show another value", printable(text)));
+        }
+        auto value = parse_key_value(key, texts, assignment.folder);
         if (!value) return refuse(assignment.place, shown, value.error());
         places_[shown] = assignment.place;
         set_key(key, config_, spec, std::move(*value));
@@ -158,9 +175,8 @@ private:
             const bool is_replaced = !key->has_many_values() || key->last_name() == "bind";
             if (earlier == all.end() || is_replaced) {
                 all.push_back({key, "", key->flag(), {value}, ""});
-            } else if (!value.empty()) {
-                std::string& texts = earlier->texts.front();
-                texts += texts.empty() ? value : "," + value;
+            } else {
+                earlier->texts.push_back(value);
             }
         }
         apply_all(std::move(all), given("overlay.name"));
@@ -174,7 +190,7 @@ private:
                 if (!overlay) continue;
                 next.overlay = *overlay;
             }
-            if (next.key->has_many_values()) next.texts = split_list(next.texts.front());
+            if (next.key->has_many_values()) next.texts = split_lists(next.texts);
             apply(next);
         }
     }
@@ -189,7 +205,7 @@ private:
         }
         if (config_.overlays.size() == 1) return config_.overlays.front().name;
         if (config_.overlays.empty() && invitation_) return invitation_->overlay;
-        const std::string multicast = given("overlay.multicast");
+        const std::string multicast = as_switch(given("overlay.multicast"));
         if (config_.overlays.empty() && !multicast.empty() && multicast != "off") {
             is_lan_implied_ = true;
             return std::string(kLanOverlay);
@@ -366,7 +382,14 @@ private:
                     .cure = "copy the keys of a member, or use an invitation: grapevine agent "
                             "--join TOKEN"});
         } else if (has_multicast(spec) && !spec.keys) {
-            refuse(place_of(prefix + ".multicast"), prefix, no_key_for_multicast());
+            const std::string place = place_of(prefix + ".multicast");
+            Refusal refusal = no_key_for_multicast();
+            if (*spec.multicast == "on" && place.contains(':')) {  // A line of the file.
+                refusal.cure =
+                    R"(beside multicast = "on", write the same keys on every host (grapevine keys )"
+                    R"(generate makes one), or keys = ["open"] to admit everyone on this network)";
+            }
+            refuse(place, prefix, refusal);
         }
         expand_open_key(spec);
         if (is_open(spec)) config_.warnings.push_back(open_warning(spec.name));
@@ -407,10 +430,11 @@ private:
 };
 
 /// The file to read; nothing when none is asked for and the default one does not exist.
-std::optional<std::string> file_to_read(const ConfigSources& sources) {
-    if (sources.config_file) return absolute_path(*sources.config_file, {});
-    if (const std::string named = variable(sources, "GRAPEVINE_CONFIG"); !named.empty()) {
-        return absolute_path(named, {});
+Outcome<std::optional<std::string>> file_to_read(const ConfigSources& sources) {
+    const std::string named = sources.config_file.value_or(variable(sources, "GRAPEVINE_CONFIG"));
+    if (sources.config_file || !named.empty()) {
+        return absolute_path(
+            GV_TRY(runtime::expand_path(named, {}, variable(sources, "HOME"))).path, {});
     }
     std::string usual = default_config_file(sources);
     std::error_code error;
@@ -467,15 +491,17 @@ std::expected<Config, std::vector<Refusal>> with_services_folder(
 }  // namespace
 
 std::expected<Config, std::vector<Refusal>> load_config(const ConfigSources& sources) {
-    const auto file = file_to_read(sources);
-    if (!file) return with_services_folder(sources, Merger(sources).run(FileContent{}));
-    const auto content = runtime::read_file(*file, kConfigFileBytesMax);
-    if (!content) {
-        Refusal refusal = content.error();
+    const auto refused = [](Refusal refusal) {
         refusal.field = "config";
         return std::unexpected(std::vector{std::move(refusal)});
-    }
-    auto config = load_config_text(sources, as_text(*content), *file);
+    };
+    const auto found = file_to_read(sources);
+    if (!found) return refused(found.error());
+    const std::optional<std::string>& file = *found;
+    if (!file) return with_services_folder(sources, Merger(sources).run(FileContent{}));
+    const auto content = runtime::read_text_file(*file, kConfigFileBytesMax);
+    if (!content) return refused(content.error());
+    auto config = load_config_text(sources, *content, *file);
     if (config) {
         config->config_file = *file;
         warn_of_readable_secrets(*config);

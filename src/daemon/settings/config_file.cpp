@@ -71,6 +71,8 @@ std::optional<std::vector<std::string>> texts_of(const toml::node& value, const 
         }
         return texts;
     }
+    if (is_switch(key) && value.is_boolean())
+        return {{std::string(value.as_boolean()->get() ? "on" : "off")}};
     const bool can_be_number = type == KeyType::integer || type == KeyType::size;
     if (can_be_number && value.is_integer()) return {{std::to_string(value.as_integer()->get())}};
     // Most hosts have one address, and write it without brackets.
@@ -182,6 +184,14 @@ private:
 
     void read_value(const Key& key, const toml::node& value, const std::string& shown,
                     const std::string& overlay) {
+        if (key.type == KeyType::labels && value.is_table()) {
+            for (const auto& [name, item] : *value.as_table()) {
+                if (!name.str().contains('=')) continue;
+                return refuse(name.source(), shown,
+                              fmt::format("the label's key '{}' has a '='", printable(name.str())),
+                              "only a value may have one; write labels = { rack = \"r1\" }");
+            }
+        }
         if (auto texts = texts_of(value, key)) {
             content_.assignments.push_back(
                 {&key, overlay, at(value.source()), *std::move(texts), folder_});

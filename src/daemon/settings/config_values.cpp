@@ -69,8 +69,10 @@ std::string format_quantity(std::uint64_t value, std::span<const Unit> units) {
 Outcome<std::pair<std::string, std::string>> parse_label(std::string_view text) {
     const std::size_t equals = text.find('=');
     if (equals == std::string_view::npos) {
-        return refuse(Refusal::Code::invalid, fmt::format("'{}' is not a label", printable(text)),
-                      "write KEY=VALUE, such as rack=r1");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("'{}' is not a label: it has no '='", printable(text)),
+                      R"(write KEY=VALUE, such as rack=r1; commas separate labels, )"
+                      R"(so write one in a value as in 'roles=web\,db')");
     }
     return std::pair(std::string(trim(text.substr(0, equals))),
                      std::string(trim(text.substr(equals + 1))));
@@ -121,14 +123,37 @@ std::size_t index_of(std::span<const std::string_view> choices, std::string_view
 }
 
 std::vector<std::string> split_list(std::string_view text) {
-    std::vector<std::string> parts;
-    if (trim(text).empty()) return parts;
-    for (std::size_t start = 0;;) {
-        const std::size_t comma = text.find(',', start);
-        parts.emplace_back(trim(text.substr(start, comma - start)));
-        if (comma == std::string_view::npos) return parts;
-        start = comma + 1;
+    if (trim(text, kBlanksAndLineEnds).empty()) return {};
+    std::vector<std::string> parts(1);
+    for (const char letter : text) {
+        if (letter != ',') {
+            parts.back() += letter;
+        } else if (parts.back().ends_with('\\')) {
+            parts.back().back() = ',';
+        } else {
+            parts.emplace_back();
+        }
     }
+    for (std::string& part : parts) part = std::string(trim(part, kBlanksAndLineEnds));
+    return parts;
+}
+
+std::vector<std::string> split_lists(const std::vector<std::string>& texts) {
+    std::vector<std::string> parts;
+    for (const std::string& text : texts) {
+        for (std::string& part : split_list(text)) parts.push_back(std::move(part));
+    }
+    return parts;
+}
+
+bool is_switch(const control::Setting& key) {
+    return key.alone == "on" || std::ranges::count(key.choices, "on") > 0;
+}
+
+std::string as_switch(std::string text) {
+    if (text == "true") return "on";
+    if (text == "false") return "off";
+    return text;
 }
 
 std::string number_text(const control::Setting& key, std::int64_t value) {
@@ -184,7 +209,7 @@ Outcome<SettingValue> parse_key_value(const control::Setting& key,
         return SettingValue(texts);
     }
     const std::string text = texts.empty() ? "" : texts.back();
-    SettingValue value = text;
+    SettingValue value = is_switch(key) ? as_switch(text) : text;
     if (key.type == Type::labels) {
         control::Labels& labels = value.emplace<control::Labels>();
         for (const std::string& label : texts) labels.push_back(GV_TRY(parse_label(label)));

@@ -54,8 +54,16 @@ Outcome<std::int64_t> parse_integer(std::string_view text, std::int64_t min, std
 /// The place of `name` among `choices`; it must be one of them.
 std::size_t index_of(std::span<const std::string_view> choices, std::string_view name);
 
-/// "a, b,c" at its commas, without the blanks around the parts. Empty text: no parts.
+/// "a, b,c" at its commas, without the blanks around the parts. Empty text: no parts. A
+/// backslash before a comma keeps the comma in its part.
 std::vector<std::string> split_list(std::string_view text);
+/// The parts of all values of a flag that is repeated.
+std::vector<std::string> split_lists(const std::vector<std::string>& texts);
+
+/// Whether "on" and "off" are values of this key.
+bool is_switch(const control::Setting& key);
+/// "on" for "true", "off" for "false"; other texts stay as they are.
+std::string as_switch(std::string text);
 
 /// An IPv4 or IPv6 address without brackets, with this port; nothing if either is invalid.
 std::optional<Endpoint> endpoint_of(const std::string& ip, std::int64_t port);

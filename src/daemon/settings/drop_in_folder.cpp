@@ -8,7 +8,7 @@
 
 #include "base/text.hpp"
 #include "daemon/limits.hpp"
-#include "runtime/files/files.hpp"
+#include "runtime/files/user_files.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::daemon {
@@ -92,19 +92,14 @@ FileProblem wrong_ending(const std::string& path) {
              .cure = "write it in TOML and name it NAME.toml, or move it out of this folder"}};
 }
 
-Outcome<std::string> read_drop_in_file(const std::string& path, std::size_t bytes_max) {
+Outcome<std::string> read_drop_in_file(const std::string& path, std::size_t bytes_max,
+                                       Encoding encoding) {
     std::error_code reported_below;
     if (fs::is_other(path, reported_below)) {
         return refuse(Refusal::Code::invalid, fmt::format("{} is not a regular file", path),
                       "replace it with one");
     }
-    const Bytes content = GV_TRY(runtime::read_file(path, bytes_max));
-    const std::string_view text = as_text(content);
-    if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
-        return refuse(Refusal::Code::invalid, fmt::format("{} is saved as UTF-16", path),
-                      "save it as UTF-8");
-    }
-    return std::string(text);
+    return runtime::read_text_file(path, bytes_max, encoding);
 }
 
 }  // namespace grapevine::daemon

@@ -298,8 +298,7 @@ std::optional<std::ptrdiff_t> line_of_json_error(std::string_view text) {
 }
 
 Outcome<ServiceFile> parse_consul_file(std::string_view text, std::string_view path) {
-    constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-    if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+    text = without_byte_order_mark(text);
     if (const auto line = line_of_json_error(text))
         return refuse_file(
             path, fmt::format("line {}", *line), "is not valid JSON",

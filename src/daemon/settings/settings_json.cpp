@@ -16,7 +16,7 @@
 #include "daemon/limits.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
-#include "runtime/files/files.hpp"
+#include "runtime/files/user_files.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -138,10 +138,18 @@ Outcome<void> read_tls(const Section& top, SettingsJson& settings) {
     const auto section = GV_TRY(top.section("rest_ssl"));
     if (!section) return {};
     const auto folder = std::filesystem::path(settings.file).parent_path();
-    const std::string certificate = GV_TRY(section->read_needed("certfile"));
-    const std::string key = GV_TRY(section->read_needed("keyfile"));
-    settings.rest_tls = {(folder / certificate).lexically_normal().string(),
-                         (folder / key).lexically_normal().string()};
+    const auto path_at = [&](std::string_view key) -> Outcome<std::string> {
+        const std::string written = GV_TRY(section->read_needed(key));
+        const auto expanded = runtime::expand_path(written, folder);
+        if (expanded) return (folder / expanded->path).lexically_normal().string();
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("{}: {}: {}", settings.file, section->place_of(key),
+                                  expanded.error().message),
+                      expanded.error().cure);
+    };
+    std::string certificate = GV_TRY(path_at("certfile"));
+    std::string key = GV_TRY(path_at("keyfile"));
+    settings.rest_tls = {std::move(certificate), std::move(key)};
     const bool has_chain = section->has("cacertfile");
     section->warn_of_unknown(settings.warnings);
     if (has_chain) {
@@ -287,12 +295,20 @@ Outcome<SettingsJson> read_settings_text(std::string_view text, const std::strin
 
 Outcome<std::optional<SettingsJson>> read_settings(const std::vector<std::string>& files) {
     for (const std::string& file : files) {
-        const auto content = runtime::read_file(file, kSettingsJsonBytesMax);
+        const auto content = runtime::read_text_file(file, kSettingsJsonBytesMax);
         if (!content && content.error().code == Refusal::Code::not_found) continue;
         if (!content) return std::unexpected(content.error());
-        return GV_TRY(read_settings_text(as_text(*content), file));
+        return GV_TRY(read_settings_text(*content, file));
     }
     return std::nullopt;
+}
+
+Outcome<std::optional<SettingsJson>> read_configured_settings(const std::string& named) {
+    if (named.empty()) return read_settings({std::string(kDefaultSettingsJson)});
+    auto settings = GV_TRY(read_settings({named}));
+    if (settings) return settings;
+    return refuse(Refusal::Code::not_found, named + " does not exist",
+                  "name the settings.json of the original, or leave it out", "gossiperl.settings");
 }
 
 }  // namespace grapevine::daemon

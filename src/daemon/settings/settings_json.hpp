@@ -75,4 +75,11 @@ struct SettingsJson {
 [[nodiscard]] Outcome<std::optional<SettingsJson>> read_settings(
     const std::vector<std::string>& files);
 
+inline constexpr std::string_view kDefaultSettingsJson = "/etc/gossiperl/settings.json";
+
+/// Reads the file of `gossiperl.settings`, which must exist. If that is empty, it reads the default
+/// file, which need not exist.
+[[nodiscard]] Outcome<std::optional<SettingsJson>> read_configured_settings(
+    const std::string& named);
+
 }  // namespace grapevine::daemon
