@@ -99,7 +99,9 @@ struct Scenario {
 };
 
 /// Refuses unknown keys and names the nearest known one. `origin` names the file in messages.
-Outcome<Scenario> parse_scenario(std::string_view toml, std::string_view origin);
+/// Also refuses a step that cannot do what it says, with `members` in place of the file's number.
+Outcome<Scenario> parse_scenario(std::string_view toml, std::string_view origin,
+                                 std::optional<std::size_t> members = {});
 
 /// Values that the user of `grapevine sim` may change.
 struct Overrides {

@@ -18,6 +18,8 @@ namespace grapevine::sim {
 namespace {
 
 constexpr std::size_t kHostsMax = 20'000;
+/// Per second. The pauses of much smaller rates do not fit into a `Duration`.
+constexpr double kRateMin = 1e-6;
 
 // In the order of the enumerators.
 constexpr std::array<std::string_view, 17> kStepNames = {
@@ -65,11 +67,10 @@ std::optional<Target> parse_target(const toml::node& node) {
     }
     const std::string text = node.value_or<std::string>("");
     if (text == "all") return target;
-    if (text.starts_with("random")) {
+    if (text == "random" || text.starts_with("random ")) {
         target.kind = Target::Kind::random;
         if (text == "random") return target;
-        const std::size_t start = std::min(std::string_view("random ").size(), text.size());
-        const auto count = parse_number<decltype(target.count)>(text.substr(start));
+        const auto count = parse_number<decltype(target.count)>(text.substr(text.find(' ') + 1));
         if (!count) return std::nullopt;
         target.count = *count;
         return target;
@@ -77,7 +78,7 @@ std::optional<Target> parse_target(const toml::node& node) {
     if (text.ends_with('%')) {
         target.kind = Target::Kind::fraction;
         const auto percent = parse_number<double>(text.substr(0, text.size() - 1));
-        if (!percent || *percent > 100) return std::nullopt;
+        if (!percent || std::isnan(*percent) || *percent < 0 || *percent > 100) return std::nullopt;
         target.fraction = *percent / 100;
         return target;
     }
@@ -106,7 +107,9 @@ public:
             const auto number = node.value<double>();
             return number && *number >= 0 && *number <= max ? number : std::nullopt;
         };
-        take(key, into, parse, fmt::format("a number from 0 to {}", max));
+        take(key, into, parse,
+             max == 1 ? "a probability from 0 to 1, such as 0.1 for 10 %"
+                      : fmt::format("a number from 0 to {}", max));
     }
     template <std::integral T>
     void read(std::string_view key, T& into, std::uint64_t max) {
@@ -150,9 +153,8 @@ public:
         if (node != nullptr) read_each(key, *node, into, read_fields);
     }
     /// A list of tables.
-    template <typename Item>
-    void read_list(std::string_view key, std::vector<Item>& into,
-                   void (*read_fields)(Fields&, Item&)) {
+    template <typename Item, typename Read>
+    void read_list(std::string_view key, std::vector<Item>& into, Read read_fields) {
         const toml::node* node = find(key);
         if (node == nullptr) return;
         if (!node->is_array()) return refuse_value(*node, key, fmt::format("[[{}]]", key));
@@ -163,6 +165,10 @@ public:
     void require(std::string_view key) {
         if (table_.contains(key)) return;
         refuse(table_, key, fmt::format("\"{}\" is missing", key), "add it");
+    }
+    /// Refuses the value of a key, if the table has it.
+    void reject(std::string_view key, std::string_view message, std::string cure) {
+        if (const toml::node* node = table_.get(key)) refuse(*node, key, message, std::move(cure));
     }
 
     [[nodiscard]] Outcome<void> check() {
@@ -191,9 +197,8 @@ private:
         if (!value) return refuse_value(*node, key, legal);
         into = *value;
     }
-    template <typename Into>
-    void read_each(std::string_view key, const toml::node& node, Into& into,
-                   void (*read_fields)(Fields&, Into&)) {
+    template <typename Into, typename Read>
+    void read_each(std::string_view key, const toml::node& node, Into& into, Read read_fields) {
         if (!node.is_table()) return refuse_value(node, key, fmt::format("a table, [{}]", key));
         Fields fields(origin_, *node.as_table());
         read_fields(fields, into);
@@ -218,17 +223,66 @@ private:
     std::optional<Refusal> refusal_;
 };
 
-void read_step(Fields& fields, Step& step) {
+bool is_one_of(const Step& step, std::initializer_list<Step::Do> actions) {
+    return std::ranges::count(actions, step.what) > 0;
+}
+
+/// Refuses keys that the action would ignore, and an action that would not last.
+void check_keys_of_step(Fields& fields, const Step& step) {
+    using enum Step::Do;
+    const std::string_view name = kStepNames.at(static_cast<std::size_t>(step.what));
+    const auto allow = [&](std::string_view key, bool is_used, const char* cure = "remove it") {
+        if (!is_used)
+            fields.reject(key, fmt::format("{} has no effect on \"{}\"", key, name), cure);
+    };
+    const bool has_rate = is_one_of(step, {publish, record});
+    const bool lasts = is_one_of(step, {stall, clog, chaos}) || (has_rate && step.value > 0);
+    allow("target", !is_one_of(step, {heal, replay, chaos}));
+    allow("value", has_rate || is_one_of(step, {loss, outbound_loss}));
+    allow("for", lasts || has_rate,
+          "remove it, and end the fault with a later step \"heal\" or \"restart\"");
+    allow("crash", step.what == kill);
+    allow("from", step.what == replay);
+    allow("payload_bytes", step.what == publish);
+    if (lasts && step.lasting == Duration::zero()) {
+        fields.reject("do", fmt::format("\"{}\" lasts no time", name), "add a time: for = \"5s\"");
+    }
+    if (has_rate && step.value > 0 && step.value < kRateMin) {
+        fields.reject("value", "value is too small", fmt::format("write at least {}", kRateMin));
+    }
+}
+
+void check_target(Fields& fields, const Target& target, std::size_t members) {
+    std::size_t count = target.kind == Target::Kind::random ? target.count : members;
+    if (target.kind == Target::Kind::listed) count = target.hosts.size();
+    if (target.kind == Target::Kind::fraction)
+        count = static_cast<std::size_t>(target.fraction * static_cast<double>(members));
+    if (count == 0 || (count > members && target.kind == Target::Kind::random)) {
+        fields.reject("target", fmt::format("target is {} of {} members", count, members),
+                      fmt::format("choose 1 to {} members", members));
+    }
+    for (const HostIndex host : target.hosts) {
+        if (host < members) continue;
+        fields.reject(
+            "target", fmt::format("there is no member {} among {}", host, members),
+            fmt::format("members count from 0: write 0 to {}, or add members", members - 1));
+    }
+}
+
+void read_step(Fields& fields, Step& step, std::size_t members) {
     fields.require("at");
     fields.require("do");
     fields.read("at", step.at);
     fields.read("do", step.what, kStepNames);
     fields.read("target", step.target);
     fields.read("for", step.lasting);
-    fields.read("value", step.value, 1e6);
+    const bool is_probability = is_one_of(step, {Step::Do::loss, Step::Do::outbound_loss});
+    fields.read("value", step.value, is_probability ? 1.0 : 1e6);
     fields.read("crash", step.crash, kCrashNames);
     fields.read("from", step.replay, kReplayNames);
     fields.read("payload_bytes", step.payload_bytes, kEventPayloadBytesMax);
+    check_keys_of_step(fields, step);
+    check_target(fields, step.target, members);
 }
 
 void read_network(Fields& fields, NetworkConfig& network) {
@@ -251,7 +305,8 @@ void read_expectations(Fields& fields, Expectations& expect) {
     fields.read("bytes_per_second_max", expect.bytes_per_second_max, 1e9);
 }
 
-Outcome<Scenario> parse_table(std::string_view origin, const toml::table& table) {
+Outcome<Scenario> parse_table(std::string_view origin, const toml::table& table,
+                              std::optional<std::size_t> members) {
     Scenario scenario;
     Fields fields(origin, table);
     fields.read("name", scenario.name);
@@ -266,7 +321,12 @@ Outcome<Scenario> parse_table(std::string_view origin, const toml::table& table)
     fields.read("drift_ppm_max", scenario.drift_ppm_max, 10'000);
     fields.read_table("network", scenario.network, read_network);
     fields.read_table("expect", scenario.expect, read_expectations);
-    fields.read_list("step", scenario.steps, read_step);
+    if (scenario.members == 0) fields.reject("members", "members is 0", "write at least 1");
+    if (scenario.duration == Duration::zero())
+        fields.reject("duration", "duration is zero", "write a time such as \"60s\"");
+    fields.read_list("step", scenario.steps, [&](Fields& of_step, Step& step) {
+        read_step(of_step, step, members.value_or(scenario.members));
+    });
     GV_TRY_VOID(fields.check());
     std::ranges::stable_sort(scenario.steps, {}, &Step::at);
     for (const Step& step : scenario.steps) {
@@ -280,13 +340,14 @@ Outcome<Scenario> parse_table(std::string_view origin, const toml::table& table)
 
 }  // namespace
 
-Outcome<Scenario> parse_scenario(std::string_view toml, std::string_view origin) {
+Outcome<Scenario> parse_scenario(std::string_view toml, std::string_view origin,
+                                 std::optional<std::size_t> members) {
     if (const auto fault = overlong_toml_key(toml)) {
         return refuse(Refusal::Code::invalid,
                       fmt::format("{}:{}: {}", origin, fault->line, fault->message), "shorten it");
     }
     try {
-        return parse_table(origin, toml::parse(toml));
+        return parse_table(origin, toml::parse(toml), members);
     } catch (const toml::parse_error& error) {
         return refuse(
             Refusal::Code::invalid,

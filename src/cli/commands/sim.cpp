@@ -20,8 +20,8 @@ struct ScenarioText {
     std::string from;  ///< A name or path that `grapevine sim` takes.
     std::string toml;
 
-    [[nodiscard]] Attempt<sim::Scenario> parse() const {
-        return attempt(sim::parse_scenario(toml, from));
+    [[nodiscard]] Attempt<sim::Scenario> parse(std::optional<std::size_t> members = {}) const {
+        return attempt(sim::parse_scenario(toml, from, members));
     }
 };
 
@@ -141,7 +141,7 @@ struct Sim : JsonCommand {
             return fail(ExitCode::usage, "no scenario is named", "see: grapevine sim --help");
         }
         const ScenarioText text = GV_TRY(find());
-        const sim::Scenario scenario = GV_TRY(text.parse());
+        const sim::Scenario scenario = GV_TRY(text.parse(overrides().members));
         std::ofstream trace;
         if (!trace_file->empty()) {
             trace.open(*trace_file);
@@ -199,7 +199,7 @@ private:
             const std::string title(shipped.name);
             known.emplace(title, ScenarioText{title, std::string(shipped.toml)});
         }
-        const std::string folder = console.variable("GRAPEVINE_SCENARIOS");
+        const std::string folder = GV_TRY(console.path(console.variable("GRAPEVINE_SCENARIOS")));
         if (folder.empty()) return known;
         std::error_code error;
         for (const auto& entry : fs::directory_iterator(folder, error)) {
