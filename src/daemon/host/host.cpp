@@ -129,7 +129,10 @@ void Host::watch_conditions() {
     select_services();
     conditions_.expire_reports(loop_.now());
     conditions_.update(runtime::wall_now(), find_conditions());
-    for (const auto& [name, entry] : overlays_) launcher_.tell_services(entry);
+    for (const auto& [name, entry] : overlays_) {
+        launcher_.tell_services(entry);
+        if (entry.log) entry.log->expire(loop_.now());
+    }
     retry_failed();
     conditions_timer_.arm(loop_.now() + kLookInterval);
 }
