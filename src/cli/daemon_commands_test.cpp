@@ -152,26 +152,39 @@ TEST(DaemonCommands, a_record_of_bytes_is_printed_as_bytes) {
     EXPECT_EQ(ask(daemon, {"record", "get", "z", "-m", "m", "-o", "demo"}).code, 4);
 }
 
-TEST(DaemonCommands, a_subscription_ends_after_its_count) {
+TEST(DaemonCommands, a_subscription_prints_whole_cursors_and_ends_after_its_count) {
     FakeDaemon daemon;
-    daemon.on("GET /v1/overlays/demo/events?topic=a.%2A&from=oldest", 200,
-              "id: 1-1\n\n"
-              "id: 1-2\nevent: event\ndata: {\"topic\":\"a.b\",\"payload\":\"one\"}\n\n"
-              "id: 1-3\nevent: gap\ndata: {\"publisher\":\"aa\",\"first\":4,\"last\":6}\n\n"
-              "id: 1-4\nevent: event\ndata: {\"topic\":\"a.c\",\"payload\":\"two\"}\n\n"
-              "id: 1-5\nevent: event\ndata: {\"topic\":\"a.d\",\"payload\":\"three\"}\n\n",
+    daemon.on("POST /v1/overlays/demo/sessions", 200, R"(data: {"type":"session","id":"s"}
+
+data: {"type":"event","cursor":"at:l-2,a:1","subscription":"events","payload":"one"}
+
+data: {"type":"gap","cursor":"at:l-3,b:6"}
+
+data: {"type":"paused","cursor":"at:l-4,a:1,b:7"}
+
+data: {"type":"event","cursor":"at:l-5,a:2"}
+
+data: {"type":"event","cursor":"at:l-6,a:3"}
+
+)",
               "text/event-stream");
+    daemon.on("PUT /v1/overlays/demo/sessions/s/subscriptions/events", 200,
+              R"({"cursor":"at:l-1,b:3"})");
     const Ended outcome = ask(
         daemon, {"subscribe", "a.*", "--from", "oldest", "--count", "2", "--json", "-o", "demo"});
     EXPECT_EQ(outcome.code, 0) << outcome.err;
-    EXPECT_EQ(outcome.out,
-              "{\"topic\":\"a.b\",\"payload\":\"one\"}\n"
-              "{\"publisher\":\"aa\",\"first\":4,\"last\":6}\n"
-              "{\"topic\":\"a.c\",\"payload\":\"two\"}\n");
+    EXPECT_EQ(outcome.out, R"({"type":"event","cursor":"at:l-2,a:1,b:3","payload":"one"}
+{"type":"gap","cursor":"at:l-3,b:6,a:1"}
+{"type":"event","cursor":"at:l-5,a:2,b:3"}
+)");
+    EXPECT_EQ(daemon.asked().back().body,
+              R"({"from":"oldest","topics":["a.*"],"cursor":"at:l-4,b:7,a:1"})");
 }
 
-TEST(DaemonCommands, a_subscription_that_broke_continues_at_its_cursor) {
+TEST(DaemonCommands, without_sessions_a_subscription_that_broke_continues_at_its_cursor) {
     FakeDaemon daemon;
+    daemon.on("POST /v1/overlays/demo/sessions", 404,
+              R"({"type":"urn:grapevine:problem:no-such-route"})");
     daemon.on("GET /v1/overlays/demo/events?from=now", 200,
               "id: 1-2\nevent: event\ndata: {\"payload\":\"one\"}\n\n", "text/event-stream");
     daemon.on("GET /v1/overlays/demo/events?cursor=1-2", 200,
@@ -184,9 +197,11 @@ TEST(DaemonCommands, a_subscription_that_broke_continues_at_its_cursor) {
 
 TEST(DaemonCommands, an_overlay_that_is_removed_ends_the_subscription) {
     FakeDaemon daemon;
-    daemon.on("GET /v1/overlays/demo/events?from=now", 200,
-              "event: ended\ndata: {\"reason\":\"overlay_removed\"}\n\n", "text/event-stream");
-    EXPECT_EQ(ask(daemon, {"subscribe", "-o", "demo"}).code, 4);
+    daemon.on("POST /v1/overlays/demo/sessions", 200,
+              "data: {\"type\":\"ended\",\"reason\":\"overlay_removed\"}\n\n", "text/event-stream");
+    const Ended outcome = ask(daemon, {"subscribe", "-o", "demo"});
+    EXPECT_EQ(outcome.code, 4);
+    EXPECT_EQ(outcome.err, "error: the overlay was removed\n");
 }
 
 TEST(DaemonCommands, an_answer_that_is_no_json_is_not_believed) {

@@ -14,5 +14,9 @@ inline constexpr std::size_t kInstancesAskedMax = 10;
 /// value.
 /// At the limit: the others are counted.
 inline constexpr std::size_t kDetailsShownMax = 5;
+/// Publishers' streams in a cursor that `subscribe --json` prints with each item: some 2 kB.
+/// At the limit: those that have been idle for longest are left out; with this cursor their events
+/// can repeat after a restart of the daemon.
+inline constexpr std::size_t kPrintedStreamsMax = 64;
 
 }  // namespace grapevine::cli

@@ -385,6 +385,8 @@ Attempt<bool> Remote::stream(std::string_view path, Duration silence_max, const 
     const auto response = checked([&] {
         runtime::HttpClient client(options);
         const std::string_view accepted = "text/event-stream";
+        if (question && question->is_null())
+            return client.post_stream(url, headers(accepted, ""), "", take);
         return question ? client.post_stream(url, headers(accepted, "application/json"), body, take)
                         : client.stream(url, headers(accepted, ""), take);
     });
@@ -393,13 +395,36 @@ Attempt<bool> Remote::stream(std::string_view path, Duration silence_max, const 
     return false;
 }
 
+bool Remote::take_followed(const Following& following, ServerEvent event, Followed& followed) {
+    followed.cursor = event.id;
+    if (following.put_parts) event.kind = string_at(json_or_null(event.data), "type");
+    if (event.kind.empty()) return true;
+    if (event.kind == "ended") {
+        followed.failure = reason_of_end(event);
+        return !followed.failure;
+    }
+    if (event.kind == "session" && following.put_parts) {
+        followed.session = string_at(json_or_null(event.data), "id");
+    } else {
+        followed.is_enough = !following.take(event);
+        console_.out.flush();
+        if (followed.is_enough || !console_.out) return false;
+        if (event.kind != "paused" || !following.put_parts) return true;
+    }
+    const auto put = following.put_parts(followed.session);
+    // Other failures mean that the session or the daemon has ended meanwhile.
+    if (!put && put.error().code == ExitCode::failed) followed.failure = put.error();
+    return put.has_value();
+}
+
 Attempt<bool> Remote::follow(const Following& following) {
     const runtime::SteadyClock clock;
     const Instant begun = clock.now();
     const auto time_left = [&] { return following.time_max - (clock.now() - begun); };
-    std::string cursor;
-    std::optional<Failure> failure;
-    bool is_enough = false;
+    Followed followed;
+    std::optional<Failure>& failure = followed.failure;
+    std::optional<json::value> question;
+    if (following.put_parts) question.emplace();
     bool has_begun = false;
     bool is_reported = false;
     for (;;) {
@@ -412,22 +437,13 @@ Attempt<bool> Remote::follow(const Following& following) {
                 if (const auto opened = following.on_open(); !opened) failure = opened.error();
             }
             if (failure || time_left() <= Duration::zero()) return false;
-            const auto event = lines.take(line);
-            if (!event) return true;
-            cursor = event->id;
-            if (event->kind == "ended") {
-                failure = reason_of_end(*event);
-                return !failure;
-            }
-            if (event->kind.empty()) return true;
-            is_enough = !following.take(*event);
-            console_.out.flush();
-            return !is_enough && console_.out;
+            auto event = lines.take(line);
+            return !event || take_followed(following, *std::move(event), followed);
         };
         const Duration silence_max =
             std::clamp<Duration>(time_left(), std::chrono::milliseconds(1), kSilenceMax);
-        const auto streamed = stream(following.path(cursor), silence_max, take);
-        if (is_enough || !console_.out) return true;
+        const auto streamed = stream(following.path(followed.cursor), silence_max, take, question);
+        if (followed.is_enough || !console_.out) return true;
         if (failure) return std::unexpected(*failure);
         if (time_left() <= Duration::zero()) return false;
         // Before the first line it is a mistake of the user. Later the daemon restarts.

@@ -62,7 +62,7 @@ public:
 
     /// Calls `on_line` with every line of an event stream until it returns false (then the result
     /// is true) or the daemon ends the stream (false). Fails when nothing arrives for
-    /// `silence_max`. With a `question`, the stream is the answer to a POST of it.
+    /// `silence_max`. With a `question`, the stream is the answer to a POST of it; null is no body.
     Attempt<bool> stream(std::string_view path, Duration silence_max, const OnLine& on_line,
                          const std::optional<boost::json::value>& question = {});
 
@@ -75,6 +75,9 @@ public:
         /// Called when a connection is open, before its events. A failure ends the stream.
         std::function<Attempt<void>()> on_open = [] { return Attempt<void>(); };
         Duration time_max = Duration::max();
+        /// If set, the stream is a session (docs/reference/sessions.md). Called with its id when it
+        /// begins, and after `take` has had an item `paused`.
+        std::function<Attempt<void>(const std::string& session)> put_parts{};
     };
     /// Returns true when `take` ended the stream or the output is closed, and false after
     /// `time_max`. Fails if there is no connection at first, or if the daemon has no more events.
@@ -95,6 +98,16 @@ public:
     Attempt<std::string> overlay();
 
 private:
+    /// What `follow` keeps from one connection to the next.
+    struct Followed {
+        std::string cursor;
+        std::string session;
+        std::optional<Failure> failure;
+        bool is_enough = false;
+    };
+    /// False: this connection is to end.
+    bool take_followed(const Following& following, ServerEvent event, Followed& followed);
+
     Attempt<void> open();
     Attempt<void> find_daemon();
     void change_to_socket();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/core.h>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "api/json/decode.hpp"
@@ -22,12 +23,21 @@ std::optional<control::EventId> parse_stream_entry(std::string_view entry) {
     return id ? std::optional(*id) : std::nullopt;
 }
 
+std::string stream_entry(const auto& name, std::uint64_t sequence) {
+    const auto& [epoch, publisher, channel] = name;
+    return fmt::format(",{}-{}-{}:{}", publisher, epoch, channel, sequence);
+}
+
 }  // namespace
 
 Outcome<SessionCursor> SessionCursor::parse(std::string_view text) {
     const auto refusal = refuse(Refusal::Code::invalid, "not the cursor of a subscription",
                                 "give back a cursor as you got it, or leave it out", "cursor");
     SessionCursor cursor;
+    if (!text.contains(':')) {
+        cursor.at = GV_TRY(parse_cursor(text, "cursor"));
+        return cursor;
+    }
     std::optional<Cursor> position;
     for (const std::string_view entry : split_list(text)) {
         if (entry.starts_with("at:")) {
@@ -59,24 +69,34 @@ void SessionCursor::forget_idle_streams() {
     for (const auto& [name, passed] : streams_) by_age.emplace_back(passed.offset, name);
     std::ranges::sort(by_age);
     by_age.resize(kCursorStreamsMax / 4);
-    for (const auto& [offset, name] : by_age) streams_.erase(name);
+    for (const auto& [offset, name] : by_age) {
+        streams_.erase(name);
+        held_back_.erase(name);
+    }
+}
+
+void SessionCursor::hold_back(const control::EventId& id) {
+    StreamName name{id.epoch, id.publisher, id.channel};
+    if (streams_.contains(name)) held_back_.insert(std::move(name));
 }
 
 std::string SessionCursor::text() const {
-    std::string all = change();
-    for (const auto& [name, passed] : streams_) {
-        const auto& [epoch, publisher, channel] = name;
-        all += fmt::format(",{}-{}-{}:{}", publisher, epoch, channel, passed.sequence);
-    }
+    std::string all = "at:" + to_string(at);
+    for (const auto& [name, passed] : streams_) all += stream_entry(name, passed.sequence);
     return all;
 }
 
-std::string SessionCursor::change() const {
-    return "at:" + to_string(at);
+std::string SessionCursor::change() {
+    std::string changed = "at:" + to_string(at);
+    for (const StreamName& name : std::exchange(held_back_, {}))
+        changed += stream_entry(name, streams_.at(name).sequence);
+    return changed;
 }
 
-std::string SessionCursor::change(const control::EventId& id) const {
-    return fmt::format("{},{}-{}-{}:{}", change(), id.publisher, id.epoch, id.channel, id.sequence);
+std::string SessionCursor::change(const control::EventId& id) {
+    const StreamName name{id.epoch, id.publisher, id.channel};
+    held_back_.erase(name);
+    return change() + stream_entry(name, id.sequence);
 }
 
 }  // namespace grapevine::api

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -19,16 +20,22 @@ namespace grapevine::api {
 /// The entries have no order. Bounds: `kCursorStreamsMax`.
 class SessionCursor {
 public:
+    /// Also takes a position alone, `LIFE-OFFSET`, as plain streams give it.
     [[nodiscard]] static Outcome<SessionCursor> parse(std::string_view text);
 
     /// Notes that the reader has passed `id`. Returns the last sequence of its stream before this
     /// call, or 0 if the stream was not known.
     std::uint64_t pass(const control::EventId& id);
 
+    /// The reader gets no item for `id`, which it has passed. The next `change` names its stream:
+    /// otherwise a reader that continues from there would see a jump, and be told of a gap.
+    void hold_back(const control::EventId& id);
+    [[nodiscard]] bool has_streams() const { return !streams_.empty(); }
+
     [[nodiscard]] std::string text() const;
-    /// Only the entries that an item changes: `at`, and the stream of `id`.
-    [[nodiscard]] std::string change() const;
-    [[nodiscard]] std::string change(const control::EventId& id) const;
+    /// Only the entries that an item changes: `at`, the streams held back, and the stream of `id`.
+    [[nodiscard]] std::string change();
+    [[nodiscard]] std::string change(const control::EventId& id);
 
     Cursor at;
 
@@ -43,6 +50,7 @@ private:
     void forget_idle_streams();
 
     std::map<StreamName, Passed> streams_;
+    std::set<StreamName> held_back_;  ///< Each is in `streams_`.
 };
 
 }  // namespace grapevine::api

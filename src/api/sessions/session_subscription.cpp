@@ -48,15 +48,23 @@ Outcome<std::shared_ptr<SessionSubscription>> SessionSubscription::open(
         self->interest_ = log->want(wanted.topics);
     }
     self->log_ = std::move(log);
-    if (!wanted.cursor && wanted.from != "oldest") self->skip_to_end();
+    const Cursor at = self->cursor_.at;
+    if (!wanted.cursor) {
+        if (wanted.from != "oldest") self->skip_to(self->log_->next());
+    } else if (!self->cursor_.has_streams() && at.life == self->log_->life() &&
+               at.offset <= self->log_->next()) {
+        self->skip_to(at.offset);
+    }
     return self;
 }
 
 /// Earlier events must be in the cursor, or they would be delivered after a restart.
-void SessionSubscription::skip_to_end() {
-    while (!topics_.is_empty() && cursor_.at.offset < log_->next()) {
+void SessionSubscription::skip_to(std::uint64_t offset) {
+    cursor_.at.offset = log_->oldest();
+    while (!topics_.is_empty() && cursor_.at.offset < offset) {
         const auto page = log_->read(cursor_.at.offset, {filter_.topics}, kPageItemsMax, SIZE_MAX);
         for (const auto& item : page.items) {
+            if (item->offset >= offset) break;
             if (const auto* const event = std::get_if<LogItem::Event>(&item->what)) {
                 cursor_.pass({event->publisher, event->epoch, event->sequence, event->channel});
             } else if (const auto* const gap = std::get_if<LogItem::Gap>(&item->what)) {
@@ -65,7 +73,7 @@ void SessionSubscription::skip_to_end() {
         }
         cursor_.at.offset = page.next;
     }
-    cursor_.at.offset = log_->next();
+    cursor_.at.offset = offset;
 }
 
 std::string SessionSubscription::read(std::size_t bytes_max) {
@@ -121,7 +129,8 @@ void SessionSubscription::take_event(const LogItem& item, const LogItem::Event& 
         add_gap(item.seen_at, {id.publisher, id.epoch, id.sequence - 1, id.channel}, before + 1);
         cursor_.at.offset = item.offset + 1;
     }
-    if (topics_.matches(event.topic)) add(item, cursor_.change(id));
+    if (!topics_.matches(event.topic)) return cursor_.hold_back(id);
+    add(item, cursor_.change(id));
 }
 
 void SessionSubscription::add_gap(WallTime seen_at, const control::EventId& last,

@@ -17,7 +17,8 @@ namespace grapevine::api {
 /// always read its stream with bounded memory, and a slow subscription delays no other part.
 class SessionSubscription final : public SessionPart {
 public:
-    /// Refuses wrong patterns and cursors. To begin now it reads the events of the log once.
+    /// Refuses wrong patterns and cursors. To begin now, or at a position without sequences, it
+    /// reads the earlier events of the log once.
     [[nodiscard]] static Outcome<std::shared_ptr<SessionSubscription>> open(
         std::shared_ptr<control::Log> log, SubscribeMessage wanted);
 
@@ -26,7 +27,7 @@ public:
     void advance() override { is_position_due_ = cursor_.at.offset != reported_offset_; }
 
 private:
-    void skip_to_end();
+    void skip_to(std::uint64_t offset);
     void take(const control::LogItem& item);
     void take_event(const control::LogItem& item, const control::LogItem::Event& event);
     void add_gap(WallTime seen_at, const control::EventId& last, std::uint64_t first);

@@ -102,6 +102,22 @@ TEST_F(Sessions, other_topics_are_no_gap_and_move_the_cursor_with_a_heartbeat) {
     EXPECT_EQ(take("cursor"), Texts{"at:life1-5," + kPublisher + "-3-0:4"});
 }
 
+TEST_F(Sessions, an_item_names_the_streams_that_were_passed_without_an_item) {
+    put("subscriptions/1", R"({"topics":["t"],"records":true})");
+    append(1, "other");
+    log.append(LogItem::Record{MemberId(0xaa), {}, 1});
+    log.append(LogItem::Record{MemberId(0xaa), {}, 2});
+    EXPECT_EQ(take("cursor"), (Texts{"at:life1-3," + kPublisher + "-3-0:1", "at:life1-4"}));
+}
+
+TEST_F(Sessions, a_position_alone_gets_the_sequences_before_it) {
+    for (const std::uint64_t sequence : {1U, 2U, 3U}) append(sequence);
+    const auto answer = bench.ask("PUT", path + "subscriptions/1", R"({"cursor":"life1-3"})");
+    EXPECT_EQ(json::parse(answer->response->body).at("cursor").as_string(),
+              "at:life1-3," + kPublisher + "-3-0:2");
+    EXPECT_EQ(take(), Texts{"event"});
+}
+
 TEST_F(Sessions, members_that_died_together_come_one_by_one) {
     put("subscriptions/1", R"({"members":true})");
     control::MemberView member;
@@ -123,7 +139,7 @@ TEST_F(Sessions, a_subscription_pauses_after_its_window_and_others_continue) {
 }
 
 TEST_F(Sessions, wrong_cursors_and_patterns_are_refused) {
-    for (const char* cursor : {"", "life1-1", "at:", "at:l-1,x", "at:l-1,a-1-0:1", "at:l-1,:-"}) {
+    for (const char* cursor : {"", "life1", "at:", "at:l-1,x", "at:l-1,a-1-0:1", "at:l-1,:-"}) {
         EXPECT_EQ(resume(cursor), 400) << cursor;
     }
     EXPECT_EQ(put("subscriptions/1", R"({"topics":["a*"]})"), 400);

@@ -2,6 +2,8 @@
 
 #include <cassert>
 
+#include "api/sessions/session_cursor.hpp"
+
 namespace grapevine::api {
 
 Outcome<FeedStart> parse_feed_start(const std::optional<std::string>& cursor,
@@ -12,7 +14,9 @@ Outcome<FeedStart> parse_feed_start(const std::optional<std::string>& cursor,
         return refuse(Refusal::Code::invalid, "both a cursor and from are given",
                       "a cursor says where to begin: leave out from", "from");
     }
-    if (cursor) {
+    if (cursor && cursor->contains("at:")) {
+        start.cursor = GV_TRY(SessionCursor::parse(*cursor)).at;
+    } else if (cursor) {
         start.cursor = GV_TRY(parse_cursor(*cursor, cursor_field));
     } else if (from) {
         static constexpr std::string_view kPlaces[] = {"oldest", "now"};

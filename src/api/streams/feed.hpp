@@ -20,7 +20,8 @@ struct FeedStart {
     std::optional<Cursor> cursor;  ///< If set, `from` is not used.
 };
 
-/// `cursor` and `from` come from a client. Refuses both together.
+/// `cursor` and `from` come from a client. Refuses both together. Of the cursor of a session, it
+/// uses the position.
 [[nodiscard]] Outcome<FeedStart> parse_feed_start(const std::optional<std::string>& cursor,
                                                   const std::optional<std::string>& from,
                                                   std::string_view cursor_field);

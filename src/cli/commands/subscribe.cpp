@@ -1,12 +1,15 @@
+#include <boost/json/serialize.hpp>
+
 #include "cli/daemon_command.hpp"
+#include "cli/limits.hpp"
+#include "cli/subscription_cursor.hpp"
 
 namespace grapevine::cli {
 
 namespace {
 
-std::string line_of(const ServerEvent& event, const Paint& paint) {
-    const json::value item = json_or_null(event.data);
-    if (event.kind == "event") {
+std::string line_of(std::string_view kind, const json::value& item, const Paint& paint) {
+    if (kind == "event") {
         const std::string remark =
             truth_at(item, "causal_unknown")
                 ? paint(Style::warning, "  (an event that comes before it did not arrive in time)")
@@ -18,11 +21,13 @@ std::string line_of(const ServerEvent& event, const Paint& paint) {
                            safe_text(bytes_at(item, "payload")), remark);
     }
     std::string loss;
-    if (event.kind == "gap") {
+    if (kind == "gap") {
         loss =
             fmt::format("gap: no member has events {} to {} of {} any more", text_at(item, "first"),
                         text_at(item, "last"), safe_text(text_at(item, "publisher")));
-    } else if (event.kind == "missed") {
+    } else if (kind == "missed" && text_at(item, "reason") == "unknown_position") {
+        loss = "missed: the daemon has restarted; it has only the events that other members kept";
+    } else if (kind == "missed") {
         const std::string count = text_at(item, "missed");
         loss = fmt::format("missed: the daemon removed {} items from its log before they were read",
                            count.empty() ? "some" : count);
@@ -49,7 +54,53 @@ struct Subscribe : OverlayCommand {
                                   Range{0, 86400.0 * 365}};
 
     Attempt<void> run() override {
-        std::uint64_t received = 0;
+        const Duration time_max =
+            *give_up_seconds > 0 ? duration_of(*give_up_seconds) : Duration::max();
+        auto is_enough = follow_session(time_max);
+        if (!is_enough && is_enough.error().is_unknown_route()) is_enough = follow_stream(time_max);
+        if (!is_enough) return std::unexpected(is_enough.error());
+        if (*is_enough) return {};
+        return fail(ExitCode::timed_out, fmt::format("{} of {} events arrived in {} s", received_,
+                                                     *count, *give_up_seconds));
+    }
+
+private:
+    /// With the cursor of a session, a restarted daemon leaves out the events that were printed.
+    Attempt<bool> follow_session(Duration time_max) {
+        SubscriptionCursor passed;
+        passed.replace(*cursor);
+        const auto put = [&](const std::string& session) -> Attempt<void> {
+            json::object wanted{{"from", *from}};
+            if (!patterns->empty())
+                wanted["topics"] = json::array(patterns->begin(), patterns->end());
+            if (!passed.is_empty()) wanted["cursor"] = passed.text();
+            const std::string path =
+                fmt::format("/sessions/{}/subscriptions/events", percent_encoded(session));
+            const json::value start = GV_TRY(remote.send("PUT", path, wanted));
+            passed.replace(string_at(start, "cursor"));
+            return {};
+        };
+        const auto take = [&](const ServerEvent& event) {
+            json::value item = json_or_null(event.data);
+            if (event.kind == "position" || event.kind == "paused") {
+                passed.replace(string_at(item, "cursor"));
+                return true;
+            }
+            passed.merge(string_at(item, "cursor"));
+            if (json::object* const fields = *is_json ? item.if_object() : nullptr) {
+                (*fields)["cursor"] = passed.text(kPrintedStreamsMax);
+                fields->stable_erase("subscription");
+            }
+            return show(event.kind, item);
+        };
+        return remote.follow({.path = [](const std::string&) { return std::string("/sessions"); },
+                              .take = take,
+                              .time_max = time_max,
+                              .put_parts = put});
+    }
+
+    /// A daemon of version 0.1.0 has no sessions.
+    Attempt<bool> follow_stream(Duration time_max) {
         const auto path = [this](const std::string& last) {
             std::string events = "/events";
             for (const std::string& pattern : *patterns) add_query(events, "topic", pattern);
@@ -57,19 +108,21 @@ struct Subscribe : OverlayCommand {
             add_query(events, begin.empty() ? "from" : "cursor", begin.empty() ? *from : begin);
             return events;
         };
-        const auto take = [&](const ServerEvent& event) {
-            console.out << (*is_json ? json_line(event.data) : line_of(event, console.out_paint()));
-            if (event.kind == "event") ++received;
-            return *count == 0 || received < *count;
+        const auto take = [this](const ServerEvent& event) {
+            return show(event.kind, json_or_null(event.data));
         };
-        const Duration time_max =
-            *give_up_seconds > 0 ? duration_of(*give_up_seconds) : Duration::max();
-        const bool is_enough =
-            GV_TRY(remote.follow({.path = path, .take = take, .time_max = time_max}));
-        if (is_enough) return {};
-        return fail(ExitCode::timed_out, fmt::format("{} of {} events arrived in {} s", received,
-                                                     *count, *give_up_seconds));
+        return remote.follow({.path = path, .take = take, .time_max = time_max});
     }
+
+    /// Returns whether more events are wanted.
+    bool show(std::string_view kind, const json::value& item) {
+        console.out << (*is_json ? json_line(json::serialize(item))
+                                 : line_of(kind, item, console.out_paint()));
+        if (kind == "event") ++received_;
+        return *count == 0 || received_ < *count;
+    }
+
+    std::uint64_t received_ = 0;
 };
 
 }  // namespace
@@ -79,7 +132,9 @@ void add_subscribe(Commands& commands) {
   grapevine subscribe                              everything, from now on
   grapevine subscribe 'deploy.*' --from oldest
   grapevine subscribe --json --count 1 --give-up 30 deploy.finished
-  grapevine subscribe --cursor 5f2c-1071           continue after this event)");
+  grapevine subscribe --cursor 5f2c-1071           continue after this event
+
+It outlasts restarts of the daemon, and prints each event once.)");
 }
 
 }  // namespace grapevine::cli
