@@ -266,6 +266,10 @@ std::size_t Api::stream_count() const {
     return service_->stream_count();
 }
 
+void Api::end_orphaned_streams() {
+    service_->end_orphaned_streams();
+}
+
 void Api::close_streams() {
     service_->close_streams();
 }

@@ -94,6 +94,9 @@ public:
     /// Streams open now, of both kinds.
     [[nodiscard]] std::size_t stream_count() const;
 
+    /// Ends the streams of overlays that no longer exist, without waiting for their heartbeat.
+    void end_orphaned_streams();
+
     /// Ends all streams with the reason "shutting_down", and refuses new ones.
     void close_streams();
 

@@ -79,6 +79,16 @@ int fail(const Refusal& refusal) {
     return 1;
 }
 
+/// A full disk, or a write that was cut short, must not take the host out of its overlays.
+Refusal lost_content(const std::string& file, const Config& next) {
+    return {
+        .message = fmt::format("{} {}, so the configuration stays as it is", file,
+                               next.config_file.empty() ? "is gone" : "has no settings any more"),
+        .cure =
+            "restore the file, or write only the line [overlay] into it to leave all its "
+            "overlays"};
+}
+
 void configure_log(const LogConfig& config) {
     const auto level = runtime::log::parse_level(config.level);
     const auto format = runtime::log::parse_format(config.format);
@@ -145,6 +155,7 @@ public:
         if (::getpid() == 1) loop_.on_signal({SIGCHLD}, [](int) { runtime::reap_orphans(); });
         host_.reload_from([this] { return read_config_again(); });
         GV_TRY_VOID(open_api());
+        host_.on_removed([this] { api_->end_orphaned_streams(); });
         protect_listeners();
         show_life();
         watch_time();
@@ -351,12 +362,15 @@ private:
     /// Applies what concerns the log and the HTTP server.
     Host::NextConfig read_config_again() {
         auto next = load_config(config_.sources);
+        if (next && !next->has_file_content && !filled_file_.empty())
+            next = std::unexpected(std::vector{lost_content(filled_file_, *next)});
         if (!next) {
             for (const Refusal& refusal : next.error()) {
                 runtime::log::error("config", "not reloaded: {}", describe(refusal));
             }
             return {.view = {.problems = next.error()}};
         }
+        if (next->has_file_content) filled_file_ = next->config_file;
         control::ReloadView view{.keys_needing_restart = keys_needing_restart(config_, *next)};
         for (const std::string& key : view.keys_needing_restart) {
             runtime::log::warn("config", "{} has changed and takes effect at the next start", key);
@@ -423,6 +437,8 @@ private:
     }
 
     const Config config_;  ///< As it was at the start.
+    /// The configuration file, once it has had a key or a table.
+    std::string filled_file_ = config_.has_file_content ? config_.config_file : "";
     runtime::Loop loop_;
     StoreGate store_;
     runtime::Resolver resolver_;

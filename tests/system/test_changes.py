@@ -92,7 +92,7 @@ def rewrite(agent, dice, ports):
     order = dice.sample(ports, len(names))
     text = "".join(f'[overlay.{name}]\nbind = "127.0.0.1:{port}"\nkeys = ["{KEY}"]\n'
                    for name, port in zip(names, order))
-    (agent.folder / "grapevine.toml").write_text(text)
+    (agent.folder / "grapevine.toml").write_text("[overlay]\n" + text)
     return names
 
 

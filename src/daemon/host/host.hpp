@@ -78,6 +78,8 @@ public:
     };
     /// Each `reload` begins by calling `read`. Before `start`.
     void reload_from(std::function<NextConfig()> read) { read_config_ = std::move(read); }
+    /// Calls `removed` when a reload has removed an overlay. Before `start`.
+    void on_removed(std::function<void()> removed) { on_removed_ = std::move(removed); }
 
     // -- control::Control --
     [[nodiscard]] control::InfoView info() const override;
@@ -194,6 +196,7 @@ private:
     runtime::Resolver& resolver_;
     Config config_;
     std::function<NextConfig()> read_config_;
+    std::function<void()> on_removed_ = [] {};
     Turns reloads_;
     /// Of the last reload, apart from those that have a condition of their own.
     std::vector<Refusal> reload_problems_;

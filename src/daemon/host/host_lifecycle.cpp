@@ -484,6 +484,7 @@ void Host::follow(const std::string& name, const std::optional<control::OverlayS
         runtime::log::info("overlay", "'{}' is no longer configured: leaving it", name);
         return launcher_.close(name, Farewell::yes, [this, name, closed, done] {
             overlays_.erase(name);
+            on_removed_();
             closed([] {});
             done(control::OverlayView());
         });

@@ -72,6 +72,7 @@ public:
 
     std::expected<Config, std::vector<Refusal>> run(FileContent file) {
         refusals_ = std::move(file.refusals);
+        config_.has_file_content = file.has_content;
         for (const OwnKey& own : daemon_keys()) {
             if (own.key.default_text.empty()) continue;
             const std::string text(own.key.default_text);

@@ -109,6 +109,7 @@ struct Config {
     std::optional<std::string> join_token;  ///< From --join; checked by `parse_invitation`.
 
     std::string config_file;            ///< As read; empty when there is none.
+    bool has_file_content = false;      ///< The file has a key or a table.
     std::vector<std::string> warnings;  ///< One line each: legal, but probably not meant.
     ConfigSources sources;              ///< For loading it again.
 };

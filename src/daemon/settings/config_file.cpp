@@ -126,6 +126,7 @@ private:
     }
 
     void read_root(const toml::table& root) {
+        content_.has_content = !root.empty();
         for (const auto& [name, value] : root) {
             const bool is_section =
                 find_key(name.str()) == nullptr && !names_in_table(name.str()).empty();

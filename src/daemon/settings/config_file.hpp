@@ -27,6 +27,7 @@ struct FileContent {
     /// Every [overlay.NAME] with its place, even without keys.
     std::vector<std::pair<std::string, std::string>> overlays;
     std::vector<Refusal> refusals;
+    bool has_content = false;  ///< More than blanks and comments.
 };
 
 /// Reads the TOML `text`. `place` names the file. Refusals of unknown names suggest the nearest
