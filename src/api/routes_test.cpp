@@ -43,6 +43,7 @@ const std::vector<Example> kExamples = {
     {"removeOverlay", "/v1/overlays/a", ""},
     {"joinSeeds", "/v1/overlays/a/join", R"({"seeds":["h:1"]})"},
     {"leaveOverlay", "/v1/overlays/a/leave", ""},
+    {"rejoinOverlay", "/v1/overlays/a/rejoin", ""},
     {"inviteToOverlay", "/v1/overlays/a/invite", ""},
     {"joinByInvitation", "/v1/join", R"({"token":"gvi_x"})"},
     {"listMembers", "/v1/overlays/a/members", ""},

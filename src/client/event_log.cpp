@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <optional>
 #include <utility>
 #include <variant>
 
@@ -89,6 +90,15 @@ bool passes(const std::shared_ptr<const LogItem>& item, const control::Log::Filt
         item->what);
 }
 
+/// Of an event, or of the last event of a gap. Sequences of a gossiperl overlay name no event.
+std::optional<control::EventId> last_event_of(const LogItem& item) {
+    if (const auto* const gap = std::get_if<LogItem::Gap>(&item.what))
+        return control::EventId{gap->publisher, gap->epoch, gap->last, gap->channel};
+    const auto* const event = std::get_if<LogItem::Event>(&item.what);
+    if (event == nullptr || event->epoch == 0) return std::nullopt;
+    return control::EventId{event->publisher, event->epoch, event->sequence, event->channel};
+}
+
 }  // namespace
 
 std::size_t cost_of(const LogItem& item) {
@@ -121,6 +131,23 @@ void EventLog::lose(std::uint64_t count) {
     while (!items_.empty()) drop_oldest();
     next_ += count;
     wake_readers();
+}
+
+void EventLog::expect_repeats() {
+    last_sequences_.clear();
+    for (const Entry& entry : items_) {
+        const auto* const item = std::get_if<Item>(&entry.held);
+        if (const auto id = item != nullptr ? last_event_of(**item) : std::nullopt)
+            last_sequences_[{id->publisher, id->epoch, id->channel}] = id->sequence;
+    }
+}
+
+bool EventLog::is_repeated(const LogItem& item) const {
+    if (last_sequences_.empty()) return false;
+    const auto id = last_event_of(item);
+    if (!id) return false;
+    const auto last = last_sequences_.find({id->publisher, id->epoch, id->channel});
+    return last != last_sequences_.end() && id->sequence <= last->second;
 }
 
 void EventLog::wake_readers() {

@@ -4,9 +4,11 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <tuple>
 #include <variant>
 #include <vector>
 
@@ -43,6 +45,11 @@ public:
     /// Leaves out the offsets of `count` items that were lost before they came here, so that
     /// readers miss them. All earlier items are dropped.
     void lose(std::uint64_t count);
+    /// The overlay is opened again, and will fetch events from other members that the log has now.
+    /// Notes the last sequence of each of their streams, until the next call.
+    void expect_repeats();
+    /// Whether this event or gap was in the log, or before it, at the last `expect_repeats`.
+    [[nodiscard]] bool is_repeated(const control::LogItem& item) const;
     /// Drops items that are too old.
     void expire(Instant now);
     /// Changes the limits, and drops items above them.
@@ -97,6 +104,8 @@ private:
     std::uint64_t next_ = 1;
     std::size_t bytes_ = 0;
     std::deque<Entry> items_;
+    /// By publisher, epoch and channel.
+    std::map<std::tuple<std::string, std::uint32_t, std::uint32_t>, std::uint64_t> last_sequences_;
     std::vector<std::weak_ptr<std::function<void()>>> wakes_;
     std::shared_ptr<Readers> readers_ = std::make_shared<Readers>();
 };

@@ -44,6 +44,20 @@ std::vector<std::uint64_t> offsets(const Log::Page& page) {
     return result;
 }
 
+TEST(EventLog, knows_the_events_that_a_reopened_overlay_fetches_again) {
+    EventLog log({}, "aa");
+    log.append(at(0s), event("t", 10, 6));
+    EXPECT_FALSE(log.is_repeated(event("t", 10, 6)));
+    log.expect_repeats();
+    EXPECT_TRUE(log.is_repeated(event("t", 10, 6)));
+    EXPECT_TRUE(log.is_repeated(gap()));
+    EXPECT_FALSE(log.is_repeated(event("t", 10, 7)));
+    EXPECT_FALSE(log.is_repeated(member()));
+    LogItem of_next_epoch = event("t", 10, 1);
+    std::get<LogItem::Event>(of_next_epoch.what).epoch = 2;
+    EXPECT_FALSE(log.is_repeated(of_next_epoch));
+}
+
 TEST(EventLog, counts_offsets_from_one) {
     EventLog log({}, "aa");
     EXPECT_EQ(log.oldest(), 1U);

@@ -71,9 +71,11 @@ public:
     virtual void change_overlay(OverlaySpec spec, Reply<OverlayView> reply) = 0;
     /// Leaves the overlay, and deletes its definition, identity and records.
     virtual void remove_overlay(const std::string& overlay, Reply<void> reply) = 0;
-    /// Leaves, but keeps the definition: the overlay is silent until the daemon starts again.
+    /// Leaves, but keeps the definition: the overlay is silent until it is joined again.
     virtual void leave_overlay(const std::string& overlay, Reply<void> reply) = 0;
-    /// Contacts these seeds now, and keeps them.
+    /// Opens an overlay that was left or has failed. Does nothing to one that runs.
+    virtual void rejoin_overlay(const std::string& overlay, Reply<void> reply) = 0;
+    /// Contacts these seeds now, and keeps them. Opens an overlay that was left.
     virtual void add_seeds(const std::string& overlay, const std::vector<std::string>& seeds,
                            Reply<void> reply) = 0;
     /// Creates the overlay that an invitation describes, or adds its seeds if we are in it already,

@@ -55,6 +55,9 @@ class Client(threading.Thread):
     def leave(self, name):
         self.ask("POST", f"/v1/overlays/{name}/leave")
 
+    def rejoin(self, name):
+        self.ask("POST", f"/v1/overlays/{name}/rejoin")
+
     def fill(self, name):
         """So that there is something to copy."""
         values = {f"k{i}": "x" * 1000 for i in range(200)}
@@ -74,8 +77,8 @@ class Client(threading.Thread):
         self.ask("GET", "/metrics")
 
     def run(self):
-        actions = [self.create, self.create, self.change, self.remove, self.leave, self.fill,
-                   self.copy, self.read]
+        actions = [self.create, self.create, self.change, self.remove, self.leave, self.rejoin,
+                   self.fill, self.copy, self.read]
         while not self.is_over:
             try:
                 self.dice.choice(actions)(self.dice.choice(NAMES))

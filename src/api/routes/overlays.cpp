@@ -161,7 +161,7 @@ void add_fields(AnswerFields& to, const control::OverlayView& overlay) {
            {.about = "Where it is defined, and therefore where its settings are changed.",
             .one_of = {"file", "api", "session"}});
     to.add("state", overlay.state,
-           {.about = "left: this daemon sends nothing until its next start. failed: it could "
+           {.about = "left: this daemon sends nothing until it rejoins. failed: it could "
                      "not start; its condition says why.",
             .one_of = {"starting", "running", "left", "failed"}});
     to.add("view_fingerprint", overlay.view_fingerprint,
@@ -286,6 +286,10 @@ void handle_leave(Service& service, const CallPointer& call) {
     service.control().leave_overlay(call->path_value("overlay"), answer(call));
 }
 
+void handle_rejoin(Service& service, const CallPointer& call) {
+    service.control().rejoin_overlay(call->path_value("overlay"), answer(call));
+}
+
 void handle_invite(Service& service, const CallPointer& call) {
     std::vector<std::string> seeds;
     if (!call->request.body.empty()) {
@@ -336,8 +340,12 @@ Routes overlay_routes() {
             .takes<SeedList>(),
         Route("POST /v1/overlays/{overlay}/leave", "leaveOverlay", Access::admin, handle_leave)
             .about("Leave an overlay",
-                   "Tells the other members, and keeps the definition. The daemon joins again at "
-                   "its next start."),
+                   "Tells the other members, and keeps the definition. The daemon joins again with "
+                   "rejoinOverlay, or at its next start."),
+        Route("POST /v1/overlays/{overlay}/rejoin", "rejoinOverlay", Access::admin, handle_rejoin)
+            .about("Return to an overlay that was left",
+                   "With the same identity, record and services. Answers when the overlay runs, "
+                   "and changes nothing if it runs already."),
         Route("POST /v1/overlays/{overlay}/invite", "inviteToOverlay", Access::admin, handle_invite)
             .about("Make an invitation",
                    "A token with the name, key and seeds of the overlay. Everybody who has it can "

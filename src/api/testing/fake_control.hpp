@@ -358,6 +358,9 @@ public:
     void leave_overlay(const std::string& overlay, control::Reply<void> reply) override {
         give_on(overlay, std::move(reply), {});
     }
+    void rejoin_overlay(const std::string& overlay, control::Reply<void> reply) override {
+        give_on(overlay, std::move(reply), {});
+    }
     void add_seeds(const std::string& overlay, const std::vector<std::string>&,
                    control::Reply<void> reply) override {
         give_on(overlay, std::move(reply), {});

@@ -111,6 +111,18 @@ struct Leave : OverlayCommand {
 
     Attempt<void> run() override {
         GV_TRY_VOID(remote.send_bytes("POST", "/leave"));
+        const std::string name = safe_text(GV_TRY(remote.overlay()));
+        console.err << fmt::format("left {0}; to return: grapevine rejoin --overlay {0}\n", name);
+        return {};
+    }
+};
+
+struct Rejoin : OverlayCommand {
+    /// The daemon reads the shared map from the disk before it answers.
+    explicit Rejoin(const Place& place) : OverlayCommand(place, {.timeout_seconds = 60}) {}
+
+    Attempt<void> run() override {
+        GV_TRY_VOID(remote.send_bytes("POST", "/rejoin"));
         return {};
     }
 };
@@ -145,8 +157,14 @@ void add_join(Commands& commands) {
   ssh web-1 grapevine invite | grapevine join -    keeps the token out of the shell's history
 
 If no seed answers, the command fails and says why. The daemon continues to try them.)");
-    commands.add<Leave>("leave", "Leave an overlay until the daemon starts again.", R"(Examples:
-  grapevine leave --overlay demo)");
+    commands.add<Leave>("leave", "Leave an overlay, and keep its definition.", R"(Examples:
+  grapevine leave --overlay demo
+
+The host returns with `grapevine rejoin`, and when its daemon starts again.)");
+    commands.add<Rejoin>("rejoin", "Return to an overlay that this host has left.", R"(Examples:
+  grapevine rejoin --overlay demo
+
+The host keeps its identity, record and services. If it has not left, nothing changes.)");
 }
 
 void add_invite(Commands& commands) {

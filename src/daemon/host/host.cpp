@@ -330,6 +330,9 @@ void Host::add_seeds(const std::string& name, const std::vector<std::string>& se
                                                    : Outcome<void>();
     }();
     if (!kept) return reply(kept);
+    // It opens with the seeds of its settings, which have these now.
+    if (overlays_.at(name).state == OverlayState::left)
+        return rejoin_overlay(name, std::move(reply));
     on(
         name, [whole](control::NativeOverlay& overlay) { return overlay.join(whole); },
         std::move(reply));

@@ -97,6 +97,7 @@ public:
     void change_overlay(control::OverlaySpec spec, Shown reply) override;
     void remove_overlay(const std::string& name, control::Reply<void> reply) override;
     void leave_overlay(const std::string& name, control::Reply<void> reply) override;
+    void rejoin_overlay(const std::string& name, control::Reply<void> reply) override;
     void add_seeds(const std::string& name, const std::vector<std::string>& seeds,
                    control::Reply<void> reply) override;
     void join(const std::string& token, Shown reply) override;

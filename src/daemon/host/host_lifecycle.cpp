@@ -344,6 +344,15 @@ void Host::leave_overlay(const std::string& name, control::Reply<void> reply) {
     });
 }
 
+void Host::rejoin_overlay(const std::string& name, control::Reply<void> reply) {
+    in_turn(name, without_view(std::move(reply)), [this, name](const Shown& joined) {
+        const auto entry = overlays_.find(name);
+        if (!entry) return joined(std::unexpected(entry.error()));
+        if ((*entry)->state == OverlayState::running) return joined(control::OverlayView());
+        launcher_.open(name, joined);
+    });
+}
+
 // -- For the old REST API --
 
 void Host::create_gossiperl(const std::string& name, control::gossiperl::Settings settings,

@@ -197,6 +197,7 @@ void OverlayLauncher::launch(const std::string& name, MakePump make, Shown reply
     HostedOverlay& entry = overlays_.at(name);
     *entry.company = {};  // A new pump knows no members.
     entry.company->expect(static_cast<std::size_t>(entry.spec.wait_for.value_or(1)));
+    entry.log->expect_repeats();
     entry.conditions.clear();
     entry.clock_correction_ms = 0;
     using Opened = Outcome<std::unique_ptr<OverlayPump>>;
@@ -355,6 +356,7 @@ void OverlayLauncher::take_news(const std::string& name) {
     const auto aggregates = entry.aggregates;
     const auto services = entry.services;
     News::Taken taken = entry.news->take();
+    std::erase_if(taken.items, [&](const auto& item) { return log->is_repeated(item); });
     if (services) services->take_news(taken.items, taken.lost == 0);
     const bool was_complete = company->is_complete();
     for (control::LogItem& item : taken.items) {

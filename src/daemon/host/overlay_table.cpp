@@ -37,7 +37,8 @@ Outcome<HostedOverlay*> OverlayTable::find_running(const std::string& overlay) {
     return refuse(Refusal::Code::unavailable,
                   has_left ? fmt::format("this daemon has left the overlay '{}'", overlay)
                            : fmt::format("the overlay '{}' is still starting", overlay),
-                  has_left ? "restart the daemon to join it again" : "ask again in a moment",
+                  has_left ? fmt::format("to return, run: grapevine rejoin --overlay {}", overlay)
+                           : "ask again in a moment",
                   "overlay");
 }
 

@@ -9,7 +9,7 @@ import { SetRecord } from "./set_record";
 function leave(store: OverlayStore): void {
   confirmAndDo({
     title: `Leave ${store.name}?`,
-    text: `This daemon tells all members that it leaves ${store.name}. It joins again when it is restarted.`,
+    text: `This daemon tells all members that it leaves ${store.name}. It joins again with "grapevine rejoin".`,
     button: "Leave",
   }, `This daemon has left ${store.name}.`, () => store.request("POST", ["leave"]));
 }

@@ -26,7 +26,10 @@ function Connection({ store }: { store: OverlayStore }) {
         <p class="banner">The connection to the daemon is lost. This page tries to connect again; its data may be old.</p>
       )}
       {store.overlay.value?.state === "left" && (
-        <p class="banner">This daemon has left {store.name}. It joins again when it is restarted.</p>
+        <p class="banner">
+          This daemon has left {store.name}. It joins again with <code>grapevine rejoin --overlay {store.name}</code>, or
+          when it is restarted.
+        </p>
       )}
       {missed.times > 0 && (
         <p class="banner row">
