@@ -81,6 +81,18 @@ inline constexpr std::size_t kSampleTextBytesMax = 1024;
 /// Bytes read of a program's output; more is an error, because a number is short.
 /// At the limit: an error of the sample.
 inline constexpr std::size_t kSampleOutputBytesMax = 4096;
+/// The words of a `seeds_command`; nothing special in this value.
+/// At the limit: refused.
+inline constexpr std::size_t kSeedsCommandWordsMax = 64;
+/// Bytes of its output: 10,000 addresses with ports.
+/// At the limit: the run has failed, and the last seeds stay.
+inline constexpr std::size_t kSeedsOutputBytesMax = std::size_t{256} * 1024;
+/// Bytes of its standard error that a condition shows.
+/// At the limit: the beginning is left out.
+inline constexpr std::size_t kSeedsErrorBytesMax = 400;
+/// Seeds that are used of one run: half of what an overlay can have, so that `seeds` has room.
+/// At the limit: so many are chosen at random, others at each run.
+inline constexpr std::size_t kListedSeedsMax = 32;
 /// Items of an overlay (events, changes of members and keys) that wait for the thread of the API: a
 /// minute of 1,000 events a second.
 /// At the limit: dropped; subscribers get the number of missed items.

@@ -30,11 +30,24 @@ void Seeds::add(Instant now, const std::vector<std::string>& seeds) {
     for (const std::string& seed : seeds) append(seed);
     for (Seed& seed : seeds_) {
         if (std::ranges::find(seeds, seed.name) == seeds.end()) continue;
+        seed.is_listed = false;
         seed.urgent_until = now + kUrgentFor;
         seed.next_lookup = now;
         seed.finding = seed.endpoints.empty() ? Reaction::resolving : Reaction::silent;
         for (const Endpoint& endpoint : seed.endpoints) outbox_.push(Contact{endpoint});
     }
+    pause_ = kRetryFirst;
+    next_turn_ = now;
+}
+
+void Seeds::replace_listed(Instant now, const std::vector<std::string>& seeds) {
+    std::erase_if(seeds_, [&](const Seed& seed) {
+        return seed.is_listed && std::ranges::find(seeds, seed.name) == seeds.end();
+    });
+    const std::size_t kept = seeds_.size();
+    for (const std::string& seed : seeds) append(seed);
+    if (seeds_.size() == kept) return;
+    for (std::size_t index = kept; index < seeds_.size(); ++index) seeds_[index].is_listed = true;
     pause_ = kRetryFirst;
     next_turn_ = now;
 }

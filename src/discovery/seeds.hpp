@@ -58,6 +58,9 @@ public:
     /// Adds new seeds (up to kSeedsMax in all, then new ones are ignored) and contacts them at
     /// once.
     void add(Instant now, const std::vector<std::string>& seeds);
+    /// Adds seeds that a program has listed, and removes those of its last list that are not among
+    /// them. A seed that was also given in another way stays.
+    void replace_listed(Instant now, const std::vector<std::string>& seeds);
     /// The answer to `Resolve`; empty if the name was not found. Then the old addresses are kept.
     void resolved(Instant now, const std::string& name, const std::vector<Endpoint>& endpoints);
 
@@ -92,6 +95,7 @@ private:
     struct Seed {
         std::string name;
         bool is_numeric = false;
+        bool is_listed = false;  ///< Only by `replace_listed`.
         std::vector<Endpoint> endpoints;
         Instant next_lookup{};
         Instant urgent_until{};

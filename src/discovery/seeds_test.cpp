@@ -1,5 +1,6 @@
 #include "discovery/seeds.hpp"
 
+#include <algorithm>
 #include <gtest/gtest.h>
 
 #include "base/limits.hpp"
@@ -36,6 +37,19 @@ bool nobody(const Endpoint&) {
 
 const Endpoint kFirst = Endpoint::v4(10, 0, 0, 1, 9471);
 const Endpoint kSecond = Endpoint::v4(10, 0, 0, 2, 9471);
+
+TEST(Seeds, a_list_replaces_the_last_list_and_no_other_seed) {
+    Seeds seeds({"10.0.0.1:9471"}, {}, nobody, 1);
+    seeds.replace_listed(at(0s), {"10.0.0.1:9471", "10.0.0.3:9471", "10.0.0.4:9471"});
+    seeds.add(at(0s), {"10.0.0.4:9471"});
+    seeds.advance(at(0s));
+    drain(seeds);
+    seeds.replace_listed(at(1ms), {"10.0.0.2:9471"});
+    EXPECT_EQ(seeds.names(),
+              (std::vector<std::string>{"10.0.0.1:9471", "10.0.0.4:9471", "10.0.0.2:9471"}));
+    seeds.advance(at(1ms));
+    EXPECT_EQ(std::ranges::count(drain(seeds).contacts, kSecond), 1);
+}
 
 TEST(Seeds, alone_everybody_known_is_tried_at_once) {
     Seeds seeds({"10.0.0.1:9471"}, {kSecond}, nobody, 1);

@@ -135,6 +135,12 @@ void Overlay::join(Instant now, const std::vector<std::string>& seeds) {
     finish(now);
 }
 
+void Overlay::replace_listed_seeds(Instant now, const std::vector<std::string>& seeds) {
+    seeds_.replace_listed(now, seeds);
+    settings_.seeds = seeds_.names();
+    finish(now);
+}
+
 Instant Overlay::deadline() const {
     return std::min({node_.deadline(), seeds_.deadline(), next_housekeeping_, rotation_.deadline(),
                      rollout_.deadline(), summaries_.deadline(), twins_.deadline(),

@@ -193,6 +193,8 @@ public:
     protocol::Input<protocol::Node, Overlay> node(Instant now) { return {node_, *this, now}; }
     void leave(Instant now);
     void join(Instant now, const std::vector<std::string>& seeds);
+    /// See discovery::Seeds::replace_listed.
+    void replace_listed_seeds(Instant now, const std::vector<std::string>& seeds);
     /// New name, labels or addresses of our own.
     void change_self(Instant now, std::string member_name, std::vector<wire::Label> labels,
                      std::vector<Endpoint> addresses);

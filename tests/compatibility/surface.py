@@ -180,12 +180,13 @@ def configuration(page: str, agent_flags: Json) -> Json:
         if not line.startswith("| ") or line.startswith("| key |"):
             continue
         name, names, default, changes, meaning = line.strip("| ").split(" | ", 4)
-        flag, variable = names.replace("`", "").split()
+        # A key that is only in the file has neither.
+        flag, variable = names.replace("`", "").split() if names.startswith("`") else ("", "")
         in_file = name.startswith("`")
         key = ".".join(filter(None, (table, name.strip("`") if in_file else f"({flag})")))
         keys[key] = {
             "flag": flag, "variable": variable, "changes": changes,
-            "type": agent_flags[flag]["value"]}
+            "type": agent_flags[flag]["value"] if flag else ""}
         if choices := re.search(r" One of: (.*)\.$", meaning):
             keys[key]["choices"] = choices[1].replace("`", "").split()
         # What is said in words may be said in others, but for the values in it.

@@ -93,6 +93,7 @@ BEFORE = {
                                             ("gamma", 'rack = "b"'))),
     "docs/guide/queries.md": Before("prod", _WEB),
     "docs/guide/security.md": Before("prod"),
+    "docs/guide/seeds.md": Before("prod"),
     "docs/guide/services.md": Before(),
     "docs/guide/state.md": Before(),
     "docs/guide/status.md": Before(),

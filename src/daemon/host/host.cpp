@@ -133,6 +133,7 @@ void Host::watch_conditions() {
         launcher_.tell_services(entry);
         if (entry.log) entry.log->expire(loop_.now());
     }
+    seed_commands_.tick();
     retry_failed();
     conditions_timer_.arm(loop_.now() + kLookInterval);
 }
@@ -162,6 +163,7 @@ std::vector<control::Condition> Host::find_conditions() const {
     };
     add_if_ambiguous("dns", config_.dns);
     add_if_ambiguous("consul", config_.consul);
+    seed_commands_.add_conditions(found);
     for (const auto& [name, entry] : overlays_) {
         if (entry.new_identity && loop_.now() < entry.new_identity->second)
             found.push_back(entry.new_identity->first);

@@ -21,6 +21,7 @@
 #include "daemon/host/turns.hpp"
 #include "daemon/lab/lab_room.hpp"
 #include "daemon/limits.hpp"
+#include "daemon/seeds/seed_commands.hpp"
 #include "daemon/settings/config.hpp"
 #include "daemon/settings/invitation.hpp"
 #include "daemon/sql/sampler.hpp"
@@ -215,6 +216,7 @@ private:
     SqlRunner sql_;
     OverlayTable overlays_;
     QueryRouter queries_{loop_, overlays_};
+    SeedCommands seed_commands_{loop_, overlays_};
     Turns turns_;  ///< Of what is done with each overlay.
     OverlayLauncher launcher_;
     runtime::Timer conditions_timer_;

@@ -305,8 +305,10 @@ void OverlayLauncher::on_launched(const std::string& name, std::unique_ptr<Overl
     // It runs, even if requests to it are refused because the daemon is ending.
     host_.control.show_overlay(name, [this, name, reply](Outcome<control::OverlayView> view) {
         const HostedOverlay& shown = overlays_.at(name);
-        if (view && shown.services)
-            shown.services->start(view->id, !view->seeds.empty() || shown.has_cached_peers);
+        if (view && shown.services) {
+            shown.services->start(view->id, !view->seeds.empty() || shown.has_cached_peers ||
+                                                host_.config.seeds_commands.contains(name));
+        }
         tell_services(shown);
         reply(view ? std::move(view) : stub_view(shown, host_.sampler, host_.config.name));
     });

@@ -72,6 +72,8 @@ public:
     // -- Of native overlays only --
     /// The addresses to announce (port 0: the bound one), and all that this host has now.
     virtual void relocate(std::vector<Endpoint> /*addresses*/, std::vector<Subnet> /*subnets*/) {}
+    /// What `seeds_command` has listed, in place of its last list.
+    virtual void replace_listed_seeds(const std::vector<std::string>& /*seeds*/) {}
     /// What is read here, as patterns of topics.
     virtual void set_interest(std::vector<std::string> patterns) { (void)patterns; }
     /// The keys that are valid, the first to seal with: secrets.

@@ -181,6 +181,11 @@ Outcome<void> Pump::join(const std::vector<std::string>& seeds) {
     return {};
 }
 
+void Pump::replace_listed_seeds(const std::vector<std::string>& seeds) {
+    overlay_->replace_listed_seeds(loop_.now(), seeds);
+    drain();
+}
+
 void Pump::change(const control::OverlaySpec& before, const control::OverlaySpec& after) {
     overlay::Settings settings = settings_of(after);
     if (before.keys != after.keys) {

@@ -62,6 +62,7 @@ public:
     Outcome<void> erase_record(const std::string& key) override;
     Outcome<void> forget(const std::string& member) override;
     Outcome<void> join(const std::vector<std::string>& seeds) override;
+    void replace_listed_seeds(const std::vector<std::string>& seeds) override;
 
     void change(const control::OverlaySpec& before, const control::OverlaySpec& after) override;
     void relocate(std::vector<Endpoint> addresses, std::vector<Subnet> subnets) override;

@@ -159,6 +159,11 @@ private:
             const auto key = std::ranges::find(config_keys(), name, &Key::environment);
             if (key == config_keys().end()) {
                 warn_of_unknown(name);
+            } else if (key->where == Key::Where::only_in_file) {
+                config_.warnings.push_back(
+                    fmt::format("the environment variable {} is ignored: write {} into the "
+                                "configuration file",
+                                name, key->last_name()));
             } else if (!value.empty()) {  // Shells and unit files unset variables by an empty text.
                 all.push_back({&*key, "", name, {value}, ""});
             }
@@ -222,7 +227,9 @@ private:
     void warn_of_unknown(std::string_view name) {
         if (std::ranges::find(kCommandLineVariables, name) != kCommandLineVariables.end()) return;
         std::vector<std::string> variables;
-        for (const Key& key : config_keys()) variables.push_back(key.environment());
+        for (const Key& key : config_keys()) {
+            if (key.where != Key::Where::only_in_file) variables.push_back(key.environment());
+        }
         const std::vector<std::string_view> known(variables.begin(), variables.end());
         const auto nearest = nearest_name(name, known);
         if (!nearest) return;
@@ -376,7 +383,9 @@ private:
             if (refusal.field == "member_name" && !places_.contains(key)) continue;
             refuse(place_of(key), key, refusal);
         }
-        const bool has_seeds = !is_gossiperl(spec) && !spec.seeds->empty();
+        check_seeds_command(spec, prefix + ".seeds_command");
+        const bool has_seeds = !is_gossiperl(spec) &&
+                               (!spec.seeds->empty() || config_.seeds_commands.contains(spec.name));
         if (has_seeds && !spec.keys) {
             refuse(place_of(prefix + ".seeds"), prefix,
                    {.message = "has seeds but no keys: the members would not accept this host",
@@ -394,6 +403,25 @@ private:
         }
         expand_open_key(spec);
         if (is_open(spec)) config_.warnings.push_back(open_warning(spec.name));
+    }
+
+    void check_seeds_command(const control::OverlaySpec& spec, const std::string& key) {
+        const auto command = config_.seeds_commands.find(spec.name);
+        if (command == config_.seeds_commands.end()) return;
+        const std::vector<std::string>& words = command->second;
+        if (is_gossiperl(spec)) {
+            refuse(place_of(key), key,
+                   {.message = "does not exist in the gossiperl protocol", .cure = "use seeds"});
+        } else if (words.empty() || words.front().empty()) {
+            refuse(place_of(key), key,
+                   {.message = "names no program", .cure = "name one, or remove the key"});
+        } else if (words.size() == 1 && words.front().contains(' ')) {
+            refuse(place_of(key), key,
+                   {.message = "has blanks in its only word, and no shell splits it",
+                    .cure = R"(write each argument by itself, or begin with "sh", "-c")"});
+        } else if (const auto checked = check_key_value(seeds_command_key().key, words); !checked) {
+            refuse(place_of(key), key, checked.error());
+        }
     }
 
     /// Two overlays cannot have the same port on the same address, or on all addresses.

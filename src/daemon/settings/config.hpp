@@ -105,6 +105,8 @@ struct Config {
     /// always set. `keys` may be absent only if there are no seeds: the daemon then makes a key at
     /// the first start and keeps it. `advertise` may be absent: the addresses of `bind`.
     std::vector<control::OverlaySpec> overlays;
+    /// By overlay: a program and its arguments. None is empty.
+    std::map<std::string, std::vector<std::string>> seeds_commands;
 
     std::optional<std::string> join_token;  ///< From --join; checked by `parse_invitation`.
 

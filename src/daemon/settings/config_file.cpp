@@ -29,6 +29,7 @@ std::string_view kind_of(const toml::node& node) {
 
 /// How to write a value of this key.
 std::string form_of(const Key& key) {
+    if (key.name == "overlay.seeds_command") return R"(write seeds_command = ["cat", "seeds.txt"])";
     std::string value;
     if (!key.default_text.empty()) {
         value = key.default_text.substr(0, key.default_text.find(','));

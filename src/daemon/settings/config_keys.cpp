@@ -7,6 +7,7 @@
 #include "api/limits.hpp"
 #include "base/limits.hpp"
 #include "base/overloaded.hpp"
+#include "daemon/limits.hpp"
 #include "dns/limits.hpp"
 #include "runtime/limits.hpp"
 
@@ -228,6 +229,16 @@ const OwnKey kDaemonKeys[] = {
          .where = kNotInFile}),
 };
 
+Place seeds_command_of(Config& config, Spec* spec) {
+    return &config.seeds_commands[spec->name];
+}
+
+const OwnKey kSeedsCommandKey =
+    own("overlay.seeds_command", seeds_command_of, KeyType::list, {0, kSeedsCommandWordsMax},
+        "A program and its arguments that prints further seeds, such as the tool of a cloud. It "
+        "runs at the start, at a reload, while this member is alone, and every 10 minutes.",
+        {.change = kAtReload, .where = Key::Where::only_in_file});
+
 // Of overlays of the old protocol; the names are its own, where it has some.
 const OwnKey kGossiperlKeys[] = {
     own("overlay.symmetric_key", old<&Old::symmetric_key>, KeyType::text, {1, kOldTextBytesMax},
@@ -293,12 +304,18 @@ std::span<const OwnKey> gossiperl_keys() {
     return kGossiperlKeys;
 }
 
+const OwnKey& seeds_command_key() {
+    return kSeedsCommandKey;
+}
+
 std::span<const Key> config_keys() {
     static const std::vector<Key> all = [] {
         std::vector<Key> keys;
         for (const OwnKey& own : kDaemonKeys) keys.push_back(own.key);
-        const auto settings = control::overlay_settings();
-        keys.insert(keys.end(), settings.begin(), settings.end());
+        for (const Key& setting : control::overlay_settings()) {
+            keys.push_back(setting);
+            if (setting.name == "overlay.seeds") keys.push_back(kSeedsCommandKey.key);
+        }
         for (const OwnKey& own : kGossiperlKeys) keys.push_back(own.key);
         return keys;
     }();
@@ -347,7 +364,8 @@ void set_key(const Key& key, Config& config, control::OverlaySpec* spec, KeyValu
     if (!std::holds_alternative<std::monostate>(key.field)) {
         return control::set_value(key, *spec, std::move(value));
     }
-    for (const std::span<const OwnKey> keys : {daemon_keys(), gossiperl_keys()}) {
+    for (const std::span<const OwnKey> keys :
+         {daemon_keys(), gossiperl_keys(), std::span(&kSeedsCommandKey, 1)}) {
         for (const OwnKey& own : keys) {
             if (own.key.name == key.name) own.set(config, spec, value);
         }

@@ -23,10 +23,13 @@ std::string reference_row(const Key& key) {
         meaning += fmt::format(" One of: `{}`.", fmt::join(key.choices, "` `"));
     }
     if (key.is_number()) meaning += fmt::format(" {}.", range_of(key));
-    return fmt::format("| {} | `{}` `{}` | {} | {} | {} |\n",
+    const std::string elsewhere = key.where == Key::Where::only_in_file
+                                      ? "(only in the file)"
+                                      : fmt::format("`{}` `{}`", key.flag(), key.environment());
+    return fmt::format("| {} | {} | {} | {} | {} |\n",
                        key.where == Key::Where::not_in_file ? "(not in the file)"
                                                             : fmt::format("`{}`", key.last_name()),
-                       key.flag(), key.environment(),
+                       elsewhere,
                        key.default_text.empty() ? std::string(key.default_words)
                                                 : fmt::format("`{}`", key.default_text),
                        change_text(key), meaning);

@@ -94,6 +94,8 @@ std::string describe_overlay(Config& config, control::OverlaySpec spec) {
         }
     } else {
         text += describe_keys(std::exchange(spec.keys, std::nullopt));
+        if (config.seeds_commands.contains(spec.name))
+            text += describe_value(seeds_command_key().key, config.seeds_commands.at(spec.name));
         spec.protocol.reset();
         spec.detector = detector_of(spec);
         spec.dissemination = dissemination_of(spec);

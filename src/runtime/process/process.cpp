@@ -55,7 +55,8 @@ Outcome<Redirection> redirect(const OutputTarget& target) {
             if (redirection.theirs.is_open()) return redirection;
             return std::unexpected(
                 system_refusal(fmt::format("cannot write to {}", target.file.string()), errno));
-        case OutputTarget::Kind::pipe: {
+        case OutputTarget::Kind::pipe:
+        case OutputTarget::Kind::second_pipe: {
             auto [read_end, write_end] = GV_TRY(make_pipe());
             redirection.ours = std::move(read_end);
             redirection.theirs = std::move(write_end);
@@ -326,6 +327,7 @@ Outcome<ChildProcess> ChildProcess::spawn(ProcessOptions options) {
         return std::unexpected(std::move(refusal));
     }
     child.output_ = std::move(output.ours);
+    child.error_ = std::move(error.ours);
     return child;
 }
 
@@ -355,6 +357,7 @@ ChildProcess::ChildProcess(ChildProcess&& other) noexcept
       group_(other.group_),
       status_(other.status_),
       output_(std::move(other.output_)),
+      error_(std::move(other.error_)),
       guard_(std::exchange(other.guard_, std::nullopt)) {}
 
 ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
@@ -364,6 +367,7 @@ ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
         group_ = other.group_;
         status_ = other.status_;
         output_ = std::move(other.output_);
+        error_ = std::move(other.error_);
         guard_ = std::exchange(other.guard_, std::nullopt);
     }
     return *this;

@@ -21,14 +21,16 @@ struct ExitStatus {
     [[nodiscard]] bool is_success() const { return code == 0; }
 };
 
-/// Where one of a child's output streams goes. If both are a pipe, it is the same one.
+/// Where one of a child's output streams goes. If both are a `pipe`, it is the same one;
+/// `second_pipe` keeps the standard error apart.
 struct OutputTarget {
-    enum class Kind : std::uint8_t { inherit, discard, file, pipe };
+    enum class Kind : std::uint8_t { inherit, discard, file, pipe, second_pipe };
     Kind kind = Kind::inherit;
     std::filesystem::path file{};  ///< For `Kind::file`. Appended to, made with mode 0600.
 
     static OutputTarget discard() { return {Kind::discard, {}}; }
     static OutputTarget pipe() { return {Kind::pipe, {}}; }
+    static OutputTarget second_pipe() { return {Kind::second_pipe, {}}; }
     static OutputTarget to_file(std::filesystem::path path) {
         return {Kind::file, std::move(path)};
     }
@@ -98,6 +100,8 @@ public:
 
     /// Where its standard output is read, if that is a pipe; else -1.
     [[nodiscard]] int output_descriptor() const { return output_.value(); }
+    /// Where its standard error is read, if that is a second pipe; else -1.
+    [[nodiscard]] int error_descriptor() const { return error_.value(); }
 
 private:
     ChildProcess(pid_t pid, ProcessOptions::Group group) : pid_(pid), group_(group) {}
@@ -114,6 +118,7 @@ private:
     ProcessOptions::Group group_ = ProcessOptions::Group::ours;
     std::optional<ExitStatus> status_;
     FileDescriptor output_;
+    FileDescriptor error_;
     std::optional<Guard> guard_;
 };
 

@@ -32,7 +32,8 @@ public:
           bytes_max_(bytes_max),
           done_(std::move(done)),
           ended_(loop.context()),
-          output_(loop.context()),
+          output_(loop),
+          errors_(loop),
           timer_(loop, [this] { time_out(); }) {}
 
     /// What becomes of the processes that are still in its group when the program ends.
@@ -52,11 +53,10 @@ public:
             return end_later(std::unexpected(system_refusal("cannot watch the program", errno)));
         }
         ended_.assign(watched);
-        output_.assign(::fcntl(child_->output_descriptor(), F_DUPFD_CLOEXEC, 0));
-        output_.non_blocking(true);
         timer_.arm(loop_.now() + time_max_);
         await_end();
-        read();
+        listen(output_, child_->output_descriptor());
+        listen(errors_, child_->error_descriptor());
     }
 
     void close() {
@@ -65,6 +65,14 @@ public:
     }
 
 private:
+    struct Pipe {
+        explicit Pipe(Loop& loop) : end(loop.context()) {}
+
+        asio::posix::stream_descriptor end;
+        std::string text;
+        bool is_read = false;
+    };
+
     static std::int64_t milliseconds(Duration duration) {
         return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
     }
@@ -89,32 +97,40 @@ private:
         // Not reaped yet, so the number of the group still belongs to it.
         if (leftovers_ == Leftovers::killed) ::kill(-child_->pid(), SIGKILL);
         const ExitStatus status = child_->wait();
-        take();
-        end(ProgramResult{status, std::move(text_)});
+        take(output_);
+        if (errors_.end.is_open()) take(errors_);
+        end(ProgramResult{status, std::move(output_.text), std::move(errors_.text)});
     }
 
-    void read() {
-        output_.async_wait(asio::posix::stream_descriptor::wait_read,
-                           [self = shared_from_this()](error_code /*failure*/) {
-                               if (self->child_) self->take();
-                               if (self->child_ && !self->is_read_) self->read();
-                           });
+    void listen(Pipe& pipe, int descriptor) {
+        if (descriptor < 0) return;
+        pipe.end.assign(::fcntl(descriptor, F_DUPFD_CLOEXEC, 0));
+        pipe.end.non_blocking(true);
+        read(pipe);
+    }
+
+    void read(Pipe& pipe) {
+        pipe.end.async_wait(asio::posix::stream_descriptor::wait_read,
+                            [self = shared_from_this(), &pipe](error_code /*failure*/) {
+                                if (self->child_) self->take(pipe);
+                                if (self->child_ && !pipe.is_read) self->read(pipe);
+                            });
     }
 
     /// Reads what is there; beyond `bytes_max_` too, so that the program does not wait for us.
-    void take() {
+    void take(Pipe& pipe) {
         error_code failure;
         do {
-            const std::size_t count = output_.read_some(asio::buffer(room_), failure);
-            text_.append(room_.data(), std::min(count, bytes_max_ - text_.size()));
-        } while (!failure && text_.size() < bytes_max_);
-        is_read_ = failure && failure != asio::error::would_block;
+            const std::size_t count = pipe.end.read_some(asio::buffer(room_), failure);
+            pipe.text.append(room_.data(), std::min(count, bytes_max_ - pipe.text.size()));
+        } while (!failure && pipe.text.size() < bytes_max_);
+        pipe.is_read = failure && failure != asio::error::would_block;
     }
 
     /// The output shows where the program hangs.
     void time_out() {
         constexpr std::size_t kShownBytes = 700;  // With the rest, it fits into a condition.
-        std::string_view shown = text_;
+        std::string_view shown = errors_.text.empty() ? output_.text : errors_.text;
         // Only whole lines: nobody would recognise a part of a secret.
         if (shown.size() > kShownBytes) shown = shown.substr(0, shown.rfind('\n', kShownBytes) + 1);
         shown = trim(shown, kBlanksAndLineEnds);
@@ -139,7 +155,8 @@ private:
         timer_.cancel();
         error_code ignored;
         ended_.close(ignored);
-        output_.close(ignored);
+        output_.end.close(ignored);
+        errors_.end.close(ignored);
         child_.reset();  // Kills the group if it still runs.
     }
 
@@ -149,10 +166,9 @@ private:
     Done done_;
     std::optional<ChildProcess> child_;
     asio::posix::stream_descriptor ended_;
-    asio::posix::stream_descriptor output_;
+    Pipe output_;
+    Pipe errors_;
     std::array<char, 4096> room_{};
-    std::string text_;
-    bool is_read_ = false;
     Leftovers leftovers_ = Leftovers::killed;
     Timer timer_;
 };

@@ -15,7 +15,8 @@ namespace grapevine::runtime {
 
 struct ProgramResult {
     ExitStatus status;
-    std::string output;  ///< The first bytes.
+    std::string output;    ///< The first bytes.
+    std::string errors{};  ///< Likewise of its standard error, if that is a second pipe.
 };
 
 /// Runs a program beside other work of the loop. No shell; its input is empty and its standard

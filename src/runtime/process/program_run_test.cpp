@@ -58,6 +58,23 @@ TEST(ProgramRun, a_command_gets_input_and_folder_and_may_leave_a_server_running)
     EXPECT_TRUE((*result)->output.starts_with("1000000\n/usr\n")) << (*result)->output;
 }
 
+TEST(ProgramRun, a_second_pipe_keeps_errors_apart_and_within_the_limit) {
+    Loop loop;
+    Outcome<ProgramResult> result = refuse(Refusal::Code::internal, "no result");
+    const auto handle =
+        run_command(loop,
+                    {.arguments = {"/bin/sh", "-c", "yes | head -c 1000000 >&2; echo out"},
+                     .standard_error = OutputTarget::second_pipe()},
+                    kTestPatience, 6, [&](Outcome<ProgramResult> outcome) {
+                        result = std::move(outcome);
+                        loop.stop();
+                    });
+    loop.run();
+    ASSERT_TRUE(result) << describe(result.error());
+    EXPECT_EQ(result->output, "out\n");
+    EXPECT_EQ(result->errors, "y\ny\ny\n");
+}
+
 TEST(ProgramRun, kills_the_whole_group_at_the_timeout) {
     Loop loop;
     const SteadyClock clock;
