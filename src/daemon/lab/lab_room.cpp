@@ -1,6 +1,5 @@
 #include "daemon/lab/lab_room.hpp"
 
-#include <atomic>
 #include <fmt/core.h>
 #include <sys/resource.h>
 #include <thread>
@@ -8,9 +7,9 @@
 
 #include "control/limits.hpp"
 #include "daemon/host/entrance.hpp"
-#include "daemon/lab/lab_player.hpp"
 #include "daemon/limits.hpp"
 #include "runtime/threads.hpp"
+#include "sim/lab/player.hpp"
 #include "sim/lab/text.hpp"
 
 namespace grapevine::daemon {
@@ -21,8 +20,8 @@ constexpr int kNiceness = 10;
 
 /// A run and its thread. Its end waits for what is simulated at that moment.
 struct Run {
-    Run(const runtime::SteadyClock& clock, const LabPlayer::Tell& tell)
-        : loop(clock), player(loop, is_ending, tell) {}
+    Run(const runtime::SteadyClock& clock, control::LabTaker taker)
+        : loop(clock), take(std::move(taker)), timer(loop, [this] { advance(); }) {}
     ~Run() { end(); }
 
     Outcome<void> start() {
@@ -34,14 +33,25 @@ struct Run {
         }));
         return {};
     }
-    void end() {
-        is_ending = true;
-        loop.stop();
+    void end() { loop.stop(); }
+
+    void obey(const control::LabCommand& command) {
+        player.obey(loop.now(), command);
+        drain();
+    }
+    void advance() {
+        player.advance(loop.now());
+        drain();
+    }
+    void drain() {
+        while (auto message = player.poll()) take(*std::move(message));
+        timer.arm(player.deadline());
     }
 
-    std::atomic<bool> is_ending = false;
     runtime::Loop loop;
-    LabPlayer player;
+    control::LabTaker take;  ///< Called on the thread of the run.
+    runtime::Timer timer;
+    sim::lab::Player player;
     Entrance entrance{kLabCommandsWaitingMax};
     std::jthread thread;
 };
@@ -78,7 +88,7 @@ public:
         }
         run_->loop.post([run = run_.get(), command = std::move(command)] {
             run->entrance.leave();
-            run->player.obey(command);
+            run->obey(command);
         });
     }
     void ready() override {
