@@ -1,17 +1,14 @@
 #include <boost/json/parse.hpp>
-#include <fmt/core.h>
-#include <fmt/ranges.h>
 #include <memory>
 #include <utility>
 
 #include "api/auth/access.hpp"
-#include "api/json/body_fields.hpp"
-#include "api/limits.hpp"
+#include "api/json/schema.hpp"
 #include "api/routes.hpp"
 #include "api/service.hpp"
+#include "api/streams/lab_messages.hpp"
 #include "api/streams/lab_session.hpp"
 #include "api/text.hpp"
-#include "base/limits.hpp"
 
 // The lab: experiments that run in the process of the daemon.
 namespace grapevine::api {
@@ -19,69 +16,6 @@ namespace grapevine::api {
 namespace json = boost::json;
 
 namespace {
-
-constexpr std::uint64_t kLabTimeMaxMs = 3'600'000;
-
-/// All keys of all types of messages.
-struct LabRequest {
-    std::string type;
-    std::optional<std::string> link;
-    double speed = 1;
-    std::optional<std::uint64_t> at_ms;
-    std::optional<std::string> action;
-    std::optional<std::uint64_t> member;
-    std::optional<std::vector<std::uint64_t>> members;
-    std::optional<std::uint64_t> from;
-    std::optional<std::uint64_t> to;
-    std::optional<std::uint64_t> for_ms;
-    std::optional<std::uint64_t> count;
-};
-void add_fields(BodyFields& from, LabRequest& request) {
-    const Rules member{.max = kLabMembersMax, .is_max_unstated = true};
-    from.name("LabRequest", "A message from the client of the lab's stream.");
-    from.add(
-        "type", request.type,
-        {.one_of = {"start", "play", "pause", "step", "act", "seek"}, .example = R"("start")"});
-    from.add_optional("link", request.link, {"For start: experiment, settings and actions."});
-    from.add_optional(
-        "speed", request.speed,
-        {.about = "For play: simulated time per real time.", .min = 0.01, .max = 1000});
-    from.add_optional("at_ms", request.at_ms, {.about = "For seek.", .max = kLabTimeMaxMs});
-    from.add_optional("do", request.action, {"For act: one of the actions of the experiment."});
-    from.add_optional("member", request.member, member);
-    from.add_optional("members", request.members, member);
-    from.add_optional("from", request.from, member);
-    from.add_optional("to", request.to, member);
-    from.add_optional("for_ms", request.for_ms, {.max = kLabTimeMaxMs});
-    from.add_optional("count", request.count, {.max = kLabMembersMax});
-}
-
-/// The action in the format of a link, such as kill:3. The run checks names and members.
-Outcome<control::LabAct> act_of(const LabRequest& request) {
-    if (!request.action) return missing("do", R"("kill")");
-    const std::string& action = *request.action;
-    if (action.size() > kSocketIdBytesMax || action.contains(':')) {
-        return refuse(Refusal::Code::invalid, "is not an action", "give one such as kill", "do");
-    }
-    using Number = std::pair<std::string_view, std::optional<std::uint64_t>>;
-    std::vector<Number> numbers;
-    if (action == "clog") {
-        numbers = {{"from", request.from}, {"to", request.to}, {"for_ms", request.for_ms}};
-    } else if (action == "add") {
-        numbers = {{"count", request.count}};
-    } else if (action == "rumor" || action == "kill" || action == "restart") {
-        numbers = {{"member", request.member}};
-    } else if (action == "partition") {
-        if (!request.members) return missing("members", "[0, 1, 2]");
-        return control::LabAct{fmt::format("partition:{}", fmt::join(*request.members, ","))};
-    }
-    std::string text = action;
-    for (const auto& [key, number] : numbers) {
-        if (!number) return missing(key, "3");
-        text += fmt::format(":{}", *number);
-    }
-    return control::LabAct{std::move(text)};
-}
 
 /// Schemas of what the lab itself writes, as JSON.
 json::object catalogue_schema(Schemas& schemas) {
@@ -137,26 +71,6 @@ json::object catalogue_schema(Schemas& schemas) {
     return reference_to("LabCatalogue");
 }
 
-}  // namespace
-
-Outcome<control::LabCommand> decode_lab_message(std::string_view text) {
-    LabRequest request = GV_TRY(decode<LabRequest>(text));
-    if (request.type == "start") {
-        if (!request.link) {
-            return missing("link", R"("experiment=rumor&members=200")");
-        }
-        return control::LabStart{*std::move(request.link)};
-    }
-    if (request.type == "play") return control::LabPlay{request.speed};
-    if (request.type == "pause") return control::LabPause{};
-    if (request.type == "step") return control::LabStep{};
-    if (request.type == "act") return GV_TRY(act_of(request));
-    if (!request.at_ms) return missing("at_ms", "1000");
-    return control::LabSeek{static_cast<std::int64_t>(*request.at_ms)};
-}
-
-namespace {
-
 Refusal no_lab() {
     return {Refusal::Code::unavailable, "this daemon has no lab",
             "run experiments with: grapevine lab run", ""};
@@ -201,7 +115,7 @@ Routes lab_routes() {
                    "frames. Browsers cannot set headers: they offer the subprotocols "
                    "\"grapevine.v1\" and \"grapevine.token.TOKEN\".")
             .on(Reach::any_overlay)
-            .exchanges({schema_of_body<LabRequest>})
+            .exchanges({lab_request_schema})
             .fails_with({ProblemKind::busy}),
     };
 }

@@ -6,7 +6,7 @@
 
 #include "api/json/encode.hpp"
 #include "api/limits.hpp"
-#include "api/problem.hpp"
+#include "api/streams/lab_messages.hpp"
 #include "base/limits.hpp"
 
 namespace grapevine::api {
@@ -74,12 +74,7 @@ void LabSession::take(const std::string& message) {
 
 void LabSession::tell(const control::LabMessage& message) {
     if (is_closed_ || is_ended_) return;
-    if (message) {
-        write(*message);
-    } else {
-        const std::string problem = to_json(to_problem(message.error()));
-        write(fmt::format(R"({{"type":"error","problem":{}}})", problem));
-    }
+    write(encode_lab_message(message));
     is_frame_owed_ = true;
     pump();
 }

@@ -51,8 +51,4 @@ private:
     bool is_ended_ = false;
 };
 
-/// {"type":"start","link":"..."}, play {speed}, pause {}, step {}, seek {at_ms}, and act {do, ...}
-/// with what the action needs: member, members, from, to, for_ms, count.
-[[nodiscard]] Outcome<control::LabCommand> decode_lab_message(std::string_view json);
-
 }  // namespace grapevine::api
