@@ -4,8 +4,6 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
-#include "crypto/hash.hpp"
-
 namespace grapevine::crypto {
 namespace {
 
@@ -43,13 +41,6 @@ Signature Identity::sign(ByteView message) const {
         EVP_DigestSign(context.get(), signature.data(), &size, message.data(), message.size()) == 1;
     assert(done && size == signature.size());
     return signature;
-}
-
-MemberId member_id_of(const PublicKey& public_key) {
-    const Digest digest = sha256(public_key);
-    std::uint64_t id = 0;
-    for (std::size_t index = 0; index < 8; ++index) id = id << 8 | digest[index];
-    return MemberId(id);
 }
 
 bool verify(const PublicKey& public_key, ByteView message, const Signature& signature) {
