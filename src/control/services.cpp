@@ -333,7 +333,7 @@ std::string dns_label(std::string_view text) {
 }
 
 std::optional<ServiceStatus> parse_service_status(std::string_view text) {
-    const auto* const found = std::ranges::find(kServiceStatuses, text);
+    const auto found = std::ranges::find(kServiceStatuses, text);
     if (found == std::ranges::end(kServiceStatuses)) return std::nullopt;
     return static_cast<ServiceStatus>(found - std::ranges::begin(kServiceStatuses));
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/mutant.hpp"
+#include "base/size.hpp"
 
 namespace grapevine::service {
 namespace {
@@ -221,7 +222,7 @@ void Health::set(Instant now, Check& check, Status status, std::string output) {
     check.pending = status;
     check.result_at = now;
     const std::uint64_t wanted_max = check.rule.consul ? check.rule.consul->output_bytes_max : 0;
-    if (wanted_max != 0 && output.size() > wanted_max) output.resize(wanted_max);
+    if (wanted_max != 0 && output.size() > wanted_max) output.resize(to_size(wanted_max));
     if (output.size() > kCheckOutputBytesMax) output.resize(kCheckOutputBytesMax);
     check.output = output;
     if (std::exchange(check.status, status) == status) return;

@@ -18,8 +18,8 @@ bool is_wide_control(char32_t point) {
 std::string with_visible_controls(std::string_view text) {
     namespace utf = boost::locale::utf;
     std::string shown;
-    for (const auto* next = text.begin(); next != text.end();) {
-        const auto* const begin = next;
+    for (auto next = text.begin(); next != text.end();) {
+        const auto begin = next;
         const utf::code_point point = utf::utf_traits<char>::decode(next, text.end());
         if (!utf::is_valid_codepoint(point)) {
             // The decoder may have taken the first byte of the next character too.

@@ -22,14 +22,14 @@ Outcome<Policy> Policy::parse(std::string_view text, std::string_view field) {
     }
     text = trim(text);
     if (text.empty()) return Policy();
-    if (const auto* const word = std::ranges::find(kPolicyWords, text); word != kPolicyWords.end())
+    if (const auto word = std::ranges::find(kPolicyWords, text); word != kPolicyWords.end())
         return Policy{static_cast<Kind>(word - kPolicyWords.begin())};
     Policy policy{Kind::order};
     for (std::size_t begin = 0; begin <= text.size();) {
         const std::size_t end = std::min(text.find(',', begin), text.size());
         const std::string_view part = trim(text.substr(begin, end - begin));
         begin = end + 1;
-        const auto* const prefix = std::ranges::find_if(
+        const auto prefix = std::ranges::find_if(
             kTierPrefixes, [&](std::string_view each) { return part.starts_with(each); });
         const bool has_prefix = prefix != kTierPrefixes.end();
         const std::string_view name = has_prefix ? trim(part.substr(prefix->size())) : "";

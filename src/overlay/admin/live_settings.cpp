@@ -86,7 +86,7 @@ std::span<const LiveSetting> live_settings() {
         std::vector<LiveSetting> settings;
         for (const control::Setting& row : control::overlay_settings()) {
             if (row.rollout == 0) continue;
-            const auto* const way = std::ranges::find(kWays, row.rollout, &Way::rollout);
+            const auto way = std::ranges::find(kWays, row.rollout, &Way::rollout);
             assert(way != kWays.end() && "what can be rolled out can be taken over");
             const auto max =
                 row.choices.empty() ? static_cast<std::uint64_t>(row.max) : row.choices.size() - 1;

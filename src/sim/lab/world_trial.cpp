@@ -30,8 +30,7 @@ protocol::ProtocolConfig protocol_of(const Settings& settings) {
                                    : protocol::Dissemination::rumor;
         return config;
     }
-    const auto* const name =
-        std::ranges::find(protocol::kDetectorNames, settings.choice("detector"));
+    const auto name = std::ranges::find(protocol::kDetectorNames, settings.choice("detector"));
     return protocol::profile_config(
         *profile, static_cast<protocol::DetectorKind>(name - protocol::kDetectorNames.begin()));
 }
