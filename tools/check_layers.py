@@ -44,6 +44,9 @@ LAYERS = {
     "runtime": {"base"},
     # Not api and dns: the simulator plays the applications through client, as they attach.
     "sim": CORE | {"overlay", "client", "service"},
+    # The third driver: the lab in WebAssembly. api: the JSON of the lab's messages; crypto: it
+    # gives the headers a body without OpenSSL.
+    "browser": {"base", "control", "crypto", "api", "sim"},
     "daemon": CORE | OUTSIDE | {"overlay", "runtime", "sim"},
     # The tool talks HTTP like anybody else. daemon: `agent` and `demo` start it; sim: `sim` runs
     # it; runtime: its HTTP client and files; control: the words of what it asks; render:

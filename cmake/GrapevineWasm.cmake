@@ -1,0 +1,50 @@
+# The lab for browsers, lab.wasm: docs/internals/site.md. The preset `wasm` builds nothing else.
+
+# The compiler must not see the headers of this machine's C library, which lie beside these.
+set(headers ${CMAKE_BINARY_DIR}/include)
+file(MAKE_DIRECTORY ${headers})
+foreach(header boost/json.hpp fmt/core.h)
+  cmake_path(GET header PARENT_PATH library)
+  find_path(HEADERS_OF_${library} ${header} PATHS /usr/include /usr/local/include REQUIRED)
+  file(CREATE_LINK ${HEADERS_OF_${library}}/${library} ${headers}/${library} SYMBOLIC)
+endforeach()
+target_include_directories(gv_flags SYSTEM INTERFACE ${headers})
+target_compile_definitions(gv_flags INTERFACE BOOST_DISABLE_THREADS BOOST_SYSTEM_DISABLE_THREADS)
+target_compile_options(gv_flags INTERFACE -Os -fomit-frame-pointer -mbulk-memory
+  -include browser/from_chars.hpp
+  # Asserts name their file, and the site is published.
+  -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+
+# Both libraries offer their sources as headers.
+set(sources ${CMAKE_BINARY_DIR}/libraries.cpp)
+file(CONFIGURE OUTPUT ${sources} CONTENT "#include <boost/json/src.hpp>\n")
+target_compile_definitions(gv_flags INTERFACE FMT_HEADER_ONLY FMT_STATIC_THOUSANDS_SEPARATOR=',')
+
+# Whole modules: the linker drops what the lab does not call. Left out are tests, the old protocol,
+# what needs toml++, and what needs OpenSSL, for which src/browser/sodium.cpp stands in.
+set(left_out "_test\\.cpp$|/testing/|/gossiperl/|^sim/scenario_parse")
+string(APPEND left_out "|^crypto/(aead|boot_key|hash|identity|keyed_hash)\\.cpp")
+foreach(module protocol sim overlay service control wire storage discovery crypto base browser)
+  file(GLOB_RECURSE found CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src
+       ${CMAKE_SOURCE_DIR}/src/${module}/*.cpp)
+  list(FILTER found EXCLUDE REGEX ${left_out})
+  list(TRANSFORM found PREPEND src/)
+  grapevine_unity(found gv_${module} ${found})
+  list(APPEND sources ${found})
+endforeach()
+# Of the API, only what reads and writes the messages of the lab.
+grapevine_unity(found gv_api src/api/streams/lab_messages.cpp src/api/problem.cpp src/api/text.cpp
+  src/api/json/answer_fields.cpp src/api/json/body_fields.cpp src/api/json/json_reader.cpp
+  src/api/json/json_value.cpp src/api/json/schema.cpp)
+list(APPEND sources ${found})
+set(controlling ${sources})
+list(FILTER controlling INCLUDE REGEX "/gv_(api|browser|control)/")
+set_source_files_properties(${controlling} PROPERTIES
+  COMPILE_OPTIONS "-includebrowser/move_only_function.hpp")
+
+add_executable(lab ${sources})
+set_target_properties(lab PROPERTIES SUFFIX .wasm POSITION_INDEPENDENT_CODE OFF)
+target_link_libraries(lab PRIVATE gv_flags)
+# A reactor has no main(). The stack comes first, so that its overflow traps and overwrites no data.
+target_link_options(lab PRIVATE -mexec-model=reactor
+  LINKER:--stack-first,-z,stack-size=1048576,--strip-all,--compress-relocations)
