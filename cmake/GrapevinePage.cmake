@@ -18,11 +18,11 @@ function(grapevine_page)
        ${CMAKE_SOURCE_DIR}/web/public/* ${CMAKE_SOURCE_DIR}/examples/rumor/*)
   add_custom_command(
     OUTPUT ${folder}/page_assets.S ${folder}/page_assets.cpp
-    COMMAND ${CMAKE_SOURCE_DIR}/tools/build_page.sh ${folder}
-    DEPENDS ${sources} ${CMAKE_SOURCE_DIR}/tools/build_page.sh
+    COMMAND ${CMAKE_SOURCE_DIR}/tools/build_page.sh ${folder} ${GRAPEVINE_WASM}
+    DEPENDS ${sources} ${GRAPEVINE_WASM} ${CMAKE_SOURCE_DIR}/tools/build_page.sh
             ${CMAKE_SOURCE_DIR}/tools/embed_page.mjs ${CMAKE_SOURCE_DIR}/web/index.html
             ${CMAKE_SOURCE_DIR}/web/package-lock.json ${CMAKE_SOURCE_DIR}/web/vite.config.ts
-            ${CMAKE_SOURCE_DIR}/web/tsconfig.json
+            ${CMAKE_SOURCE_DIR}/web/vite.wasm.config.ts ${CMAKE_SOURCE_DIR}/web/tsconfig.json
     COMMENT "Building the page" VERBATIM)
   add_library(gv_page STATIC ${folder}/page_assets.S ${folder}/page_assets.cpp)
   target_link_libraries(gv_page PUBLIC gv_api)

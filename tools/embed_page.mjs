@@ -13,6 +13,7 @@ const mediaTypes = {
   json: "application/json",
   png: "image/png",
   svg: "image/svg+xml",
+  wasm: "application/wasm",
   woff2: "font/woff2",
 };
 

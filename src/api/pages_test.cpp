@@ -77,7 +77,8 @@ TEST(Pages, every_answer_forbids_foreign_and_inline_scripts_and_frames) {
         const std::string policy =
             header(*page_response(ask(target), kAssets), "content-security-policy");
         EXPECT_NE(policy.find("default-src 'none'"), std::string::npos) << target;
-        EXPECT_NE(policy.find("script-src 'self';"), std::string::npos) << target;
+        EXPECT_NE(policy.find("script-src 'self' 'wasm-unsafe-eval';"), std::string::npos)
+            << target;
         EXPECT_NE(policy.find("frame-ancestors 'none'"), std::string::npos) << target;
     }
 }

@@ -10,6 +10,7 @@ const kMayImport: Record<string, string> = {
   pages: "parts charts drawing common daemon",
   lab: "lab charts drawing common daemon",
   walk: "walk lab common daemon",
+  wasm: "wasm lab daemon",
   shell: "shell pages lab walk common daemon",
 };
 
