@@ -18,8 +18,14 @@ test("the link of the lab is not changed", () => {
   expect(parseRoute("#/lab?seed=7&n=100")).toEqual({ page: "lab", link: "seed=7&n=100" });
 });
 
+test("the walk begins with the story, and its parts have steps", () => {
+  expect(parseRoute("#/walk")).toEqual({ page: "walk", chapter: "story", step: "" });
+  expect(parseRoute("#/walk/5")).toEqual({ page: "walk", chapter: "5", step: "" });
+  expect(parseRoute("#/walk/build/3")).toEqual({ page: "walk", chapter: "build", step: "3" });
+});
+
 test("an address without a page is unknown", () => {
-  for (const address of ["#/o", "#/o/demo/nothing", "#/o/demo/events/7", "#/x", "#/walk/1/2"]) {
+  for (const address of ["#/o", "#/o/demo/nothing", "#/o/demo/events/7", "#/x", "#/walk/1/2/3"]) {
     expect(parseRoute(address).page).toBe("unknown");
   }
 });

@@ -30,11 +30,19 @@ export interface OverlayRoute {
   query: URLSearchParams;
 }
 
+export interface WalkRoute {
+  page: "walk";
+  /** A name such as "story" or "build", or the number of a chapter. */
+  chapter: string;
+  /** The step within it; empty for the first. */
+  step: string;
+}
+
 export type Route =
   | { page: "overlays" }
   | OverlayRoute
   | { page: "lab"; link: string }
-  | { page: "walk"; chapter: string }
+  | WalkRoute
   | { page: "unknown"; address: string };
 
 /** The path and the query of a hash. */
@@ -60,7 +68,7 @@ export function parseRoute(hash: string): Route {
   const [first, ...rest] = path.split("/").filter((part) => part !== "").map(decoded);
   if (first === undefined) return { page: "overlays" };
   if (first === "lab" && rest.length === 0) return { page: "lab", link: query };
-  if (first === "walk" && rest.length <= 1) return { page: "walk", chapter: rest[0] ?? "1" };
+  if (first === "walk" && rest.length <= 2) return { page: "walk", chapter: rest[0] ?? "story", step: rest[1] ?? "" };
   return (first === "o" ? overlayRoute(rest, query) : null) ?? { page: "unknown", address: hash };
 }
 
