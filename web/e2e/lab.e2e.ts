@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import type { Download, Page } from "playwright-core";
 import { afterEach, describe, expect, test } from "vitest";
 import { kTableOne } from "../src/lab/theory.ts";
+import { violations } from "./support/axe.ts";
 import { Bed } from "./support/bed.ts";
 import { closeClean, isTimed, openPage, picture, type Seen } from "./support/browser.ts";
 import { unreached } from "./support/keyboard.ts";
@@ -272,9 +273,27 @@ test("every control is reached by the Tab key", async () => {
   await expect.poll(() => unreached(page)).toEqual([]);
 });
 
+test("at 1280x720 the picture and its main chart are seen together, and the clock is not read aloud", async () => {
+  const page = await lab(kRumor, 1280, 720);
+  await playToEnd(page);
+  for (const part of [".lab-transport", ".lab-canvas", ".lab-legend", ".lab-chart"]) {
+    const box = (await page.locator(part).first().boundingBox())!;
+    expect(box.y, part).toBeGreaterThan(0);
+    expect(box.y + box.height, part).toBeLessThanOrEqual(720);
+  }
+  const spoken = await page.locator("[aria-live], [role=status], [role=alert]").allTextContents();
+  expect(spoken).toContain("ended");
+  expect(spoken.filter((text) => /\d/.test(text) && /round| s\b/.test(text))).toEqual([]);
+  expect(await violations(page)).toEqual([]);
+  await picture(page, "lab-laptop");
+});
+
 test("the other experiments run, each with its picture", async () => {
-  for (const experiment of ["detection", "sync", "average", "group"]) {
-    const page = await lab(`experiment=${experiment}&members=30&seed=5`);
+  const { experiments } = await bed.daemon.ask<{ experiments: { name: string; settings: { name: string; default: number }[] }[] }>("GET", "/v1/lab");
+  expect(experiments.length).toBeGreaterThan(4);
+  for (const { name: experiment, settings } of experiments.slice(1)) {
+    const members = Math.min(30, settings.find((each) => each.name === "members")?.default ?? 30);
+    const page = await lab(`experiment=${experiment}&members=${members}&seed=5`);
     await setSpeed(page, 1);
     await page.locator(".lab-play").click();
     await page.waitForFunction(() =>

@@ -1,60 +1,128 @@
-// Every chapter of the walk in a browser with a real daemon: its run, and the right answer to its
-// question.
+// The chapters of the walk in a browser with a real daemon: every claim of every step, the layout on
+// two screens, the keyboard, and what a screen reader hears.
 
+import type { BrowserContextOptions, Page } from "playwright-core";
 import { expect, test } from "vitest";
+import { violations } from "./support/axe.ts";
 import { Bed } from "./support/bed.ts";
-import { closeClean, openPage, picture, type Seen } from "./support/browser.ts";
+import { closeClean, openPage, picture, sticksOut, type Seen } from "./support/browser.ts";
+import { tabTo, unreached } from "./support/keyboard.ts";
 
-/** The right answers: numbers to type, or choices. */
-const kAnswers: readonly { chapter: number; right: string }[] = [
-  { chapter: 1, right: "16" },
-  { chapter: 2, right: "with push-pull" },
-  { chapter: 3, right: "3.7" },
-  { chapter: 4, right: "clearly less than three times as many" },
-  { chapter: 5, right: "400" },
-  { chapter: 6, right: "11.6" },
-  { chapter: 7, right: "yes, nearly all of them" },
-];
+const kChapters = [1, 2, 3, 4, 5, 6, 7];
+const kLaptop = { width: 1280, height: 720 };
+const kPhone = { width: 390, height: 740 };
 
 const bed = new Bed((daemons) => daemons.start("walk", ["--overlay", "demo"]));
 
-function walk(chapter: string, token: string): Promise<Seen> {
-  return openPage(bed.browser, bed.server.url, token, `#/walk/${chapter}`, { viewport: { width: 1440, height: 1000 } });
+/** Without motion, each step shows its stop at once. */
+function walk(address: string, options: BrowserContextOptions = {}, token = bed.daemon.token): Promise<Seen> {
+  return openPage(bed.browser, bed.server.url, token, `#/walk/${address}`, { viewport: kLaptop, reducedMotion: "reduce", ...options });
 }
 
-for (const { chapter, right } of kAnswers) {
-  test(`chapter ${chapter} runs, and its question is answered by its run`, async () => {
-    const seen = await walk(String(chapter), bed.daemon.token);
+function stopOf(page: Page, step: number): Promise<unknown> {
+  return page.waitForFunction((selector) => document.querySelector(selector), `.walk-step[data-stopped-at="${step}"]`);
+}
+
+/** The parts that are not completely on the first screen, or that lie over each other. */
+function misplaced(page: Page, selectors: string[]): Promise<string[]> {
+  return page.evaluate((all) => {
+    const boxes = all.flatMap((name) => [...document.querySelectorAll(name)].map((each) => ({ name, box: each.getBoundingClientRect() })));
+    const isOutside = (box: DOMRect) => box.top < 0 || box.bottom > innerHeight || box.right > innerWidth;
+    const overlap = (a: DOMRect, b: DOMRect) => a !== b && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+    return boxes.filter(({ box }) => isOutside(box) || boxes.some((other) => overlap(box, other.box))).map(({ name }) => name);
+  }, selectors);
+}
+
+for (const chapter of kChapters) {
+  test(`all that chapter ${chapter} claims is true of its runs, and every step fits on the screen`, async () => {
+    const seen = await walk(String(chapter));
     const { page } = seen;
-    await page.locator(".lab-canvas[data-frame]").first().waitFor();
-    await page.locator(".lab-play").click();
-    await page.waitForFunction(() =>
-      Number(document.querySelector<HTMLElement>(".lab-canvas")?.dataset["frame"]) > 3);
-    await picture(page, `walk-${chapter}`);
-    const typed = page.locator(".walk-answer");
-    if (await typed.count() > 0) await typed.fill(right);
-    else await page.getByLabel(right, { exact: true }).check();
-    await page.getByRole("button", { name: "Run it and check my answer" }).click();
-    await page.locator(".walk-verdict p").first().waitFor();
-    console.log(`chapter ${chapter}: ${await page.locator(".walk-verdict p").first().textContent()}`);
-    expect(await page.locator(".walk-verdict").getAttribute("data-right")).toBe("true");
+    await stopOf(page, 1);
+    const count = Number(/of (\d+)/.exec(await page.locator(".walk-turn").innerText())?.[1]);
+    expect(count).toBeGreaterThan(1);
+    for (let step = 1; step <= count; step += 1) {
+      await stopOf(page, step);
+      expect.soft(await page.locator(".walk-picture .problem").textContent(), `see #/walk/${chapter}/${step}`).toBe("");
+      expect(await misplaced(page, [".walk-step > *"]), `step ${step} on a laptop`).toEqual([]);
+      await picture(page, `walk-${chapter}-${step}`);
+      if (step < count) await page.keyboard.press("ArrowRight");
+    }
+    await page.setViewportSize(kPhone);
+    for (let step = count; step >= 1; step -= 1) {
+      await stopOf(page, step);
+      expect(await misplaced(page, [".walk-words", ".walk-members"]), `step ${step} on a phone`).toEqual([]);
+      expect(await sticksOut(page, kPhone.width)).toEqual([]);
+      await picture(page, `walk-${chapter}-${step}-phone`);
+      if (step > 1) await page.keyboard.press("ArrowLeft");
+    }
     await closeClean(seen);
   });
 }
 
-test("the walk can be read without a login", async () => {
-  const seen = await walk("2", "");
+test("a prediction by keyboard plays the run to its stop, and a screen reader hears only the next step", async () => {
+  const seen = await walk("5/6", { reducedMotion: "no-preference" });
   const { page } = seen;
-  await page.getByRole("heading", { name: "2. Rumor mongering" }).waitFor();
-  await page.getByText("Log in to see the run").waitFor();
+  await stopOf(page, 6);
+  await page.locator(".lab-legend").getByText("suspect 2").waitFor();
+  const heard = await page.evaluateHandle(() => {
+    const texts: string[] = [];
+    for (const region of document.querySelectorAll("[aria-live], [role=status], [role=alert], output")) {
+      new MutationObserver(() => texts.push(region.textContent)).observe(region, { subtree: true, childList: true, characterData: true });
+    }
+    return texts;
+  });
+  await tabTo(page.getByRole("button", { name: "They are cleared" }));
+  await page.keyboard.press("Enter");
+  await stopOf(page, 7);
+  expect(await heard.jsonValue()).toEqual([
+    expect.stringMatching(/^Step 7 of 9\.✓ As you predicted: They are cleared\.Each suspect/), expect.stringMatching(/^Predict\. And if/),
+  ]);
+  await page.locator(".lab-legend").getByText("alive 12").waitFor();
+  expect(await page.locator(":focus").textContent()).toBe("Just show me");
+
+  await page.getByRole("button", { name: "It stays a suspect" }).click();
+  await page.waitForURL("**/#/walk/5/8");
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  await page.goBack();
+  await stopOf(page, 7);
+  await page.goForward();
+  await page.getByText("✗ You predicted “It stays a suspect”. The run says: It is declared dead.").waitFor();
+  await page.getByLabel("Moment of the run").press("Home");
+  await page.locator(".lab-legend").getByText("alive 12").waitFor();
   await closeClean(seen);
 });
 
-test("build your own shows the real program", async () => {
-  const seen = await walk("build", bed.daemon.token);
+test("axe-core finds nothing in a step, light and dark, and Tab reaches all that is folded away", async () => {
+  const seen = await walk("3/4", { colorScheme: "dark" });
   const { page } = seen;
-  await page.getByRole("heading", { name: "Build your own" }).waitFor();
-  await page.getByText("#include").first().waitFor();
-  await picture(page, "walk-build");
+  await stopOf(page, 4);
+  await page.getByRole("button", { name: "About 8 %" }).click();
+  await stopOf(page, 5);
+  expect(await violations(page)).toEqual([]);
+  await picture(page, "walk-dark");
+  await page.emulateMedia({ colorScheme: "light" });
+  for (const fold of await page.locator(".walk-fold > summary").all()) await fold.press("Enter");
+  await page.locator(".lab-canvas[data-frame]").waitFor();
+  await page.getByRole("button", { name: "Step ▸" }).click();
+  await page.getByText("round 1, 0.20 s").waitFor();
+  expect(await violations(page)).toEqual([]);
+  expect(await unreached(page)).toEqual([]);
+  await picture(page, "walk-unfolded", 0, { fullPage: true });
+  await closeClean(seen);
+});
+
+test("the words of a chapter can be read without a login, lead to the next chapter, and wrong addresses lead back", async () => {
+  const seen = await walk("2", {}, "");
+  const { page } = seen;
+  await page.getByRole("heading", { name: "2. Rumor mongering" }).waitFor();
+  await page.getByRole("button", { name: "Next", exact: true }).click();
+  await page.getByText("Will the talk end?").waitFor();
+  await page.goto(`${bed.server.url}/ui/#/walk/2/6`);
+  await page.getByRole("button", { name: "Next chapter" }).press("Enter");
+  await page.locator("main:focus").getByRole("heading", { name: "3. Residue and feedback" }).waitFor();
+  await page.goto(`${bed.server.url}/ui/#/walk/2/7`);
+  await page.getByText("2. Rumor mongering has steps 1 to 6.").waitFor();
+  await page.goto(`${bed.server.url}/ui/#/walk/8`);
+  await page.getByRole("link", { name: "Begin with the story" }).waitFor();
   await closeClean(seen);
 });

@@ -128,12 +128,12 @@ function Done({ bench }: { bench: Bench }) {
   );
 }
 
-export function ActPanel({ bench, isShort }: { bench: Bench; isShort: boolean }) {
+export function ActPanel({ bench }: { bench: Bench }) {
   return (
     <section class="card stack" aria-label="Actions on members">
       {bench.isDrawn && <Tools bench={bench} />}
       <OneMember bench={bench} />
-      {!isShort && <SeveralMembers bench={bench} />}
+      <SeveralMembers bench={bench} />
       <Done bench={bench} />
     </section>
   );

@@ -2,7 +2,8 @@
 
 import type { Curve, PlotModel } from "../charts/plot";
 import type { LabPlayer } from "./player";
-import type { RunStore } from "./run_store";
+import type { Started } from "./protocol";
+import type { PointSample, RunStore } from "./run_store";
 
 interface ChartDescription {
   title: string;
@@ -33,7 +34,15 @@ const kCharts = {
   },
 } satisfies Record<string, ChartDescription>;
 
-export type ChartName = keyof typeof kCharts | "detection";
+export type CurvesName = keyof typeof kCharts;
+export type ChartName = CurvesName | "detection";
+
+/** What a chart needs of a run. The name is empty if there is only one run. */
+export interface ChartRun {
+  name: string;
+  started: Started | null;
+  samples: readonly PointSample[];
+}
 
 const kChartsOf: Record<string, readonly ChartName[]> = {
   rumor: ["infected", "spreading", "messages", "bytes"],
@@ -50,46 +59,45 @@ const kTheoryRounds = 25;
 const kDetectionBars = 24;
 
 export function chartNamesOf(experiment: string): readonly ChartName[] {
-  return kChartsOf[experiment] ?? ["infected", "messages", "bytes"];
+  return kChartsOf[experiment] ?? ["messages", "bytes"];
 }
 
-/** Runs of complete overlays have no common rounds. */
-function isByClock(experiment: string): boolean {
-  return experiment === "detection" || experiment === "group";
+/** All other experiments run complete overlays, which have no common rounds. */
+export function isByClock(experiment: string): boolean {
+  return !["rumor", "sync", "average"].includes(experiment);
 }
 
-function pointsOf(store: RunStore, name: string, byClock: boolean): [number, number][] {
+function pointsOf(run: ChartRun, name: string, byClock: boolean): [number, number][] {
   const points: [number, number][] = [];
-  const unit = byClock ? 1_000 : (store.started?.interval_ms ?? 1_000);
-  for (const sample of store.samples) {
+  const unit = byClock ? 1_000 : (run.started?.interval_ms ?? 1_000);
+  for (const sample of run.samples) {
     const value = sample.points[name];
     if (value !== undefined) points.push([sample.at_ms / unit, value]);
   }
   return points;
 }
 
-function theoryOf({ started, samples }: RunStore, name: string): Curve[] {
+function theoryOf({ started, samples }: ChartRun, name: string): Curve[] {
   // The curve ends a little after the measured one.
   const end = Math.max(kTheoryRounds, samples.at(-1)?.round ?? 0);
   const points = (started?.theory.curves[name] ?? []).filter(([round]) => round <= end);
   return points.length === 0 ? [] : [{ name: "theory", points, kind: "theory", colour: 0 }];
 }
 
-function modelOf(chart: ChartDescription, players: readonly LabPlayer[], experiment: string): PlotModel {
+/** The curves of all runs, and the theory of the first. */
+export function curvesModel(name: CurvesName, runs: readonly ChartRun[], experiment: string): PlotModel {
+  const chart: ChartDescription = kCharts[name];
   const byClock = isByClock(experiment);
   const points = Object.entries(chart.points);
   const theory = chart.theory ?? points[0]?.[0] ?? "";
-  const measured = players.flatMap((player, index) => points.map(([point, title], part): Curve => {
-    const run = players.length < 2 ? "" : index === 0 ? "first run" : "second run";
-    return {
-      name: [title, run].filter((each) => each !== "").join(", ") || "measured",
-      points: pointsOf(player.store, point, byClock), kind: "measured", colour: part + index * points.length,
-    };
-  }));
+  const measured = runs.flatMap((run, index) => points.map(([point, title], part): Curve => ({
+    name: [title, run.name].filter((each) => each !== "").join(", ") || "measured",
+    points: pointsOf(run, point, byClock), kind: "measured", colour: part + index * points.length,
+  })));
   return {
     title: chart.title, yTitle: chart.yTitle, isLog: chart.isLog, yMost: chart.yMost,
     xTitle: byClock ? "seconds" : "rounds",
-    curves: [...(players[0] === undefined || byClock ? [] : theoryOf(players[0].store, theory)), ...measured],
+    curves: [...(runs[0] === undefined || byClock ? [] : theoryOf(runs[0], theory)), ...measured],
   };
 }
 
@@ -138,5 +146,7 @@ function detectionModel(players: readonly LabPlayer[]): PlotModel {
 
 export function chartModel(name: ChartName, players: readonly LabPlayer[], experiment: string): PlotModel {
   if (name === "detection") return detectionModel(players);
-  return modelOf(kCharts[name], players, experiment);
+  const runs = players.map(({ store: { started, samples } }, index) =>
+    ({ name: players.length < 2 ? "" : index === 0 ? "first run" : "second run", started, samples }));
+  return curvesModel(name, runs, experiment);
 }

@@ -1,25 +1,18 @@
 // The charts of the runs.
 
-import { Plot } from "../charts/plot";
+import { Plot, type PlotModel } from "../charts/plot";
 import { themeVersion } from "../common/theme";
 import type { Bench } from "./bench";
-import { chartModel, chartNamesOf, type ChartName } from "./charts";
+import { chartModel, type ChartName } from "./charts";
 import { pagePalette } from "./palette";
 
-export function Charts({ bench, only }: { bench: Bench; only: readonly ChartName[] | null }) {
+export function Chart({ model }: { model: PlotModel }) {
+  void themeVersion.value;
+  return <figure class="card lab-chart"><Plot model={model} colours={pagePalette()} /></figure>;
+}
+
+export function Charts({ bench, names }: { bench: Bench; names: readonly ChartName[] }) {
   const players = bench.players.value;
   for (const player of players) void player.drawn.value;
-  void themeVersion.value;
-  const { experimentName } = bench;
-  const names = only ?? chartNamesOf(experimentName);
-  const colours = pagePalette();
-  return (
-    <>
-      {names.map((name) => (
-        <figure key={name} class="card lab-chart">
-          <Plot model={chartModel(name, players, experimentName)} colours={colours} />
-        </figure>
-      ))}
-    </>
-  );
+  return <>{names.map((name) => <Chart key={name} model={chartModel(name, players, bench.experimentName)} />)}</>;
 }

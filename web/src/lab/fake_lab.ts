@@ -101,7 +101,8 @@ export class FakeLabSocket implements LabSocket {
       this.advance();
       if (this.states_.includes(1)) this.halt();
     } else if (request.type === "act") this.act(request);
-    else this.emit({ type: "error", problem: { detail: "seek is not faked" } });
+    else if (request.at_ms < this.interval_ && this.round_ === 0) this.emitFrame([], [], []);
+    else this.emit({ type: "error", problem: { detail: "seek is faked only within the first round" } });
   }
 
   close(): void {

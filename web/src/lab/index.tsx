@@ -4,6 +4,7 @@ import { useEffect, useMemo } from "preact/hooks";
 import { ActPanel } from "./act_panel";
 import { Bench } from "./bench";
 import { askCatalogue, catalogue, catalogueProblem, openLab } from "./catalogue";
+import { chartNamesOf } from "./charts";
 import { Charts } from "./charts_view";
 import { Exports } from "./exports_view";
 import "./lab.css";
@@ -27,11 +28,12 @@ function Page({ link, things }: { link: string; things: Catalogue }) {
   }, [bench]);
   useEffect(() => bench.openLink(link), [bench, link]);
   const hasResidue = bench.experiment.value?.settings.some((each) => each.name === "k") ?? false;
+  const charts = chartNamesOf(bench.experimentName);
   return (
     <div class="lab-page">
       <section class="lab-left stack">
         <div class="card"><SettingsForm bench={bench} only={null} /></div>
-        <ActPanel bench={bench} isShort={false} />
+        <ActPanel bench={bench} />
       </section>
       <section class="lab-middle stack">
         <Transport bench={bench} />
@@ -39,8 +41,9 @@ function Page({ link, things }: { link: string; things: Catalogue }) {
         <Exports bench={bench} />
       </section>
       <section class="lab-right stack" aria-label="Charts">
+        <Charts bench={bench} names={charts.slice(0, 1)} />
         <Summary bench={bench} />
-        <Charts bench={bench} only={null} />
+        <Charts bench={bench} names={charts.slice(1)} />
         {bench.first !== undefined && <Notes player={bench.first} />}
         {hasResidue && <ResidueSweep bench={bench} open={openLab} />}
       </section>
@@ -53,7 +56,7 @@ export default function Lab({ link }: { link: string }) {
   useEffect(() => void askCatalogue(), []);
   return (
     <main id="content" tabIndex={-1}>
-      <h1>Lab</h1>
+      <h1 class="visually-hidden">Lab</h1>
       {catalogue.value !== null && <Page link={link} things={catalogue.value} />}
       {catalogue.value === null && catalogueProblem.value === "" && <p role="status">Loading …</p>}
       <p class="problem" role="alert">{catalogueProblem.value}</p>

@@ -29,7 +29,7 @@ export const kLightPalette: Palette = {
   selection: "#111111",
   states: ["#8a94a0", kOrange, kBlue, "#3a4350", "#b8860b", kVermilion, kPurple],
   packets: [kOrange, kSky, kBlue, "#8a94a0", kGreen, kVermilion],
-  series: [kBlue, kVermilion],
+  series: [kBlue, kVermilion, kGreen, kPurple],
   theory: "#9aa4af",
   scale: [kBlue, "#c9ced4", kVermilion],
 };
@@ -42,7 +42,7 @@ const kDarkPalette: Palette = {
   selection: "#ffffff",
   states: ["#76818d", kOrange, kSky, "#c3cad2", "#f0e442", "#ff7a2f", kPurple],
   packets: [kOrange, kSky, "#7fc4ff", "#76818d", "#2fd0a2", "#ff7a2f"],
-  series: [kSky, "#ff7a2f"],
+  series: [kSky, "#ff7a2f", "#2fd0a2", kPurple],
   theory: "#6d7884",
   scale: [kSky, "#59636e", "#ff7a2f"],
 };
@@ -65,7 +65,7 @@ export function stateTitle(state: number, experiment: string): string {
     [MemberState.spreading]: "sends the rumor",
     [MemberState.removed]: known,
     [MemberState.down]: "down",
-    [MemberState.suspected]: "suspect",
+    [MemberState.suspected]: experiment === "group" ? "suspect, or dead to some" : "suspect",
     [MemberState.dead]: "dead to all",
     [MemberState.joining]: "joining",
   };

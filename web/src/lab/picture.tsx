@@ -46,7 +46,8 @@ export interface Scene {
   palette: Palette;
 }
 
-function markOf({ states, values, scale, palette }: Scene, member: number): [Shape, string] {
+export function markOf({ states, values, scale, palette }: Pick<Scene, "states" | "values" | "scale" | "palette">,
+                       member: number): [Shape, string] {
   const state = states[member] ?? 0;
   if (values !== null && state !== MemberState.down && state !== MemberState.joining) {
     const share = scale.most > scale.least ? ((values[member] ?? 0) - scale.least) / (scale.most - scale.least) : 0.5;

@@ -143,6 +143,11 @@ export class LabPlayer {
       this.show(index);
       return;
     }
+    this.runAgainTo(atMs);
+  }
+
+  /** Runs from the beginning to a moment, with one frame for all of it. */
+  runAgainTo(atMs: number): void {
     this.phase.value = "seeking";
     if (this.store.started !== null) this.store.begin(this.store.started);
     this.send({ type: "seek", at_ms: Math.max(0, Math.round(atMs)) });
@@ -313,14 +318,14 @@ export class LabPlayer {
 }
 
 /**
- * Plays a run to its end at full speed. Rejects if the daemon refuses it, if the connection is
- * lost, or if `signal` is aborted.
+ * Starts a run and lets `steer` control it until it has a result. Rejects if the run is refused, if
+ * the connection is lost, or if `signal` is aborted.
  */
-export function runToEnd(open: OpenSocket, link: string, signal?: AbortSignal):
-  Promise<{ started: Started; ended: Ended; store: RunStore }> {
+export function steerRun<T>(open: OpenSocket, link: string, signal: AbortSignal | undefined,
+                            steer: (player: LabPlayer, done: (result: T) => void) => void): Promise<T> {
   return new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
     const player = new LabPlayer(open);
-    let started: Started | null = null;
     const finish = (): void => {
       unsubscribe();
       signal?.removeEventListener("abort", stop);
@@ -336,15 +341,21 @@ export function runToEnd(open: OpenSocket, link: string, signal?: AbortSignal):
       if (problem !== "") queueMicrotask(() => fail(problem));
     });
     signal?.addEventListener("abort", stop, { once: true });
-    player.onStarted = (message) => {
-      started = message;
+    steer(player, (result) => {
+      finish();
+      resolve(result);
+    });
+    player.start(link);
+  });
+}
+
+/** Plays a run to its end at full speed. */
+export function runToEnd(open: OpenSocket, link: string, signal?: AbortSignal):
+  Promise<{ started: Started; ended: Ended; store: RunStore }> {
+  return steerRun(open, link, signal, (player, done) => {
+    player.onStarted = (started) => {
+      player.onEnded = (ended) => done({ started, ended, store: player.store });
       player.race();
     };
-    player.onEnded = (ended) => {
-      if (started === null) return;
-      finish();
-      resolve({ started, ended, store: player.store });
-    };
-    player.start(link);
   });
 }

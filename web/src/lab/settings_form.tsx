@@ -42,7 +42,7 @@ function Comparison({ bench, experiment }: { bench: Bench; experiment: Experimen
   const choosable = experiment.settings.filter((each) => each.name !== "seed");
   const first = choosable.find((each) => each.name === "k" || each.type === "choice") ?? choosable[0];
   const toggle = (
-    <Checkbox label="A second run beside it, same seed" class="lab-check" isChecked={compare !== null}
+    <Checkbox label="A second run beside it, same random number" class="lab-check" isChecked={compare !== null}
       onCheck={(isChecked) => bench.setComparing(!isChecked ? null
         : first === undefined ? {} : { [first.name]: String(otherValue(first)) })} />
   );

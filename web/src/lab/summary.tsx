@@ -5,6 +5,7 @@ import { themeVersion } from "../common/theme";
 import type { Bench } from "./bench";
 import { markNode, type Shape } from "./marks";
 import { kStateShapes, packetTitle, pagePalette, scaleColour, stateTitle, type Palette } from "./palette";
+import type { ValueScale } from "./picture";
 import type { LabPlayer } from "./player";
 import { MemberState, PacketKind, type Note } from "./protocol";
 import { valueScale } from "./scene";
@@ -37,13 +38,12 @@ const kSummaryTitles: Record<string, string> = {
   suspicions: "Suspicions",
 };
 
-function Mark({ shape, colour }: { shape: Shape; colour: string }) {
+export function Mark({ shape, colour }: { shape: Shape; colour: string }) {
   return <svg viewBox="0 0 16 16" width="16" height="16" aria-hidden="true">{markNode(shape, colour, 8, 8, 4.5)}</svg>;
 }
 
 /** The meaning of the colours, if they show numbers. */
-function ScaleLegend({ player, palette }: { player: LabPlayer; palette: Palette }) {
-  const scale = valueScale(player);
+export function ScaleLegend({ scale, palette }: { scale: ValueScale | null; palette: Palette }) {
   if (scale === null) return null;
   return (
     <li class="lab-scale">
@@ -68,7 +68,7 @@ export function Legend({ bench, player }: { bench: Bench; player: LabPlayer }) {
   const sent = new Set(player.store.shown?.sent.map((each) => each[2]) ?? []);
   return (
     <ul class="lab-legend" aria-label="The marks and their numbers">
-      <ScaleLegend player={player} palette={palette} />
+      <ScaleLegend scale={valueScale(player)} palette={palette} />
       {counts.map((count, state) =>
         count === 0 || !isShaped(state) ? null : (
           <li key={state}>

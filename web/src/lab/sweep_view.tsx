@@ -12,7 +12,7 @@ import { residueOf, residueOfCopies } from "./theory";
 import { sweepResidue, type Sweep, kSweepSeeds, kSweepValues } from "./sweep";
 
 /** `expected` is the theory of the run on the page. It is used until the sweep has its own. */
-function sweepModel(sweep: Sweep, expected: Sweep["theory"]): PlotModel {
+export function sweepModel(sweep: Sweep, expected: Sweep["theory"]): PlotModel {
   const theory = (sweep.theory.length > 0 ? sweep.theory : expected).filter(([k]) => kSweepValues.includes(k));
   // Some settings have no theory in the daemon.
   const points = theory.length > 0 ? theory : kSweepValues.map((k): [number, number] => [k, residueOf(k)]);
@@ -80,7 +80,7 @@ export function ResidueSweep({ bench, open }: { bench: Bench; open: OpenSocket }
           )}
           <span class="quiet" role="status">
             {isRunning ? `k = ${sweep.points.length || 1}, ${kSweepSeeds} runs each …`
-              : `Runs these settings ${kSweepSeeds} times for each k, with different seeds.`}
+              : `Runs these settings ${kSweepSeeds} times for each k, with different random numbers.`}
           </span>
         </div>
         <p class="problem" role="alert">{problem}</p>

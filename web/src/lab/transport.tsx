@@ -97,7 +97,8 @@ export function Transport({ bench }: { bench: Bench }) {
       </div>
       <div class="row">
         <Timeline bench={bench} player={player} />
-        <span class="lab-moment" role="status">{timeWords(player)} · {phaseWords(player)}</span>
+        {/* A screen reader hears the phase. It would read the clock without end. */}
+        <span class="lab-moment">{timeWords(player)} · <span role="status">{phaseWords(player)}</span></span>
       </div>
       {bench.players.value.map((each, index) => (
         <p key={index} class="problem" role="alert">{each.problem.value}</p>

@@ -1,60 +1,80 @@
-// The parts of a chapter. The texts are in chapters/; index.tsx shows them.
+// The parts of a chapter. The texts are in chapters/; chapter_view.tsx shows them.
 
 import type { ComponentType } from "preact";
-import type { ChartName } from "../lab/charts";
-import type { RunStore } from "../lab/run_store";
+import { curvesModel, type ChartName, type CurvesName } from "../lab/charts";
+import { isClaim, type Claim, type Look, type Words } from "./claims";
+import type { Run, RunPlan } from "./recording";
 
-/** The form of an answer. `isNear` accepts numbers near the measured one. */
-type AnswerKind =
-  | { kind: "number"; unit: string; isNear: (answer: number, measured: number) => boolean }
-  | { kind: "choice"; choices: readonly { value: string; title: string }[] };
-
+/** Asks what the next step will show. Its claims are about that step. */
 export interface Question {
-  text: string;
-  /** The run that answers it. */
-  link: string;
-  answer: AnswerKind;
-  /**
-   * The result of the ended runs: a number, or the value of the right choice; null if there is
-   * none.
-   */
-  measure: (runs: readonly RunStore[]) => number | string | null;
-  /** The result in words. */
-  measured: (value: number | string) => string;
-  explanation: string;
+  asks: Words;
+  /** The right answer is the one that is a claim. */
+  choices: readonly (string | Claim)[];
 }
 
-export interface Chapter {
-  name: string;
-  title: string;
-  /** The first run of the chapter. */
+/** How a step is shown. The chapter has the defaults. */
+export interface Manner {
+  /** Real milliseconds per round. */
+  roundMs: number;
+  /** The text beside a member of a small group. */
+  label?: (run: Run, member: number) => string;
+  /** Which messages are drawn, if not all. */
+  draws?: (from: number, to: number) => boolean;
+}
+
+/** The run plays from the stop of the step before, or from its beginning if that had another run. */
+export interface Step extends Partial<Manner> {
+  run: RunPlan;
+  /** Runs for the chart and the claims only. */
+  beside?: readonly RunPlan[];
+  /** The round after which it stops. */
+  stop: number;
+  says: Words;
+  /** `stop` is the last round that the chart will show. */
+  chart?: (runs: readonly Run[], stop: number) => ReturnType<typeof curvesModel>;
+  question?: Question;
+}
+
+/** A part of the lab, with the settings and charts that matter in this chapter. */
+export interface Playground {
   link: string;
-  /** The settings that the reader can change. */
   settings: readonly string[];
   charts: readonly ChartName[];
   hasSweep?: boolean;
   hasNotes?: boolean;
-  /** Text before and after the simulation. */
-  Before: ComponentType;
-  After: ComponentType;
+  /** Each ends with a question: an answer would be a claim without a check. */
   tries: readonly string[];
-  question: Question;
+}
+
+export interface Chapter extends Manner {
+  name: string;
+  title: string;
+  /** What the colours mean, if they show the members' numbers. */
+  numbers?: string;
+  steps: readonly Step[];
+  playground: Playground;
+  /** What the papers say. Claims about a run belong into the steps. */
+  Theory: ComponentType;
   sources: readonly { title: string; where: string }[];
 }
 
-/** A number of the summary of a run, or null. */
-export function summaryNumber(run: RunStore | undefined, name: string): number | null {
-  const value = run?.ended?.summary[name];
-  return typeof value === "number" && Number.isFinite(value) ? value : null;
+export function plansOf(step: Step): RunPlan[] {
+  return [step.run, ...step.beside ?? []];
 }
 
-/** At most `distance` away. */
-export function within(distance: number): (answer: number, measured: number) => boolean {
-  return (answer, measured) => Math.abs(answer - measured) <= distance;
+/** What the runs of a step contradict: in its words, and in the question that it answers. */
+export function doubtsOf({ steps }: Chapter, index: number): Look<string[]> {
+  const question = steps[index - 1]?.question;
+  const parts = [...steps[index]?.says ?? [], ...question?.asks ?? [], ...question?.choices ?? []];
+  return (...runs) => parts.filter(isClaim).map((claim) => claim.doubt(...runs)).filter((doubt) => doubt !== "");
 }
 
-/** Within a factor: 2 means from a half to the double. */
-export function withinFactor(factor: number): (answer: number, measured: number) => boolean {
-  return (answer, measured) =>
-    answer > 0 && measured > 0 && answer / measured <= factor && measured / answer <= factor;
-}
+/** A chart of the lab, with an axis that does not move while the run plays. */
+export const curves = (name: CurvesName): NonNullable<Step["chart"]> => (runs, stop) => {
+  const model = curvesModel(name, runs.map((run) => ({
+    name: runs.length > 1 ? run.name : "", started: run.started,
+    samples: run.shots.map((shot) => ({ ...shot, at_ms: Math.min(shot.at_ms, shot.round * run.started.interval_ms) })),
+  })), String(runs[0]?.started.settings["experiment"]));
+  const shown = model.curves.map((curve) => ({ ...curve, points: curve.points.filter(([round]) => round <= stop) }));
+  return { ...model, curves: shown, xRange: [0, stop] };
+};

@@ -1,92 +1,99 @@
-import { expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import source from "../../../examples/rumor/main.cpp?raw";
-import { RunStore } from "../lab/run_store";
-import { actionsOfLink } from "../lab/actions";
-import { readLink } from "../lab/link";
-import { summaryNumber, within, withinFactor, type Question } from "./chapter";
-import { kChapters } from "./chapters/all";
-import { judge } from "./question_view";
+import { FakeLabSocket } from "../lab/fake_lab";
+import type { LabSocket } from "../lab/player";
+import { PacketKind } from "../lab/protocol";
+import { arrowsOf, kArrowsMax } from "./arrows";
 import { kExampleExplanations } from "./build_words";
+import { doubtsOf, type Chapter } from "./chapter";
+import { kChapters } from "./chapters/all";
+import { is, isClaim, say, that, wordsOf } from "./claims";
+import { Lesson } from "./lesson";
+import { members, rounds } from "./measures";
+import { record, type Run } from "./recording";
 import { stepsOf } from "./source_text";
 
-const kQuestion: Question = {
-  text: "How many?",
-  link: "experiment=rumor",
-  answer: { kind: "number", unit: "rounds", isNear: within(2) },
-  measure: () => 16,
-  measured: (value) => `It was ${value}.`,
-  explanation: "So it is.",
+/** Words that say how many. Those about a run belong into a claim. */
+const kAmount = /\d|\b(two|three|four|five|six|seven|eight|nine|ten|half|twice|all|none|nobody|everybody|never)\b/i;
+/** More words push the picture from the screen of a phone. */
+const kWordsMax = 50;
+
+const plan = { link: "experiment=rumor&members=200&k=20" };
+const kChapter: Chapter = {
+  ...kChapters[0]!,
+  roundMs: 100,
+  steps: [
+    { run: plan, stop: 1, says: say`${is("200", members)}`, question: { asks: say`${is("3", rounds)}?`, choices: ["no", that("yes", () => false)] } },
+    { run: plan, stop: 4, says: say`${is("4.0", rounds)} ${is("2,000", members)}` },
+  ],
 };
 
-function ended(summary: Record<string, unknown>): RunStore {
-  const store = new RunStore();
-  store.begin({
-    type: "started", link: "", settings: {}, members: 10, interval_ms: 200,
-    theory: { curves: {}, residues: [] },
-  });
-  [0.1, 0.6, 1].forEach((infected, round) =>
-    store.apply({
-      type: "frame", number: round + 1, at_ms: round * 200, round, changed: [], values: [], sent: [],
-      points: { infected }, notes: [], notes_left_out: 0,
-    }));
-  store.ended = { type: "ended", at_ms: 400, trace_hash: "0", link: "", summary };
-  return store;
-}
+const open = () => new FakeLabSocket();
+const recorded = (last: number): Promise<Run> => record(open, plan, last, new AbortController().signal);
 
-test("there are seven chapters, with seven names", () => {
-  expect(kChapters.length).toBe(7);
-  expect(new Set(kChapters.map((chapter) => chapter.name)).size).toBe(7);
-});
+afterEach(() => vi.useRealTimers());
 
-test("every chapter has experiments, sources, and links with experiment and seed", () => {
-  for (const chapter of kChapters) {
-    expect(chapter.tries.length).toBeGreaterThan(1);
-    expect(chapter.sources.length).toBeGreaterThan(0);
-    for (const link of [chapter.link, chapter.question.link]) {
-      const { settings } = readLink(link);
-      expect(settings["experiment"]).toBeTruthy();
-      expect(settings["seed"]).toBeTruthy();
-      const count = (settings["actions"] ?? "").split(";").filter((text) => text !== "").length;
-      expect(actionsOfLink(link).length).toBe(count);
-    }
+test.each(kChapters)("each step of $title has a claim, and no amount outside of claims", ({ steps }) => {
+  for (const { says, question } of steps) {
+    const text = says.map(wordsOf).join("");
+    expect(says.some(isClaim), text).toBe(true);
+    expect(text.split(" ").length, text).toBeLessThanOrEqual(kWordsMax);
+    expect([...says, ...question?.asks ?? []].filter((part) => !isClaim(part) && kAmount.test(part))).toEqual([]);
   }
 });
 
-test("a question has no result before its run has ended", () => {
-  const running = new RunStore();
-  for (const { question } of kChapters) {
-    const measured = question.measure([running, running]);
-    expect(judge(question, "1", measured)).toBeNull();
-  }
+test.each(kChapters)("$title asks for predictions that the next step checks, and has sources", ({ steps, playground, sources }) => {
+  const questions = steps.flatMap((step) => step.question ?? []);
+  expect(questions.length).toBeGreaterThan(1);
+  expect(steps.at(-1)?.question).toBeUndefined();
+  for (const { choices } of questions) expect(choices.filter(isClaim)).toHaveLength(1);
+  expect(playground.tries.filter((each) => !each.endsWith("?"))).toEqual([]);
+  expect(sources.length).toBeGreaterThan(0);
 });
 
-test("an answer is right only near the result; a decimal comma is allowed", () => {
-  expect(judge(kQuestion, "14", 16)).toEqual({ isRight: true, text: "It was 16." });
-  expect(judge(kQuestion, "16,5", 16)?.isRight).toBe(true);
-  expect(judge(kQuestion, "13.9", 16)?.isRight).toBe(false);
-  expect(judge(kQuestion, "", 1)?.isRight).toBe(false);
-  expect(judge(kQuestion, "many", 16)?.isRight).toBe(false);
+test("a step doubts the false claims of its words and of the question before it", async () => {
+  expect(doubtsOf(kChapter, 0)(await recorded(1))).toEqual([]);
+  expect(doubtsOf(kChapter, 1)(await recorded(4))).toEqual(["“2,000” is 200", "“3” is 4", "“yes” is not true"]);
 });
 
-test("a factor applies in both directions", () => {
-  const isNear = withinFactor(3);
-  expect([100, 300, 900].map((answer) => isNear(answer, 300))).toEqual([true, true, true]);
-  expect([99, 901, 0, -300].map((answer) => isNear(answer, 300))).toEqual([false, false, false, false]);
+test("the next step plays at its speed, stays at its stop, and is told only there", async () => {
+  const lesson = new Lesson(kChapter, open);
+  await lesson.goTo(0, "plays");
+  vi.useFakeTimers();
+  const state = () => [lesson.told.value, lesson.round.value, lesson.isPlaying.value];
+  expect(state()).toEqual([0, 1, false]);
+  await lesson.goTo(1, "plays");
+  vi.advanceTimersByTime(290);
+  expect(state()).toEqual([0, 4, true]);
+  vi.advanceTimersByTime(20);
+  expect(state()).toEqual([1, 4, false]);
+  expect(vi.getTimerCount()).toBe(0);
+  await lesson.goTo(0, "plays");
+  expect(state()).toEqual([0, 1, false]);
 });
 
-test("results come from the summary of the run", () => {
-  const run = ended({
-    residue: 0.037, factor: 0.303, rounds: 15.02,
-    detections: [{ member: 7, first_ms: 300, last_ms: 420 }],
-  });
-  expect(summaryNumber(run, "residue")).toBe(0.037);
-  expect(summaryNumber(run, "detections")).toBeNull();
-  const of = (name: string) => kChapters.find((chapter) => chapter.name === name)!.question;
-  expect(of("residue").measure([run])).toBeCloseTo(3.7, 9);
-  expect(of("detection").measure([run])).toBe(420);
-  expect(of("average").measure([run])).toBeCloseTo(11.57, 2);
-  expect(of("gossip").measure([run])).toBe(15);
-  expect(of("group").measure([run])).toBe("yes");
+test("a run that is refused is reported, and recorded at the next attempt", async () => {
+  let isBusy = true;
+  const refused = (): LabSocket => {
+    const socket: LabSocket = { send: () => undefined, close: () => undefined, onopen: null, onmessage: null, onclose: null };
+    queueMicrotask(() => socket.onclose?.(undefined as never));
+    return socket;
+  };
+  const lesson = new Lesson(kChapter, () => (isBusy ? refused() : open()));
+  await lesson.goTo(1, "jumps");
+  expect([lesson.told.value, lesson.take.value]).toEqual([1, null]);
+  expect(lesson.problem.value).toContain("did not start the run");
+  isBusy = false;
+  await lesson.goTo(1, "jumps");
+  expect([lesson.problem.value, lesson.round.value]).toEqual(["", 4]);
+});
+
+test("a round with too many messages has no arrows", async () => {
+  const run = await recorded(1);
+  const sending = (count: number): Run =>
+    ({ ...run, now: { ...run.now, sent: Array.from({ length: count }, (_, to) => [0, to + 1, PacketKind.probe]) } });
+  expect(arrowsOf(sending(kArrowsMax))).toHaveLength(kArrowsMax);
+  expect(arrowsOf(sending(kArrowsMax + 1))).toEqual([]);
 });
 
 test("the steps of a source contain all its lines", () => {

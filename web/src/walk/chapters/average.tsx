@@ -1,37 +1,85 @@
-import type { RunStore } from "../../lab/run_store";
-import { summaryNumber, within, type Chapter } from "../chapter";
+import { curves, type Chapter } from "../chapter";
+import { is, say, that, type Look } from "../claims";
+import { beside, isBetween, members, rounds } from "../measures";
+import type { Shot } from "../recording";
 
-/**
- * Rounds until the variance is a millionth of the first one, computed from the mean factor of the
- * run.
- */
-function roundsToMillionth(run: RunStore | undefined): number | null {
-  const factor = summaryNumber(run, "factor");
-  return factor === null || factor <= 0 || factor >= 1 ? null : Math.log(1e-6) / Math.log(factor);
-}
+const kPushPull = "experiment=average&method=push-pull&latency_ms=1";
+
+const small = { link: `${kPushPull}&members=8&seed=7` };
+const hundred = { link: `${kPushPull}&members=100&seed=8`, name: "100" };
+const thousand = { link: `${kPushPull}&members=1000&seed=8`, name: "1,000" };
+const counting = { link: `${kPushPull}&members=16&seed=2&values=peak&spread=1` };
+
+const sumOf = (shot: Shot | undefined) => shot?.numbers.reduce((sum, number) => sum + number) ?? NaN;
+const firstSum: Look<number> = (run) => sumOf(run.shots[0]);
+const firstMean: Look<number> = (run) => firstSum(run) / members(run);
+const hasMean: Look<boolean> = (run) => run.now.numbers.every((number) => Math.round(number) === Math.round(firstMean(run)));
+const hasCount: Look<boolean> = (run) => run.now.numbers.every((number) => Math.round(1 / number) === members(run));
+const untilMillionth: Look<number> = (run) => run.shots.find((shot) => (shot.points["relative_variance"] ?? 1) < 1e-6)?.round ?? NaN;
 
 export const average: Chapter = {
   name: "average",
   title: "Aggregation",
-  link: "experiment=average&members=200&seed=8&method=push-pull",
-  settings: ["method", "values", "members", "loss", "seed"],
-  charts: ["variance", "messages"],
-  Before: () => (
-    <>
-      <p>
-        Gossip can also compute. Every member has a number, such as its load or its free disk space.
-        All members want to know the mean, without a member that collects the numbers. The rule:
-        once per interval, choose a partner at random. Both then replace their numbers by the mean
-        of the two.
-      </p>
-      <p>
-        The colours show the numbers. Press <b>Play</b>: extreme colours disappear first, then all
-        colours become equal. The chart has a logarithmic axis. The straight line means that each
-        round reduces the variance by the same factor.
-      </p>
-    </>
-  ),
-  After: () => (
+  roundMs: 1_100,
+  label: (run, member) => String(Math.round(run.now.numbers[member] ?? 0)),
+  numbers: "a member's number:",
+  steps: [
+    {
+      run: small, stop: 0,
+      says: say`Gossip can also compute. Each of these ${is("8", members)} members has a number, such as its load, from
+        ${is("6", (run) => Math.min(...run.now.numbers))} to ${is("99", (run) => Math.max(...run.now.numbers))}. In each
+        round it picks a random partner, and *both take the mean* of their numbers.`,
+      question: {
+        asks: say`The numbers add up to ${is("448", firstSum)}. What does a round do to this sum?`,
+        choices: ["It falls", that("It stays the same", (run) => Math.abs(sumOf(run.now) - firstSum(run)) < 0.01), "It depends on chance"],
+      },
+    },
+    {
+      run: small, stop: 1, roundMs: 1_800,
+      says: say`The sum is still ${is("448", (run) => sumOf(run.now))}, because a member gains exactly what its partner
+        loses. But the numbers have moved closer: from ${is("36", (run) => Math.min(...run.now.numbers))} to
+        ${is("73", (run) => Math.max(...run.now.numbers))}.`,
+    },
+    {
+      run: small, stop: 6,
+      says: say`After ${is("6", rounds)} rounds, ${that("every member has the true mean", hasMean)},
+        ${is("56", firstMean)}. No member has collected the numbers: equal numbers with the same sum can only be the mean.`,
+    },
+    {
+      run: hundred, stop: 11, roundMs: 500, chart: curves("variance"),
+      says: say`The *variance* says how far the numbers are apart. Each round divides it by about the same factor.
+        With ${is("100", members)} members it is below a millionth after ${is("11", untilMillionth)} rounds.`,
+      question: {
+        asks: say`How many rounds do ${is("1,000", members)} members need for that?`,
+        choices: [that("About 12", (run) => isBetween(untilMillionth(run), 11, 13)), "About 20", "About 110"],
+      },
+    },
+    {
+      run: thousand, beside: [hundred], stop: 12, roundMs: 500, chart: curves("variance"),
+      says: say`They need ${is("12", untilMillionth)} rounds in place of ${is("11", beside(0, untilMillionth))}. The factor
+        does not depend on the size of the group.`,
+      question: {
+        asks: say`A single member starts with ${is("1", firstSum)}, and the others with nothing. What can the mean tell them?`,
+        choices: ["Who that member is", that("How many they are", hasCount)],
+      },
+    },
+    {
+      run: counting, stop: 8,
+      label: ({ now: { numbers } }, member) => (numbers[member] === 0 ? "0" : `1/${Math.round(1 / numbers[member]!)}`),
+      says: say`After ${is("8", rounds)} rounds ${that("every member has about 1/16", hasCount)}, so each knows that the
+        group has ${is("16", members)} members. The mean times this count gives any sum.`,
+    },
+  ],
+  playground: {
+    link: "experiment=average&members=200&seed=8&method=push-pull",
+    settings: ["method", "values", "members", "loss", "seed"],
+    charts: ["variance", "messages"],
+    tries: [
+      "Choose push-sum. Does the line fall faster or more slowly?",
+      "Set the loss to 0.1, once with push-pull and once with push-sum. Which results are right?",
+    ],
+  },
+  Theory: () => (
     <>
       <p>
         Why is the result the <em>true</em> mean? Because an exchange does not change the sum: one
@@ -54,20 +102,6 @@ export const average: Chapter = {
       </p>
     </>
   ),
-  tries: [
-    "Set the values to “one has all”: this counts the members. Which number do all members have at the end?",
-    "Set the members to 1,000 and compare the slope of the line. Has it changed?",
-    "Set the loss to 0.1, once with push-pull and once with push-sum. Which results are right?",
-  ],
-  question: {
-    text: "Push-pull, 500 members. After how many rounds is the variance a millionth of the first one?",
-    link: "experiment=average&members=500&seed=15&method=push-pull",
-    answer: { kind: "number", unit: "rounds", isNear: within(2) },
-    measure: (runs) => roundsToMillionth(runs[0]),
-    measured: (value) => `In this run it took ${Number(value).toFixed(1)} rounds.`,
-    explanation:
-      "0.303 to the power of n is a millionth for n = ln 1,000,000 / ln 3.30 = 11.6. It is the same for 5,000 members.",
-  },
   sources: [
     { title: "M. Jelasity, A. Montresor, O. Babaoglu, Gossip-Based Aggregation in Large Dynamic Networks, 2005", where: "the factor, and how to count members" },
     { title: "D. Kempe, A. Dobra, J. Gehrke, Gossip-Based Computation of Aggregate Information, 2003", where: "push-sum" },

@@ -1,28 +1,124 @@
-import { withinFactor, type Chapter } from "../chapter";
+import { MemberState } from "../../lab/protocol";
+import type { Chapter } from "../chapter";
+import { is, say, that, type Look } from "../claims";
+import { inState, members, notes, point, uses } from "../measures";
+import type { Shot } from "../recording";
+
+/** A round of these runs is a quarter of a second. Something happens in round 40, after 10 seconds. */
+const kGroup = "experiment=detection&members=12&seed=6&profile=lan&interval_ms=250";
+const kFaultMs = 10_000;
+const kKilled = 7;
+/** The first member whose probe of the killed one is not answered. */
+const kProber = 3;
+const kCutOff = 3;
+
+const crash = { link: `${kGroup}&detector=swim&actions=${kFaultMs}:kill:${kKilled}`, from: 28 };
+const shortCut = { link: `${kGroup}&detector=swim&actions=${kFaultMs}:partition:${kCutOff};13000:heal`, from: 38 };
+const longCut = { link: `${kGroup}&detector=swim&actions=${kFaultMs}:partition:${kCutOff}`, from: 38 };
+const rings = { link: `${kGroup}&detector=rings&actions=${kFaultMs}:kill:${kKilled}`, from: 38 };
+
+const touches = (member: number) => (from: number, to: number) => from === member || to === member;
+const isIn = (member: number, state: number): Look<boolean> => (run) => run.now.states[member] === state;
+const sent = (shot: Shot, from: number, to: number) => shot.sent.some((each) => each[0] === from && each[1] === to);
+const secondsUntil = (kind: string, member: number): Look<number> => (run) =>
+  ((notes(run, kind).find((note) => note.member === member)?.at_ms ?? NaN) - kFaultMs) / 1000;
+
+const victim: Look<number> = (run) => notes(run, "killed")[0]?.member ?? NaN;
+const isUnnoticed: Look<boolean> = isIn(kKilled, MemberState.down);
+const untilDead = secondsUntil("dead_to_all", kKilled);
+/** Members that got a message of the prober in the last round, and sent one to the killed member. */
+const helpers: Look<number> = ({ now }) =>
+  now.states.filter((_, member) => sent(now, kProber, member) && sent(now, member, kKilled)).length;
+const isOnlyAccuser: Look<boolean> = (run) => inState(run.now, MemberState.suspected) > 0 &&
+  notes(run, "suspected").every((note) => note.by === kCutOff || note.member === kCutOff);
+const isCleared: Look<boolean> = (run) =>
+  inState(run.now, MemberState.removed) === members(run) && point("false_deaths")(run) === 0;
 
 export const detection: Chapter = {
   name: "detection",
   title: "Failure detection and false accusations",
-  link: "experiment=detection&members=60&seed=6&detector=rings&profile=fast&duration_ms=20000",
-  settings: ["detector", "profile", "loss", "members", "seed"],
-  charts: ["detection", "verdicts"],
-  hasNotes: true,
-  Before: () => (
-    <>
-      <p>
-        How does a group detect that a member has died? A dead member sends nothing. But there are
-        other reasons for silence: a lost message, a slow network, a machine that paused for a
-        moment. No protocol can distinguish a dead member from a very slow one. So every detector is
-        a compromise between speed and errors.
-      </p>
-      <p>
-        This run is a complete group: real members that probe each other. Choose the tool{" "}
-        <b>Kill</b>, press <b>Play</b>, and click a member. First one member suspects it, then
-        gossip spreads the suspicion, and then all members declare it dead.
-      </p>
-    </>
-  ),
-  After: () => (
+  roundMs: 400,
+  label: (_, member) => String(member),
+  draws: touches(kKilled),
+  steps: [
+    {
+      run: crash, stop: 37,
+      says: say`A dead member cannot say that it is dead. So each of these ${is("12", members)} members keeps *probing*
+        others: “Are you there?” This is ${that("SWIM", uses("detector", "swim"))}. Here
+        ${that("members 3 and 7 exchange a probe and its answer", ({ now }) => sent(now, 3, 7) && sent(now, 7, 3))};
+        the messages of the others are hidden.`,
+    },
+    {
+      run: crash, stop: 40,
+      says: say`Member ${is("7", victim)} crashes. ${that("Nobody has noticed", isUnnoticed)}: you see the cross, but the
+        members see only messages.`,
+      question: {
+        asks: say`Soon a probe gets no answer. What does its sender do?`,
+        choices: ["Declares it dead", that("Asks others to try", (run) => helpers(run) > 0 && isUnnoticed(run))],
+      },
+    },
+    {
+      run: crash, stop: 47, roundMs: 600, draws: (from, to) => from === kProber || to === kKilled,
+      says: say`${that("Member 3 has probed it in vain", (run) => run.shots.slice(-2, -1).some((shot) => sent(shot, kProber, kKilled)))}.
+        But perhaps only the link between them is broken. So it asks ${is("3", helpers)} others to probe as well.`,
+    },
+    {
+      run: crash, stop: 50, roundMs: 900, draws: (from) => from === kProber,
+      says: say`They get no answer either. ${is("2.4", secondsUntil("suspected", kKilled))} seconds after the crash, member
+        ${is("3", (run) => notes(run, "suspected")[0]?.by ?? NaN)} gossips a *suspicion*:
+        ${that("member 7 is now a suspect", isIn(kKilled, MemberState.suspected))}. It gets some time to object.`,
+    },
+    {
+      run: crash, stop: 70, roundMs: 220,
+      says: say`No objection comes. ${is("7.5", untilDead)} seconds after the crash,
+        ${that("it is dead to all", isIn(kKilled, MemberState.dead))}. Why did they wait so long? The next run shows it.`,
+    },
+    {
+      run: shortCut, stop: 51, draws: touches(kCutOff),
+      says: say`${that("Nobody crashes", (run) => notes(run, "killed").length === 0)} in this run; only a cable is loose.
+        ${that("Member 3 is alive, and a suspect", isIn(kCutOff, MemberState.suspected))}.
+        From its side the others are silent, so
+        ${that("it suspects member 9", (run) => notes(run, "suspected").some((note) => note.by === kCutOff && note.member === 9))}.`,
+      question: {
+        asks: say`The cable is plugged in again. What becomes of the suspects?`,
+        choices: ["They are declared dead", that("They are cleared", isCleared)],
+      },
+    },
+    {
+      run: shortCut, stop: 53, roundMs: 1_200, draws: touches(kCutOff),
+      says: say`Each suspect hears of the suspicion and *refutes* it with a higher *incarnation number*, which only the
+        member itself may raise. ${that("All are alive again, and none was declared dead", isCleared)}.`,
+      question: {
+        asks: say`And if the cable stays loose?`,
+        choices: ["It stays a suspect", that("It is declared dead", isIn(kCutOff, MemberState.dead))],
+      },
+    },
+    {
+      run: longCut, stop: 71, roundMs: 180, draws: touches(kCutOff),
+      says: say`After ${is("7.6", secondsUntil("false_death", kCutOff))} seconds,
+        ${that("member 3 is dead to all, although it runs", (run) => isIn(kCutOff, MemberState.dead)(run) && notes(run, "killed").length === 0)}.
+        No protocol can tell a dead member from a silent one. Each detector chooses between speed and errors.
+        ${that("The triangles are those that member 3 suspects", isOnlyAccuser)}.`,
+    },
+    {
+      run: rings, stop: 43, roundMs: 800,
+      says: say`Grapevine's default, ${that("observer rings", uses("detector", "rings"))}, chooses speed: fixed observers
+        probe each member and vote. The same crash is known everywhere after ${is("0.7", untilDead)} seconds, and
+        ${that("without a suspicion", (run) => notes(run, "suspected").length === 0)}.`,
+    },
+  ],
+  playground: {
+    link: "experiment=detection&members=24&seed=6&detector=swim&profile=lan&duration_ms=120000",
+    settings: ["detector", "profile", "loss", "members", "seed"],
+    charts: ["detection", "verdicts"],
+    hasNotes: true,
+    tries: [
+      "Press Play, and kill five members, one after another. How much do their times differ?",
+      "Choose observer rings: the same members are killed again. Which detector has more slow cases?",
+      "Set the loss to 0.2. Are there suspicions of living members? Are there false deaths?",
+    ],
+  },
+  Theory: () => (
     <>
       <ul>
         <li>
@@ -42,7 +138,7 @@ export const detection: Chapter = {
         </li>
         <li>
           <b>Observer rings</b>: three fixed observers probe every member in turn and vote. No
-          member waits long for a probe, so the distribution in the chart has hardly any slow cases.
+          member waits long for a probe, so there are hardly any slow cases.
         </li>
       </ul>
       <p>
@@ -57,25 +153,6 @@ export const detection: Chapter = {
       </p>
     </>
   ),
-  tries: [
-    "Kill five members, one after another, and look at the distribution.",
-    "Choose SWIM with the same seed and kill the same members. Which detector has more slow cases?",
-    "Set the loss to 0.2 and kill no member. Are there suspicions? Are there deaths?",
-    "Choose the profile lan: it is slower and needs fewer bytes. When is this better?",
-  ],
-  question: {
-    text: "60 members with observer rings, profile fast. Member 7 is killed after 5 seconds. How many milliseconds later do all other members know that it is dead? (An answer within a factor of three is right.)",
-    link: "experiment=detection&members=60&seed=12&detector=rings&profile=fast&duration_ms=10000&actions=5000:kill:7",
-    answer: { kind: "number", unit: "ms", isNear: withinFactor(3) },
-    measure: (runs) => {
-      const detections = (runs[0]?.ended?.summary.detections ?? []) as { member: number; last_ms: number }[];
-      const found = detections.find((each) => each.member === 7);
-      return found === undefined || found.last_ms < 0 ? null : found.last_ms;
-    },
-    measured: (value) => `The last member knew it after ${Math.round(Number(value))} ms.`,
-    explanation:
-      "One of the three observers probes the member within a part of the period. Without an answer, there are a short timeout, two more probes and the votes of the other observers. Then gossip spreads the result: a few hundred milliseconds in total.",
-  },
   sources: [
     { title: "R. van Renesse et al., A Gossip-Style Failure Detection Service, 1998", where: "heartbeats" },
     { title: "A. Das et al., SWIM, 2002", where: "sections 3 and 4" },

@@ -1,28 +1,109 @@
+import { MemberState } from "../../lab/protocol";
 import type { Chapter } from "../chapter";
+import { is, say, that, type Look } from "../claims";
+import { inState, notes, point, setting } from "../measures";
+import type { Run } from "../recording";
+
+const kSeeds = 2;
+const kHealMs = 6_000;
+/** The members on the two sides of the partition. */
+const kEast = [2, 3, 4, 5, 6];
+const kWest = [7, 8, 9, 10, 11];
+
+/** A round of this run is a tenth of a second. */
+const life = {
+  link: `experiment=group&members=12&seed=10&seeds=${kSeeds}&profile=fast&dissemination=tree&interval_ms=100` +
+    `&actions=2000:kill:0;2000:kill:1;3500:rumor:9;4000:partition:${kEast.join(",")};5500:rumor:9;${kHealMs}:heal`,
+};
+
+/** The members that know the newest rumor, which member 9 has started. */
+function informed(run: Run): number[] {
+  const learned = notes(run, "learned").map((note) => note.member ?? -1);
+  return learned.slice(Math.max(0, learned.lastIndexOf(9))).sort((a, b) => a - b);
+}
+
+const running = point("up");
+const isKnownTo = (group: readonly number[]): Look<boolean> => (run) => informed(run).join() === group.join();
+const isKnownToAll = isKnownTo([...kEast, ...kWest]);
+const declaresDead = (run: Run, side: readonly number[], others: readonly number[]) =>
+  others.every((member) => notes(run, "false_death").some((note) => note.member === member && side.includes(note.by ?? -1)));
+const isMutual: Look<boolean> = (run) => declaresDead(run, kEast, kWest) && declaresDead(run, kWest, kEast);
+const named = (_: Run, member: number) => (member < kSeeds ? "seed" : String(member));
+const rumors: Look<number> = (run) => notes(run, "learned").filter((note) => note.member === 9).length;
+/** Marks the members that know the first or the second rumor. */
+const ticked = (rumor: number) => (run: Run, member: number) =>
+  `${named(run, member)}${rumors(run) === rumor && informed(run).includes(member) ? " ✓" : ""}`;
 
 export const group: Chapter = {
   name: "group",
   title: "Seeds, partitions and healing",
-  link: "experiment=group&members=40&seed=10&seeds=3&profile=fast&dissemination=tree&duration_ms=60000",
-  settings: ["members", "seeds", "dissemination", "profile", "loss", "seed"],
-  charts: ["joined", "infected"],
-  hasNotes: true,
-  Before: () => (
-    <>
-      <p>
-        In the other chapters, all members know each other from the beginning. A real member starts
-        with a short list of addresses: the <b>seeds</b>. A seed is an ordinary member whose address
-        others know. The new member asks a seed and receives the list of members. After that, it
-        does not need the seed any more. News about members also spreads by gossip.
-      </p>
-      <p>
-        Press <b>Play</b>. First, the members join. Then choose the tool <b>Cut</b> and draw a line
-        through the picture. Each side suspects the other side and soon declares it dead. Start a
-        rumor on one side, and then press <b>Heal all</b>.
-      </p>
-    </>
-  ),
-  After: () => (
+  roundMs: 300,
+  label: named,
+  steps: [
+    {
+      run: life, stop: 1,
+      says: say`So far, members knew each other from the start. A real member starts with only the addresses of the
+        *seeds*. Here the ${is("2", setting("seeds"))} seeds ${that("are the only members that run", (run) => running(run) === kSeeds)}.`,
+    },
+    {
+      run: life, stop: 10, roundMs: 600, draws: (_, to) => to < kSeeds,
+      says: say`Each newcomer asks a seed for the list of members, and gossip tells the others about the newcomer. After
+        ${is("1", (run) => run.now.at_ms / 1000)} second, ${is("12", running)} members run and
+        ${that("all know each other", (run) => point("joined")(run) === 1)}.`,
+      question: {
+        asks: say`${that("Both seeds crash", (run) => notes(run, "killed").map((note) => note.member).join() === "0,1")}.
+          Then ${that("member 9", (run) => notes(run, "learned")[0]?.member === 9)} starts a rumor. Whom does it reach?`,
+        choices: ["Nobody", that("All that run", isKnownToAll)],
+      },
+    },
+    {
+      run: life, stop: 35, roundMs: 200, label: ticked(1),
+      says: say`The ${is("10", running)} survivors ${that("all have the rumor (✓)", isKnownToAll)}, and they
+        ${that("know that the seeds are dead", (run) => inState(run.now, MemberState.dead) === kSeeds)}. A seed is needed
+        only to join.`,
+      question: {
+        asks: say`Now the network splits: a *partition*. Which side declares the other dead?`,
+        choices: ["Neither", "Only one", that("Both", isMutual)],
+      },
+    },
+    {
+      run: life, stop: 50,
+      says: say`${that("Each side has declared the other dead", isMutual)}, although ${is("10", running)} members still
+        run. Gossip has no quorum, so neither side is the right one.`,
+      question: {
+        asks: say`${that("Member 9", (run) => rumors(run) === 2)} starts
+          another rumor. Whom does it reach?`,
+        choices: ["Nobody", that("Its own side", isKnownTo(kWest)), "All that run"],
+      },
+    },
+    {
+      run: life, stop: 55, roundMs: 500, label: ticked(2),
+      says: say`${that("Its own side has the rumor (✓), and the other has not", isKnownTo(kWest))}. Both sides go on working.
+        That is the strength of gossip, and its price: for a while they believe different things.`,
+      question: {
+        asks: say`The network heals. Does the other side get the rumor that it missed?`,
+        choices: ["No, it is too late", that("Yes, by itself", isKnownToAll)],
+      },
+    },
+    {
+      run: life, stop: 64, roundMs: 600, label: ticked(2),
+      says: say`Members keep trying the dead now and then, so the sides meet again. Anti-entropy does the rest:
+        ${is("0.2", (run) => ((notes(run, "learned").at(-1)?.at_ms ?? NaN) - kHealMs) / 1000)} seconds after the healing,
+        ${that("all have the rumor", isKnownToAll)}, and ${is("10", (run) => inState(run.now, MemberState.removed))} members
+        are a group again.`,
+    },
+  ],
+  playground: {
+    link: "experiment=group&members=40&seed=10&seeds=3&profile=fast&dissemination=tree&duration_ms=60000",
+    settings: ["members", "seeds", "dissemination", "profile", "loss", "seed"],
+    charts: ["joined", "infected"],
+    hasNotes: true,
+    tries: [
+      "Add 10 members while the seeds are alive. Then kill the seeds, members 0 to 2, and add 10 more. Which of them join?",
+      "Cut off half of the members, start a rumor on each side, and heal. Does the second rumor reach all members?",
+    ],
+  },
+  Theory: () => (
     <>
       <p>
         During a partition, both sides continue to work. Gossip has no quorum, and neither side is
@@ -42,31 +123,6 @@ export const group: Chapter = {
       </p>
     </>
   ),
-  tries: [
-    "Kill members 0, 1 and 2: these are the seeds. Does the group still work?",
-    "Add 10 members while all seeds are alive. Then kill the seeds and add 10 more.",
-    "Cut off half of the members, start a rumor on each side, and heal. Do both rumors reach all members?",
-  ],
-  question: {
-    text: "After 10 seconds, all three seeds (members 0, 1 and 2) are killed. After 20 seconds, member 9 starts a rumor. Does it reach the other members?",
-    link: "experiment=group&members=40&seed=14&seeds=3&profile=fast&dissemination=tree&duration_ms=30000&actions=10000:kill:0;10000:kill:1;10000:kill:2;20000:rumor:9",
-    answer: {
-      kind: "choice",
-      choices: [
-        { value: "yes", title: "yes, nearly all of them" },
-        { value: "no", title: "no, the group no longer works" },
-      ],
-    },
-    measure: (runs) => {
-      const samples = runs[0]?.samples ?? [];
-      const last = samples[samples.length - 1]?.points["infected"];
-      if (last === undefined || runs[0]?.ended === null) return null;
-      return last > 0.9 ? "yes" : "no";
-    },
-    measured: (value) => (value === "yes" ? "The rumor reached more than nine in ten." : "The rumor did not reach most members."),
-    explanation:
-      "Members need seeds only to join. After that they know each other, and their observers have detected the three deaths long before.",
-  },
   sources: [
     { title: "R. van Renesse et al., A Gossip-Style Failure Detection Service, 1998", where: "how the sides of a partition find each other again" },
     { title: "A. Das et al., SWIM, 2002", where: "section 4: incarnations" },

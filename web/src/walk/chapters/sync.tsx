@@ -1,30 +1,77 @@
-import { summaryNumber, type Chapter } from "../chapter";
+import { curves, type Chapter } from "../chapter";
+import { is, say, that, type Look } from "../claims";
+import { beside, isBetween, members, point, rounds, setting } from "../measures";
+import { kEnd } from "../recording";
 
-/** A factor between "about the same" and "about ten times as many". */
-const kMuchMore = 3;
+const kEight = "experiment=sync&members=8&seed=4&differences=12";
+
+const plain = { link: `${kEight}&entries=500`, name: "500 entries" };
+const lossy = { link: `${kEight}&entries=500&loss=0.3` };
+const large = { link: `${kEight}&entries=5000`, name: "5,000 entries" };
+
+const gaps = point("different");
+const kilobytes: Look<number> = (run) => point("bytes_per_member")(run) / 1000;
+const growth: Look<number> = (...runs) => kilobytes(...runs) / beside(0, kilobytes)(...runs);
 
 export const sync: Chapter = {
   name: "sync",
   title: "Anti-entropy",
-  link: "experiment=sync&members=30&seed=4&entries=500&differences=60",
-  settings: ["members", "entries", "differences", "loss", "seed"],
-  charts: ["different", "bytes"],
-  Before: () => (
-    <>
-      <p>
-        Rumors have a residue, messages are lost, and members are sometimes unreachable. Therefore
-        two members regularly compare <em>all</em> their data and repair the differences. Demers
-        called this <b>anti-entropy</b>. It is slower than a rumor, but it misses nothing. Use
-        rumors for speed and anti-entropy for certainty.
-      </p>
-      <p>
-        In this run there are no rumors. All members have many equal entries, and some entries are
-        known to only one member. In every interval, each member compares its entries with one other
-        member. The colours show how many entries a member lacks.
-      </p>
-    </>
-  ),
-  After: () => (
+  roundMs: 1_600,
+  label: (run, member) => String(run.now.numbers[member]),
+  numbers: "entries that a member lacks:",
+  steps: [
+    {
+      run: plain, stop: 0,
+      says: say`Rumors leave gaps. These ${is("8", members)} members share ${is("500", setting("entries"))} entries, but
+        ${is("12", setting("differences"))} more have not spread. The number beside a member says how many it lacks. It
+        cannot ask for them, because it does not know that they exist.`,
+    },
+    {
+      run: plain, stop: 1,
+      says: say`So in each round, each member *compares its whole store* with a random partner, and both fill their gaps.
+        This is *anti-entropy*. The gaps have shrunk from ${is("84", (run) => run.shots[0]?.points["different"] ?? NaN)} to
+        ${is("54", gaps)}.`,
+      question: {
+        asks: say`Will a residue stay, as with rumors?`,
+        choices: ["Yes, a small one", that("No, every gap is filled", (run) => gaps(run) === 0)],
+      },
+    },
+    {
+      run: plain, stop: kEnd,
+      says: say`In round ${is("3", rounds)} ${that("the last gap is filled", (run) => gaps(run) === 0)}. Members do not lose
+        interest in comparing, so a gap cannot stay hidden.`,
+      question: {
+        asks: say`And if the network loses ${is("30", (run) => 100 * setting("loss")(run))} % of the messages?`,
+        choices: ["Some gaps stay", that("It only takes longer", (run) => gaps(run) === 0 && rounds(run) > 3)],
+      },
+    },
+    {
+      run: lossy, stop: kEnd, roundMs: 900,
+      says: say`${is("99", point("lost"))} messages were lost, and it took ${is("7", rounds)} rounds. But
+        ${that("no gap is left", (run) => gaps(run) === 0)}: what a comparison misses, the next one finds.`,
+      question: {
+        asks: say`Comparing sounds expensive. How many more bytes does a store need that is
+          ${is("10", (...runs) => setting("entries")(...runs) / beside(0, setting("entries"))(...runs))} times as large?`,
+        choices: [that("Less than twice as many", (...runs) => isBetween(growth(...runs), 1, 2)), "10 times as many"],
+      },
+    },
+    {
+      run: large, beside: [plain], stop: kEnd, chart: curves("bytes"),
+      says: say`It needs ${is("8", kilobytes)} kB per member in place of ${is("5", beside(0, kilobytes))} kB. Members send
+        *fingerprints* of ranges of entries, and look closer only where those differ. Use rumors for speed, and
+        anti-entropy for certainty.`,
+    },
+  ],
+  playground: {
+    link: "experiment=sync&members=30&seed=4&entries=500&differences=60",
+    settings: ["members", "entries", "differences", "loss", "seed"],
+    charts: ["different", "bytes"],
+    tries: [
+      "Set the differences to 1 and play, then to 200. How does the number of bytes change?",
+      "Cut off some members during the run, wait, and heal. How soon do they catch up?",
+    ],
+  },
+  Theory: () => (
     <>
       <p>
         Let <i>p</i> be the share of members that lack an entry. With <b>pull</b>, a member still
@@ -43,34 +90,6 @@ export const sync: Chapter = {
       </p>
     </>
   ),
-  tries: [
-    "Set the differences to 1 and play, then to 200. How does the number of bytes change?",
-    "Set the loss to 0.3. It takes longer, but no entry is missing at the end.",
-    "Cut off some members during the run, wait until both sides are equal, and heal.",
-  ],
-  question: {
-    text: "The second run has ten times as many equal entries (5,000 instead of 500) and the same number of differences. How many bytes does it need, compared with the first run?",
-    link: "experiment=sync&members=30&seed=8&entries=500&differences=20&compare=entries:5000",
-    answer: {
-      kind: "choice",
-      choices: [
-        { value: "somewhat", title: "clearly less than three times as many" },
-        { value: "ten", title: "three times as many or more" },
-      ],
-    },
-    measure: (runs) => {
-      const few = summaryNumber(runs[0], "bytes_per_member");
-      const many = summaryNumber(runs[1], "bytes_per_member");
-      if (few === null || many === null || few === 0) return null;
-      return many / few < kMuchMore ? "somewhat" : "ten";
-    },
-    measured: (value) =>
-      value === "somewhat"
-        ? "The second run needed clearly less than three times as many bytes."
-        : "The second run needed three times as many bytes or more.",
-    explanation:
-      "A range without a difference costs one fingerprint, for any number of entries. More entries need one or two more steps, not ten times the bytes.",
-  },
   sources: [
     { title: "A. Demers et al., Epidemic Algorithms for Replicated Database Maintenance, 1987", where: "section 1.3" },
     { title: "A. Meyer, Range-Based Set Reconciliation, 2022", where: "comparing by fingerprints of ranges" },
