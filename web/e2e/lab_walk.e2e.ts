@@ -26,10 +26,13 @@ function stopOf(page: Page, step: number): Promise<unknown> {
 /** The parts that are not completely on the first screen, or that lie over each other. */
 function misplaced(page: Page, selectors: string[]): Promise<string[]> {
   return page.evaluate((all) => {
-    const boxes = all.flatMap((name) => [...document.querySelectorAll(name)].map((each) => ({ name, box: each.getBoundingClientRect() })));
+    const boxes = all.flatMap((name) =>
+      [...document.querySelectorAll(name)].map((each) => ({ name, box: each.getBoundingClientRect() })));
     const isOutside = (box: DOMRect) => box.top < 0 || box.bottom > innerHeight || box.right > innerWidth;
-    const overlap = (a: DOMRect, b: DOMRect) => a !== b && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
-    return boxes.filter(({ box }) => isOutside(box) || boxes.some((other) => overlap(box, other.box))).map(({ name }) => name);
+    const overlap = (a: DOMRect, b: DOMRect) =>
+      a !== b && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+    return boxes.filter(({ box }) => isOutside(box) || boxes.some((other) => overlap(box, other.box)))
+      .map(({ name }) => name);
   }, selectors);
 }
 
@@ -45,7 +48,10 @@ for (const chapter of kChapters) {
       expect.soft(await page.locator(".walk-picture .problem").textContent(), `see #/walk/${chapter}/${step}`).toBe("");
       expect(await misplaced(page, [".walk-step > *"]), `step ${step} on a laptop`).toEqual([]);
       await picture(page, `walk-${chapter}-${step}`);
-      if (step < count) await page.keyboard.press("ArrowRight");
+      // An answer adds its verdict to the next step, which must fit too.
+      const answers = page.locator(".walk-question button");
+      if (await answers.count() > 0) await answers.first().press("Enter");
+      else if (step < count) await page.keyboard.press("ArrowRight");
     }
     await page.setViewportSize(kPhone);
     for (let step = count; step >= 1; step -= 1) {
@@ -67,7 +73,8 @@ test("a prediction by keyboard plays the run to its stop, and a screen reader he
   const heard = await page.evaluateHandle(() => {
     const texts: string[] = [];
     for (const region of document.querySelectorAll("[aria-live], [role=status], [role=alert], output")) {
-      new MutationObserver(() => texts.push(region.textContent)).observe(region, { subtree: true, childList: true, characterData: true });
+      new MutationObserver(() => texts.push(region.textContent))
+        .observe(region, { subtree: true, childList: true, characterData: true });
     }
     return texts;
   });
@@ -75,7 +82,8 @@ test("a prediction by keyboard plays the run to its stop, and a screen reader he
   await page.keyboard.press("Enter");
   await stopOf(page, 7);
   expect(await heard.jsonValue()).toEqual([
-    expect.stringMatching(/^Step 7 of 9\.✓ As you predicted: They are cleared\.Each suspect/), expect.stringMatching(/^Predict\. And if/),
+    expect.stringMatching(/^Step 7 of 9\.✓ As you predicted: They are cleared\.Each suspect/),
+    expect.stringMatching(/^Predict\. And if/),
   ]);
   await page.locator(".lab-legend").getByText("alive 12").waitFor();
   expect(await page.locator(":focus").textContent()).toBe("Just show me");
@@ -93,18 +101,18 @@ test("a prediction by keyboard plays the run to its stop, and a screen reader he
 });
 
 test("axe-core finds nothing in a step, light and dark, and Tab reaches all that is folded away", async () => {
-  const seen = await walk("3/4", { colorScheme: "dark" });
+  const seen = await walk("4/4", { colorScheme: "dark" });
   const { page } = seen;
   await stopOf(page, 4);
-  await page.getByRole("button", { name: "About 8 %" }).click();
-  await stopOf(page, 5);
   expect(await violations(page)).toEqual([]);
   await picture(page, "walk-dark");
+  await page.getByRole("button", { name: "10 times as many" }).click();
+  await stopOf(page, 5);
   await page.emulateMedia({ colorScheme: "light" });
   for (const fold of await page.locator(".walk-fold > summary").all()) await fold.press("Enter");
   await page.locator(".lab-canvas[data-frame]").waitFor();
   await page.getByRole("button", { name: "Step ▸" }).click();
-  await page.getByText("round 1, 0.20 s").waitFor();
+  await page.getByText("round 1, 1.00 s").waitFor();
   expect(await violations(page)).toEqual([]);
   expect(await unreached(page)).toEqual([]);
   await picture(page, "walk-unfolded", 0, { fullPage: true });

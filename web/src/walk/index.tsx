@@ -44,7 +44,7 @@ function Page({ name, step }: { name: string; step: string }) {
   if (name === "build") return <Build step={step} />;
   if (name === "library") return <Library />;
   if (here === undefined || after === undefined) {
-    return <><h1>No such chapter</h1><p><a href="#/walk">Begin with the story</a>, or choose a chapter from the list.</p></>;
+    return <><h1>No such chapter</h1><p><a href="#/walk">Begin with the story</a>, or choose from the list.</p></>;
   }
   const chapter = kChapters[Number(name) - 1];
   if (chapter === undefined) return <Story key={name} name={name} step={step} next={after} />;
@@ -52,7 +52,9 @@ function Page({ name, step }: { name: string; step: string }) {
   if (chapter.steps[index] === undefined) {
     return <><h1>No such step</h1><p><a href={here.href}>{here.title}</a> has steps 1 to {chapter.steps.length}.</p></>;
   }
-  return <ChapterView key={name} chapter={chapter} here={here} index={index} before={(before ?? here).href} after={after.href} />;
+  return (
+    <ChapterView key={name} chapter={chapter} here={here} index={index} before={(before ?? here).href} after={after.href} />
+  );
 }
 
 /** `chapter` is the name of a part, such as "story" or "3". */

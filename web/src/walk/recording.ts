@@ -6,8 +6,11 @@ import { steerRun, type OpenSocket } from "../lab/player";
 import type { Frame, Started } from "../lab/protocol";
 import { valueScale } from "../lab/scene";
 
-/** Shots are taken this share of a round late, so that they contain its messages and their effect. */
-const kLateShare = 0.1;
+/**
+ * Shots are taken this late, so that they contain the messages of their round and the effect. The
+ * answer to a rumor waits for an eighth of a round, 25 ms.
+ */
+const kLateMs = 30;
 
 /** The last round of a run that ends by itself. */
 export const kEnd = Infinity;
@@ -54,7 +57,7 @@ export function record(open: OpenSocket, { link, from = 0, name = "" }: RunPlan,
       };
       player.onFrame = () => {
         player.onFrame = keep;
-        player.runAgainTo((from + kLateShare) * started.interval_ms);
+        player.runAgainTo(from * started.interval_ms + kLateMs);
       };
     };
   });

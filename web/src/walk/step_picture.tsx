@@ -117,7 +117,8 @@ export function StepPicture({ run, before, manner, numbers }: {
   const palette = useMemo(pagePalette, [themeVersion.value]);
   const places = useMemo(() => placesOf(count), [count]);
   const marks = useMemo(() => {
-    const scene = { states: shot.states, values: numbers === undefined ? null : shot.numbers, palette, scale: run.scale ?? { least: 0, most: 0 } };
+    const values = run.scale === null ? null : shot.numbers;
+    const scene = { states: shot.states, values, palette, scale: run.scale ?? { least: 0, most: 0 } };
     const radius = isSmall ? kLargeRadius : markRadius(count, "circle") * kSize;
     return places.map(([x, y], member) => markNode(...markOf(scene, member), x, y, radius));
   }, [shot, palette]);

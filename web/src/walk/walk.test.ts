@@ -75,7 +75,7 @@ test("the next step plays at its speed, stays at its stop, and is told only ther
 test("a run that is refused is reported, and recorded at the next attempt", async () => {
   let isBusy = true;
   const refused = (): LabSocket => {
-    const socket: LabSocket = { send: () => undefined, close: () => undefined, onopen: null, onmessage: null, onclose: null };
+    const socket: LabSocket = { send: vi.fn(), close: vi.fn(), onopen: null, onmessage: null, onclose: null };
     queueMicrotask(() => socket.onclose?.(undefined as never));
     return socket;
   };

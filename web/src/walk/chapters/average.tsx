@@ -5,7 +5,8 @@ import type { Shot } from "../recording";
 
 const kPushPull = "experiment=average&method=push-pull&latency_ms=1";
 
-const small = { link: `${kPushPull}&members=8&seed=7` };
+/** With a long interval, the first shot comes before the first exchange. */
+const small = { link: `${kPushPull}&members=8&seed=7&interval_ms=2000` };
 const hundred = { link: `${kPushPull}&members=100&seed=8`, name: "100" };
 const thousand = { link: `${kPushPull}&members=1000&seed=8`, name: "1,000" };
 const counting = { link: `${kPushPull}&members=16&seed=2&values=peak&spread=1` };
@@ -15,7 +16,10 @@ const firstSum: Look<number> = (run) => sumOf(run.shots[0]);
 const firstMean: Look<number> = (run) => firstSum(run) / members(run);
 const hasMean: Look<boolean> = (run) => run.now.numbers.every((number) => Math.round(number) === Math.round(firstMean(run)));
 const hasCount: Look<boolean> = (run) => run.now.numbers.every((number) => Math.round(1 / number) === members(run));
-const untilMillionth: Look<number> = (run) => run.shots.find((shot) => (shot.points["relative_variance"] ?? 1) < 1e-6)?.round ?? NaN;
+const varianceOf = (shot: Shot | undefined) => shot?.points["relative_variance"] ?? NaN;
+const fallsEvenly: Look<boolean> = ({ shots }) =>
+  shots.slice(1).every((shot, index) => isBetween(varianceOf(shots[index]) / varianceOf(shot), 2, 5));
+const untilMillionth: Look<number> = (run) => run.shots.find((shot) => varianceOf(shot) < 1e-6)?.round ?? NaN;
 
 export const average: Chapter = {
   name: "average",
@@ -47,7 +51,7 @@ export const average: Chapter = {
     },
     {
       run: hundred, stop: 11, roundMs: 500, chart: curves("variance"),
-      says: say`The *variance* says how far the numbers are apart. Each round divides it by about the same factor.
+      says: say`The *variance* says how far the numbers are apart. ${that("Each round divides it by 2 to 5", fallsEvenly)}.
         With ${is("100", members)} members it is below a millionth after ${is("11", untilMillionth)} rounds.`,
       question: {
         asks: say`How many rounds do ${is("1,000", members)} members need for that?`,
@@ -56,18 +60,18 @@ export const average: Chapter = {
     },
     {
       run: thousand, beside: [hundred], stop: 12, roundMs: 500, chart: curves("variance"),
-      says: say`They need ${is("12", untilMillionth)} rounds in place of ${is("11", beside(0, untilMillionth))}. The factor
-        does not depend on the size of the group.`,
+      says: say`They need ${is("12", untilMillionth)} rounds in place of ${is("11", beside(0, untilMillionth))}.
+        ${that("The variance falls about as fast", fallsEvenly)} in a large group as in a small one.`,
       question: {
         asks: say`A single member starts with ${is("1", firstSum)}, and the others with nothing. What can the mean tell them?`,
-        choices: ["Who that member is", that("How many they are", hasCount)],
+        choices: [that("How many they are", hasCount), "Who that member is"],
       },
     },
     {
       run: counting, stop: 8,
       label: ({ now: { numbers } }, member) => (numbers[member] === 0 ? "0" : `1/${Math.round(1 / numbers[member]!)}`),
       says: say`After ${is("8", rounds)} rounds ${that("every member has about 1/16", hasCount)}, so each knows that the
-        group has ${is("16", members)} members. The mean times this count gives any sum.`,
+        group has ${is("16", members)} members.`,
     },
   ],
   playground: {

@@ -25,6 +25,8 @@ const secondsUntil = (kind: string, member: number): Look<number> => (run) =>
 
 const victim: Look<number> = (run) => notes(run, "killed")[0]?.member ?? NaN;
 const isUnnoticed: Look<boolean> = isIn(kKilled, MemberState.down);
+const isSilent: Look<boolean> = (run) =>
+  run.shots.filter((shot) => shot.round > 40).every((shot) => shot.sent.every(([from]) => from !== kKilled));
 const untilDead = secondsUntil("dead_to_all", kKilled);
 /** Members that got a message of the prober in the last round, and sent one to the killed member. */
 const helpers: Look<number> = ({ now }) =>
@@ -64,13 +66,14 @@ export const detection: Chapter = {
     },
     {
       run: crash, stop: 50, roundMs: 900, draws: (from) => from === kProber,
-      says: say`They get no answer either. ${is("2.4", secondsUntil("suspected", kKilled))} seconds after the crash, member
+      says: say`${that("They get no answer either", isSilent)}.
+        ${is("2.4", secondsUntil("suspected", kKilled))} seconds after the crash, member
         ${is("3", (run) => notes(run, "suspected")[0]?.by ?? NaN)} gossips a *suspicion*:
         ${that("member 7 is now a suspect", isIn(kKilled, MemberState.suspected))}. It gets some time to object.`,
     },
     {
       run: crash, stop: 70, roundMs: 220,
-      says: say`No objection comes. ${is("7.5", untilDead)} seconds after the crash,
+      says: say`${that("No objection comes", isSilent)}. ${is("7.5", untilDead)} seconds after the crash,
         ${that("it is dead to all", isIn(kKilled, MemberState.dead))}. Why did they wait so long? The next run shows it.`,
     },
     {
@@ -81,7 +84,7 @@ export const detection: Chapter = {
         ${that("it suspects member 9", (run) => notes(run, "suspected").some((note) => note.by === kCutOff && note.member === 9))}.`,
       question: {
         asks: say`The cable is plugged in again. What becomes of the suspects?`,
-        choices: ["They are declared dead", that("They are cleared", isCleared)],
+        choices: [that("They are cleared", isCleared), "They are declared dead"],
       },
     },
     {

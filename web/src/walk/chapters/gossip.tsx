@@ -49,8 +49,8 @@ export const gossip: Chapter = {
     },
     {
       run: small, stop: 7,
-      says: say`The end is slow, because a random choice seldom hits the last member. It heard the rumor in round
-        ${is("7", lastRound)}.`,
+      says: say`The end is slow, because a random choice seldom hits the last members. In round ${is("7", lastRound)},
+        ${is("14", wasted)} of ${is("15", copies)} messages were wasted, and ${that("the last member heard it", (run) => unaware(run) === 0)}.`,
       question: {
         asks: say`How many rounds does a group of ${is("1,000", members)} need?`,
         choices: [that("Fewer than 20", (run) => lastRound(run) < 20), "About 100", "About 400"],
@@ -85,7 +85,8 @@ export const gossip: Chapter = {
   Theory: () => (
     <>
       <p>
-        A member that knows the rumor is also called <em>infected</em>. The beginning needs about log<sub>2</sub> <i>N</i> rounds, because
+        A member that knows the rumor is also called <em>infected</em>.
+        The beginning needs about log<sub>2</sub> <i>N</i> rounds, because
         the number of infected members doubles. The end needs about ln <i>N</i> rounds: when all
         other members send, a member still receives nothing in a round with probability 1/<i>e</i>.
         The sum is log<sub>2</sub> <i>N</i> + ln <i>N</i> (Pittel, 1987). A thousand times as many

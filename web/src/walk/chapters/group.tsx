@@ -28,6 +28,8 @@ const isKnownToAll = isKnownTo([...kEast, ...kWest]);
 const declaresDead = (run: Run, side: readonly number[], others: readonly number[]) =>
   others.every((member) => notes(run, "false_death").some((note) => note.member === member && side.includes(note.by ?? -1)));
 const isMutual: Look<boolean> = (run) => declaresDead(run, kEast, kWest) && declaresDead(run, kWest, kEast);
+const haveAskedSeeds: Look<boolean> = (run) => [...kEast, ...kWest].every((member) =>
+  (run.shots.flatMap((shot) => shot.sent).find(([from]) => from === member)?.[1] ?? kSeeds) < kSeeds);
 const named = (_: Run, member: number) => (member < kSeeds ? "seed" : String(member));
 const rumors: Look<number> = (run) => notes(run, "learned").filter((note) => note.member === 9).length;
 /** Marks the members that know the first or the second rumor. */
@@ -42,12 +44,13 @@ export const group: Chapter = {
   steps: [
     {
       run: life, stop: 1,
-      says: say`So far, members knew each other from the start. A real member starts with only the addresses of the
-        *seeds*. Here the ${is("2", setting("seeds"))} seeds ${that("are the only members that run", (run) => running(run) === kSeeds)}.`,
+      says: say`In the chapters so far, members knew each other from the start. A real member starts with only the
+        addresses of the *seeds*. Here the ${is("2", setting("seeds"))} seeds ${that("are the only members that run", (run) => running(run) === kSeeds)}.`,
     },
     {
       run: life, stop: 10, roundMs: 600, draws: (_, to) => to < kSeeds,
-      says: say`Each newcomer asks a seed for the list of members, and gossip tells the others about the newcomer. After
+      says: say`${that("Each newcomer asks a seed", haveAskedSeeds)} for the list of members, and gossip tells the others
+        about the newcomer. After
         ${is("1", (run) => run.now.at_ms / 1000)} second, ${is("12", running)} members run and
         ${that("all know each other", (run) => point("joined")(run) === 1)}.`,
       question: {
@@ -82,7 +85,7 @@ export const group: Chapter = {
         That is the strength of gossip, and its price: for a while they believe different things.`,
       question: {
         asks: say`The network heals. Does the other side get the rumor that it missed?`,
-        choices: ["No, it is too late", that("Yes, by itself", isKnownToAll)],
+        choices: [that("Yes, by itself", isKnownToAll), "No, it is too late"],
       },
     },
     {

@@ -32,7 +32,7 @@ export const residue: Chapter = {
         ${is("16", members)} members are impatient: with k = ${is("1", setting("k"))}, a single such answer is enough.`,
     },
     {
-      run: small, stop: 7, roundMs: 700,
+      run: small, stop: 6, roundMs: 700,
       says: say`The rumor is dying down. Only ${is("1", sending)} member still sends it, and ${is("3", unaware)} have not
         heard it yet.`,
       question: {
@@ -51,8 +51,8 @@ export const residue: Chapter = {
     },
     {
       run: one, stop: kEnd, chart: curves("infected"),
-      says: say`The rumor missed ${is("16.3", percent)} %, and the theory expects ${is("17.5", expected)} %. A larger
-        group does not help. It cost ${is("1.8", cost)} copies of the rumor per member.`,
+      says: say`The rumor missed ${is("16.3", percent)} %, and the theory expects ${is("17.5", expected)} %.
+        ${that("A larger group does not help", (run) => percent(run) > 15)}. It cost ${is("1.8", cost)} copies of the rumor per member.`,
       question: {
         asks: say`What does more patience bring, k = ${is("2", setting("k"))}?`,
         choices: ["About 12 %", "About 8 %", that("Below 4 %", (run) => percent(run) < 4)],

@@ -35,7 +35,7 @@ export const rumors: Chapter = {
         messages, and ${that("none of them", (run) => wasted(run) === copies(run))} tells anything new.`,
     },
     {
-      run: tiring, stop: 7,
+      run: tiring, stop: 6,
       says: say`People drop a story when they keep hearing “I know”. So a member now *loses interest* after
         k = ${is("2", setting("k"))} such answers in a row.
         ${that("The first, in blue, has just stopped", (run) => run.shots.map((shot) => inState(shot, MemberState.removed)).join("").endsWith("01"))}.`,
@@ -46,7 +46,7 @@ export const rumors: Chapter = {
     },
     {
       run: tiring, stop: kEnd,
-      says: say`After ${is("11", rounds)} rounds ${that("the group is silent", (run) => sending(run) + copies(run) === 0)},
+      says: say`After ${is("10", rounds)} rounds ${that("the last teller has stopped", (run) => sending(run) === 0)},
         and ${is("16", knowing)} members know the rumor. Each has decided alone when to stop. This is *rumor mongering*.`,
     },
     {
@@ -64,7 +64,7 @@ export const rumors: Chapter = {
         Push must hit the last members by chance. With pull they ask, and nearly any partner knows.`,
       question: {
         asks: say`And if each contact does both, push and pull?`,
-        choices: ["As fast as pull", that("Faster than either", (run, ...others) => others.every((other) => lastRound(run) < lastRound(other)))],
+        choices: [that("Faster than either", (run, ...others) => others.every((other) => lastRound(run) < lastRound(other))), "As fast as pull"],
       },
     },
     {
