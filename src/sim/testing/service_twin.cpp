@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "sim/service_daemon.hpp"
+
 namespace grapevine::sim {
 namespace {
 
@@ -94,21 +96,6 @@ std::string text_of(const std::vector<ServiceInstance>& instances) {
 }
 
 }  // namespace
-
-control::MemberView member_view_of(const protocol::Member& member, Instant now) {
-    control::MemberView view;
-    view.id = member.record->member;
-    view.name = member.record->name;
-    view.status = member.status == wire::Status::alive     ? control::MemberStatus::alive
-                  : member.status == wire::Status::suspect ? control::MemberStatus::suspect
-                  : member.status == wire::Status::dead    ? control::MemberStatus::dead
-                                                           : control::MemberStatus::left;
-    view.addresses = member.record->addresses;
-    for (const wire::Label& label : member.record->labels)
-        view.labels.emplace_back(label.key, label.value);
-    view.status_age_ms = (now - member.since) / std::chrono::milliseconds(1);
-    return view;
-}
 
 std::string difference_to_twin(const protocol::Node& node, Instant now,
                                const service::Catalogue& catalogue) {

@@ -16,6 +16,4 @@ namespace grapevine::sim {
 [[nodiscard]] std::string difference_to_twin(const protocol::Node& node, Instant now,
                                              const service::Catalogue& catalogue);
 
-[[nodiscard]] control::MemberView member_view_of(const protocol::Member& member, Instant now);
-
 }  // namespace grapevine::sim

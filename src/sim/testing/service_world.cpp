@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/testing.hpp"
+#include "sim/testing/service_twin.hpp"
 
 namespace grapevine::sim {
 namespace {
@@ -73,7 +74,8 @@ void ServiceWorld::start(HostIndex host) {
         [this](const std::string& text) {
             if (violation_.empty())
                 violation_ = fmt::format("at {:.3f} s {}", seconds(world_.now() - Moment()), text);
-        });
+        },
+        difference_to_twin);
     read_files(host);
     machine.daemon->overlay_started();
     command(host, [&](LocalServices& local, service::Moment moment) {

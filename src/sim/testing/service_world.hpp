@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "crypto/identity.hpp"
-#include "sim/testing/service_daemon.hpp"
+#include "sim/service_daemon.hpp"
 #include "sim/world.hpp"
 
 namespace grapevine::sim {

@@ -1,4 +1,4 @@
-#include "sim/testing/service_daemon.hpp"
+#include "sim/service_daemon.hpp"
 
 #include <fmt/core.h>
 #include <utility>
@@ -6,7 +6,6 @@
 #include "base/overloaded.hpp"
 #include "overlay/services.hpp"
 #include "sim/dice.hpp"
-#include "sim/testing/service_twin.hpp"
 #include "sim/trace.hpp"
 
 namespace grapevine::sim {
@@ -31,11 +30,27 @@ service::StoredServices stored_on(World& world, HostIndex host, const service::T
 
 }  // namespace
 
+control::MemberView member_view_of(const protocol::Member& member, Instant now) {
+    control::MemberView view;
+    view.id = member.record->member;
+    view.name = member.record->name;
+    view.status = member.status == wire::Status::alive     ? control::MemberStatus::alive
+                  : member.status == wire::Status::suspect ? control::MemberStatus::suspect
+                  : member.status == wire::Status::dead    ? control::MemberStatus::dead
+                                                           : control::MemberStatus::left;
+    view.addresses = member.record->addresses;
+    for (const wire::Label& label : member.record->labels)
+        view.labels.emplace_back(label.key, label.value);
+    view.status_age_ms = (now - member.since) / std::chrono::milliseconds(1);
+    return view;
+}
+
 ServiceDaemon::ServiceDaemon(World& world, HostIndex host, const service::TimeBase& machine,
-                             std::function<void(std::string)> report)
+                             std::function<void(std::string)> report, Twin twin)
     : world_(world),
       host_(host),
       report_(std::move(report)),
+      twin_(std::move(twin)),
       registry_(moment(), world.overlay(host).settings().name, store_of(world, host, machine),
                 stored_on(world, host, machine), random_.next()) {}
 
@@ -242,6 +257,7 @@ void ServiceDaemon::arm() {
 void ServiceDaemon::compare_with_twin() {
     if (registry_.follower().repairs() > 0)
         report_(fmt::format("an audit of m{} has found a difference", host_));
+    if (!twin_) return;
     if (!is_overlay_running_ || !queue_.empty() || !registry_.follower().is_current()) return;
     const protocol::Node& node = world_.overlay(host_).node();
     for (const auto& [id, status] : told_) {
@@ -249,8 +265,7 @@ void ServiceDaemon::compare_with_twin() {
         const protocol::Member* const member = node.membership().find(id);
         if (member != nullptr && member->status != status) return;
     }
-    const std::string difference =
-        difference_to_twin(node, world_.clock(host_), registry_.catalogue());
+    const std::string difference = twin_(node, world_.clock(host_), registry_.catalogue());
     if (!difference.empty()) report_(fmt::format("the catalogue of m{}: {}", host_, difference));
 }
 

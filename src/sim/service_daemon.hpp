@@ -12,14 +12,21 @@
 
 namespace grapevine::sim {
 
+[[nodiscard]] control::MemberView member_view_of(const protocol::Member& member, Instant now);
+
 /// One run of the services of a simulated host: the simulator's driver of service::Registry, as
 /// daemon::ServiceKeeper is the daemon's. Questions to the overlay and its news wait in a queue for
-/// a random time, as between two threads. After each input the catalogue is compared with its twin.
+/// a random time, as between two threads.
 class ServiceDaemon {
 public:
-    /// The overlay of `host` runs. `machine`: its boot. `report` gets each violation.
+    /// Names the first answer of the catalogue that differs from the node; empty if none does.
+    using Twin =
+        std::function<std::string(const protocol::Node&, Instant, const service::Catalogue&)>;
+
+    /// The overlay of `host` runs. `machine`: its boot. `report` gets each violation. `twin` is
+    /// asked after each input, if there is one.
     ServiceDaemon(World& world, HostIndex host, const service::TimeBase& machine,
-                  std::function<void(std::string)> report);
+                  std::function<void(std::string)> report, Twin twin = {});
 
     /// The overlay has been started, or started again.
     void overlay_started();
@@ -56,6 +63,7 @@ private:
     World& world_;
     HostIndex host_;
     std::function<void(std::string)> report_;
+    Twin twin_;
     Moment started_ = world_.now();
     Random random_ = world_.random().fork();
     service::Registry registry_;
