@@ -23,6 +23,8 @@ links=(
     'experiment=average&members=100&method=push-sum'
     'experiment=detection&members=12&duration_ms=8000&actions=4000:kill:3'
     'experiment=group&members=12&duration_ms=8000&actions=3000:rumor:3;4000:partition:0-3;6000:heal'
+    'experiment=story&duration_ms=12000&actions=1000:add:1;3000:add:1;6000:kill:0;10000:add:1'
+    'experiment=service&duration_ms=12000&crash=machine&actions=6000:kill:2;10000:restart:2'
 )
 
 # compare WHAT ARGUMENT...: runs each program with the arguments, the first one twice.

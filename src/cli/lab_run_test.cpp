@@ -57,7 +57,8 @@ TEST(LabRunCommand, each_experiment_has_its_picture) {
     for (const char* link :
          {"experiment=rumor&members=30", "experiment=average&members=30",
           "experiment=sync&members=10", "experiment=detection&members=8&duration_ms=3000",
-          "experiment=group&members=8&duration_ms=3000"}) {
+          "experiment=group&members=8&duration_ms=3000", "experiment=story&duration_ms=3000",
+          "experiment=service&duration_ms=3000"}) {
         const auto settings = sim::lab::Settings::parse_link(link);
         const auto run = *sim::lab::Run::create(*settings);
         const std::string picture = lab_svg(*run, run_and_measure(*run));

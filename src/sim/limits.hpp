@@ -12,6 +12,12 @@ inline constexpr std::size_t kLabDrawnMax = 1000;
 /// Members of a run with whole overlays, which cost a hundred times as much.
 /// At the limit: refused.
 inline constexpr std::size_t kLabOverlayMembersMax = 1000;
+/// Members of a run that tells every message and every list (the experiments story and service).
+/// At the limit: refused.
+inline constexpr std::size_t kLabToldMembersMax = 8;
+/// Messages, and changes of lists, in one frame of such a run.
+/// At the limit: the others are only counted.
+inline constexpr std::size_t kLabToldMax = 500;
 /// Actions during one run, and the text that lists them with all settings. If full, the newest is
 /// refused.
 /// At the limit: refused.

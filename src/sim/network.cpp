@@ -59,6 +59,9 @@ void Network::send(Moment now, Datagram datagram) {
     if (on_send_ && flight.from != kNoHost) {
         on_send_(flight.from, flight.to, flight.datagram.bytes.size());
     }
+    if (on_datagram_ && flight.from != kNoHost) {
+        on_datagram_(flight.from, flight.to, flight.datagram.bytes);
+    }
     if (is_lost(flight)) return count(counters_.lost);
     if (random_.chance(config_.duplicate)) {
         ++counters_.repeated;

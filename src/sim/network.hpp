@@ -90,6 +90,10 @@ public:
     void on_send(std::function<void(HostIndex from, HostIndex to, std::size_t bytes)> listener) {
         on_send_ = std::move(listener);
     }
+    /// The same, with its bytes.
+    void on_datagram(std::function<void(HostIndex from, HostIndex to, ByteView bytes)> listener) {
+        on_datagram_ = std::move(listener);
+    }
     /// Probability that a datagram to or from one host is lost, in addition to the general loss.
     void set_inbound_loss(HostIndex host, double loss);
     void set_outbound_loss(HostIndex host, double loss);
@@ -153,6 +157,7 @@ private:
     std::unordered_map<Link, std::uint32_t> flying_;  ///< Only while links have a capacity.
     std::function<Duration(HostIndex, HostIndex)> distances_;
     std::function<void(HostIndex, HostIndex, std::size_t)> on_send_;
+    std::function<void(HostIndex, HostIndex, ByteView)> on_datagram_;
     std::vector<double> inbound_loss_;
     std::vector<double> outbound_loss_;
     std::size_t recorded_max_ = 0;

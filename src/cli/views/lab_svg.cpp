@@ -26,8 +26,9 @@ using Curve = std::vector<std::pair<double, double>>;
 
 /// The value that an experiment is about.
 std::string_view measure_of(lab::Kind kind) {
-    constexpr std::string_view kMeasures[] = {"infected", "joined", "different",
-                                              "relative_variance", "joined"};
+    constexpr std::string_view kMeasures[] = {"infected",          "joined", "different",
+                                              "relative_variance", "joined", "joined",
+                                              "failed_requests"};
     return kMeasures[static_cast<std::size_t>(kind)];
 }
 

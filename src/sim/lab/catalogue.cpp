@@ -59,7 +59,7 @@ constexpr Setting duration(double fallback) {
                  "When the run ends, if it does not end earlier.", "ms");
 }
 constexpr Setting kSeed =
-    whole("seed", "Seed", {0, kWholeMax, 1},
+    whole("seed", "Random number", {0, kWholeMax, 1},
           "Start value of all random numbers: the same link gives the same run on every machine.");
 constexpr Setting kLoss =
     number("loss", "Loss", {0, 0.9, 0}, "Share of all datagrams that is lost.", "share");
@@ -159,8 +159,34 @@ constexpr Setting kGroup[] = {
     kLoss,
     choice("dissemination", "Dissemination", kDisseminations, "How events reach all members."),
     kProfile,
-    whole("seeds", "Seeds", {1, 64, 3}, "Members whose address all others know."),
+    whole("seeds", "Seed members", {1, 64, 3}, "Members whose address all others know."),
     duration(120'000),
+};
+
+constexpr Choice kCrashes[] = {{"program", "the program"}, {"machine", "the whole machine"}};
+constexpr Setting kSteadyLatency =
+    number("latency_ms", "Latency", {0, 1000, 10}, "Time that every datagram takes.", "ms");
+
+constexpr Setting kStory[] = {
+    whole("members", "Members", {1, kLabToldMembersMax, 3},
+          "Number of members at the start. The first is the only seed member."),
+    kSeed,
+    interval(1000, kStepAbout),
+    kSteadyLatency,
+    kProfile,
+    duration(60'000),
+};
+
+constexpr Setting kService[] = {
+    whole("members", "Members", {2, kLabToldMembersMax, 4},
+          "Number of members at the start. The first sends requests, the others serve them."),
+    kSeed,
+    interval(1000, kStepAbout),
+    kSteadyLatency,
+    kProfile,
+    choice("crash", "What is killed", kCrashes,
+           "The program of the service, while its daemon goes on; or the machine with both."),
+    duration(60'000),
 };
 
 constexpr std::span kAll(kActionNames);
@@ -188,6 +214,14 @@ constexpr std::array kCatalogue = {
                "Complete members that find each other by seeds, send events, are partitioned and "
                "join again.",
                kAll, kGroup},
+    Experiment{Kind::story, "story", "A few members and their lists",
+               "Complete members that find each other by one seed member. The stream tells every "
+               "message, and every change in the list of each member.",
+               kWithoutNews, kStory},
+    Experiment{Kind::service, "service", "A service that crashes",
+               "The first member sends requests to a service that runs on all others. It chooses "
+               "the instances from its own list, which gossip keeps current.",
+               kWithoutNews, kService},
 };
 
 }  // namespace

@@ -8,7 +8,7 @@
 // page makes its controls from that.
 namespace grapevine::sim::lab {
 
-enum class Kind : std::uint8_t { rumor, detection, sync, average, group };
+enum class Kind : std::uint8_t { rumor, detection, sync, average, group, story, service };
 
 struct Choice {
     std::string_view value;

@@ -18,7 +18,7 @@ enum class State : std::uint8_t {
     removed = 2,    ///< Knows the rumor and has lost interest. Without rumors: runs normally.
     down = 3,
     suspected = 4,      ///< By some member, while it runs.
-    believed_dead = 5,  ///< By all running members.
+    believed_dead = 5,  ///< By all running members that know it.
     joining = 6,        ///< Does not know all others yet, or is not known to all.
 };
 
@@ -42,6 +42,23 @@ struct Note {
     std::int64_t hops = -1;      ///< -1: does not apply.
     std::int64_t after_ms = -1;  ///< Since the death; -1: does not apply.
     friend bool operator==(const Note&, const Note&) = default;
+};
+
+/// One statement in a datagram, or a request to a service, at the moment when it is sent.
+struct Message {
+    std::int64_t at_ms = 0;
+    std::string_view kind;  ///< Static: hello, ping, alive, dead, request, ...
+    HostIndex from = 0;
+    HostIndex to = 0;
+    HostIndex about = kNoHost;
+};
+
+/// A change in the list that `owner` keeps: of members, or of the instances of a service.
+struct Listed {
+    std::int64_t at_ms = 0;
+    HostIndex owner = 0;
+    HostIndex member = 0;
+    std::string_view status;  ///< Static. "unknown": it is no longer in the list.
 };
 
 /// A measured value with its name, static.
@@ -76,6 +93,10 @@ struct Frame {
     std::vector<Point> points;
     std::vector<Note> notes;  ///< The first kLabNotesMax.
     std::uint64_t notes_left_out = 0;
+    // Only in the experiments story and service: the first kLabToldMax of each.
+    std::vector<Message> messages;
+    std::vector<Listed> listed;
+    std::uint64_t told_left_out = 0;
 };
 
 /// Collects the content of the next frame while the run goes on. Of states and values only the last
@@ -110,6 +131,8 @@ public:
             ++next_.notes_left_out;
         }
     }
+    void tell(const Message& message) { keep(next_.messages, message); }
+    void tell(const Listed& listed) { keep(next_.listed, listed); }
 
     /// Everything since the last call. The caller adds the moment and the points.
     [[nodiscard]] Frame take() {
@@ -130,6 +153,15 @@ private:
         bool has_new_state = true;
         bool has_new_value = false;
     };
+
+    template <typename Told>
+    void keep(std::vector<Told>& all, const Told& told) {
+        if (all.size() < kLabToldMax) {
+            all.push_back(told);
+        } else {
+            ++next_.told_left_out;
+        }
+    }
 
     std::vector<Member> members_;
     Frame next_;

@@ -14,14 +14,6 @@ Moment moment_of(std::int64_t ms) {
     return Moment(std::chrono::milliseconds(ms));
 }
 
-/// The limit, including added members. Complete overlays have room for only some new members.
-std::size_t members_max(const Settings& settings) {
-    if (settings.kind() == Kind::detection || settings.kind() == Kind::group) {
-        return std::min(kLabOverlayMembersMax, settings.members() + kWorldNewcomersMax);
-    }
-    return kLabMembersMax;
-}
-
 }  // namespace
 
 Run::Run(Settings settings)
@@ -33,7 +25,7 @@ Outcome<std::unique_ptr<Run>> Run::create(Settings settings) {
     std::size_t members = settings.members();
     const Duration duration = settings.duration("duration_ms");
     for (const TimedAction& timed : settings.actions()) {
-        GV_TRY_VOID(check_members(timed.action, members, members_max(settings)));
+        GV_TRY_VOID(check_members(timed.action, members, members_max_of(settings)));
         if (timed.action.what == Action::Do::add) members += timed.action.count;
         if (std::chrono::milliseconds(timed.at_ms) < duration) continue;
         return refuse(Refusal::Code::invalid,

@@ -76,6 +76,26 @@ std::string note_json(const Note& note) {
     return text + "}";
 }
 
+std::string message_json(const Message& message) {
+    const std::string about =
+        message.about == kNoHost ? "" : fmt::format(R"(,"about":{})", message.about);
+    return fmt::format(R"({{"at_ms":{},"kind":{},"from":{},"to":{}{}}})", message.at_ms,
+                       quoted(message.kind), message.from, message.to, about);
+}
+
+std::string listed_json(const Listed& listed) {
+    return fmt::format(R"({{"at_ms":{},"owner":{},"member":{},"status":{}}})", listed.at_ms,
+                       listed.owner, listed.member, quoted(listed.status));
+}
+
+/// Further fields of a frame. Nothing if it tells nothing.
+std::string told_json(const Frame& frame) {
+    if (frame.messages.empty() && frame.listed.empty()) return {};
+    return fmt::format(R"(,"messages":{},"listed":{},"told_left_out":{})",
+                       list(frame.messages, message_json), list(frame.listed, listed_json),
+                       frame.told_left_out);
+}
+
 std::string verdict_json(const Verdict& verdict) {
     const auto milliseconds = [](std::optional<Duration> duration) {
         return duration ? fmt::format("{}", duration->count() / 1'000'000) : std::string("null");
@@ -154,9 +174,10 @@ std::string frame_json(const Frame& frame, std::uint64_t thinned) {
     });
     return fmt::format(
         R"({{"type":"frame","number":{},"at_ms":{},"round":{},"changed":{},"values":{},"sent":{},)"
-        R"("sent_total":{},"points":{},"notes":{},"notes_left_out":{},"thinned":{}}})",
+        R"("sent_total":{},"points":{},"notes":{},"notes_left_out":{},"thinned":{}{}}})",
         frame.number, frame.at_ms, frame.round, changed, values, sent, frame.sent_total,
-        points_json(frame.points), list(frame.notes, note_json), frame.notes_left_out, thinned);
+        points_json(frame.points), list(frame.notes, note_json), frame.notes_left_out, thinned,
+        told_json(frame));
 }
 
 std::string summary_json(const Run& run) {

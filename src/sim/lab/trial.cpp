@@ -20,9 +20,27 @@ std::unique_ptr<Trial> make_trial(const Settings& settings) {
             return std::make_unique<AverageTrial>(settings);
         case Kind::detection:
         case Kind::group:
+        case Kind::story:
+        case Kind::service:
             break;
     }
     return std::make_unique<WorldTrial>(settings);
+}
+
+std::size_t members_max_of(const Settings& settings) {
+    switch (settings.kind()) {
+        case Kind::detection:
+        case Kind::group:
+            return std::min(kLabOverlayMembersMax, settings.members() + kWorldNewcomersMax);
+        case Kind::story:
+        case Kind::service:
+            return kLabToldMembersMax;
+        case Kind::rumor:
+        case Kind::sync:
+        case Kind::average:
+            break;
+    }
+    return kLabMembersMax;
 }
 
 Outcome<void> check_members(const Action& action, std::size_t members, std::size_t members_max) {

@@ -55,6 +55,9 @@ public:
 /// At the limit: refused.
 inline constexpr std::size_t kWorldNewcomersMax = 64;
 
+/// The limit, including added members. Complete overlays have room for only some new members.
+[[nodiscard]] std::size_t members_max_of(const Settings& settings);
+
 /// `settings` is copied.
 [[nodiscard]] std::unique_ptr<Trial> make_trial(const Settings& settings);
 

@@ -1,6 +1,7 @@
 #include "sim/lab/world_trial.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cassert>
 #include <string>
 #include <utility>
@@ -16,13 +17,14 @@ namespace {
 constexpr std::size_t kWorldPayloadBytes = 64;
 constexpr Duration kStartWithin = std::chrono::seconds(1);
 
-std::size_t places_for(const Settings& settings) {
-    return std::min(kLabOverlayMembersMax, settings.members() + kWorldNewcomersMax);
+bool is_told(Kind kind) {
+    return kind == Kind::story || kind == Kind::service;
 }
 
 protocol::ProtocolConfig protocol_of(const Settings& settings) {
     const auto profile = protocol::parse_profile(settings.choice("profile"));
     assert(profile && "the choices are those of the profile");
+    if (is_told(settings.kind())) return protocol::profile_config(*profile);
     if (settings.kind() == Kind::group) {
         protocol::ProtocolConfig config = protocol::profile_config(*profile);
         config.dissemination = settings.choice("dissemination") == "tree"
@@ -38,13 +40,20 @@ protocol::ProtocolConfig protocol_of(const Settings& settings) {
 WorldConfig world_config_of(const Settings& settings) {
     WorldConfig config;
     config.seed = settings.whole("seed");
-    config.hosts = places_for(settings);
+    config.hosts = members_max_of(settings);
     config.protocol = protocol_of(settings);
+    config.is_checked = false;
+    if (is_told(settings.kind())) {
+        config.network.delay_min = settings.duration("latency_ms");
+        config.network.delay_mean = Duration::zero();
+        config.seeds = 1;
+        Wiretap::prepare(config);
+        return config;
+    }
     config.network.delay_min = settings.duration("latency_ms") / 2;
     config.network.delay_mean = settings.duration("latency_ms") / 2;
     config.network.loss = settings.number("loss");
     if (settings.kind() == Kind::group) config.seeds = settings.whole("seeds");
-    config.is_checked = false;
     return config;
 }
 
@@ -55,9 +64,10 @@ std::int64_t whole_milliseconds(Duration duration) {
 }  // namespace
 
 WorldTrial::WorldTrial(const Settings& settings)
-    : places_(places_for(settings)),
+    : places_(members_max_of(settings)),
       count_(std::min(settings.members(), places_)),
-      tells_events_(settings.kind() == Kind::group),
+      kind_(settings.kind()),
+      kills_programs_(kind_ == Kind::service && settings.choice("crash") == "program"),
       world_(world_config_of(settings)),
       beliefs_(places_ * places_, Belief::unknown),
       reputations_(places_),
@@ -69,6 +79,8 @@ WorldTrial::WorldTrial(const Settings& settings)
         const bool is_cut = world_.network().is_cut(from, to);
         film_.sent(from, to, is_cut ? Errand::lost : Errand::probe);
     });
+    if (is_told(kind_)) wiretap_.emplace(world_, film_);
+    if (kind_ == Kind::service) shop_.emplace(world_, film_);
     const auto all = static_cast<std::int64_t>(count_);
     for (HostIndex host = 0; host < count_; ++host) {
         world_.at(Moment(kStartWithin * host / all), [this, host] { start(host); });
@@ -82,6 +94,31 @@ void WorldTrial::start(HostIndex host) {
     has_newest_[host] = false;
     ++up_;
     world_.start(host);
+    if (shop_) shop_->start(host);
+}
+
+void WorldTrial::kill(Moment now, HostIndex host) {
+    if (!world_.is_up(host)) return;
+    if (kills_programs_) {
+        if (shop_ && shop_->end_program(host)) note("killed", host);
+        return;
+    }
+    --up_;
+    reputations_[host].killed_at = now;
+    note("killed", host);
+    // The beliefs of a dead member do not count any more.
+    for (HostIndex member = 0; member < count_; ++member) believe(host, member, Belief::unknown);
+    if (shop_) shop_->lose_power(host);
+    world_.kill(host, Crash::power);
+}
+
+void WorldTrial::restart(HostIndex host) {
+    if (world_.is_up(host)) {
+        if (shop_ && shop_->start_program(host)) note("back", host);
+        return;
+    }
+    note("back", host);
+    start(host);
 }
 
 // -- Time and actions ----------------------------------------------------------------------------
@@ -103,20 +140,10 @@ void WorldTrial::act(Moment now, const Action& action) {
             publish(action.member);
             break;
         case Do::kill:
-            if (!world_.is_up(action.member)) break;
-            --up_;
-            reputations_[action.member].killed_at = now;
-            note("killed", action.member);
-            // The beliefs of a dead member do not count any more.
-            for (HostIndex member = 0; member < count_; ++member) {
-                believe(action.member, member, Belief::unknown);
-            }
-            world_.kill(action.member, Crash::power);
+            kill(now, action.member);
             break;
         case Do::restart:
-            if (world_.is_up(action.member)) break;
-            note("back", action.member);
-            start(action.member);
+            restart(action.member);
             break;
         case Do::partition:
             world_.partition(action.members);
@@ -157,6 +184,7 @@ void WorldTrial::publish(HostIndex host) {
 
 void WorldTrial::hear(HostIndex host, const overlay::Overlay::Action& action) {
     using overlay::Overlay;
+    if (shop_) shop_->take(host, action);
     for (const auto& change : changes_of(action)) hear(host, change);
     if (const auto* event = std::get_if<Overlay::EventDelivered>(&action)) {
         deliver(host, *event->event);
@@ -191,7 +219,7 @@ void WorldTrial::hear(HostIndex observer, const protocol::MemberChange& change) 
             believe(observer, member, Belief::dead);
             const std::int64_t after = since_death(member);
             if (is_first) note(after < 0 ? "false_death" : "dead", member, observer, -1, after);
-            if (after >= 0 && reputation.dead_to == up_) {
+            if (after >= 0 && reputation.is_dead_to_all()) {
                 note("dead_to_all", member, observer, -1, after);
             }
             break;
@@ -207,8 +235,15 @@ void WorldTrial::hear(HostIndex observer, const protocol::MemberChange& change) 
 void WorldTrial::believe(HostIndex observer, HostIndex member, Belief now) {
     Belief& before = belief(observer, member);
     Reputation& reputation = reputations_[member];
+    if (kind_ == Kind::story && now != before) {
+        constexpr std::array<std::string_view, 4> kNames = {"unknown", "alive", "suspect", "dead"};
+        film_.tell(Listed{whole_milliseconds(world_.now().time_since_epoch()), observer, member,
+                          kNames.at(static_cast<std::size_t>(now))});
+    }
+    if (before == Belief::alive) --reputation.alive_to;
     if (before == Belief::suspect) --reputation.suspected_by;
     if (before == Belief::dead) --reputation.dead_to;
+    if (now == Belief::alive) ++reputation.alive_to;
     if (now == Belief::suspect) ++reputation.suspected_by;
     if (now == Belief::dead) ++reputation.dead_to;
     before = now;
@@ -230,10 +265,9 @@ void WorldTrial::note(std::string_view kind, HostIndex member, HostIndex by, std
 State WorldTrial::state_of(HostIndex host) const {
     const Reputation& reputation = reputations_[host];
     const bool is_up = world_.is_up(host);
-    const std::size_t others = up_ - (is_up ? 1 : 0);
-    if (others > 0 && reputation.dead_to >= others) return State::believed_dead;
+    if (reputation.is_dead_to_all()) return State::believed_dead;
     if (reputation.suspected_by + reputation.dead_to > 0) return State::suspected;
-    if (!is_up) return State::down;
+    if (!is_up || (shop_ && shop_->has_crashed(host))) return State::down;
     if (!reputation.is_integrated) return State::joining;
     return newest_ && !has_newest_[host] ? State::unaware : State::removed;
 }
@@ -275,7 +309,11 @@ std::vector<Point> WorldTrial::points(Moment) const {
         {"messages_per_member", static_cast<double>(total.datagrams_sent) / count},
         {"bytes_per_member", static_cast<double>(total.bytes_sent) / count},
         {"lost", static_cast<double>(world_.network().counters().lost)}};
-    if (tells_events_) all.push_back({"infected", informed / count});
+    if (kind_ == Kind::group) all.push_back({"infected", informed / count});
+    if (shop_) {
+        all.push_back({"requests", static_cast<double>(shop_->requests())});
+        all.push_back({"failed_requests", static_cast<double>(shop_->failed_requests())});
+    }
     return all;
 }
 

@@ -4,7 +4,9 @@
 #include <optional>
 #include <vector>
 
+#include "sim/lab/shop.hpp"
 #include "sim/lab/trial.hpp"
+#include "sim/lab/wiretap.hpp"
 #include "sim/world.hpp"
 
 namespace grapevine::sim::lab {
@@ -15,6 +17,9 @@ namespace grapevine::sim::lab {
 /// The members start within the first second and find each other by the seeds. A kill is a loss of
 /// power; a restarted member has its disk. kWorldNewcomersMax members can be added. Datagrams are
 /// sealed, so all of them look alike. The run ends only with its duration.
+///
+/// The experiments story and service have few members, and also tell what each datagram says
+/// (`Wiretap`) and what each member lists: members, or the instances of a service (`Shop`).
 class WorldTrial final : public Trial {
 public:
     explicit WorldTrial(const Settings& settings);
@@ -33,16 +38,24 @@ private:
     enum class Belief : std::uint8_t { unknown, alive, suspect, dead };
     /// What the other members believe about one member.
     struct Reputation {
+        std::size_t alive_to = 0;
         std::size_t suspected_by = 0;
         std::size_t dead_to = 0;
         std::optional<Moment> killed_at{};
         bool is_integrated = false;  ///< Knew all running members at some moment of this life.
+
+        /// Members that have never heard of it have no opinion.
+        [[nodiscard]] bool is_dead_to_all() const {
+            return dead_to > 0 && alive_to + suspected_by == 0;
+        }
     };
 
     [[nodiscard]] Belief& belief(HostIndex observer, HostIndex member) {
         return beliefs_[observer * places_ + member];
     }
     void start(HostIndex host);
+    void kill(Moment now, HostIndex host);
+    void restart(HostIndex host);
     void hear(HostIndex host, const overlay::Overlay::Action& action);
     void hear(HostIndex observer, const protocol::MemberChange& change);
     void deliver(HostIndex host, const protocol::Event& event);
@@ -56,7 +69,8 @@ private:
 
     std::size_t places_;
     std::size_t count_;  ///< How many of these are in use.
-    bool tells_events_;
+    Kind kind_;
+    bool kills_programs_;  ///< And not machines.
     std::size_t up_ = 0;
     World world_;
     std::vector<Belief> beliefs_;
@@ -64,6 +78,8 @@ private:
     std::optional<protocol::EventKey> newest_;
     std::vector<bool> has_newest_;
     Film film_;
+    std::optional<Wiretap> wiretap_;
+    std::optional<Shop> shop_;
 };
 
 }  // namespace grapevine::sim::lab
