@@ -80,6 +80,31 @@ export interface Note {
   after_ms?: number;
 }
 
+/** One statement in a datagram, or a request to a service, at the moment when it is sent. */
+export interface Message {
+  at_ms: number;
+  kind: string;
+  from: number;
+  to: number;
+  /** The member that it is about; -1 if there is none. */
+  about: number;
+}
+
+/** A change in the list that `owner` keeps. With the status "unknown", `member` leaves the list. */
+export interface Listed {
+  at_ms: number;
+  owner: number;
+  member: number;
+  status: string;
+}
+
+/** What the experiments story and service add to a frame. */
+export interface Told {
+  messages: Message[];
+  listed: Listed[];
+  left_out: number;
+}
+
 export interface Frame {
   type: "frame";
   number: number;
@@ -91,6 +116,7 @@ export interface Frame {
   points: Points;
   notes: Note[];
   notes_left_out: number;
+  told?: Told;
 }
 
 export interface Ended {
@@ -175,6 +201,17 @@ function notesOf(value: unknown): Note[] {
     .map((note) => ({ ...entriesOf(note, isNumber), ...fields(note, { at_ms: 0, kind: "" }) }));
 }
 
+function toldOf({ messages, listed, told_left_out }: Json): { told?: Told } {
+  if (!Array.isArray(messages) || !Array.isArray(listed)) return {};
+  return {
+    told: {
+      messages: messages.map((each) => fields(objectOf(each), { at_ms: 0, kind: "", from: 0, to: 0, about: -1 })),
+      listed: listed.map((each) => fields(objectOf(each), { at_ms: 0, owner: 0, member: 0, status: "" })),
+      left_out: isNumber(told_left_out) ? told_left_out : 0,
+    },
+  };
+}
+
 /** One message of the stream; null if it is invalid. */
 export function readMessage(text: string): LabMessage | null {
   let value: Json;
@@ -195,7 +232,7 @@ export function readMessage(text: string): LabMessage | null {
         type, ...fields(value, { number: 0, at_ms: 0, round: 0, notes_left_out: 0 }),
         changed: tuples<[number, number]>(value.changed, 2), values: tuples<[number, number]>(value.values, 2),
         sent: tuples<[number, number, number]>(value.sent, 3), points: entriesOf(value.points, isNumber),
-        notes: notesOf(value.notes),
+        notes: notesOf(value.notes), ...toldOf(value),
       };
     case "ended":
       return { type, ...fields(value, { at_ms: 0, trace_hash: "", link: "" }), summary: objectOf(value.summary) };
