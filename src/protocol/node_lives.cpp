@@ -7,6 +7,14 @@
 #include "protocol/node.hpp"
 
 namespace grapevine::protocol {
+namespace {
+
+/// Any member can name an epoch, so it must not be able to use all of them up.
+constexpr Epoch kFollowedEpochMax{0xf000'0000};
+/// More than the clocks of two hosts usually differ, in seconds.
+constexpr std::int64_t kTwinEpochsLead = 60;
+
+}  // namespace
 
 void Node::hear_own_record(Instant now, const wire::SharedRecord& record) {
     assert(record->member == membership_.self());
@@ -25,6 +33,10 @@ void Node::follow_own_record(const wire::MemberRecord& record) {
 void Node::outrank(Instant now, Incarnation incarnation) {
     if (has_left_) return;
     membership_.raise_above(now, incarnation);
+    // The twin has taken its epoch from the civil time a moment ago, and ours must not be the same.
+    const std::int64_t seconds = host_clock_ms(now) / 1000 + kTwinEpochsLead;
+    if (seconds > epoch_.value() && seconds < kFollowedEpochMax.value())
+        epoch_ = Epoch(static_cast<std::uint32_t>(seconds));
     begin_life();
     finish(now);
 }
@@ -48,12 +60,10 @@ void Node::begin_life() {
 // Epochs begin at the civil time of a start, so the other life may be far ahead. Members repair
 // only the latest stream of a publisher.
 void Node::follow_own_streams(Instant now) {
-    // Any member can name an epoch, so it must not be able to use all of them up.
-    constexpr Epoch kFollowedMax{0xf000'0000};
     if (!has_other_life_ || has_left_) return;
     const Epoch seen = std::max(
         {events_.later_own_epoch(), state_events_.later_own_epoch(), channels_.later_own_epoch()});
-    if (seen <= epoch_ || seen > kFollowedMax) return;
+    if (seen <= epoch_ || seen > kFollowedEpochMax) return;
     epoch_ = seen;
     membership_.raise_above(now, membership_.self_record()->incarnation);
     begin_life();
