@@ -15,7 +15,8 @@ function(grapevine_page)
                         "-DGRAPEVINE_WEB=OFF")
   endif()
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/web/src/*
-       ${CMAKE_SOURCE_DIR}/web/public/* ${CMAKE_SOURCE_DIR}/examples/rumor/*)
+       ${CMAKE_SOURCE_DIR}/web/public/* ${CMAKE_SOURCE_DIR}/examples/rumor/*
+       ${CMAKE_SOURCE_DIR}/examples/gossip/*)
   add_custom_command(
     OUTPUT ${folder}/page_assets.S ${folder}/page_assets.cpp
     COMMAND ${CMAKE_SOURCE_DIR}/tools/build_page.sh ${folder} ${GRAPEVINE_WASM}

@@ -9,7 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # then waits here, and finds the work done.
 exec 9>"$folder/lock"
 flock 9
-changed=$(find web/src web/public web/*.json web/*.ts web/index.html examples/rumor \
+changed=$(find web/src web/public web/*.json web/*.ts web/index.html examples/{rumor,gossip} \
     tools/build_page.sh tools/embed_page.mjs ${wasm:+"$wasm"} \
     -type f -newer "$folder/page_assets.S" -print -quit 2>/dev/null || echo nothing-was-built)
 [[ -n $changed || ! -f $folder/wasm || $(<"$folder/wasm") != "$wasm" ]] || exit 0
