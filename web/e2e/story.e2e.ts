@@ -101,7 +101,8 @@ function faults(page: Page): Promise<string[]> {
       .filter(({ box }) => box.top < 0 || box.bottom > innerHeight).map(({ element }) => `outside: ${element.className}`);
     const parts = boxes(".story-label rect, .story-card, .story-member:not(.story-before *) .story-disc");
     const covered = parts.flatMap(({ box: one, name }, index) => parts.slice(0, index)
-      .filter(({ box: other }) => one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom)
+      .filter(({ box: other }) => one.left < other.right && other.left < one.right &&
+        one.top < other.bottom && other.top < one.bottom)
       .map((other) => `${name} covers ${other.name}`));
     const tooWide = boxes(".story-label text, .story-list text")
       .filter(({ element, box }) => box.right > element.closest(".story-label, .story-list")!.querySelector("rect")!.getBoundingClientRect().right)

@@ -31,8 +31,10 @@ export function stageOf(script: Script, isNarrow: boolean): Stage {
   const isSmall = script.keeps === "rumor";
   const rowsMax = { rumor: 1, members: 2, instances: 3 }[script.keeps];
   return isNarrow
-    ? { width: 360, height: 470, places: script.narrow, radius: 29, em: 14, listWidth: isSmall ? 104 : 160, rowsMax, bend: 32 }
-    : { width: 1000, height: 460, places: script.wide, radius: 44, em: 18, listWidth: isSmall ? 140 : 196, rowsMax, bend: 66 };
+    ? { width: 360, height: 470, places: script.narrow, radius: 29, em: 14,
+      listWidth: isSmall ? 104 : 160, rowsMax, bend: 32 }
+    : { width: 1000, height: 460, places: script.wide, radius: 44, em: 18,
+      listWidth: isSmall ? 140 : 196, rowsMax, bend: 66 };
 }
 
 /** The height of a line in a list or a label, in em. */
@@ -77,7 +79,10 @@ function lineOf(stage: Stage, { from, to }: Arrow, all: readonly Arrow[]) {
   const [one, other] = [centreOf(stage, from), centreOf(stage, to)];
   const hasOpposite = all.some((each) => each.from === to && each.to === from);
   const bend = hasOpposite ? stage.bend / Math.hypot(other.x - one.x, other.y - one.y) : 0;
-  const control = { x: (one.x + other.x) / 2 + (other.y - one.y) * bend, y: (one.y + other.y) / 2 - (other.x - one.x) * bend };
+  const control = {
+    x: (one.x + other.x) / 2 + (other.y - one.y) * bend,
+    y: (one.y + other.y) / 2 - (other.x - one.x) * bend,
+  };
   const begin = towards(one, control, stage.radius + 0.5 * stage.em);
   const end = towards(other, control, stage.radius + 1.2 * stage.em);
   const part = (t: number, name: "x" | "y") => (1 - t) ** 2 * begin[name] + 2 * t * (1 - t) * control[name] + t ** 2 * end[name];
@@ -122,7 +127,8 @@ export function coursesOf(stage: Stage, { arrows, figures }: Scene): Course[] {
     // Wide enough for the widest of the usual fonts, DejaVu Sans.
     const width = (Math.max(...arrow.lines.map((text) => text.length)) * 0.53 + 1.6) * em;
     const height = (arrow.lines.length * 1.25 + 0.55) * em;
-    const crossed = lines.flatMap((other, at) => (at === index ? [around(line.end, em)] : kLinePoints.map((t) => around(other.curve(t), em / 3))));
+    const crossed = lines.flatMap((other, at) =>
+      (at === index ? [around(line.end, em)] : kLinePoints.map((t) => around(other.curve(t), em / 3))));
     const covered = (box: Box) => [...taken, ...crossed].reduce((sum, other) => sum + sharedArea(box, other), 0);
     const label = kLabelPlaces.map((t) => inside(stage, around(curve(t), width, height)))
       .reduce((best, box) => (covered(box) < covered(best) ? box : best));

@@ -140,14 +140,16 @@ function figureOf(script: Script, step: Step, tape: Tape, member: number, waveAt
 /** The stream does not say what news of a service is. The list of its receiver does. */
 function withContent({ listed }: Tape, message: Message): Message {
   if (message.kind !== "service") return message;
-  const effect = listed.find((each) => each.owner === message.to && each.member === message.about && each.at_ms > message.at_ms);
+  const effect = listed.find((each) =>
+    each.owner === message.to && each.member === message.about && each.at_ms > message.at_ms);
   return { ...message, kind: effect?.status ?? message.kind };
 }
 
 export function sceneOf(script: Script, step: Step, tape: Tape): Scene {
   const [from_ms, to_ms] = step.between;
   const shown = tape.messages.filter((each) => each.at_ms >= from_ms && each.at_ms < to_ms &&
-    step.shows.includes(each.kind) && (step.only?.(each) ?? true)).map((each) => withContent(tape, each));
+    step.shows.includes(each.kind) && (step.only?.(each) ?? true))
+    .map((each) => withContent(tape, each));
   const pairs = grouped(shown, ({ from, to }) => `${from} ${to}`);
   const waves = [...new Set(pairs.map((messages) => messages[0]!.at_ms))];
   const arrows = pairs.map((messages): Arrow => {
