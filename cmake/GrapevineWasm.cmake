@@ -10,8 +10,9 @@ foreach(header boost/json.hpp fmt/core.h)
 endforeach()
 target_include_directories(gv_flags SYSTEM INTERFACE ${headers})
 target_compile_definitions(gv_flags INTERFACE BOOST_DISABLE_THREADS BOOST_SYSTEM_DISABLE_THREADS)
-target_compile_options(gv_flags INTERFACE -Os -fomit-frame-pointer -mbulk-memory
-  -include browser/from_chars.hpp
+# For size, because every visitor downloads it: -Os alone gives a third more.
+target_compile_options(gv_flags INTERFACE -Oz -flto -fomit-frame-pointer -fno-c++-static-destructors
+  -mbulk-memory -mnontrapping-fptoint -include browser/missing_std.hpp
   # Asserts name their file, and the site is published.
   -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
@@ -37,14 +38,15 @@ grapevine_unity(found gv_api src/api/streams/lab_messages.cpp src/api/problem.cp
   src/api/json/answer_fields.cpp src/api/json/body_fields.cpp src/api/json/json_reader.cpp
   src/api/json/json_value.cpp src/api/json/schema.cpp)
 list(APPEND sources ${found})
-set(controlling ${sources})
-list(FILTER controlling INCLUDE REGEX "/gv_(api|browser|control)/")
-set_source_files_properties(${controlling} PROPERTIES
-  COMPILE_OPTIONS "-includebrowser/move_only_function.hpp")
 
 add_executable(lab ${sources})
 set_target_properties(lab PROPERTIES SUFFIX .wasm POSITION_INDEPENDENT_CODE OFF)
 target_link_libraries(lab PRIVATE gv_flags)
 # A reactor has no main(). The stack comes first, so that its overflow traps and overwrites no data.
-target_link_options(lab PRIVATE -mexec-model=reactor
+target_link_options(lab PRIVATE -flto -mexec-model=reactor
   LINKER:--stack-first,-z,stack-size=1048576,--strip-all,--compress-relocations)
+# Saves another 6 % of the download. The features are those that clang 19 uses with our options.
+find_program(WASM_OPT wasm-opt REQUIRED)
+add_custom_command(TARGET lab POST_BUILD COMMAND ${WASM_OPT} -Oz --enable-bulk-memory
+  --enable-nontrapping-float-to-int --enable-sign-ext --enable-mutable-globals
+  --enable-reference-types --enable-multivalue $<TARGET_FILE:lab> -o $<TARGET_FILE:lab>)

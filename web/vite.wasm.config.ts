@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Plugin } from "vite";
 import { defineConfig, mergeConfig } from "vitest/config";
@@ -19,6 +19,23 @@ function licences(): string {
   return files.map(([name, file]) => `==== ${name} ====\n\n${readFileSync(file, "utf8")}`).join("\n");
 }
 
+/** libsodium has its WebAssembly in its script, as base64. As a file it compresses better, and a page compiles it once. */
+const kSodiumScript = "node_modules/libsodium-sumo/dist/modules-sumo-esm/libsodium-sumo.mjs";
+const kInlineModule = /"(AGFzbQ[\w+/=]+)"/;
+
+function writeSodiumModule(): string {
+  const inline = kInlineModule.exec(readFileSync(kSodiumScript, "utf8"))?.[1];
+  if (inline === undefined) throw new Error(`${kSodiumScript} has no module as base64: adapt vite.wasm.config.ts to its version`);
+  mkdirSync("build", { recursive: true });
+  writeFileSync("build/sodium.wasm", Buffer.from(inline, "base64"));
+  return resolve("build/sodium.wasm");
+}
+
+const withoutInlineModule = (): Plugin => ({
+  name: "sodium",
+  transform: (code, id) => (id.endsWith(kSodiumScript) ? code.replace(kInlineModule, '""') : null),
+});
+
 // The builds that play runs in the browser: the daemon's page, or with `--mode site` the static
 // site. GRAPEVINE_WASM names lab.wasm. See docs/internals/site.md.
 export default defineConfig(({ mode }) => {
@@ -26,8 +43,8 @@ export default defineConfig(({ mode }) => {
   const entry = mode === "site" ? "src/site.tsx" : "src/main_wasm.ts";
   return mergeConfig(page, {
     ...(mode === "site" ? { base: "./" } : {}),
-    resolve: { alias: [{ find: /^lab\.wasm/, replacement: wasm }] },
-    worker: { format: "es" },
+    resolve: { alias: [{ find: /^lab\.wasm/, replacement: wasm }, { find: /^sodium\.wasm/, replacement: writeSodiumModule() }] },
+    worker: { format: "es", plugins: () => [withoutInlineModule()] },
     plugins: [{
       name: "entry",
       transformIndexHtml: { order: "pre", handler: (html: string) => html.replace("src/main.tsx", entry) },

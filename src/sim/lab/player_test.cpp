@@ -22,7 +22,7 @@ struct Driver {
     }
     void drain() {
         while (const auto message = player.poll()) {
-            messages.push_back(message.value());
+            messages.push_back(message->value());
             if (is_reading) player.ready();
         }
     }

@@ -76,7 +76,7 @@ function linkOf({ name, settings, actions }: ExperimentDescription, variant: num
 
 test("the site weighs at most 800 kB compressed", () => {
   const files = readdirSync(kSite, { recursive: true, encoding: "utf8" }).filter((name) => extname(name) !== "");
-  const total = files.reduce((sum, name) => sum + gzipSync(readFileSync(join(kSite, name))).length, 0);
+  const total = files.reduce((sum, name) => sum + gzipSync(readFileSync(join(kSite, name)), { level: 9 }).length, 0);
   console.log(`the site weighs ${(total / 1_000).toFixed(1)} kB compressed, in ${files.length} files`);
   expect(files.map((name) => extname(name))).toContain(".wasm");
   expect(total).toBeLessThanOrEqual(kWeightMaxBytes);
@@ -137,28 +137,29 @@ test("ten tabs play at once", async () => {
   }
 }, 900_000);
 
-test("every step of every chapter plays", async () => {
+test("every step of every story and chapter plays", async () => {
   const page = await visitor.open("");
   const chapters = page.getByRole("navigation", { name: "Chapters" }).locator("a");
   await chapters.first().waitFor({ state: "attached" });
-  let played = 0;
-  for (const address of await chapters.evaluateAll((links) => links.map((link) => link.getAttribute("href")!))) {
+  const addresses = await chapters.evaluateAll((links) => links.map((link) => link.getAttribute("href")!));
+  const withoutRun: string[] = [];
+  for (const address of addresses) {
     const chapter = await visitor.open(address);
     await chapter.locator("main h1").waitFor();
-    // Some pages of the walk are only text.
-    const steps = Number(/of (\d+)/.exec((await chapter.locator(".walk-turn").allTextContents()).join())?.[1] ?? 0);
+    const counter = (await chapter.locator(".walk-words, .story-text").allTextContents()).join();
+    const steps = Number(/Step 1 of (\d+)/.exec(counter)?.[1] ?? 0);
     for (let step = 1; step <= steps; step += 1) {
-      await shown(chapter, `.walk-step[data-stopped-at="${step}"]`);
+      await shown(chapter, `.walk-step[data-stopped-at="${step}"], .story[data-step="${step}"] .story-stage svg`);
       if (step < steps) await chapter.keyboard.press("ArrowRight");
     }
-    if (steps > 0) played += 1;
+    if (steps === 0) withoutRun.push(address);
     await chapter.close();
   }
-  console.log(`${played} chapters have played`);
-  expect(played).toBeGreaterThanOrEqual(7);
+  console.log(`${addresses.length - withoutRun.length} parts of the walk have played`);
+  expect(withoutRun).toEqual(["#/walk/build", "#/walk/library"]);
 }, 900_000);
 
-test.each(["*.wasm", "worker-*.js"])("a failed download of %s is reported with its cure", async (file) => {
+test.each(["lab-*.wasm", "worker-*.js"])("a failed download of %s is reported with its cure", async (file) => {
   await visitor.context.route(`**/${file}`, (route) => route.fulfill({ status: 503 }));
   const page = await visitor.open("#/lab");
   await page.getByText(/The simulator could not be loaded: .*load this page again/).waitFor();

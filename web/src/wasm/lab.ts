@@ -1,28 +1,29 @@
 // The lab in this browser: each run has a worker with an instance of lab.wasm, behind the interface
 // of the daemon's WebSocket.
-import moduleUrl from "lab.wasm?url";
+import labUrl from "lab.wasm?url";
+import sodiumUrl from "sodium.wasm?url";
 
 import { asMessage } from "../daemon/client";
 import type { LabSource } from "../lab/catalogue";
 import type { LabSocket } from "../lab/player";
 import type { Catalogue } from "../lab/protocol";
-import type { FromWorker, ToWorker } from "./messages";
+import type { FromWorker, Modules, ToWorker } from "./messages";
 
 const kLoadCure = "check the connection, and load this page again";
 const kRunCure = "start it again, with fewer members if memory was short";
 
-let compiled: Promise<WebAssembly.Module> | null = null;
+let compiled: Promise<Modules> | null = null;
 
-async function compile(): Promise<WebAssembly.Module> {
-  const response = await fetch(moduleUrl);
+async function compile(url: string): Promise<WebAssembly.Module> {
+  const response = await fetch(url);
   if (!response.ok) throw new Error(`${response.url} answered ${response.status}`);
   // Not compileStreaming: that needs a media type which some file servers do not know.
   return WebAssembly.compile(await response.arrayBuffer());
 }
 
 /** Compiles once per page; after a failure, the next run tries again. */
-function labModule(): Promise<WebAssembly.Module> {
-  return compiled ??= compile().catch((error: unknown) => {
+function loadModules(): Promise<Modules> {
+  return compiled ??= Promise.all([compile(labUrl), compile(sodiumUrl)]).then(([lab, sodium]) => ({ lab, sodium }), (error: unknown) => {
     compiled = null;
     throw error;
   });
@@ -42,7 +43,8 @@ class WorkerSocket implements LabSocket {
     this.worker_.onmessage = ({ data }: MessageEvent<FromWorker>) => this.take(data);
     // A script that cannot be fetched gives an event without a message.
     this.worker_.onerror = (event) => this.fail(event.message || "its script is not available");
-    labModule().then((module) => this.post({ type: "load", module })).catch((error: unknown) => this.fail(asMessage(error)));
+    loadModules().then((modules) => this.post({ type: "load", modules }))
+      .catch((error: unknown) => this.fail(asMessage(error)));
   }
 
   send(text: string): void {

@@ -8,5 +8,8 @@ declare module "libsodium-sumo" {
     | "crypto_scalarmult" | "crypto_scalarmult_base"
     | `crypto_aead_chacha20poly1305_ietf_${"encrypt" | "decrypt"}`;
   export type Sodium = Record<`_${Name}`, (...values: number[]) => number> & { HEAPU8: Uint8Array };
-  export default function load(options: { getRandomValue(): number }): Promise<Sodium>;
+  export default function load(options: {
+    getRandomValue(): number;
+    instantiateWasm(imports: WebAssembly.Imports, done: (instance: WebAssembly.Instance) => void): void;
+  }): Promise<Sodium>;
 }

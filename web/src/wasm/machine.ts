@@ -1,4 +1,5 @@
 // One instance of lab.wasm, whose functions are in src/browser/exports.cpp.
+import type { Modules } from "./messages";
 import { sodiumImports, type BytesAt } from "./sodium";
 
 interface Exports {
@@ -44,13 +45,13 @@ function systemImports(bytesAt: BytesAt): WebAssembly.ModuleImports {
 }
 
 /** `emit` gets each message as JSON, during the call that causes it. After an exception the machine is unusable. */
-export async function startMachine(module: WebAssembly.Module, emit: (text: string) => void): Promise<Machine> {
+export async function startMachine(modules: Modules, emit: (text: string) => void): Promise<Machine> {
   // Addresses above 2 GiB arrive as negative numbers.
   const bytesAt: BytesAt = (address, size) => new Uint8Array(lab.memory.buffer, address >>> 0, size);
   const decoder = new TextDecoder();
-  const instance = await WebAssembly.instantiate(module, {
+  const instance = await WebAssembly.instantiate(modules.lab, {
     lab: { emit: (text: number, size: number) => emit(decoder.decode(bytesAt(text, size))) },
-    sodium: await sodiumImports(bytesAt),
+    sodium: await sodiumImports(modules.sodium, bytesAt),
     wasi_snapshot_preview1: systemImports(bytesAt),
   });
   const lab = instance.exports as unknown as Exports;

@@ -102,9 +102,12 @@ function seals(sodium: Sodium, scratch: Scratch) {
   };
 }
 
-export async function sodiumImports(bytesAt: BytesAt): Promise<WebAssembly.ModuleImports> {
-  // libsodium wants random numbers at its start. No result of the lab depends on them.
-  const sodium = await loadSodium({ getRandomValue: () => crypto.getRandomValues(new Uint32Array(1))[0]! });
+export async function sodiumImports(module: WebAssembly.Module, bytesAt: BytesAt): Promise<WebAssembly.ModuleImports> {
+  const sodium = await loadSodium({
+    // libsodium wants random numbers at its start. No result of the lab depends on them.
+    getRandomValue: () => crypto.getRandomValues(new Uint32Array(1))[0]!,
+    instantiateWasm: (imports, done) => done(new WebAssembly.Instance(module, imports)),
+  });
   if (sodium._sodium_init() < 0) throw new Error("libsodium did not start");
   const scratch = new Scratch(sodium, bytesAt);
   return { ...hashes(sodium, scratch), ...keyPairs(sodium, scratch), ...seals(sodium, scratch) };

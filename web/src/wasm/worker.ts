@@ -1,6 +1,6 @@
 // The thread of one run: gives the machine its inputs and the time.
 import { startMachine, type Machine } from "./machine";
-import type { FromWorker, ToWorker } from "./messages";
+import type { FromWorker, Modules, ToWorker } from "./messages";
 
 /** How long a request may wait while the run is busy. */
 const kSliceMs = 10;
@@ -44,8 +44,8 @@ function turn({ deadline, advance }: Machine): void {
   for (let now = began; deadline() <= now && now - began < kSliceMs; now = performance.now()) advance(now);
 }
 
-async function load(module: WebAssembly.Module): Promise<void> {
-  machine = await startMachine(module, (text) => post({ type: "message", text }));
+async function load(modules: Modules): Promise<void> {
+  machine = await startMachine(modules, (text) => post({ type: "message", text }));
   post({ type: "loaded" });
 }
 
@@ -56,7 +56,7 @@ soon.port1.onmessage = () => {
 
 onmessage = ({ data }: MessageEvent<ToWorker>) => {
   switch (data.type) {
-    case "load": return void load(data.module).catch(fail);
+    case "load": return void load(data.modules).catch(fail);
     case "catalogue": return drive(({ catalogue }) => catalogue());
     case "request": return drive(({ obey }) => obey(performance.now(), data.text));
     case "ready": return machine?.ready();

@@ -3,11 +3,13 @@
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
+#include <functional>
 #include <string>
 #include <string_view>
 
-// libc++ 19 has no std::from_chars for floating point; version 20 has. cmake/GrapevineWasm.cmake
-// includes this file before every source.
+// What libc++ 19 lacks. cmake/GrapevineWasm.cmake includes this file before every source.
+
+// std::from_chars for floating point, which came with version 20.
 #if defined(_LIBCPP_VERSION) && _LIBCPP_VERSION < 200000
 namespace std {
 
@@ -24,6 +26,26 @@ inline from_chars_result from_chars(const char* first, const char* last, double&
     value = number;
     return {rest, errc{}};
 }
+
+}  // namespace std
+#endif
+
+// control/control.hpp names std::move_only_function, and the lab needs only
+// the plain types of that header. So a call is declared but not defined: it would not link.
+#ifndef __cpp_lib_move_only_function
+namespace std {
+
+template <typename Signature>
+class move_only_function;
+
+template <typename Return, typename... Arguments>
+class move_only_function<Return(Arguments...)> {
+public:
+    move_only_function() = default;
+    template <typename Function>
+    move_only_function(Function) {}
+    Return operator()(Arguments...);
+};
 
 }  // namespace std
 #endif
