@@ -452,7 +452,7 @@ export interface components {
         };
         EndedItem: {
             type: "ended";
-            reason: "overlay_removed" | "overlay_left" | "token_deleted" | "shutting_down" | "not_reading";
+            reason: "overlay_removed" | "overlay_left" | "token_deleted" | "shutting_down" | "not_reading" | "aggregate_removed" | "service_removed" | "unavailable" | "refused";
         };
         StreamItem: components["schemas"]["EventItem"] | components["schemas"]["GapItem"] | components["schemas"]["MemberItem"] | components["schemas"]["MembersItem"] | components["schemas"]["ViewItem"] | components["schemas"]["RecordItem"] | components["schemas"]["StateItem"] | components["schemas"]["StateReloadItem"] | components["schemas"]["ServiceItem"] | components["schemas"]["MissedItem"] | components["schemas"]["EndedItem"];
         EventPage: {
@@ -915,6 +915,7 @@ export interface components {
         AggregateList: {
             aggregates: components["schemas"]["Aggregate"][];
         };
+        AggregateItem: components["schemas"]["Aggregate"] | components["schemas"]["EndedItem"];
         QueryBody: {
             name: string;
             payload?: string;
@@ -949,7 +950,11 @@ export interface components {
             not_expected: components["schemas"]["QueryWithout"][];
             took_us: number;
         };
-        QueryItem: components["schemas"]["QueryAnswer"] | components["schemas"]["QueryEnd"];
+        QueryItem: components["schemas"]["QueryAnswer"] | components["schemas"]["QueryEnd"] | components["schemas"]["EndedItem"];
+        QueryServing: {
+            name: string;
+        };
+        ServedItem: components["schemas"]["QueryServing"] | components["schemas"]["QueryCall"] | components["schemas"]["EndedItem"];
         QueryAnswerBody: {
             payload?: string;
             payload_base64?: string;
@@ -1287,12 +1292,15 @@ export type Table = components['schemas']['Table'];
 export type AggregateDefinition = components['schemas']['AggregateDefinition'];
 export type Aggregate = components['schemas']['Aggregate'];
 export type AggregateList = components['schemas']['AggregateList'];
+export type AggregateItem = components['schemas']['AggregateItem'];
 export type QueryBody = components['schemas']['QueryBody'];
 export type QueryWithout = components['schemas']['QueryWithout'];
 export type QueryAnswer = components['schemas']['QueryAnswer'];
 export type QueryResult = components['schemas']['QueryResult'];
 export type QueryEnd = components['schemas']['QueryEnd'];
 export type QueryItem = components['schemas']['QueryItem'];
+export type QueryServing = components['schemas']['QueryServing'];
+export type ServedItem = components['schemas']['ServedItem'];
 export type QueryAnswerBody = components['schemas']['QueryAnswerBody'];
 export type Estimate = components['schemas']['Estimate'];
 export type Keys = components['schemas']['Keys'];
