@@ -43,7 +43,9 @@ export default defineConfig(({ mode }) => {
   const entry = mode === "site" ? "src/site.tsx" : "src/main_wasm.ts";
   return mergeConfig(page, {
     ...(mode === "site" ? { base: "./" } : {}),
-    resolve: { alias: [{ find: /^lab\.wasm/, replacement: wasm }, { find: /^sodium\.wasm/, replacement: writeSodiumModule() }] },
+    resolve: {
+      alias: [{ find: /^lab\.wasm/, replacement: wasm }, { find: /^sodium\.wasm/, replacement: writeSodiumModule() }],
+    },
     worker: { format: "es", plugins: () => [withoutInlineModule()] },
     plugins: [{
       name: "entry",

@@ -92,7 +92,8 @@ test("it opens with the walk, and has no page of a daemon", async () => {
 
 test("links of all experiments, with actions, end with the hash of grapevine lab run", async () => {
   const { experiments } = await bed.daemon.ask<Catalogue>("GET", "/v1/lab");
-  const links = experiments.flatMap((each) => Array.from({ length: kLinksPerExperiment }, (_, variant) => linkOf(each, variant)));
+  const links = experiments.flatMap((each) =>
+    Array.from({ length: kLinksPerExperiment }, (_, variant) => linkOf(each, variant)));
   const hashes = new Set<string>();
   for (const link of links) {
     const page = await visitor.open(`#/lab?${link}`);

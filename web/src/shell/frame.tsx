@@ -8,7 +8,9 @@ import { kOverlayPages, type Route } from "../common/router";
 import { Tab } from "../common/tab";
 import { chooseTheme, theme } from "../common/theme";
 
-export function Place({ address, isCurrent, children }: { address: string; isCurrent: boolean; children: ComponentChildren }) {
+export function Place({ address, isCurrent, children }: {
+  address: string; isCurrent: boolean; children: ComponentChildren;
+}) {
   return <a href={address} {...(isCurrent ? { "aria-current": "page" as const } : {})}>{children}</a>;
 }
 

@@ -23,10 +23,11 @@ async function compile(url: string): Promise<WebAssembly.Module> {
 
 /** Compiles once per page; after a failure, the next run tries again. */
 function loadModules(): Promise<Modules> {
-  return compiled ??= Promise.all([compile(labUrl), compile(sodiumUrl)]).then(([lab, sodium]) => ({ lab, sodium }), (error: unknown) => {
-    compiled = null;
-    throw error;
-  });
+  return compiled ??= Promise.all([compile(labUrl), compile(sodiumUrl)])
+    .then(([lab, sodium]) => ({ lab, sodium }), (error: unknown) => {
+      compiled = null;
+      throw error;
+    });
 }
 
 class WorkerSocket implements LabSocket {

@@ -96,8 +96,8 @@ function seals(sodium: Sodium, scratch: Scratch) {
         scratch.copy(nonce, kNonceBytes), scratch.copy(key, kKeyBytes))),
     open: (plain: number, key: number, nonce: number, associated: number, associatedSize: number, sealed: number,
            size: number) => scratch.result(plain, size, (out) =>
-      sodium._crypto_aead_chacha20poly1305_ietf_decrypt(out, 0, 0, scratch.copy(sealed, size + kTagBytes), size + kTagBytes, 0,
-        scratch.copy(associated, associatedSize), associatedSize, 0,
+      sodium._crypto_aead_chacha20poly1305_ietf_decrypt(out, 0, 0, scratch.copy(sealed, size + kTagBytes),
+        size + kTagBytes, 0, scratch.copy(associated, associatedSize), associatedSize, 0,
         scratch.copy(nonce, kNonceBytes), scratch.copy(key, kKeyBytes))),
   };
 }
