@@ -29,10 +29,11 @@ std::string conversion_from(std::string_view encoding) {
 
 std::size_t utf8_prefix_bytes(std::string_view text) {
     namespace utf = boost::locale::utf;
-    for (const auto* next = text.begin(); next != text.end();) {
-        const auto* const begin = next;
-        if (!utf::is_valid_codepoint(utf::utf_traits<char>::decode(next, text.end())))
-            return static_cast<std::size_t>(begin - text.begin());
+    const char* const end = text.data() + text.size();
+    for (const char* next = text.data(); next != end;) {
+        const char* const begin = next;
+        if (!utf::is_valid_codepoint(utf::utf_traits<char>::decode(next, end)))
+            return static_cast<std::size_t>(begin - text.data());
     }
     return text.size();
 }
