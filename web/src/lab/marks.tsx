@@ -68,8 +68,18 @@ function stampOf(shape: Shape, colour: string, radius: number): HTMLCanvasElemen
   return stamp;
 }
 
-export function drawMark(context: CanvasRenderingContext2D, shape: Shape, colour: string, x: number, y: number,
-                         radius: number): void {
+export type MarkDrawer = (x: number, y: number) => void;
+
+/** For many equal marks: finding the stamp costs more than copying it. */
+export function markDrawer(context: CanvasRenderingContext2D, shape: Shape, colour: string, radius: number): MarkDrawer {
+  if (shape === "square") {
+    const side = Math.round(2 * radius);
+    return (x, y) => {
+      context.fillStyle = colour;
+      context.fillRect(Math.round(x - radius), Math.round(y - radius), side, side);
+    };
+  }
   const stamp = stampOf(shape, colour, radius);
-  context.drawImage(stamp, Math.round(x - stamp.width / 2), Math.round(y - stamp.height / 2));
+  const half = stamp.width / 2;
+  return (x, y) => context.drawImage(stamp, Math.round(x - half), Math.round(y - half));
 }

@@ -3,9 +3,9 @@
 
 import { svgText } from "../charts/plot";
 import type { Places } from "../drawing/places";
-import { drawMark, markNode, type Shape } from "./marks";
+import { markDrawer, markNode, type MarkDrawer, type Shape } from "./marks";
 import { kStateShapes, scaleColour, type Palette } from "./palette";
-import { MemberState, PacketKind } from "./protocol";
+import { kMemberStates, MemberState, PacketKind } from "./protocol";
 
 /** Steps of the colour scale; the eye distinguishes no more. */
 const kShades = 40;
@@ -46,14 +46,21 @@ export interface Scene {
   palette: Palette;
 }
 
-export function markOf({ states, values, scale, palette }: Pick<Scene, "states" | "values" | "scale" | "palette">,
-                       member: number): [Shape, string] {
+type Looks = Pick<Scene, "states" | "values" | "scale" | "palette">;
+
+/** A number for each different mark: a state, or above the states a shade of the colour scale. */
+function lookOf({ states, values, scale }: Looks, member: number): number {
   const state = states[member] ?? 0;
-  if (values !== null && state !== MemberState.down && state !== MemberState.joining) {
-    const share = scale.most > scale.least ? ((values[member] ?? 0) - scale.least) / (scale.most - scale.least) : 0.5;
-    return ["disc", scaleColour(palette.scale, Math.round(share * kShades) / kShades)];
-  }
-  return [kStateShapes[state] ?? "ring", palette.states[state] ?? palette.ink];
+  if (values === null || state === MemberState.down || state === MemberState.joining) return state;
+  const share = scale.most > scale.least ? ((values[member] ?? 0) - scale.least) / (scale.most - scale.least) : 0.5;
+  return kMemberStates + Math.max(0, Math.min(kShades, Math.round(share * kShades) || 0));
+}
+
+export function markOf(scene: Looks, member: number): [Shape, string] {
+  const { palette } = scene;
+  const look = lookOf(scene, member);
+  return look < kMemberStates ? [kStateShapes[look] ?? "ring", palette.states[look] ?? palette.ink]
+    : ["disc", scaleColour(palette.scale, (look - kMemberStates) / kShades)];
 }
 
 /** The packets on their way. When there are too many, the newest are left out. */
@@ -78,11 +85,12 @@ export function drawPicture(context: CanvasRenderingContext2D, size: number, sce
   const radius = scene.radius * size;
   context.fillStyle = palette.paper;
   context.fillRect(0, 0, size, size);
-  for (const member of scene.isCutOff) {
-    drawMark(context, "disc", palette.grid, (x[member] ?? 0) * size, (y[member] ?? 0) * size, radius * 2.2);
-  }
+  const drawCutOff = markDrawer(context, "disc", palette.grid, radius * 2.2);
+  for (const member of scene.isCutOff) drawCutOff((x[member] ?? 0) * size, (y[member] ?? 0) * size);
+  const drawers: (MarkDrawer | undefined)[] = [];
   for (let member = 0; member < scene.states.length; member += 1) {
-    drawMark(context, ...markOf(scene, member), (x[member] ?? 0) * size, (y[member] ?? 0) * size, radius);
+    const draw = drawers[lookOf(scene, member)] ??= markDrawer(context, ...markOf(scene, member), radius);
+    draw((x[member] ?? 0) * size, (y[member] ?? 0) * size);
   }
   drawPackets(context, size, scene, now);
   context.lineWidth = 2;
@@ -107,6 +115,7 @@ export function drawPicture(context: CanvasRenderingContext2D, size: number, sce
 function drawPackets(context: CanvasRenderingContext2D, size: number, scene: Scene, now: number): void {
   const { places: { x, y }, palette } = scene;
   const half = Math.max(1.5, Math.min(kPacketMost, scene.radius * size * 0.35));
+  const drawers: (MarkDrawer | undefined)[] = [];
   for (const { from, to, kind, left, flight } of scene.packets) {
     if (from >= x.length || to >= x.length) continue;
     const isLost = kind === PacketKind.lost;
@@ -114,8 +123,9 @@ function drawPackets(context: CanvasRenderingContext2D, size: number, scene: Sce
     const way = Math.max(0, Math.min(isLost ? 0.5 : 1, (now - left) / flight));
     const atX = (x[from]! + (x[to]! - x[from]!) * way) * size;
     const atY = (y[from]! + (y[to]! - y[from]!) * way) * size;
-    const colour = palette.packets[kind] ?? palette.ink;
-    drawMark(context, isLost ? "cross" : "square", colour, atX, atY, isLost ? half * 1.3 : half);
+    const draw = drawers[kind] ??=
+      markDrawer(context, isLost ? "cross" : "square", palette.packets[kind] ?? palette.ink, isLost ? half * 1.3 : half);
+    draw(atX, atY);
   }
 }
 
