@@ -8,6 +8,7 @@ import shutil
 import signal
 import sys
 
+import clocks
 from daemons import until
 from harness import Follower, all_see, check, end, main
 from test_lists import Host, Overlay, becomes, run_in_parallel
@@ -52,6 +53,10 @@ def test_a_clone_takes_a_new_identity_and_both_work():
         identity = original.view()["id"]
         copy = clone(overlay, original, "copy")
         original.register("db", 5432)
+        # A machine from an image often begins with the time at which the image was made.
+        clock = clocks.Clock(clocks.build_library(overlay.folder), copy.folder / "clock")
+        clock.shift_seconds = -48 * clocks.HOUR
+        copy.variables = clock.variables
         copy.start()
         for host in (copy, original, seed):
             has(host, "identity_cloned")

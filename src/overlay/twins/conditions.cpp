@@ -40,9 +40,9 @@ std::vector<control::Condition> twin_conditions(Instant now, const std::string& 
                at && now - *at >= kOldDiskPatience && now - *at < kTwinConditionLife) {
         found.push_back({"state_restored", overlay, "warning",
                          "other members know a later state of this member than its state folder, "
-                         "which must be an old copy; the record keys, services and tokens that "
-                         "came after the copy are lost, and events published right after this "
-                         "start may be",
+                         "so that is an old copy, unless a clone runs elsewhere; record keys, "
+                         "services and tokens that came after the copy are lost, and events "
+                         "published right after this start may be",
                          "set those keys and register those services again; the shared map comes "
                          "back from the other members"});
     }

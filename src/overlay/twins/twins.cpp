@@ -20,6 +20,14 @@ Incarnation raised_by(Incarnation incarnation, std::uint64_t count) {
         std::min<std::uint64_t>(incarnation.value() + count, UINT32_MAX - 1)));
 }
 
+/// A copy meets its twin at its first contact. The original hears of the contest first, so it must
+/// need more leaps even if it is only a little older.
+int leaps_to_yield(Duration age) {
+    constexpr Duration kFirstContact = std::chrono::seconds(3);
+    if (age < kFirstContact) return 1;
+    return age < Twins::kYoungAge ? 2 : Twins::kLeapsOfEstablished;
+}
+
 }  // namespace
 
 Twins::Twins(const wire::MemberRecord& first, std::uint64_t seed)
@@ -64,8 +72,7 @@ void Twins::contest(Instant now, Life& life, Incarnation theirs) {
     if (++life.refutations < 2) return;
     contested_by_ = {now, to_string(life.addresses.front())};
     if (life.leap && theirs > *life.leap) {
-        const bool is_young = life.first_heard - started_ < kYoungAge;
-        if (++life.leaps_refuted == (is_young ? 1 : kLeapsOfEstablished)) {
+        if (++life.leaps_refuted == leaps_to_yield(life.first_heard - started_)) {
             yielded_to_ = contested_by_;
             return;
         }

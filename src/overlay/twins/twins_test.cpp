@@ -128,7 +128,6 @@ TEST_F(Copies, a_copy_whose_only_seed_is_its_twin_yields) {
 }
 
 TEST_F(Copies, twins_that_cannot_reach_each_other_are_parted_through_the_members) {
-    wire_.run_for(Twins::kYoungAge);
     wire_.cut = {{kOriginal, kCopy}, {kCopy, kOriginal}};
     wire_.set_clock(WallTime{1'800'000'000'000});
     start_copy();
