@@ -313,7 +313,10 @@ TEST(Problems, a_missing_token_is_told_with_where_to_find_it) {
     EXPECT_EQ(failure.message, "no token");
     EXPECT_EQ(failure.cure, "give --token-file");
     EXPECT_EQ(failure_of(401, R"({"detail":"no","cure":"c"})", "").cure, "c");
-    EXPECT_EQ(failure_of(503, "busy", "").message, "the daemon answered 503 Service Unavailable");
+    EXPECT_EQ(failure_of(503, "{}", "").message, "the daemon answered 503 Service Unavailable");
+    // Commands that outlast a restart of the daemon must do so behind a proxy too.
+    for (const unsigned status : {502U, 503U})
+        EXPECT_EQ(failure_of(status, "<html>", "").code, ExitCode::unreachable);
 }
 
 }  // namespace

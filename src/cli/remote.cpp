@@ -98,6 +98,11 @@ Failure failure_of(unsigned status, std::string_view body, std::string_view toke
     failure.to_sign = text_at(document, "to_sign");
     failure.draft = text_at(document, "draft");
     failure.problem = text_at(document, "type");
+    if (!document.is_object() && (status == 502 || status == 503)) {
+        return {ExitCode::unreachable,
+                fmt::format("a proxy answered {} instead of the daemon", status),
+                "check that the daemon runs, and that the proxy has its address"};
+    }
     if (failure.message.empty()) {
         failure.message =
             fmt::format("the daemon answered {} {}", status, runtime::reason_phrase(status));
