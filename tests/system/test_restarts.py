@@ -258,6 +258,18 @@ def test_rejoin_brings_the_host_and_its_services_back():
         check(two.members()["two"]["incarnation"] == incarnation, "a second rejoin does nothing")
 
 
+def test_a_reload_does_not_undo_leave():
+    text = '[overlay.demo]\nbind = "127.0.0.1:0"\n'
+    with configured(text) as (agent, config):
+        agent.start()
+        ok(agent, "leave")
+        config.write_text(text + 'profile = "wan"\n')
+        ok(agent, "reload")
+        check("grapevine rejoin" in agent.run("members")[2], "the host stays out")
+        ok(agent, "rejoin")
+        check(agent.view()["profile"] == "wan", "it returns with the new settings")
+
+
 # -- Seeds from a command -------------------------------------------------------------------------
 
 def test_seeds_come_from_a_command():

@@ -14,7 +14,7 @@ namespace grapevine::api {
 
 /// {"type":"start","link":"..."}, play {speed}, pause {}, step {}, seek {at_ms}, and act {do, ...}
 /// with what the action needs: member, members, from, to, for_ms, count.
-[[nodiscard]] Outcome<control::LabCommand> decode_lab_message(std::string_view json);
+[[nodiscard]] Outcome<control::LabCommand> decode_lab_message(std::string_view text);
 [[nodiscard]] boost::json::object lab_request_schema(Schemas& schemas);
 
 /// A refusal becomes {"type":"error","problem":{...}}.

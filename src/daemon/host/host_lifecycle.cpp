@@ -507,7 +507,11 @@ void Host::follow(const std::string& name, const std::optional<control::OverlayS
     control::OverlaySpec next = completed(*listed, config_.name);
     if (!next.keys) next.keys = entry->spec.keys;
     const bool is_same = !overlay_change(entry->spec, next).is_any;
-    if (!is_same || entry->state == OverlayState::failed) return change(name, next, done, closed);
+    if (entry->state == OverlayState::left) {
+        overlays_.at(name).spec = next;  // For `rejoin`.
+    } else if (!is_same || entry->state == OverlayState::failed) {
+        return change(name, next, done, closed);
+    }
     closed([] {});
     done(control::OverlayView());
 }

@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "base/text/encoding.hpp"
 #include "daemon/limits.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 
@@ -18,13 +19,14 @@ Outcome<std::vector<std::string>> parse_seed_list(std::string_view output) {
                       fmt::format("it printed more than {} bytes", kSeedsOutputBytesMax),
                       "let it print only addresses; a few are enough");
     }
+    output = GV_TRY(decode_text(output, "its output", Encoding::like_ascii));
     std::set<std::string> seeds;
     std::size_t begin = output.find_first_not_of(kSeparators);
     while (begin != std::string_view::npos) {
         const bool is_comment = output[begin] == '#';
         const std::size_t end = output.find_first_of(is_comment ? "\n" : kSeparators, begin);
-        if (!is_comment) {
-            std::string seed = with_seed_port(std::string(output.substr(begin, end - begin)));
+        const std::string word(output.substr(begin, end - begin));
+        for (std::string& seed : is_comment ? std::vector<std::string>() : seeds_in({word})) {
             if (const auto checked = check_seed(seed); !checked) {
                 return refuse(Refusal::Code::invalid,
                               fmt::format("in its output, {}", checked.error().message),

@@ -35,6 +35,7 @@ std::string problem_of(std::string_view keys) {
 TEST(SeedList, output_has_seeds_as_tools_print_them) {
     EXPECT_EQ(parse_seed_list("# a, b\r\n10.0.0.1\t10.0.0.2:7,web # c\nweb:9471\n2001:db8::7"),
               (Texts{"10.0.0.1:9471", "10.0.0.2:7", "[2001:db8::7]:9471", "web:9471"}));
+    EXPECT_EQ(parse_seed_list("\xef\xbb\xbfudp://web\r\n"), Texts{"web:9471"});
 }
 
 TEST(SeedList, one_wrong_word_or_no_seed_refuses_all) {

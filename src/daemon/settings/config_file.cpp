@@ -180,6 +180,11 @@ private:
         const auto cure = cure_for_agent_key(name.str());
         if (cure && (table.empty() || table == "overlay"))
             return refuse(name.source(), shown, std::string(kIsAgentKey), std::string(*cure));
+        if (const Key* top = find_key(name.str());
+            top != nullptr && top->where != Key::Where::not_in_file) {
+            return refuse(name.source(), shown, "is not a key of this table",
+                          "if you mean that of the daemon, move it above the first table");
+        }
         refuse(name.source(), shown, "is not a key that exists",
                nearest_cure(name.str(), names_in_table(table)));
     }

@@ -176,6 +176,7 @@ TEST(Config, an_unknown_key_is_refused_with_the_nearest) {
               "/etc/g.toml:2:1: http.bnid: is not a key that exists | did you mean bind?");
     EXPECT_EQ(bad("[overlay.demo]\nseed = ['a:1']"),
               "/etc/g.toml:2:1: overlay.demo.seed: is not a key that exists | did you mean seeds?");
+    EXPECT_TRUE(bad("[overlay.demo]\non_clone = 'stop'").ends_with("above the first table"));
     EXPECT_EQ(bad("[htpt]\nbind = '1'"),
               "/etc/g.toml:1:2: htpt: is not a key that exists | did you mean http?");
 }
