@@ -164,6 +164,14 @@ describe("acting on members", () => {
     expect(await address(page)).toMatch(/partition:.*;\d+:clog:0:\d+:5000;\d+:heal;\d+:add:10;\d+:rumor:0/);
   });
 
+  test("a mistyped link is reported, and a button leads to a valid run", async () => {
+    const page = await lab(kRumor);
+    await page.evaluate(() => (location.hash = "#/lab?experiment=rumor&membrs=50"));
+    await page.locator(".lab-transport .problem").filter({ hasText: "membrs" }).waitFor();
+    await page.getByRole("button", { name: "Begin with a valid run" }).click();
+    await page.waitForURL(/members=200/);
+  });
+
   test("a refused action is reported, and the run continues", async () => {
     const page = await lab(kRumor);
     await page.getByLabel("Member", { exact: true }).fill("9999");

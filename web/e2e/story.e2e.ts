@@ -152,6 +152,8 @@ test("a step has its own link, and Next keeps the focus up to the next story", a
   }
   await page.keyboard.press("Enter");
   await page.getByRole("heading", { name: "One rumor among five" }).waitFor();
+  await page.evaluate(() => (location.hash = "#/walk/story/13"));
+  await page.getByRole("heading", { name: "No such step" }).waitFor();
   await closeClean(seen);
 });
 

@@ -13,10 +13,10 @@ import { valueScale } from "./scene";
 /** Other names are shown without change. */
 const kSummaryTitles: Record<string, string> = {
   rounds: "Rounds",
-  infected: "Members that know the rumor",
-  spreading: "Members that still send it",
+  infected: "Share that knows the rumor",
+  spreading: "Share that still sends it",
   up: "Running members",
-  joined: "Members that know all members",
+  joined: "Share that knows all members",
   residue: "Residue: share that never received the rumor",
   messages_per_member: "Messages per member",
   copies_per_member: "Copies of the rumor per member",
@@ -124,7 +124,8 @@ export function Notes({ player }: { player: LabPlayer }) {
 function summaryRows(summary: Record<string, unknown>): [string, string][] {
   return Object.entries(summary)
     .filter((entry): entry is [string, number] => typeof entry[1] === "number")
-    .map(([name, value]) => [kSummaryTitles[name] ?? name.replace(/_/g, " "), shortNumber(value)]);
+    .map(([name, value]) => [kSummaryTitles[name] ?? name.replace(/_/g, " "),
+      Number.isSafeInteger(value) ? String(value) : shortNumber(value)]);
 }
 
 export function Summary({ bench }: { bench: Bench }) {

@@ -103,6 +103,10 @@ export function Transport({ bench }: { bench: Bench }) {
       {bench.players.value.map((each, index) => (
         <p key={index} class="problem" role="alert">{each.problem.value}</p>
       ))}
+      {/* A link that was refused has no run, and its wrong part may be in no field of the form. */}
+      {player.problem.value !== "" && player.phase.value === "idle" && (
+        <p><button type="button" onClick={() => bench.setExperiment(bench.experimentName)}>Begin with a valid run</button></p>
+      )}
     </div>
   );
 }

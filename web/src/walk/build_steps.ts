@@ -31,7 +31,7 @@ export const kBuildSteps: readonly BuildStep[] = [
     ],
     result: "At first the number doubles in each round. All know the rumor after 12 rounds.",
     inLab: "Push among 100 members. With k = 20 they stop only long after all know.",
-    exercise: "Run it with `MEMBERS=200`. How many more rounds do twice as many members need?",
+    exercise: "Run it with `MEMBERS=400`. How many more rounds do four times as many members need?",
   },
   {
     name: "step2_fanout",
@@ -42,7 +42,7 @@ export const kBuildSteps: readonly BuildStep[] = [
     ],
     result: "With three partners, all know the rumor after 5 rounds.",
     inLab: "The same run as before, with a fan-out of 3.",
-    exercise: "Try `FANOUT=6`. Does twice the fan-out halve the rounds?",
+    exercise: "Try `FANOUT=9`. Does three times the fan-out need a third of the rounds?",
   },
   {
     name: "step3_interest",

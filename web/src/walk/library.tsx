@@ -22,7 +22,7 @@ export function Library() {
           it from the daemon. The core of Grapevine has no sockets and no clock: your program
           passes in the received messages and the time, and sends what the core returns.
         </p>
-        <p>In a clone of the repository:</p>
+        <p>This needs the sources of Grapevine. In their folder:</p>
         <pre class="own-terminal" tabIndex={0}>{kHowToRun}</pre>
       </div>
       <h2><code>examples/rumor/main.cpp</code></h2>

@@ -41,7 +41,7 @@ export const average: Chapter = {
     {
       run: small, stop: 1, roundMs: 1_800,
       says: say`The sum is still ${is("448", (run) => sumOf(run.now))}, because a member gains exactly what its partner
-        loses. But the numbers have moved closer: from ${is("36", (run) => Math.min(...run.now.numbers))} to
+        loses. But the numbers have moved closer: they lie between ${is("36", (run) => Math.min(...run.now.numbers))} and
         ${is("73", (run) => Math.max(...run.now.numbers))}.`,
     },
     {

@@ -46,7 +46,7 @@ export const detection: Chapter = {
     {
       run: crash, stop: 37,
       says: say`A dead member cannot say that it is dead. So each of these ${is("12", members)} members keeps *probing*
-        others: “Are you there?” This is ${that("SWIM", uses("detector", "swim"))}. Here
+        others: “Are you there?” This detector is called ${that("SWIM", uses("detector", "swim"))}. Here
         ${that("members 3 and 7 exchange a probe and its answer", ({ now }) => sent(now, 3, 7) && sent(now, 7, 3))};
         the messages of the others are hidden.`,
     },

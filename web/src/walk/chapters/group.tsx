@@ -72,7 +72,7 @@ export const group: Chapter = {
     {
       run: life, stop: 50,
       says: say`${that("Each side has declared the other dead", isMutual)}, although ${is("10", running)} members still
-        run. Gossip has no quorum, so neither side is the right one.`,
+        run. Gossip needs no majority, so neither side is the right one.`,
       question: {
         asks: say`${that("Member 9", (run) => rumors(run) === 2)} starts
           another rumor. Whom does it reach?`,

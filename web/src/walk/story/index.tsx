@@ -63,18 +63,19 @@ function show(script: Script, number: number): void {
   if (number >= 1 && number <= script.steps.length) go(addressOf(script, number));
 }
 
-function useArrowKeys(script: Script, number: number): void {
+function useArrowKeys(script: Script, number: number, next: Next): void {
   useLayoutEffect(() => {
     const press = (event: KeyboardEvent) => {
       const isTaken = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey ||
         (event.target instanceof Element && event.target.closest("input, select, textarea, dialog") !== null);
       if (isTaken || (event.key !== "ArrowRight" && event.key !== "ArrowLeft")) return;
       event.preventDefault();
-      show(script, number + (event.key === "ArrowRight" ? 1 : -1));
+      if (event.key === "ArrowRight" && number === script.steps.length) go(next.href);
+      else show(script, number + (event.key === "ArrowRight" ? 1 : -1));
     };
     window.addEventListener("keydown", press);
     return () => window.removeEventListener("keydown", press);
-  }, [script, number]);
+  }, [script, number, next.href]);
 }
 
 function Controls({ script, number, next, onReplay }: { script: Script; number: number; next: Next; onReplay: () => void }) {
@@ -128,7 +129,7 @@ function Steps({ script, number, next }: { script: Script; number: number; next:
   const [problem, retry] = useRecording(script);
   const [plays, setPlays] = useState(0);
   const stage = stageOf(script, useIsNarrow());
-  useArrowKeys(script, number);
+  useArrowKeys(script, number, next);
   const tape = tapes.get(step.run);
   const scene = tape === undefined ? null : sceneOf(script, step, tape);
   return (
@@ -148,15 +149,19 @@ function Steps({ script, number, next }: { script: Script; number: number; next:
       <Controls script={script} number={number} next={next} onReplay={() => setPlays(plays + 1)} />
       <p class="story-source quiet">
         Every list and arrow comes from Grapevine’s own code, in a simulated network. A step draws only the messages
-        that it is about. <a href={`#/lab?${step.run.link}`}>Open this run in the lab</a>.
+        that it is about. <a href={`#/lab?${step.run.link}`}>See it as dots in the lab</a>.
       </p>
     </article>
   );
 }
 
-/** `step` counts from 1. Anything that is no step means the first. */
+/** `step` counts from 1; empty means the first. */
 export function Story({ name, step, next }: { name: string; step: string; next: Next }) {
   const script = kScripts.find((each) => each.name === name) ?? kScripts[0]!;
-  const number = script.steps[Number(step) - 1] === undefined ? 1 : Number(step);
+  const number = step === "" ? 1 : Number(step);
+  if (script.steps[number - 1] === undefined) {
+    const first = <a href={addressOf(script, 1)}>{script.title}</a>;
+    return <><h1>No such step</h1><p>{first} has steps 1 to {script.steps.length}.</p></>;
+  }
   return <Steps key={script.name} script={script} number={number} next={next} />;
 }

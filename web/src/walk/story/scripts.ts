@@ -103,11 +103,11 @@ const five: Script = {
       run: kLucky, between: [300, 500], shows: ["rumor"],
     },
     {
-      text: "In round 3, Ben tells Cleo, while Ada and Eve tell Ben what he knows already. Dev picks somebody he has talked to before, and sends nothing.",
+      text: "In round 3, Ben tells Cleo, while Ada and Eve tell Ben what he knows already. Dev picks an earlier partner, and nobody tells the same member twice.",
       run: kLucky, between: [500, 699], shows: ["rumor"],
     },
     {
-      text: "A second rule ends the rumor: whoever hears “I knew that” stops telling it. Ada and Eve stop, and so does Ben, who has now talked to everybody.",
+      text: "Whoever hears “I knew that” stops telling the rumor, as Ada and Eve do now. Ben stops too, because he has nobody left to tell.",
       run: kLucky, between: [699, 700], shows: ["known", "new"],
     },
     {
