@@ -1,6 +1,6 @@
 #include <cstdlib>
 
-#include "api/streams/lab_session.hpp"
+#include "api/streams/lab_messages.hpp"
 #include "base/bytes.hpp"
 #include "base/limits.hpp"
 #include "sim/lab/settings.hpp"
