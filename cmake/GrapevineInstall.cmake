@@ -21,4 +21,8 @@ target_link_libraries(grapevine-portable PRIVATE
   "-Wl,--whole-archive,-l:libboost_json.a,-l:libboost_url.a,--no-whole-archive" gv_cli)
 target_link_options(grapevine-portable PRIVATE -static-libstdc++
   "LINKER:--build-id,--as-needed,--gc-sections,--exclude-libs,ALL,-z,relro,-z,now")
+# Templates make many equal functions, and we compare no addresses of functions. Saves 400 kB.
+if(MOLD_PROGRAM AND NOT CMAKE_CROSSCOMPILING)
+  target_link_options(grapevine-portable PRIVATE "LINKER:--icf=all")
+endif()
 set_target_properties(grapevine-portable PROPERTIES SKIP_BUILD_RPATH ON)
