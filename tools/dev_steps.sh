@@ -250,7 +250,7 @@ print_causes() {
         printf '%swhy %s failed%s\n' "$BOLD" "${name//_/ }" "$PLAIN"
         # System tests print their claim before FAILED; the others explain after their line.
         { grep -h -B 4 -A 1 '^FAILED  ' "$LOG_FOLDER/$name.txt" ||
-            grep -h -A 5 -E 'error[: ]|ERROR: |Failure$|FAIL|Assertion' "$LOG_FOLDER/$name.txt" ||
+            grep -h -A 5 -E 'error: |ERROR: |Failure$|FAIL|Assertion' "$LOG_FOLDER/$name.txt" ||
             tail -n 12 "$LOG_FOLDER/$name.txt"; } | awk 'NR <= 18 {print substr($0, 1, 500)}'
         printf '\n'
     done
