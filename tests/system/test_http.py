@@ -18,6 +18,7 @@ from collections.abc import Iterator
 
 from daemons import PATIENCE, until
 from harness import Agent, free_port
+from request_maker import frame
 
 TARGET_BYTES_MAX = 8 * 1024
 HEADER_BYTES_MAX = 16 * 1024
@@ -178,6 +179,22 @@ class Messages(WithDaemon):
             for name in ("other", f"grapevine.token.{self.agent.token}", "grapevine.v1")))
         self.assertEqual((accepted.status, accepted.headers["Sec-WebSocket-Protocol"]),
                          (101, "grapevine.v1"))
+
+    def test_a_long_message_in_fragments_is_one_message(self) -> None:
+        text = b'{"type": "start",' + b" " * 9000 + b'"link": "experiment=rumor&members=2"}'
+        with connect(self.api) as connection:
+            connection.sendall(
+                b"GET /v1/lab/stream HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\n"
+                b"Connection: Upgrade\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
+                b"Sec-WebSocket-Version: 13\r\n"
+                + f"Authorization: Bearer {self.agent.token}\r\n\r\n".encode()
+                + frame(text[:5000], 0x01) + frame(b"", 0x89) + frame(text[5000:], 0x00)
+                + frame(b"", 0x80))
+            received = b""
+            while b'"started"' not in received:
+                part = connection.recv(65536)
+                self.assertTrue(part and b'"error"' not in part, received + part)
+                received += part
 
 
 class Writes(WithDaemon):

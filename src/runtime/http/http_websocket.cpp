@@ -1,5 +1,6 @@
 #include "runtime/http/http_websocket.hpp"
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <boost/beast/core/buffers_to_string.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
@@ -253,15 +254,21 @@ private:
     void read() {
         if (is_reading_ || !is_open_ || !(on_message_ || is_closing_)) return;
         is_reading_ = true;
-        stream_.async_read(input_, [self = shared_from_this()](error_code failure, std::size_t) {
-            self->is_reading_ = false;
-            self->on_read(failure);
-        });
+        // Not async_read: Beast 1.81 fails an assertion when it chooses the size of a read, if its
+        // closing has just skipped a frame.
+        constexpr std::size_t kReadBytesMin = 1536;
+        stream_.async_read_some(input_.prepare(std::max(kReadBytesMin, input_.size())),
+                                [self = shared_from_this()](error_code failure, std::size_t count) {
+                                    self->is_reading_ = false;
+                                    self->input_.commit(count);
+                                    self->on_read(failure);
+                                });
     }
 
     void on_read(error_code failure) {
         if (!is_open_) return;
         if (failure) return close_now();
+        if (!stream_.is_message_done()) return read();
         std::string text = beast::buffers_to_string(input_.data());
         input_.clear();
         if (is_closing_) return read();
