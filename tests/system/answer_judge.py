@@ -170,9 +170,10 @@ class Judge:
             self.of_consul(request, status, headers, body, value)
             return value
         require(status < 500 or status == 503, f"status {status}")
-        # Beast refuses a damaged handshake of a WebSocket itself, in plain text.
-        require(status < 400 or kind == "application/problem+json"
-                or request.frames and request.is_damaged, "an error is no problem")
+        # Beast refuses a damaged handshake of a WebSocket itself, or one by HEAD, in plain text.
+        is_bad_handshake = request.frames and (request.is_damaged or request.method == "HEAD")
+        require(status < 400 or kind == "application/problem+json" or is_bad_handshake,
+                "an error is no problem")
         if request.is_odd or status in OF_HTTP:
             return value
         responses = self.operations[request.route]["responses"]
