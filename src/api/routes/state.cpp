@@ -15,6 +15,7 @@
 #include "base/limits.hpp"
 #include "base/size.hpp"
 #include "base/text.hpp"
+#include "base/text/encoding.hpp"
 
 // The map that all members of an overlay share.
 namespace grapevine::api {
@@ -257,8 +258,7 @@ Outcome<void> check_preconditions(const Preconditions& wanted, control::OverlayM
 
 /// A JSON object with "value", or one that is a valid change.
 bool looks_like_change(std::string_view body) {
-    constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-    if (body.starts_with(kByteOrderMark)) body.remove_prefix(kByteOrderMark.size());
+    body = without_byte_order_mark(body);
     boost::json::error_code failure;
     const boost::json::value document = boost::json::parse(body, failure);
     if (failure || !document.is_object()) return false;
