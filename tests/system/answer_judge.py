@@ -123,7 +123,7 @@ class Judge:
         kinds = kinds if isinstance(kinds, list) else [kinds]
         require(any(type(value) in TYPES[kind] for kind in kinds), f"{place} is not {kinds}")
         require(value in schema.get("enum", [schema.get("const", value)]),
-                f"{place} is none of its values")
+                f"{place} has a value that its schema does not allow")
         if type(value) in TYPES["number"]:
             require(schema.get("minimum", value) <= value <= schema.get("maximum", value),
                     f"{place} is out of range")

@@ -7,11 +7,10 @@
 #include "control/conditions.hpp"
 #include "overlay/twins/twins.hpp"
 
-// What users are told about copies of a state folder.
+// The conditions that report copies of a state folder.
 namespace grapevine::overlay {
 
-/// What is told here has ended within seconds. It stays this long, so that people and alerts see
-/// it.
+/// A conflict of twins ends within seconds. Its condition stays this long, so that alerts see it.
 inline constexpr Duration kTwinConditionLife = std::chrono::hours(1);
 
 std::vector<control::Condition> twin_conditions(Instant now, const std::string& overlay,

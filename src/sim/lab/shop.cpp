@@ -7,8 +7,8 @@ namespace grapevine::sim::lab {
 namespace {
 
 constexpr const char* kShopService = "web";
-/// Nothing special in these values: a list is told at most this late, and a person can count the
-/// requests of a second. The first divides the second.
+/// The first value is the longest delay until a changed list is reported. The second is a multiple
+/// of it, and so long that a person can count the requests.
 constexpr std::int64_t kShopLookMs = 5;
 constexpr std::int64_t kShopRequestMs = 250;
 

@@ -86,7 +86,7 @@ export interface Message {
   kind: string;
   from: number;
   to: number;
-  /** The member that it is about; -1 if there is none. */
+  /** The member that the message is about, or -1. */
   about: number;
 }
 

@@ -69,7 +69,7 @@ export class Lesson {
     }
   }
 
-  /** Pauses at a round. At the stop, the step is told. */
+  /** Pauses at a round. At the last round of the step, its text is shown. */
   show(round: number): void {
     this.pause();
     this.round.value = round;
