@@ -260,6 +260,9 @@ class Secrets(ChecksTest):
             remote = f"{two.url}/v1/{local}/{name}?host=one"
             self.assertTrue(until(lambda: send("GET", remote, root_token(two))[0] == 200))
             self.assert_hidden(self.ask("GET", f"{local}/{name}?host=one", daemon=two))
+        for length, status in ((896, 404), (897, 422)):  # The id is the payload of a query.
+            remote = f"{two.url}/v1/{local}/{'x' * length}?host=one"
+            self.assertEqual(send("GET", remote, root_token(two))[0], status)
         self.assertIn("URL_SECRET", self.ask("GET", f"{local}/web", token=owner))
         self.assert_hidden(self.ask("GET", f"{local}/db", token=owner))
         self.assert_hidden(self.ask("GET", local, token=other))

@@ -56,6 +56,12 @@ NamedQueries::~NamedQueries() {
 void NamedQueries::query(std::uint64_t ticket, control::AskQuery wanted, control::QueryTaker take) {
     const auto filter = control::MemberFilter::parse(wanted.filters, "filter");
     if (!filter) return take(std::unexpected(filter.error()));
+    if (!is_query_name(wanted.name) || wanted.payload.size() > kQueryPayloadBytesMax) {
+        return take(refuse(
+            Refusal::Code::over_limit, "the question for the other members is too long",
+            fmt::format("use a name of at most {} bytes, and an id or payload of at most {}",
+                        kQueryNameBytesMax, kQueryPayloadBytesMax)));
+    }
     std::vector<MemberId> targets;
     std::vector<MemberId> excluded;
     std::ranges::sort(wanted.members);
@@ -69,7 +75,8 @@ void NamedQueries::query(std::uint64_t ticket, control::AskQuery wanted, control
     });
     const Instant now = pump_.loop.now();
     pump_.sync_wall_clock(now);
-    const std::chrono::milliseconds patience(wanted.patience_ms);
+    const auto patience = std::clamp(std::chrono::milliseconds(wanted.patience_ms),
+                                     std::chrono::milliseconds(1), protocol::kQueryPatienceMax);
     const bool is_reachability = wanted.name == "reachability";
     Bytes body = is_reachability
                      ? encode(protocol::ReachQuestion{kReachAge, kNobody})
