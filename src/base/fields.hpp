@@ -6,8 +6,10 @@
 #include <cassert>
 #include <concepts>
 #include <cstdint>
+#include <cstring>
 #include <limits>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -143,6 +145,10 @@ public:
     }
     /// All bytes that follow.
     void rest(std::string_view field, Bytes& value) { bytes(field, value, reader_.remaining()); }
+    /// The same without a copy; empty after an error.
+    ByteView rest_view(std::string_view field) {
+        return take(reader_.bytes(reader_.remaining(), field)).value_or(ByteView{});
+    }
 
     /// A list, preceded by its length in one byte. `each` lists the fields of an item.
     template <typename Item>
@@ -247,8 +253,34 @@ private:
     std::size_t size_ = 0;
 };
 
-/// Writes to `Output`: a `Writer` or a `ByteCounter`. With a `Writer` it also notes the first value
-/// that a `FieldReader` would refuse.
+/// Has the functions of `Writer`, and fills bytes that exist already, which is faster.
+class ByteFiller {
+public:
+    explicit ByteFiller(std::span<std::uint8_t> out) : rest_(out) {}
+
+    template <std::unsigned_integral T>
+    void integer(T value) {
+        if constexpr (std::endian::native == std::endian::little) value = std::byteswap(value);
+        std::memcpy(next(sizeof(T)), &value, sizeof(T));
+    }
+    void varint(std::uint64_t value) {
+        for (; value >= 0x80; value >>= 7) integer(static_cast<std::uint8_t>(value | 0x80));
+        integer(static_cast<std::uint8_t>(value));
+    }
+    void bytes(ByteView view) { std::ranges::copy(view, next(view.size())); }
+    [[nodiscard]] bool is_full() const { return rest_.empty(); }
+
+private:
+    std::uint8_t* next(std::size_t count) {
+        assert(count <= rest_.size());
+        return std::exchange(rest_, rest_.subspan(count)).data();
+    }
+
+    std::span<std::uint8_t> rest_;
+};
+
+/// Writes to `Output`: a `Writer`, a `ByteFiller` or a `ByteCounter`. Unless it only counts, it also
+/// notes the first value that a `FieldReader` would refuse.
 template <typename Output>
 class FieldOutput {
 public:
@@ -322,7 +354,7 @@ public:
     [[nodiscard]] const Output& output() const { return output_; }
 
 private:
-    static constexpr bool kLooksAtRules = std::same_as<Output, Writer>;
+    static constexpr bool kLooksAtRules = !std::same_as<Output, ByteCounter>;
 
     static ByteView view_of(const auto& text) {
         return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
@@ -333,6 +365,7 @@ private:
 };
 
 using FieldWriter = FieldOutput<Writer>;
+using FieldFiller = FieldOutput<ByteFiller>;
 using FieldCounter = FieldOutput<ByteCounter>;
 
 /// How many bytes `encode_fields` will write.

@@ -45,11 +45,9 @@ static_assert(kFrameBytes + 8 + 8 + 2 + 1 + kRecordKeyBytesMax + 3 + 5 + 2 + 4 *
               "the largest step of an aggregate fits");
 
 /// Decodes the body of one section.
-Result<void> read_section(std::uint8_t type, ByteView body, RecordIntern& records,
-                          Section& section) {
+Result<void> read_section(std::uint8_t type, SectionReader reader, Section& section) {
     // Alternatives are numbered from 1, in order.
     static_assert(std::variant_size_v<Section> == to_bits(SectionType::aggregate_step));
-    SectionReader reader(body, records);
     reader.require("section.type", type >= 1 && type <= std::variant_size_v<Section>,
                    Error::Code::unsupported);
     reader.choose(section, type - 1U);
@@ -59,11 +57,15 @@ Result<void> read_section(std::uint8_t type, ByteView body, RecordIntern& record
 
 /// Appends a section with its type and length. Returns the first rule that the section breaks.
 std::optional<Error> write_section(Bytes& out, const Section& section) {
-    Writer frame(out);
-    frame.integer(static_cast<std::uint8_t>(section.index() + 1));
-    frame.varint(encoded_body_size(section));
-    return std::visit([&](const auto& alternative) { return write_fields(out, alternative); },
-                      section);
+    const std::size_t start = out.size();
+    const std::size_t size = encoded_body_size(section);
+    out.resize(start + 1 + varint_size(size) + size);
+    FieldFiller writer{ByteFiller(std::span(out).subspan(start))};
+    writer.fixed("section.type", static_cast<std::uint8_t>(section.index() + 1));
+    writer.varint("section.length", size);
+    std::visit([&](const auto& alternative) { fields(writer, alternative); }, section);
+    assert(writer.error() || writer.output().is_full());
+    return writer.error();
 }
 
 Result<void> check_padding(ByteView body) {
@@ -81,18 +83,19 @@ std::unexpected<Error> moved(Error error, std::size_t offset) {
 }  // namespace
 
 Bytes encode(const Packet& packet) {
-    assert(packet.size() <= kSectionsMax);
-    std::size_t size = 0;
-    for (const Section& section : packet) size += encoded_size(section);
-    assert(size <= kPacketBytesMax);
     Bytes bytes;
-    bytes.reserve(size);
+    append(bytes, packet);
+    return bytes;
+}
+
+void append(Bytes& out, const Packet& packet) {
+    assert(packet.size() <= kSectionsMax);
+    const std::size_t start = out.size();
     for (const Section& section : packet) {
-        [[maybe_unused]] const auto error = write_section(bytes, section);
+        [[maybe_unused]] const auto error = write_section(out, section);
         assert(!error);
     }
-    assert(bytes.size() == size);
-    return bytes;
+    assert(out.size() - start <= kPacketBytesMax);
 }
 
 void pad_to(Bytes& out, std::size_t size) {
@@ -110,16 +113,23 @@ void pad_to(Bytes& out, std::size_t size) {
 }
 
 Result<Decoded> decode(ByteView bytes, RecordIntern& records) {
+    const auto buffer = std::make_shared<const Bytes>(bytes.begin(), bytes.end());
+    Decoded decoded;
+    GV_TRY_VOID(decode_into(decoded, *buffer, buffer, records));
+    return decoded;
+}
+
+Result<void> decode_into(Decoded& decoded, ByteView bytes,
+                         const std::shared_ptr<const Bytes>& buffer, RecordIntern& records) {
     Reader reader(bytes);
     if (bytes.size() > kPacketBytesMax) {
-        return reader.refuse<Decoded>(Error::Code::over_limit, "packet");
+        return reader.refuse<void>(Error::Code::over_limit, "packet");
     }
-    Decoded decoded;
     std::size_t section_count = 0;
     std::size_t ping_count = 0;
     while (!reader.at_end()) {
         if (section_count++ == kSectionsMax) {
-            return reader.refuse<Decoded>(Error::Code::over_limit, "packet.sections");
+            return reader.refuse<void>(Error::Code::over_limit, "packet.sections");
         }
         const std::uint32_t start = reader.position();
         const auto type = GV_TRY(reader.integer<std::uint8_t>("section.type"));
@@ -137,20 +147,20 @@ Result<Decoded> decode(ByteView bytes, RecordIntern& records) {
             continue;
         }
         Section& section = decoded.packet.emplace_back();
-        if (const auto read = read_section(type, body, records, section); !read) {
+        if (const auto read = read_section(type, {body, buffer, records}, section); !read) {
             return moved(read.error(), body_start);
         }
         if (std::holds_alternative<Ping>(section) && ping_count++ == kPingsPerDatagramMax) {
             return moved(Error{Error::Code::over_limit, "packet.pings", 0}, start);
         }
     }
-    return decoded;
+    return {};
 }
 
 Bytes encode_body(const std::optional<Proof>& proof, const Packet& packet, std::size_t size_min) {
     assert(size_min <= kPacketBytesMax);
     Bytes body = encode_data_prefix(proof);
-    Writer(body).bytes(encode(packet));
+    append(body, packet);
     pad_to(body, size_min);
     assert(body.size() <= kPacketBytesMax);
     return body;

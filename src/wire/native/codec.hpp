@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string_view>
 
@@ -86,6 +87,8 @@ struct Decoded {
 /// rules of the format (`wire::check`), there are at most kSectionsMax, and they take at most
 /// kPacketBytesMax. Asserts all that.
 Bytes encode(const Packet& packet);
+/// The same, appended to `out`.
+void append(Bytes& out, const Packet& packet);
 
 /// Fills `out` up to `size` bytes with sections that every receiver skips. A section takes at least
 /// two bytes, so that one missing byte makes `out` one byte longer than `size`.
@@ -99,7 +102,12 @@ void pad_to(Bytes& out, std::size_t size);
 /// to the input; a list is not allocated before as many bytes are there.
 Result<Decoded> decode(ByteView bytes, RecordIntern& records);
 
-/// The same with `DecodingIntern`.
+/// The same into `decoded`, which is empty and whose memory is reused; after an error it holds a
+/// part of the packet. `bytes` lie in `buffer`, and the payloads of events are slices of it.
+Result<void> decode_into(Decoded& decoded, ByteView bytes,
+                         const std::shared_ptr<const Bytes>& buffer, RecordIntern& records);
+
+/// `decode` with `DecodingIntern`.
 Result<Decoded> decode(ByteView bytes);
 
 /// The whole body of a data datagram: prefix, sections, and padding up to `size_min` bytes (see

@@ -60,10 +60,14 @@ Bytes encode_challenge(const Challenge& challenge) {
 Bytes encode_data_prefix(const std::optional<Proof>& proof) {
     Bytes prefix;
     prefix.reserve(kDatagramBytesMax);  // The sections follow in the same buffer.
-    Writer writer(prefix);
+    append_data_prefix(prefix, proof);
+    return prefix;
+}
+
+void append_data_prefix(Bytes& out, const std::optional<Proof>& proof) {
+    Writer writer(out);
     writer.integer(proof ? kFlagProof : std::uint8_t{0});
     if (proof) writer.bytes(proof->cookie);
-    return prefix;
 }
 
 Result<Hello> decode_hello(ByteView body) {

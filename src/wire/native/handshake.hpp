@@ -58,6 +58,8 @@ Bytes encode_challenge(const Challenge& challenge);
 
 /// The bytes in front of the sections: 1, or kProofBytesMax with a proof.
 Bytes encode_data_prefix(const std::optional<Proof>& proof);
+/// The same, appended to `out`.
+void append_data_prefix(Bytes& out, const std::optional<Proof>& proof);
 
 /// A sender with a boot key appends a tag under the key of the pair to the sections of ordinary
 /// data, in a section that may be skipped. A receiver that has the sender's record checks it;

@@ -51,12 +51,11 @@ void header_fields(auto& coder, Of<DatagramHeader> auto& header, std::size_t dat
 }  // namespace
 
 HeaderBytes encode_header(const DatagramHeader& header) {
-    Bytes bytes;
-    bytes.reserve(kHeaderBytes);
-    FieldWriter writer{Writer(bytes)};
+    HeaderBytes bytes{};
+    FieldFiller writer{ByteFiller(bytes)};
     header_fields(writer, header, kDatagramBytesMin);
-    assert(!writer.error());
-    return to_array<kHeaderBytes>(bytes);
+    assert(!writer.error() && writer.output().is_full());
+    return bytes;
 }
 
 Result<DatagramHeader> decode_header(ByteView datagram) {
@@ -69,12 +68,10 @@ Result<DatagramHeader> decode_header(ByteView datagram) {
 
 AssociatedData associated_data(const HeaderBytes& header, MemberId receiver, Boot receiver_boot) {
     AssociatedData data{};
-    const auto end = std::ranges::copy(header, data.begin()).out;
-    for (std::size_t index = 0; index < 8; ++index) {
-        const std::size_t shift = 56 - 8 * index;
-        end[index] = static_cast<std::uint8_t>(receiver.value() >> shift);
-        end[8 + index] = static_cast<std::uint8_t>(receiver_boot.value() >> shift);
-    }
+    ByteFiller filler(data);
+    filler.bytes(header);
+    filler.integer(receiver.value());
+    filler.integer(receiver_boot.value());
     return data;
 }
 

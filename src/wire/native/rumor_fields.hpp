@@ -59,11 +59,19 @@ void fields(auto& coder, Of<StateDelta> auto& delta) {
     });
 }
 
-/// Passes the records of a packet to its `RecordIntern`.
+/// Passes the records of a packet to its `RecordIntern`. `body` lies in `buffer`.
 class SectionReader : public FieldReader {
 public:
-    SectionReader(ByteView body, native::RecordIntern& records)
-        : FieldReader(body), records_(records) {}
+    SectionReader(ByteView body, const std::shared_ptr<const Bytes>& buffer,
+                  native::RecordIntern& records)
+        : FieldReader(body), buffer_(buffer), records_(records) {}
+
+    /// All bytes that follow, without a copy.
+    Slice rest_slice(std::string_view field) {
+        const ByteView view = rest_view(field);
+        if (view.empty()) return {};
+        return {buffer_, static_cast<std::size_t>(view.data() - buffer_->data()), view.size()};
+    }
 
     void record(SharedRecord& record) {
         const ByteView encoded = sized_view("rumor_push.record", kEncodedRecordBytesMax);
@@ -79,6 +87,7 @@ public:
     }
 
 private:
+    const std::shared_ptr<const Bytes>& buffer_;
     native::RecordIntern& records_;
 };
 
@@ -124,10 +133,7 @@ void fields(auto& coder, Of<RumorFeedback> auto& feedback) {
 // -- Events --
 
 inline void payload_fields(SectionReader& reader, Slice& payload) {
-    auto bytes = std::make_shared<Bytes>();
-    reader.rest("event.payload", *bytes);
-    payload.size = bytes->size();
-    payload.buffer = std::move(bytes);
+    payload = reader.rest_slice("event.payload");
 }
 void payload_fields(auto& writer, const Slice& payload) {
     writer.rest("event.payload", payload.view());
