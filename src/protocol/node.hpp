@@ -14,6 +14,7 @@
 #include "base/limits.hpp"
 #include "base/outbox.hpp"
 #include "base/random.hpp"
+#include "base/spares.hpp"
 #include "base/time.hpp"
 #include "protocol/aggregate/aggregates.hpp"
 #include "protocol/coordinates/coordinates.hpp"
@@ -183,6 +184,8 @@ public:
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
     [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     [[nodiscard]] Instant deadline() const;
+    /// A driver may return the packet of a `Send`, so that its memory is reused.
+    void give_back(wire::Packet packet) { packets_.give_back(std::move(packet)); }
 
     [[nodiscard]] const Membership& membership() const { return membership_; }
     [[nodiscard]] const SharedMap& state() const { return state_; }
@@ -340,7 +343,7 @@ private:
     [[nodiscard]] wire::SyncEntry entry_of(const Member& member) const;
     Waiting& waiting_for(MemberId to);
     /// Adds a section to the next packet for `to`.
-    void post(MemberId to, wire::Section section);
+    void post(MemberId to, wire::Section&& section);
     /// Does nothing if `to` is not alive or suspect.
     void post_to_peer(MemberId to, wire::Section section);
     void flush(Instant now, Waiting& waiting);
@@ -385,7 +388,9 @@ private:
 
     Outbox<Action> outbox_;
     std::vector<Waiting> waiting_;  ///< Few: the peers to which this input made us write.
-    MemberId told_by_ = kNobody;    ///< The sender of the data that is being handled.
+    /// For one event to 64 members, or a full datagram of small events to fewer.
+    Spares<wire::Packet, 80, 16> packets_;
+    MemberId told_by_ = kNobody;  ///< The sender of the data that is being handled.
     /// The data that is being handled came by anti-entropy: it is old, although we lacked it.
     bool is_repair_ = false;
     Instant next_sync_{};        ///< We start no exchange before this time.

@@ -254,11 +254,11 @@ std::optional<wire::RumorItem> Node::render(const RumorKey& key) const {
 Node::Waiting& Node::waiting_for(MemberId to) {
     const auto found = std::ranges::find(waiting_, to, &Waiting::to);
     if (found != waiting_.end()) return *found;
-    waiting_.push_back({to, {}, {}, {}, {}});
+    waiting_.push_back({to, {}, {}, {}, packets_.take()});
     return waiting_.back();
 }
 
-void Node::post(MemberId to, wire::Section section) {
+void Node::post(MemberId to, wire::Section&& section) {
     waiting_for(to).sections.push_back(std::move(section));
 }
 
@@ -288,11 +288,12 @@ void Node::flush(Instant now, Waiting& waiting) {
         packet.clear();
         room = kBudget;
     };
-    const auto put = [&](wire::Section section) {
+    const auto put = [&](wire::Section&& section) {
         const std::size_t size = wire::encoded_size(section);
         assert(size <= kBudget);
         // One section less than the maximum, because the overlay may add one of its own.
         if (size > room || packet.size() == kSectionsMax - 1) emit();
+        if (packet.empty()) packet = packets_.take();
         room -= size;
         packet.push_back(std::move(section));
     };
@@ -321,6 +322,7 @@ void Node::flush(Instant now, Waiting& waiting) {
     if (auto push = rumors_.fill(now, waiting.to, room)) put(std::move(*push));
     for (wire::Section& section : waiting.sections) put(std::move(section));
     emit();
+    packets_.give_back(std::move(waiting.sections));
 }
 
 }  // namespace grapevine::protocol

@@ -112,6 +112,7 @@ void Causal::release(Queues::iterator queue) {
 }
 
 void Causal::wake(const wire::StreamId& stream) {
+    if (!blocked_.contains(stream)) return;
     // No recursion, because a chain of dependencies can be very long. Each step unblocks the queues
     // that wait for a stream that advanced. A queue is blocked again only after it delivered an
     // item, or on a stream that has not advanced since.

@@ -33,8 +33,8 @@ struct Event {
 };
 using SharedEvent = std::shared_ptr<const Event>;
 
-/// Memory of an event besides its payload and topic: the struct, two control blocks, two tree
-/// nodes. It is counted, because a million empty events need memory too.
+/// Memory of an event besides its payload and topic: the struct, two control blocks, two entries
+/// of the retention. It is counted, because a million empty events need memory too.
 inline constexpr std::size_t kEventOverheadBytes = 256;
 
 /// The payload as it was published.

@@ -120,9 +120,9 @@ Outcome<EventSequence> Events::publish(Instant now, WallTime wall, std::string t
     now_ = std::max(now_, now);
     Flow& flow = flows_.at(own_);
     const EventSequence sequence = flow.stream.append();
-    const auto event = std::make_shared<const Event>(Event{
-        own_, sequence, wall, std::move(topic), std::make_shared<const Bytes>(std::move(payload)),
-        !after.empty(), options.is_traced, 0, std::move(after), block.size()});
+    const std::shared_ptr<Event> event = retention_.pool().make(std::move(payload));
+    *event = {own_,           sequence,          wall, std::move(topic), std::move(event->payload),
+              !after.empty(), options.is_traced, 0,    std::move(after), block.size()};
     flow.active_at = now;
     quiet_rounds_ = 0;
     pace_.published(now);
@@ -172,7 +172,8 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
     note_publisher(now, from, *flow);
     const bool was_asked = flow->repair.arrived({sequence, fragment.index}, load_);
     Stream::Completed whole;
-    switch (flow->stream.accept(fragment, was_asked ? kNobody : from, load_, whole)) {
+    const MemberId pushed_by = was_asked ? kNobody : from;
+    switch (flow->stream.accept(fragment, pushed_by, load_, retention_.pool(), whole)) {
         case Stream::Verdict::duplicate:
             ++counters_.duplicates;
             if (fragment.is_traced) traces_.duplicate({fragment.stream, fragment.sequence});

@@ -185,7 +185,7 @@ bool Events::answer_range(MemberId to, wire::StreamId id, const wire::EventReque
     EventSequence next = range.first;
     bool is_whole = true;
     while (left > 0 && next <= range.last) {
-        const SharedEvent event = retention_.at_or_after(id, next);
+        const Event* event = retention_.at_or_after(id, next);
         if (event == nullptr || event->sequence > range.last) return false;
         is_whole &= event->sequence == next;
         const std::uint16_t count = fragment_count_of(event->payload->size());

@@ -38,7 +38,7 @@ void Events::push_gathered() {
 }
 
 void Events::push_now(MemberId to, const EventKey& key) {
-    const SharedEvent event = retention_.find(key);
+    const Event* event = retention_.find(key);
     if (event == nullptr) return;
     const std::uint16_t count = fragment_count_of(event->payload->size());
     std::size_t left = count > kEagerFragmentsMax ? 1 : count;

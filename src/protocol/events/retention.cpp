@@ -3,15 +3,33 @@
 #include <cassert>
 #include <utility>
 
+#include "protocol/find.hpp"
+
 namespace grapevine::protocol {
+namespace {
+
+/// The first slot at or after `sequence`. Most searches are for an end, which needs no others.
+auto slot_from(auto& slots, EventSequence sequence) {
+    if (slots.empty() || slots.back().sequence < sequence) return slots.end();
+    if (slots.back().sequence == sequence) return slots.end() - 1;
+    if (slots.front().sequence >= sequence) return slots.begin();
+    return std::ranges::partition_point(
+        slots, [sequence](const auto& slot) { return slot.sequence < sequence; });
+}
+
+}  // namespace
 
 void Retention::add(Instant now, SharedEvent event) {
-    const EventKey key{event->stream, event->sequence};
+    const EventSequence sequence = event->sequence;
     const std::size_t cost = cost_of(*event);
-    if (!events_.emplace(key, std::move(event)).second) return;
+    const auto stream = streams_.try_emplace(event->stream).first;
+    SlidingQueue<Slot>& slots = stream->second;
+    const auto next = slot_from(slots, sequence);
+    if (next != slots.end() && next->sequence == sequence) return;
+    slots.insert(next, {sequence, std::move(event)});
     bytes_ += cost;
     offered_bytes_ += cost;
-    order_.push_back({now, key});
+    order_.push_back({now, stream, sequence, cost});
 }
 
 std::optional<EventKey> Retention::withdraw(Instant now) {
@@ -21,9 +39,9 @@ std::optional<EventKey> Retention::withdraw(Instant now) {
         const bool is_old = oldest.stored_at + age_ - notice_ <= now;
         const bool is_newest = withdrawn_count_ + 1 == order_.size();
         if (is_old || (!is_newest && offered_bytes_ > bytes_max_ / 8 * 7)) {
-            offered_bytes_ -= cost_of(*events_.at(oldest.key));
+            offered_bytes_ -= oldest.cost;
             ++withdrawn_count_;
-            return oldest.key;
+            return EventKey{oldest.stream->first, oldest.sequence};
         }
     }
     drop(now);
@@ -34,38 +52,43 @@ void Retention::drop(Instant now) {
     while (withdrawn_count_ > 0) {
         const bool is_old = order_.front().stored_at + age_ <= now;
         if (!is_old && bytes_ <= bytes_max_) break;
-        const auto found = events_.find(order_.front().key);
-        assert(found != events_.end());
-        bytes_ -= cost_of(*found->second);
-        events_.erase(found);
+        remove(order_.front());
         order_.pop_front();
         --withdrawn_count_;
     }
 }
 
+void Retention::remove(const Entry& entry) {
+    SlidingQueue<Slot>& slots = entry.stream->second;
+    const auto slot = slot_from(slots, entry.sequence);
+    assert(slot != slots.end() && slot->sequence == entry.sequence);
+    bytes_ -= entry.cost;
+    pool_.give_back(std::move(slot->event));
+    slots.erase(slot);
+    if (slots.empty()) streams_.erase(entry.stream);
+}
+
 template <typename IsKept>
 std::vector<EventKey> Retention::filter(IsKept is_kept) {
     std::vector<EventKey> dropped;
-    std::deque<Entry> kept;
+    SlidingQueue<Entry> kept;
     std::size_t withdrawn = 0;
     for (std::size_t at = 0; at < order_.size(); ++at) {
-        const EventKey& key = order_[at].key;
+        const Entry& entry = order_[at];
         const bool is_offered = at >= withdrawn_count_;
-        const auto found = events_.find(key);
-        assert(found != events_.end());
-        if (is_kept(*found->second)) {
-            kept.push_back(order_[at]);
+        if (is_kept(*slot_from(entry.stream->second, entry.sequence)->event)) {
+            kept.push_back(entry);
             if (!is_offered) ++withdrawn;
             continue;
         }
-        const std::size_t cost = cost_of(*found->second);
-        bytes_ -= cost;
-        if (is_offered) offered_bytes_ -= cost;
-        dropped.push_back(key);
-        events_.erase(found);
+        if (is_offered) offered_bytes_ -= entry.cost;
+        dropped.push_back({entry.stream->first, entry.sequence});
+        remove(entry);
     }
     order_ = std::move(kept);
     withdrawn_count_ = withdrawn;
+    // Wiped payloads must not stay in memory.
+    pool_ = {};
     return dropped;
 }
 
@@ -88,18 +111,24 @@ Instant Retention::deadline() const {
     return deadline;
 }
 
-SharedEvent Retention::at_or_after(wire::StreamId stream, EventSequence sequence) const {
-    const auto found = events_.lower_bound({stream, sequence});
-    if (found == events_.end() || found->first.stream != stream) return nullptr;
-    return found->second;
+const Event* Retention::at_or_after(wire::StreamId stream, EventSequence sequence) const {
+    const SlidingQueue<Slot>* slots = find_value(streams_, stream);
+    if (slots == nullptr) return nullptr;
+    const auto slot = slot_from(*slots, sequence);
+    return slot == slots->end() ? nullptr : slot->event.get();
 }
 
 void Retention::check_invariants() const {
-    assert(order_.size() == events_.size());
-    assert(withdrawn_count_ <= order_.size());
-    assert(bytes_ <= bytes_max_ || events_.size() - withdrawn_count_ <= 1);
+    std::size_t count = 0;
+    for (const auto& [stream, slots] : streams_) {
+        assert(!slots.empty());
+        count += slots.size();
+    }
+    assert(order_.size() == count);
+    assert(withdrawn_count_ <= count);
+    assert(bytes_ <= bytes_max_ || count - withdrawn_count_ <= 1);
     assert(offered_bytes_ <= bytes_);
-    assert(events_.empty() == (bytes_ == 0));
+    assert(streams_.empty() == (bytes_ == 0));
 }
 
 }  // namespace grapevine::protocol

@@ -2,14 +2,15 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <deque>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "base/ids.hpp"
+#include "base/sliding_queue.hpp"
 #include "base/time.hpp"
 #include "protocol/events/event.hpp"
-#include "protocol/find.hpp"
+#include "protocol/events/event_pool.hpp"
 #include "wire/messages.hpp"
 
 namespace grapevine::protocol {
@@ -30,6 +31,11 @@ public:
     Retention(Duration age, std::size_t bytes_max, Duration notice) {
         configure(age, bytes_max, notice);
     }
+    Retention(const Retention&) = delete;  // Its entries point to its streams.
+    Retention& operator=(const Retention&) = delete;
+
+    /// Makes the events for `add`, and gets those that are dropped.
+    [[nodiscard]] EventPool& pool() { return pool_; }
 
     /// Sets new limits, also for events that are held already: call `withdraw` afterwards.
     void configure(Duration age, std::size_t bytes_max, Duration notice) {
@@ -50,28 +56,39 @@ public:
     /// Drops events published before `before`, at once. Returns their keys by stream and sequence.
     std::vector<EventKey> drop_published_before(WallTime before);
 
-    /// The first event of `stream` at or after `sequence`; null if there is none.
-    [[nodiscard]] SharedEvent at_or_after(wire::StreamId stream, EventSequence sequence) const;
+    /// The first event of `stream` at or after `sequence`; null if there is none. Valid until the
+    /// next change.
+    [[nodiscard]] const Event* at_or_after(wire::StreamId stream, EventSequence sequence) const;
     /// Null if it is not held.
-    [[nodiscard]] SharedEvent find(const EventKey& event) const {
-        const SharedEvent* found = find_value(events_, event);
-        return found == nullptr ? nullptr : *found;
+    [[nodiscard]] const Event* find(const EventKey& event) const {
+        const Event* found = at_or_after(event.stream, event.sequence);
+        return found != nullptr && found->sequence == event.sequence ? found : nullptr;
     }
 
     /// Payloads, topics, and kEventOverheadBytes for each.
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    [[nodiscard]] std::size_t count() const { return events_.size(); }
+    [[nodiscard]] std::size_t count() const { return order_.size(); }
 
     /// Asserts what must hold between any two inputs.
     void check_invariants() const;
 
 private:
+    struct Slot {
+        EventSequence sequence;
+        SharedEvent event;
+    };
+    /// The events of each stream by sequence; at least one.
+    using Streams = std::map<wire::StreamId, SlidingQueue<Slot>>;
     struct Entry {
         Instant stored_at;
-        EventKey key;
+        Streams::iterator stream;
+        EventSequence sequence;
+        std::size_t cost = 0;
     };
 
     void drop(Instant now);
+    /// Removes the event from its stream, but not from `order_`.
+    void remove(const Entry& entry);
     /// Drops all events for which `is_kept` is false, at once.
     template <typename IsKept>
     std::vector<EventKey> filter(IsKept is_kept);
@@ -82,8 +99,9 @@ private:
     std::size_t bytes_ = 0;
     std::size_t offered_bytes_ = 0;
     std::size_t withdrawn_count_ = 0;  ///< This many of the oldest are no longer offered.
-    std::map<EventKey, SharedEvent> events_;
-    std::deque<Entry> order_;  ///< Oldest first.
+    Streams streams_;
+    SlidingQueue<Entry> order_;  ///< Oldest first.
+    EventPool pool_;
 };
 
 }  // namespace grapevine::protocol

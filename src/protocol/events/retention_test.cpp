@@ -17,8 +17,8 @@ Instant at(Duration since_start) {
 }
 
 SharedEvent event(wire::StreamId stream, std::uint64_t sequence, std::size_t size = 10) {
-    return std::make_shared<Event>(Event{stream, EventSequence{sequence}, WallTime{}, "t",
-                                         std::make_shared<const Bytes>(size)});
+    return std::make_shared<Event>(
+        Event{stream, EventSequence{sequence}, WallTime{}, "t", std::make_shared<Bytes>(size)});
 }
 
 std::vector<std::uint64_t> withdrawn(Retention& retention, Instant now) {
@@ -35,6 +35,22 @@ TEST(Retention, finds_the_next_event_of_one_stream) {
     EXPECT_EQ(retention.at_or_after(kA, EventSequence{1})->sequence, EventSequence{3});
     EXPECT_EQ(retention.at_or_after(kA, EventSequence{4}), nullptr);
     EXPECT_EQ(retention.at_or_after(kB, EventSequence{4})->sequence, EventSequence{4});
+}
+
+TEST(Retention, events_that_arrive_out_of_order_are_dropped_in_the_order_of_arrival) {
+    Retention retention(80s, 1U << 20U, 1s);
+    const std::vector<std::uint64_t> arrivals = {4, 7, 1, 5, 2, 9};
+    Instant now{};
+    for (const std::uint64_t sequence : arrivals) retention.add(now += 2s, event(kA, sequence));
+    retention.add(now, event(kA, 5));
+    EXPECT_EQ(retention.count(), arrivals.size());
+    EXPECT_EQ(retention.at_or_after(kA, EventSequence{3})->sequence, EventSequence{4});
+    now = at(80s);
+    for (const std::uint64_t sequence : arrivals) {
+        EXPECT_NE(retention.find({kA, EventSequence{sequence}}), nullptr);
+        EXPECT_EQ(withdrawn(retention, now += 2s), std::vector{sequence});
+        EXPECT_EQ(retention.find({kA, EventSequence{sequence}}), nullptr);
+    }
 }
 
 TEST(Retention, an_event_is_withdrawn_before_it_is_dropped_and_neither_too_early) {

@@ -40,13 +40,16 @@ bool Stream::learn(std::uint64_t sequence) {
 }
 
 Stream::Verdict Stream::accept(const wire::EventFragment& fragment, MemberId pushed_by, Load& load,
-                               Completed& completed) {
+                               EventPool& pool, Completed& completed) {
     const std::uint64_t sequence = fragment.sequence.value();
     if (sequence < head() || waiting_.contains(sequence)) return Verdict::duplicate;
     assert(sequence <= known_);
-    if (fragment.count > 1) return accept_part(fragment, pushed_by, load, completed);
-    completed.pushed_by = pushed_by;
-    return accept_whole(fragment, load, completed.event);
+    if (fragment.count > 1) return accept_part(fragment, pushed_by, load, pool, completed);
+    if (assemblies_.contains(sequence)) return Verdict::conflict;
+    if (!has_room(fragment, load)) return Verdict::full;
+    completed = {keep(fragment, pool.make(fragment.payload.view()), fragment.hops, load),
+                 pushed_by};
+    return Verdict::complete;
 }
 
 bool Stream::has_room(const wire::EventFragment& fragment, const Load& load) const {
@@ -58,17 +61,8 @@ bool Stream::has_room(const wire::EventFragment& fragment, const Load& load) con
     return is_head || load.waiting_bytes + fragment.total_bytes <= kWaitingBytesMax;
 }
 
-Stream::Verdict Stream::accept_whole(const wire::EventFragment& fragment, Load& load,
-                                     SharedEvent& completed) {
-    if (assemblies_.contains(fragment.sequence.value())) return Verdict::conflict;
-    if (!has_room(fragment, load)) return Verdict::full;
-    const ByteView payload = fragment.payload.view();
-    completed = keep(fragment, Bytes(payload.begin(), payload.end()), fragment.hops, load);
-    return Verdict::complete;
-}
-
 Stream::Verdict Stream::accept_part(const wire::EventFragment& fragment, MemberId pushed_by,
-                                    Load& load, Completed& completed) {
+                                    Load& load, EventPool& pool, Completed& completed) {
     const std::uint64_t sequence = fragment.sequence.value();
     auto found = assemblies_.find(sequence);
     if (found == assemblies_.end()) {
@@ -104,23 +98,35 @@ Stream::Verdict Stream::accept_part(const wire::EventFragment& fragment, MemberI
     if (assembly.has_count < assembly.has.size()) return Verdict::partial;
 
     completed.pushed_by = assembly.pushed_by;
-    completed.event = keep(fragment, std::move(assembly.bytes), assembly.hops, load);
+    completed.event = keep(fragment, pool.make(std::move(assembly.bytes)), assembly.hops, load);
     assemblies_.erase(found);
     --load.assemblies;
     return Verdict::complete;
 }
 
-SharedEvent Stream::keep(const wire::EventFragment& fragment, Bytes payload,
+SharedEvent Stream::keep(const wire::EventFragment& fragment, std::shared_ptr<Event> event,
                          std::uint8_t sender_hops, Load& load) {
-    const bool is_mixed_up = GV_MUTANT(mix_up_payloads) && fragment.sequence.value() % 4 == 0;
-    if (is_mixed_up) payload.push_back(0);
-    auto event = std::make_shared<Event>(
-        Event{id_, fragment.sequence, fragment.published_at, fragment.topic,
-              std::make_shared<const Bytes>(std::move(payload)), fragment.has_dependencies,
-              fragment.is_traced, hops_after(sender_hops)});
+    if (GV_MUTANT(mix_up_payloads) && fragment.sequence.value() % 4 == 0) {
+        const auto mixed_up = std::make_shared<Bytes>(*event->payload);
+        mixed_up->push_back(0);
+        event->payload = mixed_up;
+    }
+    event->stream = id_;
+    event->sequence = fragment.sequence;
+    event->published_at = fragment.published_at;
+    event->topic = fragment.topic;
+    event->has_dependencies = fragment.has_dependencies;
+    event->is_traced = fragment.is_traced;
+    event->hops = hops_after(sender_hops);
     read_dependencies(*event);
     load.waiting_bytes += cost_of(*event);
-    waiting_.emplace(fragment.sequence.value(), event);
+    if (spare_.empty()) {
+        waiting_.emplace(fragment.sequence.value(), event);
+    } else {
+        spare_.key() = fragment.sequence.value();
+        spare_.mapped() = event;
+        waiting_.insert(std::move(spare_));
+    }
     return event;
 }
 
@@ -145,7 +151,7 @@ std::optional<Stream::Ready> Stream::take(Load& load) {
     if (!has_head) return std::nullopt;
     SharedEvent event = std::move(first->second);
     load.waiting_bytes -= cost_of(*event);
-    waiting_.erase(first);
+    spare_ = waiting_.extract(first);
     ++next_;
     is_untold_ = false;
     return event;

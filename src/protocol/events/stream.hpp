@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -11,6 +12,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "protocol/events/event.hpp"
+#include "protocol/events/event_pool.hpp"
 #include "protocol/limits.hpp"
 #include "wire/messages.hpp"
 #include "wire/rules.hpp"
@@ -81,7 +83,7 @@ public:
     /// Takes a fragment that is consistent in itself. `pushed_by` is the member that sent it
     /// without a request, kNobody if it was requested. On `complete`, `completed` is the event.
     Verdict accept(const wire::EventFragment& fragment, MemberId pushed_by, Load& load,
-                   Completed& completed);
+                   EventPool& pool, Completed& completed);
     /// Adds the next event of our own, which counts as delivered.
     EventSequence append();
 
@@ -135,12 +137,11 @@ private:
         bool is_traced = false;
     };
 
-    Verdict accept_whole(const wire::EventFragment& fragment, Load& load, SharedEvent& completed);
     Verdict accept_part(const wire::EventFragment& fragment, MemberId pushed_by, Load& load,
-                        Completed& completed);
+                        EventPool& pool, Completed& completed);
     [[nodiscard]] bool has_room(const wire::EventFragment& fragment, const Load& load) const;
-    SharedEvent keep(const wire::EventFragment& fragment, Bytes payload, std::uint8_t sender_hops,
-                     Load& load);
+    SharedEvent keep(const wire::EventFragment& fragment, std::shared_ptr<Event> event,
+                     std::uint8_t sender_hops, Load& load);
 
     wire::StreamId id_;
     std::uint64_t next_;
@@ -148,7 +149,9 @@ private:
     std::uint64_t known_;
     std::uint64_t run_first_;  ///< All of [run_first_, next_) is retained, and offered.
     bool is_untold_;
-    std::map<std::uint64_t, SharedEvent> waiting_;
+    using Waiting = std::map<std::uint64_t, SharedEvent>;
+    Waiting waiting_;
+    Waiting::node_type spare_;  ///< Every event passes through `waiting_`, most of them alone.
     std::map<std::uint64_t, Assembly> assemblies_;
 };
 

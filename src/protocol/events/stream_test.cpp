@@ -31,11 +31,12 @@ wire::EventFragment fragment(std::uint64_t sequence, std::size_t total, std::uin
 struct Fixture {
     Stream stream{kStream, 1, Stream::Start::told};
     Load load;
+    EventPool pool;
 
     Stream::Verdict feed(const wire::EventFragment& part) {
         Stream::Completed completed;
         EXPECT_TRUE(stream.learn(part.sequence.value()));
-        return stream.accept(part, kNobody, load, completed);
+        return stream.accept(part, kNobody, load, pool, completed);
     }
     /// "1 2 [3-5] 6": deliveries and gaps in the order in which they are reported.
     std::string take() {
@@ -137,7 +138,8 @@ TEST(Stream, assembles_fragments_in_any_order) {
     EXPECT_EQ(f.feed(fragment(1, total, 0)), Verdict::duplicate);
     EXPECT_EQ(f.load.assemblies, 1U);
     Stream::Completed whole;
-    EXPECT_EQ(f.stream.accept(fragment(1, total, 1), kNobody, f.load, whole), Verdict::complete);
+    EXPECT_EQ(f.stream.accept(fragment(1, total, 1), kNobody, f.load, f.pool, whole),
+              Verdict::complete);
     EXPECT_EQ(whole.pushed_by, kNobody);
     const SharedEvent event = whole.event;
     ASSERT_EQ(event->payload->size(), total);
@@ -157,8 +159,8 @@ TEST(Stream, an_event_of_which_one_part_came_unasked_was_pushed) {
     second.hops = 255;
     Stream::Completed whole;
     f.stream.learn(1);
-    EXPECT_EQ(f.stream.accept(first, MemberId{9}, f.load, whole), Verdict::partial);
-    EXPECT_EQ(f.stream.accept(second, kNobody, f.load, whole), Verdict::complete);
+    EXPECT_EQ(f.stream.accept(first, MemberId{9}, f.load, f.pool, whole), Verdict::partial);
+    EXPECT_EQ(f.stream.accept(second, kNobody, f.load, f.pool, whole), Verdict::complete);
     EXPECT_EQ(whole.pushed_by, MemberId{9});
     EXPECT_EQ(whole.event->hops, 5) << "on the way of the one who pushed it";
     EXPECT_EQ(hops_after(254), 255);
@@ -185,7 +187,7 @@ TEST(Stream, one_assembly_above_the_limit_is_refused_and_half_is_kept_for_heads)
     Stream other(kStream, 1, Stream::Start::told);
     Stream::Completed whole;
     other.learn(1);
-    EXPECT_EQ(other.accept(fragment(1, 2000, 0), kNobody, f.load, whole), Verdict::full);
+    EXPECT_EQ(other.accept(fragment(1, 2000, 0), kNobody, f.load, f.pool, whole), Verdict::full);
 }
 
 TEST(Stream, what_waits_is_bounded_but_the_head_always_fits) {
