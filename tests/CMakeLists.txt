@@ -13,6 +13,13 @@ set_tests_properties(tools/sidebyside_test PROPERTIES LABELS tools)
 grapevine_test(test_golden PREFIX golden SOURCES golden/gossiperl_test.cpp
                LINKS gv_wire gv_crypto Boost::json)
 
+# A program of its own, because it counts all allocations of its process.
+grapevine_test(test_allocations PREFIX allocations SOURCES allocations/events_test.cpp
+               LINKS gv_overlay LABELS simulated)
+if(GRAPEVINE_SANITIZE)
+  target_compile_definitions(test_allocations PRIVATE GRAPEVINE_SANITIZED)
+endif()
+
 # Checks the flows of the old protocol themselves, against a stand-in in Python. Only ./dev soak
 # runs this, because a system test (test_gossiperl.py) runs the same flows against real daemons. The
 # flows use the wall clock, so on two cores they run alone.

@@ -86,14 +86,14 @@ std::optional<wire::SharedRecord> Overlay::believed(Instant now, ByteView datagr
     const auto head = native::decode_announcement_head(datagram);
     if (!head || !announcements_.take(now))
         return drop_input(counters_.announcements_dropped, std::nullopt);
-    plain_.clear();
+    plain_->clear();
     const auto key = ring_.derive_announcement(head->key, head->salt);
     const auto opened =
         key ? aead_.open(*key, 0, datagram.first(native::kAnnouncementHeadBytes),
-                         native::sealed_announcement(datagram), plain_)
+                         native::sealed_announcement(datagram), *plain_)
             : Result<void>(std::unexpected(Error{Error::Code::unauthenticated, "key"}));
     if (!opened) return drop_input(counters_.announcements_foreign, std::nullopt);
-    const auto body = native::decode_announcement(plain_);
+    const auto body = native::decode_announcement(*plain_);
     const auto record = body ? records_->intern(body->record)
                              : Result<wire::SharedRecord>(std::unexpected(body.error()));
     if (!record) return drop_input(counters_.announcements_dropped, std::nullopt);

@@ -19,7 +19,7 @@ constexpr Duration kStrangerPatience = std::chrono::seconds(60);
 void Overlay::finish(Instant now) {
     drain_twins(now);
     do {
-        while (auto action = node_.poll()) apply(now, std::move(*action));
+        while (auto action = node_.poll()) apply(now, *action);
         follow_ring(now);
         follow_rollout(now);
     } while (node_.has_actions());
@@ -27,10 +27,13 @@ void Overlay::finish(Instant now) {
     drain_announcer(now);
 }
 
-void Overlay::apply(Instant now, protocol::Node::Action action) {
+void Overlay::apply(Instant now, protocol::Node::Action& action) {
     using protocol::Node;
     std::visit(Overloaded{
-        [&](Node::Send& message) { send(now, message.to, message.packet); },
+        [&](Node::Send& message) {
+            send(now, message.to, message.packet);
+            node_.give_back(std::move(message.packet));
+        },
         [&](Node::Reach& reach) {
             const protocol::Member* member = node_.membership().find(reach.member);
             if (member == nullptr) return;

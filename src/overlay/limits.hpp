@@ -11,6 +11,8 @@ namespace grapevine {
 /// Members with whom we hold a key of the pair, 250 bytes each. If full, the oldest key is
 /// displaced, and agreed on again when it is needed.
 inline constexpr std::size_t kPairKeysMax = 4096;
+/// Buffers of datagrams that are kept for reuse, 300 kB at most. Further ones are freed.
+inline constexpr std::size_t kSpareBuffersMax = 256;
 /// Other lives of our own identity that are examined at once.
 /// At the limit: the one that was heard first is forgotten, until it is heard again.
 inline constexpr std::size_t kTwinsMax = 64;

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +15,8 @@
 #include "base/limits.hpp"
 #include "base/outbox.hpp"
 #include "base/random.hpp"
+#include "base/sliding_queue.hpp"
+#include "base/spares.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 #include "crypto/aead.hpp"
@@ -27,6 +28,7 @@
 #include "overlay/admin/rollout.hpp"
 #include "overlay/admin/rotation.hpp"
 #include "overlay/admin/summaries.hpp"
+#include "overlay/limits.hpp"
 #include "overlay/peers/pair_keys.hpp"
 #include "overlay/peers/record_cache.hpp"
 #include "overlay/peers/sessions.hpp"
@@ -39,6 +41,7 @@
 #include "protocol/node.hpp"
 #include "storage/batch.hpp"
 #include "wire/messages.hpp"
+#include "wire/native/codec.hpp"
 #include "wire/native/header.hpp"
 
 namespace grapevine::overlay {
@@ -233,6 +236,9 @@ public:
     // -- Outputs --
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
     [[nodiscard]] Instant deadline() const;
+    /// A driver may return the bytes of a `Transmit` that it has sent, so that their memory is
+    /// reused.
+    void give_back(Bytes bytes) { buffers_.give_back(std::move(bytes)); }
 
     [[nodiscard]] const protocol::Node& node() const { return node_; }
     [[nodiscard]] const Settings& settings() const { return settings_; }
@@ -319,8 +325,9 @@ private:
     PairKey* pair_with(Instant now, MemberId member, Boot boot);
     const crypto::SubKey* key_to(PairKey& pair, KeyId key, MemberId receiver);
     const crypto::SubKey* key_from(PairKey& pair, KeyId key, MemberId sender);
-    Bytes pair_tag(const crypto::SubKey& key, std::uint64_t counter,
-                   const native::AssociatedData& associated, ByteView covered);
+    /// Valid until the next call.
+    ByteView pair_tag(const crypto::SubKey& key, std::uint64_t counter,
+                      const native::AssociatedData& associated, ByteView covered);
     bool is_tagged(Instant now, ByteView datagram, const native::DatagramHeader& header);
     Speaker speaker_of(Instant now, ByteView datagram, const native::DatagramHeader& header,
                        const Session* session);
@@ -342,7 +349,7 @@ private:
     Peer* route(MemberId to);
     void guess_route(Peer& peer, const wire::MemberRecord& record);
     void race(Instant now, MemberId member, Peer& peer, Duration pause);
-    void win_race(Peer& peer, std::deque<Unanswered>::iterator hello);
+    void win_race(Peer& peer, SlidingQueue<Unanswered>::iterator hello);
 
     // sending.cpp
     void challenge(Instant now, const Endpoint& to, const native::DatagramHeader& header,
@@ -352,12 +359,15 @@ private:
     void send_apart(Instant now, MemberId to, Peer& peer, const wire::Packet& packet);
     void send_sections(Instant now, MemberId to, Peer& peer, ByteView sections);
     Bytes seal(KeyId key, native::DatagramKind kind, MemberId receiver, Boot receiver_boot,
-               std::uint64_t counter, Bytes body);
+               std::uint64_t counter, ByteView body);
+    /// An empty buffer with room for `size` bytes.
+    Bytes buffer_for(std::size_t size);
     void transmit(const Endpoint& to, Bytes bytes, const Endpoint& from = {});
     void put_out(const Endpoint& to, Bytes bytes, const Endpoint& from);
     void remember_unanswered(Unanswered sent);
     void seek(Instant now, MemberId member, Peer& peer);
-    Bytes encode_signed(const wire::Packet& packet);
+    /// Valid until the next call.
+    ByteView encode_signed(const wire::Packet& packet);
     wire::SharedRecord signed_self(const wire::SharedRecord& record);
 
     // rotating.cpp, rolling.cpp: keys, notices and settings of the whole overlay
@@ -385,7 +395,7 @@ private:
     // following.cpp, announcing.cpp: the actions of the parts
     /// Ends an input: executes the actions of the parts.
     void finish(Instant now);
-    void apply(Instant now, protocol::Node::Action action);
+    void apply(Instant now, protocol::Node::Action& action);
     void follow_change(Instant now, const protocol::MemberChange& change);
     void follow_record(Instant now, const protocol::MemberChange& change);
     void persist_state(const protocol::Node::PersistState& changed);
@@ -446,14 +456,24 @@ private:
     TokenBucket announcements_{kAnnouncementsPerSecond, kAnnouncementsPerSecond};
     SeenAnnouncements seen_;
     StrangerGate strangers_;
-    std::deque<Unanswered> unanswered_;
+    SlidingQueue<Unanswered> unanswered_;
     wire::SharedRecord unsigned_self_;
     wire::SharedRecord signed_self_;
     OwnVotes own_votes_;
     Instant next_report_{};  ///< No liar is reported before this time.
     std::optional<RefusedHello> refused_hello_;
     Endpoint asked_at_;  ///< Our address to which the datagram being handled was sent.
-    Bytes plain_;  ///< Of the datagram being opened; reused, so that garbage allocates nothing.
+
+    // Reused, so that neither events nor garbage allocate memory.
+    /// Of the datagram being opened. The events in `decoded_` point into it.
+    std::shared_ptr<Bytes> plain_ = std::make_shared<Bytes>();
+    native::Decoded decoded_;
+    Bytes sections_;  ///< Of the datagram being sent.
+    Bytes body_;      ///< The same with prefix and padding.
+    Bytes tagged_;    ///< The same with the tag of the pair.
+    Bytes covered_;   ///< The input of `pair_tag`.
+    Bytes tag_;       ///< Its result.
+    Spares<Bytes, kSpareBuffersMax, kDatagramBytesMax> buffers_;
 };
 
 }  // namespace grapevine::overlay

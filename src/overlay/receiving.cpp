@@ -67,10 +67,10 @@ std::optional<crypto::SubKey> Overlay::stranger_key(Instant now, const Endpoint&
 
 bool Overlay::open(ByteView datagram, const native::DatagramHeader& header,
                    const crypto::SubKey& key, MemberId receiver, Boot receiver_boot) {
-    plain_.clear();
+    plain_->clear();
     const auto associated = native::associated_data(datagram, receiver, receiver_boot);
     const auto opened =
-        aead_.open(key, header.counter, associated, native::sealed_body(datagram), plain_);
+        aead_.open(key, header.counter, associated, native::sealed_body(datagram), *plain_);
     if (!opened) ++counters_.dropped_unauthenticated;
     return opened.has_value();
 }
@@ -141,7 +141,7 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
     }
     const auto key = key_of(now, header, session);
     if (!key || !open(datagram, header, *key, identity_.member(), boot_)) return;
-    const auto body = native::decode_data_body(plain_);
+    const auto body = native::decode_data_body(*plain_);
     if (!body) return drop_input(counters_.dropped_malformed);
     const bool is_proven =
         body->proof && cookies_.check(now, header.sender, header.boot, from, body->proof->cookie);
@@ -188,8 +188,7 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
         peer.paired_boot = header.boot;
     }
     confirm(header.sender, header.boot);
-    const Bytes sections(body->sections.begin(), body->sections.end());
-    deliver(now, header.sender, sections);
+    deliver(now, header.sender, body->sections);
     if (is_new) {
         node_.introduce(now, header.sender);
         finish(now);
@@ -228,26 +227,34 @@ void Overlay::confirm(MemberId member, Boot boot) {
     if (peer.is_confirmed) return;
     peer.is_confirmed = true;
     peer.cookie.reset();
-    std::erase_if(unanswered_,
-                  [member](const Unanswered& sent) { return sent.to == member && !sent.is_race; });
+    const auto is_answered = [member](const Unanswered& sent) {
+        return sent.to == member && !sent.is_race;
+    };
+    for (Unanswered& sent : unanswered_) {
+        if (is_answered(sent)) give_back(std::move(sent.sections));
+    }
+    unanswered_.erase(std::ranges::remove_if(unanswered_, is_answered).begin(), unanswered_.end());
 }
 
+/// `sections` lie in `plain_`.
 void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
     if (!sessions_.peer(from).signatures.has_any(now)) return drop_input(counters_.dropped_limited);
     const std::uint64_t before = records_->verification_count() + judged_count_;
-    auto decoded = native::decode(sections, *records_);
+    wire::Packet& packet = decoded_.packet;
+    const auto decoded = native::decode_into(decoded_, sections, plain_, *records_);
     if (decoded) {
         const auto is_ack = [](const wire::Section& section) {
             return std::holds_alternative<wire::Ack>(section);
         };
-        if (std::ranges::any_of(decoded->packet, is_ack)) sessions_.peer(from).awaits_ack = false;
-        check_votes(now, from, decoded->packet);
-        look_for_twins(now, decoded->packet);
-        node_.receive(now, from, decoded->packet);
+        if (std::ranges::any_of(packet, is_ack)) sessions_.peer(from).awaits_ack = false;
+        check_votes(now, from, packet);
+        look_for_twins(now, packet);
+        node_.receive(now, from, packet);
     } else {
         const bool is_record = decoded.error().field.starts_with("record.");
         ++(is_record ? counters_.dropped_record : counters_.dropped_malformed);
     }
+    packet.clear();
     const std::uint64_t checked = records_->verification_count() + judged_count_ - before;
     sessions_.peer(from).signatures.charge(static_cast<double>(checked));
     finish(now);
@@ -264,7 +271,7 @@ void Overlay::receive_hello(Instant now, const Endpoint& from, ByteView datagram
         return;
     }
     if (refused_hello_ && refused_hello_->from == from) refused_hello_.reset();
-    const auto hello = native::decode_hello(plain_);
+    const auto hello = native::decode_hello(*plain_);
     if (!hello) return drop_input(counters_.dropped_malformed);
     challenge(now, from, header, hello->nonce, datagram.size());
 }
@@ -274,7 +281,7 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
     if (unanswered_.empty()) return drop_input(counters_.dropped_unproven);
     const auto key = stranger_key(now, from, header);
     if (!key || !open(datagram, header, *key, identity_.member(), boot_)) return;
-    const auto message = native::decode_challenge(plain_);
+    const auto message = native::decode_challenge(*plain_);
     if (!message) return drop_input(counters_.dropped_malformed);
     const auto sent = std::ranges::find(unanswered_, message->nonce, &Unanswered::nonce);
     // Old, or never requested: a replay.

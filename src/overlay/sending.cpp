@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <utility>
 
@@ -54,7 +55,7 @@ void Overlay::say_hello(Instant now, const Endpoint& to, MemberId expected) {
 }
 
 Bytes Overlay::seal(KeyId key, native::DatagramKind kind, MemberId receiver, Boot receiver_boot,
-                    std::uint64_t counter, Bytes body) {
+                    std::uint64_t counter, ByteView body) {
     native::DatagramHeader header;
     header.kind = kind;
     header.key = key;
@@ -67,14 +68,23 @@ Bytes Overlay::seal(KeyId key, native::DatagramKind kind, MemberId receiver, Boo
     const crypto::SubKey* shared = pair == nullptr ? nullptr : key_to(*pair, key, receiver);
     if (kind == native::DatagramKind::data && shared != nullptr &&
         body.size() + native::kPairTagSectionBytes <= kPacketBytesMax) {
-        native::append_pair_tag(body, pair_tag(*shared, counter, associated, body));
+        tagged_.assign(body.begin(), body.end());
+        native::append_pair_tag(tagged_, pair_tag(*shared, counter, associated, body));
+        body = tagged_;
     }
     const bool is_paired = kind == native::DatagramKind::paired;
-    Bytes datagram(head.begin(), head.end());
-    datagram.reserve(head.size() + body.size() + native::kTagBytes);
+    Bytes datagram = buffer_for(head.size() + body.size() + native::kTagBytes);
+    datagram.assign(head.begin(), head.end());
     aead_.seal(is_paired ? *shared : own_key(key), counter, associated, body, datagram);
     assert(datagram.size() <= kDatagramBytesMax);
     return datagram;
+}
+
+Bytes Overlay::buffer_for(std::size_t size) {
+    Bytes buffer = buffers_.take();
+    // Rounded up, so that a buffer that is reused grows only a few times.
+    buffer.reserve(std::min(std::bit_ceil(size), kDatagramBytesMax));
+    return buffer;
 }
 
 void Overlay::transmit(const Endpoint& to, Bytes bytes, const Endpoint& from) {
@@ -139,18 +149,20 @@ void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView secti
     if (!peer.is_confirmed && peer.cookie && now < peer.cookie_expires) {
         proof = native::Proof{*peer.cookie};
     }
-    Bytes body = native::encode_data_prefix(proof);
-    body.insert(body.end(), sections.begin(), sections.end());
+    body_.clear();
+    native::append_data_prefix(body_, proof);
+    body_.insert(body_.end(), sections.begin(), sections.end());
     const bool is_reused = GV_MUTANT(reuse_counter) && counter_ % 16 == 15;
     const std::uint64_t counter = is_reused ? counter_ : ++counter_;
     if (!peer.is_confirmed) {
         const std::size_t tag_bytes = pair == nullptr ? 0 : native::kPairTagSectionBytes;
-        native::pad_to(body, kStrangerDatagramBytesMin - kSealBytes - tag_bytes);
-        remember_unanswered(
-            {counter, to, peer.boot, peer.endpoint, now, {sections.begin(), sections.end()}});
+        native::pad_to(body_, kStrangerDatagramBytesMin - kSealBytes - tag_bytes);
+        Bytes copy = buffer_for(sections.size());
+        copy.assign(sections.begin(), sections.end());
+        remember_unanswered({counter, to, peer.boot, peer.endpoint, now, std::move(copy)});
     }
     const auto kind = is_paired ? native::DatagramKind::paired : native::DatagramKind::data;
-    Bytes datagram = seal(key_for(to, peer), kind, to, peer.boot, counter, std::move(body));
+    Bytes datagram = seal(key_for(to, peer), kind, to, peer.boot, counter, body_);
     if (!peer.is_confirmed && peer.is_guess) unanswered_.back().datagram = datagram;
     transmit(peer.endpoint, std::move(datagram), peer.source);
 }
@@ -158,6 +170,7 @@ void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView secti
 void Overlay::remember_unanswered(Unanswered sent) {
     while (!unanswered_.empty() && (unanswered_.size() >= kUnansweredMax ||
                                     sent.sent - unanswered_.front().sent > kUnansweredLife)) {
+        give_back(std::move(unanswered_.front().sections));
         unanswered_.pop_front();
     }
     unanswered_.push_back(std::move(sent));
@@ -174,7 +187,7 @@ void Overlay::seek(Instant now, MemberId member, Peer& peer) {
         say_hello(now, address, member);
 }
 
-Bytes Overlay::encode_signed(const wire::Packet& packet) {
+ByteView Overlay::encode_signed(const wire::Packet& packet) {
     const MemberId self = identity_.member();
     const auto is_own = [self](const wire::RumorItem& item) {
         const auto* record = std::get_if<wire::SharedRecord>(&item);
@@ -185,7 +198,11 @@ Bytes Overlay::encode_signed(const wire::Packet& packet) {
         return has_own_vote(section) ||
                (push != nullptr && std::ranges::any_of(push->items, is_own));
     };
-    if (std::ranges::none_of(packet, has_own)) return native::encode(packet);
+    sections_.clear();
+    if (std::ranges::none_of(packet, has_own)) {
+        native::append(sections_, packet);
+        return sections_;
+    }
     wire::Packet signed_packet = packet;
     for (wire::Section& section : signed_packet) {
         sign_own_votes(section);
@@ -195,7 +212,8 @@ Bytes Overlay::encode_signed(const wire::Packet& packet) {
             if (is_own(item)) item = signed_self(std::get<wire::SharedRecord>(item));
         }
     }
-    return native::encode(signed_packet);
+    native::append(sections_, signed_packet);
+    return sections_;
 }
 
 wire::SharedRecord Overlay::signed_self(const wire::SharedRecord& record) {

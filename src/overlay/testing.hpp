@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -47,6 +48,8 @@ public:
     /// From which host to which nothing arrives.
     std::set<std::pair<int, int>> cut;
     protocol::Profile profile = protocol::Profile::fast;
+    /// Changes the settings of the profile.
+    std::function<void(protocol::ProtocolConfig&)> adjust;
 
     Overlay& add(int host, std::vector<std::string> seeds,
                  std::vector<crypto::OverlayKey> keys = {key(1)}, std::string name = "web") {
@@ -54,6 +57,7 @@ public:
         settings.name = std::move(name);
         settings.keys = std::move(keys);
         settings.protocol = protocol::profile_config(profile);
+        if (adjust) adjust(settings.protocol);
         settings.member_name = "host-" + std::to_string(host);
         for (const std::uint8_t network : announced)
             settings.addresses.push_back(address_of(host, network));

@@ -44,26 +44,26 @@ const crypto::SubKey* Overlay::key_from(PairKey& pair, KeyId key, MemberId sende
 
 /// The tag of an empty plaintext, with `covered` as further associated data. Its nonce is the
 /// counter of the datagram, under which nothing else is sealed with the key of the pair.
-Bytes Overlay::pair_tag(const crypto::SubKey& key, std::uint64_t counter,
-                        const native::AssociatedData& associated, ByteView covered) {
-    Bytes all(associated.begin(), associated.end());
-    all.insert(all.end(), covered.begin(), covered.end());
-    Bytes tag;
-    aead_.seal(key, counter, all, {}, tag);
-    return tag;
+ByteView Overlay::pair_tag(const crypto::SubKey& key, std::uint64_t counter,
+                           const native::AssociatedData& associated, ByteView covered) {
+    covered_.assign(associated.begin(), associated.end());
+    covered_.insert(covered_.end(), covered.begin(), covered.end());
+    tag_.clear();
+    aead_.seal(key, counter, covered_, {}, tag_);
+    return tag_;
 }
 
 /// Checks the tag at the end of the body in `plain_`.
 bool Overlay::is_tagged(Instant now, ByteView datagram, const native::DatagramHeader& header) {
-    const auto parts = native::split_pair_tag(plain_);
+    const auto parts = native::split_pair_tag(*plain_);
     if (!parts) return false;
     PairKey* pair = pair_with(now, header.sender, header.boot);
     const crypto::SubKey* key =
         pair == nullptr ? nullptr : key_from(*pair, header.key, header.sender);
     if (key == nullptr) return false;
     const auto associated = native::associated_data(datagram, identity_.member(), boot_);
-    const Bytes tag = pair_tag(*key, header.counter, associated, parts->covered);
-    return crypto::constant_time_equal(ByteView(tag).first(native::kPairTagBytes), parts->tag);
+    const ByteView tag = pair_tag(*key, header.counter, associated, parts->covered);
+    return crypto::constant_time_equal(tag.first(native::kPairTagBytes), parts->tag);
 }
 
 Overlay::Speaker Overlay::speaker_of(Instant now, ByteView datagram,
@@ -123,7 +123,7 @@ void Overlay::tell_record(Instant now, const Endpoint& to, const native::Datagra
     push.number = wire::kToldOnRequest;
     push.items.emplace_back(held->boot == header.boot ? membership.self_record() : held);
     Bytes body = native::encode_data_prefix(std::nullopt);
-    const Bytes sections = encode_signed({std::move(push)});
+    const ByteView sections = encode_signed({std::move(push)});
     body.insert(body.end(), sections.begin(), sections.end());
     transmit(
         to,

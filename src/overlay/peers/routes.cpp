@@ -83,7 +83,7 @@ void Overlay::race(Instant now, MemberId member, Peer& peer, Duration pause) {
 }
 
 /// The member has answered this hello of a race.
-void Overlay::win_race(Peer& peer, std::deque<Unanswered>::iterator hello) {
+void Overlay::win_race(Peer& peer, SlidingQueue<Unanswered>::iterator hello) {
     const MemberId member = hello->to;
     const Endpoint winner = hello->at;
     // Hellos to better addresses were sent earlier. They stay, and win if their answer comes.

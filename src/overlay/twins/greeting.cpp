@@ -24,10 +24,10 @@ void Overlay::receive_from_twin(Instant now, const Endpoint& from, ByteView data
     if (!greetings_.take(now)) return drop_input(counters_.dropped_limited);
     const wire::MemberRecord& own = *node_.membership().self_record();
     if (is_hello) {
-        if (!native::decode_hello(plain_)) return drop_input(counters_.dropped_malformed);
+        if (!native::decode_hello(*plain_)) return drop_input(counters_.dropped_malformed);
         twins_.hear_hello(now, own, from, header.boot);
     } else {
-        const auto greeting = native::decode_greeting(plain_);
+        const auto greeting = native::decode_greeting(*plain_);
         if (!greeting) return drop_input(counters_.dropped_malformed);
         const Bytes text = native::encode_greeting_signed_part(*greeting, header.boot, boot_);
         if (!crypto::verify(identity_.public_key(), text, greeting->signature))
