@@ -267,7 +267,9 @@ public:
         for (; value >= 0x80; value >>= 7) integer(static_cast<std::uint8_t>(value | 0x80));
         integer(static_cast<std::uint8_t>(value));
     }
-    void bytes(ByteView view) { std::ranges::copy(view, next(view.size())); }
+    void bytes(ByteView view) {
+        if (!view.empty()) std::memcpy(next(view.size()), view.data(), view.size());
+    }
     [[nodiscard]] bool is_full() const { return rest_.empty(); }
 
 private:
@@ -279,8 +281,8 @@ private:
     std::span<std::uint8_t> rest_;
 };
 
-/// Writes to `Output`: a `Writer`, a `ByteFiller` or a `ByteCounter`. Unless it only counts, it also
-/// notes the first value that a `FieldReader` would refuse.
+/// Writes to `Output`: a `Writer`, a `ByteFiller` or a `ByteCounter`. Unless it only counts, it
+/// also notes the first value that a `FieldReader` would refuse.
 template <typename Output>
 class FieldOutput {
 public:

@@ -23,6 +23,8 @@ constexpr std::size_t kPingsWhileAlone = 8;
 template <typename T, typename... Types>
 concept OneOf = (std::same_as<T, Types> || ...);
 
+constexpr int kEventsRank = 3;
+
 /// The order in which the sections of a packet are handled, whatever the sender's order was: urgent
 /// sections first, and those that others depend on.
 int rank_of(const wire::Section& section) {
@@ -37,7 +39,7 @@ int rank_of(const wire::Section& section) {
                    T>(const T&) { return 2; },
             []<OneOf<wire::EventFragment, wire::EventFrontier, wire::EventRequest, wire::EventLink,
                      wire::EventPressure, wire::EventFeedback, wire::EventPull>
-                   T>(const T&) { return 3; },
+                   T>(const T&) { return kEventsRank; },
             []<OneOf<wire::Question, wire::AnswerPart, wire::StateHello, wire::AggregateStep> T>(
                 const T&) { return 4; },
             []<OneOf<wire::StateRanges, wire::StateWant, wire::StateCells> T>(const T&) {
@@ -47,6 +49,10 @@ int rank_of(const wire::Section& section) {
         section);
 }
 constexpr int kRanks = 6;
+
+bool is_of_user_events(const wire::Section& section) {
+    return rank_of(section) == kEventsRank && Channels::channel_of(section) != wire::kStateChannel;
+}
 
 /// For nodes without a keyed hash.
 StateHash plain_hash(const wire::StateSalt& salt, ByteView bytes) {
@@ -147,6 +153,11 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
     paths_.heard(now, from);
     zones_.heard(now, from);
     settle(now);
+    if (std::ranges::all_of(packet, is_of_user_events)) {
+        for (const wire::Section& section : packet) handle(now, from, section);
+        told_by_ = kNobody;
+        return finish_events(now);
+    }
     for (int rank = 0; rank < kRanks; ++rank) {
         for (const wire::Section& section : packet) {
             if (rank_of(section) == rank) handle(now, from, section);
@@ -220,7 +231,7 @@ Outcome<EventSequence> Node::publish(Instant now, WallTime wall, std::string top
                                                    std::move(options))
                                  : channels_.publish(now, wall, channel, std::move(topic),
                                                      std::move(payload), std::move(options));
-    finish(now);
+    finish_events(now);
     return sequence;
 }
 
@@ -265,12 +276,17 @@ void Node::leave(Instant now) {
 }
 
 Instant Node::deadline() const {
-    return std::min(
-        {membership_.deadline(), telling_.deadline(), detector_->deadline(), roll_call_.deadline(),
-         paths_.deadline(), path_watch_.deadline(), zones_.deadline(), records_.deadline(),
-         rumors_.deadline(), events_.deadline(), channels_.deadline(), state_.deadline(),
-         is_state_told() ? state_events_.deadline() : kNever, gather_.deadline(),
-         clocks_.deadline(), aggregates_.deadline(), reach_deadline(), catch_up_, next_reconnect_});
+    if (!slow_deadline_) slow_deadline_ = slow_deadline();
+    return std::min({*slow_deadline_, telling_.deadline(), roll_call_.deadline(),
+                     rumors_.deadline(), events_.deadline(), channels_.deadline()});
+}
+
+Instant Node::slow_deadline() const {
+    return std::min({membership_.deadline(), detector_->deadline(), paths_.deadline(),
+                     path_watch_.deadline(), zones_.deadline(), records_.deadline(),
+                     state_.deadline(), is_state_told() ? state_events_.deadline() : kNever,
+                     gather_.deadline(), clocks_.deadline(), aggregates_.deadline(),
+                     reach_deadline(), catch_up_, next_reconnect_});
 }
 
 void Node::check_invariants() const {
@@ -286,6 +302,7 @@ void Node::check_invariants() const {
     notices_.check_invariants();
     aggregates_.check_invariants();
     assert(waiting_.empty());
+    assert(!slow_deadline_ || *slow_deadline_ == slow_deadline());
 }
 
 // -- One section at a time --

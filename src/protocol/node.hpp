@@ -121,7 +121,7 @@ public:
 
     /// The shared map as stored, before any input. Invalid cells are left out and counted.
     void restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells);
-    void restore_cell(const Bytes& cell) { state_.restore(cell); }
+    void restore_cell(const Bytes& cell);
 
     /// The layer below has authenticated `from`; `packet` has passed the decoder.
     void receive(Instant now, MemberId from, const wire::Packet& packet);
@@ -263,7 +263,11 @@ private:
     bool handle_delta(Instant now, MemberId from, const wire::StateDelta& delta);
 
     void settle(Instant now);
+    /// Ends an input.
     void finish(Instant now);
+    /// Ends an input that gave only events to the machines, and so keeps `slow_deadline_`.
+    void finish_events(Instant now);
+    [[nodiscard]] Instant slow_deadline() const;
     bool settle_membership(Instant now);
     bool settle_detector(Instant now);
     bool settle_paths(Instant now);
@@ -396,6 +400,9 @@ private:
     Instant next_sync_{};        ///< We start no exchange before this time.
     Instant catch_up_ = kNever;  ///< When the next exchange is due if the last brought much.
     Instant next_reconnect_;
+    /// The deadline of the machines that events do not concern. Most inputs are events, and asking
+    /// these machines would load memory that they need for nothing else.
+    mutable std::optional<Instant> slow_deadline_;
     bool has_left_ = false;
     std::int64_t wall_zero_us_ = 0;
 };

@@ -23,6 +23,7 @@ void Node::set_wall(Instant now, std::int64_t unix_us) {
     if (wall_zero_us_ != 0 && std::abs(step_ms) > Clocks::kToleranceMs)
         clocks_.stepped(now, step_ms);
     wall_zero_us_ = zero_us;
+    slow_deadline_.reset();
 }
 
 std::int64_t Node::host_clock_ms(Instant now) const {

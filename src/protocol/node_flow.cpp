@@ -14,18 +14,21 @@ namespace grapevine::protocol {
 void Node::settle(Instant now) {
     bool is_busy = true;
     while (is_busy) {
-        is_busy = settle_membership(now);
+        // This runs several times for each event, so the code of idle machines is not entered.
+        is_busy = membership_.has_actions() && settle_membership(now);
         is_busy |= settle_detector(now);
-        is_busy |= settle_paths(now);
-        is_busy |= settle_zones(now);
-        is_busy |= settle_records(now);
-        is_busy |= settle_spread();
-        is_busy |= settle_channels(now);
-        is_busy |= settle_state(now);
-        is_busy |= settle_clocks(now);
-        is_busy |= settle_questions(now);
-        is_busy |= settle_notices(now);
-        is_busy |= settle_aggregates();
+        is_busy |= (paths_.has_actions() || path_watch_.has_actions()) && settle_paths(now);
+        is_busy |= zones_.has_actions() && settle_zones(now);
+        is_busy |= records_.has_actions() && settle_records(now);
+        const bool has_spread = (rumors_.has_actions() || events_.has_actions()) && settle_spread();
+        is_busy |= channels_.has_actions() && settle_channels(now);
+        is_busy |= (state_.has_actions() || state_events_.has_actions()) && settle_state(now);
+        is_busy |= clocks_.has_actions() && settle_clocks(now);
+        is_busy |= (gather_.has_actions() || !reach_debts_.empty()) && settle_questions(now);
+        is_busy |= notices_.has_actions() && settle_notices(now);
+        is_busy |= aggregates_.has_actions() && settle_aggregates();
+        if (is_busy) slow_deadline_.reset();
+        is_busy |= has_spread;
     }
 }
 
@@ -267,6 +270,11 @@ void Node::post_to_peer(MemberId to, wire::Section section) {
 }
 
 void Node::finish(Instant now) {
+    finish_events(now);
+    slow_deadline_.reset();
+}
+
+void Node::finish_events(Instant now) {
     settle(now);
     const bool is_anybody_in_doubt = membership_.suspect_count() > 0 || detector_->is_confirming();
     telling_.advance(now, is_anybody_in_doubt, [this] {

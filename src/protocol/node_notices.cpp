@@ -14,6 +14,7 @@ void Node::restore_notices(const std::vector<wire::Notice>& notices) {
     notices_.restore(notices);
     for (const WipeOrder& order : notices_.wipes()) obey_wipe(Instant{}, order);
     settle(Instant{});
+    slow_deadline_.reset();
 }
 
 void Node::set_reserved(Instant now, std::string_view key, std::string_view value) {

@@ -18,6 +18,7 @@ constexpr Duration kNearInterval = std::chrono::seconds(10);
 // -- Distance and reachability of other members --
 
 void Node::note_lateness(Instant now) {
+    slow_deadline_.reset();
     const Instant due = deadline();
     if (due != Instant{} && due < now - kSampleLatenessMax) late_at_ = now;
 }

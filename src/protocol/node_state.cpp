@@ -24,6 +24,12 @@ constexpr Duration kFetchPatience = std::chrono::seconds(3);
 void Node::restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells) {
     state_.restore(meta);
     for (const Bytes& cell : cells) state_.restore(cell);
+    slow_deadline_.reset();
+}
+
+void Node::restore_cell(const Bytes& cell) {
+    state_.restore(cell);
+    slow_deadline_.reset();
 }
 
 void Node::link(Instant now, MemberId member) {

@@ -113,6 +113,7 @@ public:
     Outcome<void> propose(wire::Notice notice);
 
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
 
     [[nodiscard]] const wire::Notice* find(wire::NoticeKind kind, std::string_view name = {}) const;
     /// The notice of that slot, for a rumor about it.

@@ -139,6 +139,7 @@ public:
     void configure(const ProtocolConfig& config) { lateness_max_ = config.lateness_max; }
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     [[nodiscard]] Instant deadline() const { return std::min(next_round_, next_inquiry_); }
 
     /// Whether it is in our zone. Without zones all members are; otherwise unknown ones are not.

@@ -69,6 +69,7 @@ public:
     void configure(const ProtocolConfig& config);
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     [[nodiscard]] Instant deadline() const;
 
     /// Of the members that have answered or were found silent.

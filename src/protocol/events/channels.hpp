@@ -133,6 +133,7 @@ public:
     void configure(Instant now, const ProtocolConfig& config);
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     [[nodiscard]] Instant deadline() const;
 
     /// The bus of a channel that we are in; null if there is none.

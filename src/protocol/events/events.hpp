@@ -215,6 +215,7 @@ public:
     void configure(Instant now, const ProtocolConfig& config);
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     [[nodiscard]] Instant deadline() const;
 
     /// One number for all frontiers (wire::Summary::events), in any order. It covers only the

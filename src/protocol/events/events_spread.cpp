@@ -48,6 +48,7 @@ void Events::push_now(MemberId to, const EventKey& key) {
 
 void Events::announce(MemberId to, const std::vector<wire::StreamId>& streams) {
     wire::EventFrontier frontier;
+    frontier.items.reserve(streams.size());
     std::size_t bytes = 0;
     for (const wire::StreamId& stream : streams) {
         const Flow* flow = find(stream);

@@ -75,6 +75,7 @@ public:
 
     void advance(Instant now);
     [[nodiscard]] std::optional<Ask> poll() { return std::exchange(ask_, std::nullopt); }
+    [[nodiscard]] bool has_actions() const { return ask_.has_value(); }
     [[nodiscard]] Instant deadline() const { return asked_ ? kNever : next_check_; }
 
     /// Added to the clock of the host, it gives the time of the overlay.

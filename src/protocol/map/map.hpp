@@ -297,6 +297,7 @@ public:
     void use_interval(Duration interval) { interval_ = interval; }
     void advance(Moment moment);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     /// When `advance` must be called next, by the node's own time.
     [[nodiscard]] Instant deadline() const;
 

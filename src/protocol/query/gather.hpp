@@ -158,6 +158,7 @@ public:
 
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     [[nodiscard]] Instant deadline() const;
 
     [[nodiscard]] const Counters& counters() const { return counters_; }

@@ -148,6 +148,7 @@ public:
 
     void advance(Instant now);  ///< Collects our own tombstones older than `tombstone_life`.
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     [[nodiscard]] Instant deadline() const;
 
     [[nodiscard]] const Record* find(MemberId member) const { return find_value(records_, member); }

@@ -108,6 +108,7 @@ public:
     void configure(const ProtocolConfig& config);
     void advance(Instant now);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+    [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     /// kNever while nothing is hot.
     [[nodiscard]] Instant deadline() const { return hot_.empty() ? kNever : next_at_; }
 

@@ -78,7 +78,7 @@ AssociatedData associated_data(const HeaderBytes& header, MemberId receiver, Boo
 AssociatedData associated_data(ByteView datagram, MemberId receiver, Boot receiver_boot) {
     assert(datagram.size() >= kHeaderBytes);
     HeaderBytes header{};
-    std::ranges::copy(datagram.first(kHeaderBytes), header.begin());
+    std::copy_n(datagram.data(), kHeaderBytes, header.data());
     return associated_data(header, receiver, receiver_boot);
 }
 
