@@ -20,7 +20,6 @@ std::uint64_t allocation_count = 0;
 
 #ifdef GRAPEVINE_SANITIZED
 // The sanitizers have their own operator new, and call this function.
-// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
 extern "C" void __sanitizer_malloc_hook(const volatile void* /*memory*/, std::size_t /*size*/) {
     ++allocation_count;
 }
@@ -50,7 +49,7 @@ constexpr int kMembers = 8;
 constexpr std::size_t kPayloadBytes = 64;
 constexpr std::size_t kRetainedEvents = 40;
 /// Enough to fill the retention and all lists that have a limit.
-constexpr int kWarmUpEvents = 600;
+constexpr int kWarmUpEvents = 2000;
 constexpr int kCountedEvents = 200;
 
 /// What a number of events has caused.
