@@ -9,7 +9,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent.parent / "tests" / "system")]
 
 # pylint: disable=wrong-import-position
-from sidebyside import command, measures, msgpack, report, samples
+from sidebyside import calls, command, measures, msgpack, report, samples
 from sidebyside.system import Deliveries, System, payload_of
 from sidebyside.systems import grapevine, nats, serf
 
@@ -108,18 +108,66 @@ class ChangesTest(unittest.TestCase):
 
 
 class PlanTest(unittest.TestCase):
+    def plan(self, words):
+        return [(cluster.kind.name, cluster.run, *cluster.measures)
+                for cluster in command.clusters_of(command.parse(["--members=5", *words.split()]))]
+
+    def test_systems_alternate_and_each_run_has_a_fresh_cluster(self):
+        self.assertEqual(self.plan("--systems grapevine,nats --runs 2 --measures rate,events"), [
+            (name, run, "events", "rate") for run in (1, 2) for name in ("grapevine", "nats")])
+
     def test_what_hurts_a_cluster_is_done_to_one_of_its_own(self):
-        options = command.parse(["--runs", "2"])
-        self.assertEqual(command.lives(options, System), [
-            ["join", "idle", "events", "rate"], ["join", "detect"], ["join", "detect"]])
-        options = command.parse(["--measures", "partition,loss"])
-        self.assertEqual(command.lives(options, System), [["join", "partition"], ["join", "loss"]])
+        self.assertEqual(self.plan("--systems serf --runs 1"),
+                         [("serf", 1, "idle", "events", "rate"), ("serf", 1, "detect")])
+        self.assertEqual(self.plan("--systems serf --runs 1 --measures partition,loss"),
+                         [("serf", 1, "partition"), ("serf", 1, "loss")])
+
+    def test_faults_and_slow_systems_can_have_fewer_runs(self):
+        self.assertEqual(self.plan("--systems serf --runs 2 --fault-runs 1 --measures join,loss"),
+                         [("serf", 1, "loss"), ("serf", 2)])
+        self.assertEqual(self.plan("--systems zookeeper-30s"), [("zookeeper-30s", 1, "detect")])
+
+    def test_another_program_is_the_second_column(self):
+        planned = self.plan("--systems grapevine,floor --against x --runs 1 --measures rate")
+        self.assertEqual(planned, [(name, 1, "rate") for name in ("grapevine", "against", "floor")])
+        with self.assertRaisesRegex(SystemExit, "--against PATH"):
+            self.plan("--systems against")
+
+
+def step(rate, **changes):
+    return {"lost_copies": 0, "prompt_share": 1.0, "kept_rate": rate, "rate": rate, **changes}
+
+
+class RateTest(unittest.TestCase):
+    def test_the_search_begins_above_the_highest_fixed_rate_that_was_sustained(self):
+        self.assertEqual(measures.next_rate([step(10), step(1000)]), 1500)
+        self.assertEqual(measures.next_rate([step(300), step(1000, lost_copies=1)]), 500)
+
+    def test_the_search_ends_below_a_rate_that_has_failed(self):
+        steps = [step(300), step(1000, lost_copies=1), step(500), step(700)]
+        self.assertIsNone(measures.next_rate(steps))
+        self.assertEqual(measures.verdict(steps), (700, steps[1]))
 
     def test_a_rate_is_sustained_if_nothing_is_lost_or_late(self):
-        step = {"lost_copies": 0, "prompt_share": 1.0, "kept_rate": 100, "rate": 100}
-        self.assertTrue(measures.is_sustained(step))
+        self.assertTrue(measures.is_sustained(step(100)))
         for change in ({"lost_copies": 1}, {"prompt_share": 0.98}, {"kept_rate": 94}):
-            self.assertFalse(measures.is_sustained({**step, **change}))
+            self.assertFalse(measures.is_sustained(step(100, **change)))
+
+
+class CallsTest(unittest.TestCase):
+    def test_calls_are_counted_by_time_role_and_name(self):
+        text = "".join(f"  {pid}  {at:.6f}: NR {number} (3, 7ffc, 40, 0, 0, 0)\n"
+                       for pid, at, number in ((7, 0.9, 0), (7, 1.5, 0), (8, 1.6, 1), (9, 1.7, 1),
+                                               (8, 2.5, 99)))
+        self.assertEqual(calls.count_calls(text, [(1, 2), (2, 3)], 7, {0: "read", 1: "write"}), [
+            {"publisher": {"read": 1}, "receivers": {"write": 2}},
+            {"publisher": {}, "receivers": {"99": 1}}])
+
+    def test_calls_are_divided_by_the_deliveries_of_their_role(self):
+        values = {"members": 3, "steps": [{"rate": 300, "published": 10, "calls": {
+            "publisher": {"read": 50}, "receivers": {"read": 30, "write": 10}}}]}
+        self.assertEqual([report.counted("calls", 300, roles)([values]) for roles in (
+            ["publisher"], ["receivers"], ["publisher", "receivers"])], [5, 2, 3])
 
 
 class ReportTest(unittest.TestCase):
@@ -136,6 +184,23 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(lines[0].split(), ["N", "=", "5", "grapevine", "serf", "nats"])
         self.assertEqual(lines[1].split(", ms")[1].split(), ["100", "250", "(2.5x)", "failed"])
         self.assertIn("nats, N = 5, join: it did not start", lines)
+
+    def cell(self, label, *runs):
+        """Of runs of `events`, each given as rate, p50, busy percent and copies lost."""
+        text = report.table({"systems": ["grapevine"], "results": [
+            self.entry("grapevine", "events", values={
+                "rate": rate, "last": {"p50": p50}, "busy_percent": busy, "lost_copies": lost})
+            for rate, p50, busy, lost in runs]})
+        return next(line for line in text.splitlines() if label in line).split()[-1]
+
+    def test_a_figure_is_the_median_of_the_runs_at_its_rate(self):
+        runs = [(10, 9, 0, 0), (10, 1, 0, 4), (10, 2, 0, 0), (300, 50, 0, 0), (300, 50, 0, 0)]
+        self.assertEqual(self.cell("10/s: last member, p50", *runs), "2.00")
+        self.assertEqual(self.cell("10/s: copies lost", *runs), "4")
+
+    def test_a_delay_is_marked_if_most_runs_were_saturated(self):
+        for busy, text in (((90, 90, 10), "1.00*"), ((100, 89.9, 89.9), "1.00")):
+            self.assertEqual(self.cell("p50", *((10, 1, each, 0) for each in busy)), text)
 
     def test_results_of_several_runs_are_one_table(self):
         one = {"systems": ["grapevine"], "results": [1], "versions": {"grapevine": "a"},

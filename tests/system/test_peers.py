@@ -21,7 +21,7 @@ def test_grapevine_alone():
         done = subprocess.run(
             [sys.executable, "-B", RUN, "--systems", "grapevine-fast", "--members", "4",
              "--measures", "join,idle,events,detect", "--runs", "1", "--seconds", "2", "--settle",
-             "1", "--idle-seconds", "2", "--json", result],
+             "1", "--rates", "10", "--idle-seconds", "2", "--json", result],
             capture_output=True, text=True, timeout=180, check=False,
             env={**os.environ, "TMPDIR": folder})
         if done.returncode == NOT_HERE or "unshare" in done.stderr:

@@ -7,35 +7,41 @@ import os
 import pathlib
 import platform
 import resource
+import shutil
 import signal
 import subprocess
 import sys
 import time
 
-from sidebyside import measures, plot, report, sandbox, tails
+from sidebyside import calls, measures, plan, plot, report, sandbox, tails
 from sidebyside.system import MEASURES, TAILS
 from sidebyside.trouble import Trouble
 
 SYSTEMS = {
     "grapevine": "grapevine.Grapevine",
     "grapevine-fast": "grapevine.GrapevineFast",
+    "against": "grapevine.Against",
     "serf": "serf.Serf",
     "memberlist": "memberlist.Memberlist",
     "nats": "nats.Nats",
+    "floor": "floor.Floor",
     "redis": "redis.Redis",
     "zookeeper": "zookeeper.ZooKeeper",
     "zookeeper-30s": "zookeeper.ZooKeeper30s",
 }
 
-FULL = {"systems": ",".join(SYSTEMS), "members": "5,20,50,100", "measures": "",
-        "runs": 3, "kills": 1, "seconds": 10, "rate_seconds": 4, "settle": 12, "idle_seconds": 20,
-        "fault_seconds": 60}
-QUICK = {"systems": "grapevine,serf,nats", "members": "5,20", "runs": 1, "seconds": 5,
-         "rate_seconds": 2, "settle": 5, "idle_seconds": 10, "fault_seconds": 20}
-TAILED = {"systems": "grapevine,grapevine-fast,serf", "members": "50",
-          "measures": ",".join(("join", *TAILS)), "runs": 10, "kills": 3}
+KNOWN_MEASURES = (*MEASURES, "calls", *TAILS)
 
-EVENT_RATE = 10
+FULL = {"systems": ",".join(name for name in SYSTEMS if name != "against"),
+        "members": "5,20,50,100", "measures": "", "runs": 3, "fault_runs": 0, "kills": 1,
+        "rates": "10,300,1000", "seconds": 10, "fast_seconds": 3, "rate_seconds": 2, "settle": 11,
+        "idle_seconds": 20, "fault_seconds": 60}
+QUICK = {"systems": "grapevine,serf,nats", "members": "5,20", "runs": 1, "seconds": 5,
+         "idle_seconds": 10, "fault_seconds": 20}
+TAILED = {"systems": "grapevine,grapevine-fast,serf", "members": "50",
+          "measures": ",".join(("join", *TAILS)), "runs": 10, "fault_runs": 1, "kills": 3}
+
+FAST_RATE = 100
 
 EPILOG = """\
 Everything runs on loopback in a network namespace of its own and is gone afterwards. Progress goes
@@ -49,14 +55,20 @@ def parser():
         prog="bench/peers/run", description="Grapevine and its peers, side by side.",
         epilog=EPILOG, formatter_class=argparse.RawDescriptionHelpFormatter)
     shown.add_argument("--systems", help=f"some of {FULL['systems']}")
+    shown.add_argument("--against", metavar="PATH",
+                       help="another grapevine program, measured as the column `against`")
     shown.add_argument("--members", help=f"cluster sizes, {FULL['members']} unless given")
-    shown.add_argument("--measures", help=f"some of {','.join((*MEASURES, *TAILS))}")
-    shown.add_argument("--runs", type=int, help="fresh clusters for join and detect")
+    shown.add_argument("--measures", help=f"some of {','.join(KNOWN_MEASURES)}")
+    shown.add_argument("--runs", type=int, help="of each measure, each on a fresh cluster")
+    shown.add_argument("--fault-runs", type=int, help=f"of {', '.join(TAILS)}, if not as many")
     shown.add_argument("--kills", type=int, help="members killed in each of them, in turn")
-    shown.add_argument("--seconds", type=float, help=f"of events at {EVENT_RATE}/s")
-    shown.add_argument("--rate-seconds", type=float, help="of each step of the event rate")
-    shown.add_argument("--settle", type=float, help="seconds before idle costs are measured")
-    shown.add_argument("--idle-seconds", type=float, help="seconds for which they are measured")
+    shown.add_argument("--rates", help=f"events a second, {FULL['rates']} unless given")
+    shown.add_argument("--seconds", type=float, help=f"of events at a rate below {FAST_RATE}/s")
+    shown.add_argument("--fast-seconds", type=float, help="of events at a higher rate")
+    shown.add_argument("--rate-seconds", type=float, help="of each step of rate and calls")
+    shown.add_argument("--settle", type=float,
+                       help="seconds from the last start until costs and events are measured")
+    shown.add_argument("--idle-seconds", type=float, help="for how long idle costs are measured")
     shown.add_argument("--fault-seconds", type=float,
                        help="how long a partition, loss and stalls last")
     shown.add_argument("--tails", action="store_true",
@@ -78,14 +90,26 @@ def parse(arguments):
                 setattr(options, name, value)
     options.systems = options.systems.split(",")
     options.measures = options.measures.split(",") if options.measures else []
-    options.members = [int(number) for number in options.members.split(",")]
-    for given, known in ((options.systems, SYSTEMS), (options.measures, (*MEASURES, *TAILS))):
+    options.members = numbers("--members", options.members, 2, sandbox.MEMBERS_MAX)
+    options.rates = sorted(numbers("--rates", options.rates, 1, measures.RATES[-1]))
+    for given, known in ((options.systems, SYSTEMS), (options.measures, KNOWN_MEASURES)):
         for name in given:
             if name not in known:
                 raise SystemExit(f"no {name!r}; there are: {', '.join(known)}")
-    if not all(2 <= number <= sandbox.MEMBERS_MAX for number in options.members):
-        raise SystemExit(f"--members: 2 to {sandbox.MEMBERS_MAX}")
+    if options.against:
+        load("against").program = os.path.abspath(options.against)
+        if "against" not in options.systems:
+            options.systems.insert(1, "against")
+    elif "against" in options.systems:
+        raise SystemExit("the system `against` has no program: name it with --against PATH")
     return options
+
+
+def numbers(option, text, least, most):
+    words = text.split(",")
+    if not all(word.isdecimal() and least <= int(word) <= most for word in words):
+        raise SystemExit(f"{option}: whole numbers from {least} to {most}, separated by commas")
+    return [int(word) for word in words]
 
 
 def load(name):
@@ -100,58 +124,49 @@ def tell(text):
 
 # -- Inside the namespace. -----------------------------------------------------------------------
 
-def lives(options, system):
-    """Which measures are made of which cluster: one for what needs it whole, others to be hurt."""
-    named = options.measures or system.measures_unless_named
-    chosen = [name for name in named if name in system.measures]
-    whole = [name for name in ("idle", "events", "rate") if name in chosen]
-    planned = [["join", *whole]] if whole else []
-    if "join" in chosen or "detect" in chosen:
-        life = ["join", "detect"] if "detect" in chosen else ["join"]
-        planned += [life] * min(options.runs, system.runs_max or options.runs)
-    return planned + [["join", name] for name in TAILS if name in chosen]
+def clusters_of(options):
+    return plan.clusters(options, [load(name) for name in options.systems])
 
 
 class Comparison:
     """Runs the plan and keeps what came of it."""
 
-    def __init__(self, options, inside):
-        self.options, self.sandbox = options, inside
+    def __init__(self, inside):
+        self.sandbox = inside
         self.results = []
 
-    def run(self):
-        plan = [(members, name) for members in self.options.members
-                for name in self.options.systems]
-        for number, (members, name) in enumerate(plan, 1):
-            kind = load(name)
-            for life, chosen in enumerate(lives(self.options, kind), 1):
-                self._live(f"[{number}/{len(plan)}] {name} N={members} run {life}", kind, members,
-                           life, chosen)
-
-    def _live(self, title, kind, members, life, chosen):
+    def run(self, cluster, title):
         system = None
         try:
-            system = kind(self.sandbox, members, self.options)
-            for name in chosen:
-                tell(f"{title}: {name}")
-                entry = {"system": kind.name, "members": members, "run": life, "measure": name,
-                         "load_before": os.getloadavg()}
-                try:
-                    entry["values"] = self._measure(name, system, life, title)
-                    system.check_health()
-                except Trouble as trouble:
-                    tell(f"{title}: {name} failed: {trouble}")
-                    entry["trouble"] = str(trouble)
-                entry["load_after"] = os.getloadavg()
-                self.results.append(entry)
-                if "trouble" in entry:
+            system = cluster.kind(self.sandbox, cluster.members, cluster.options)
+            system.is_counted = "calls" in cluster.measures
+            for name, rate in plan.steps(cluster):
+                if not self._step(cluster, system, name, rate, title):
                     break
         finally:
             if system:
                 system.close()
+                shutil.rmtree(system.life)
 
-    def _measure(self, name, system, life, title):
-        options, chance = self.options, measures.chance_of(name, system.count, life)
+    def _step(self, cluster, system, name, rate, title):
+        """Whether the cluster is fit for the next one."""
+        tell(f"{title}: {name}" + (f" at {rate}/s" if rate else ""))
+        entry = {"system": system.name, "members": system.count, "run": cluster.run,
+                 "measure": name, "load_before": os.getloadavg()}
+        try:
+            entry["values"] = self._measure(name, rate, system, cluster.run, title)
+            system.check_health()
+        except (Trouble, OSError) as trouble:
+            tell(f"{title}: {name} failed: {trouble}")
+            entry["trouble"] = str(trouble)
+        entry["load_after"] = os.getloadavg()
+        # Every cluster begins with `join`, also that of a system without membership.
+        if name in system.measures or "trouble" in entry:
+            self.results.append(entry)
+        return "trouble" not in entry
+
+    def _measure(self, name, rate, system, run, title):
+        options, chance = system.options, measures.chance_of(name, rate, system.count, run)
         kills = min(options.kills, system.count - 2)
         match name:
             case "join":
@@ -161,13 +176,17 @@ class Comparison:
             case "detect":
                 return measures.detect(system, kills, chance)
             case "events":
-                measures.warm_up(system)
-                return measures.events(system, EVENT_RATE, options.seconds,
-                                       measures.LATE_SECONDS, chance)
+                measures.prepare_events(system, options.settle)
+                seconds = options.seconds if rate < FAST_RATE else options.fast_seconds
+                system.fixed_steps.append(
+                    measures.events(system, rate, seconds, measures.LATE_SECONDS, chance))
+                return system.fixed_steps[-1]
             case "rate":
-                measures.warm_up(system)
-                return measures.rate(system, options.rate_seconds, chance,
+                measures.prepare_events(system, options.settle)
+                return measures.rate(system, options.rates, options.rate_seconds, chance,
                                      lambda text: tell(f"{title}: {text}"))
+            case "calls":
+                return calls.calls(system, options.settle, options.rate_seconds)
             case "partition":
                 return tails.partition(system, options.fault_seconds)
             case "vanish":
@@ -196,6 +215,19 @@ def machine():
             platform.release(), "system": platform.platform(), "load": os.getloadavg()}
 
 
+def save(document, path):
+    """Replaces the file at once, so that it is complete whenever the run is interrupted."""
+    document["ended"] = time.strftime("%FT%TZ", time.gmtime())
+    document["load_at_end"] = os.getloadavg()
+    if path:
+        partial = pathlib.Path(f"{path}.partial")
+        try:
+            partial.write_text(json.dumps(document, indent=1) + "\n")
+            partial.replace(path)
+        except OSError as failure:
+            raise SystemExit(f"--json: cannot write {path}: {failure.strerror}") from failure
+
+
 def compare(options, arguments):
     document = {
         "command": ["bench/peers/run", *arguments], "begun": time.strftime("%FT%TZ", time.gmtime()),
@@ -203,18 +235,19 @@ def compare(options, arguments):
         "versions": {name: load(name).version() for name in options.systems},
         "about": {name: load(name).about for name in options.systems},
         "settings": {name: getattr(options, name) for name in FULL}}
-    comparison = Comparison(options, sandbox.Sandbox(options.inside))
+    comparison = Comparison(sandbox.Sandbox(options.inside))
     document["results"] = comparison.results
-    status = 0
+    status, clusters = 0, clusters_of(options)
     try:
-        comparison.run()
+        save(document, options.json)  # A path that cannot be written fails before the first run.
+        for number, cluster in enumerate(clusters, 1):
+            comparison.run(cluster, f"[{number}/{len(clusters)}] {cluster.kind.name} "
+                                    f"N={cluster.members} run {cluster.run}")
+            save(document, options.json)
     except KeyboardInterrupt:
         tell("interrupted; this is what there is")
         status = 130
-    document["ended"] = time.strftime("%FT%TZ", time.gmtime())
-    document["load_at_end"] = os.getloadavg()
-    if options.json:
-        pathlib.Path(options.json).write_text(json.dumps(document, indent=1) + "\n")
+    save(document, options.json)
     show(document, options)
     return status or int(any("trouble" in entry for entry in comparison.results))
 
@@ -242,6 +275,8 @@ def main(script):
         return compare(options, arguments[2:])
     missing = [f"{tool} (package {package})" for tool, package in sandbox.missing_tools().items()]
     missing += [text for name in options.systems if (text := load(name).missing())]
+    if "calls" in options.measures and (text := calls.missing()):
+        missing.append(text)
     if missing:
         print("not here: " + "\n          ".join(missing), file=sys.stderr)
         return 3

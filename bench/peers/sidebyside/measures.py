@@ -4,9 +4,11 @@ Milliseconds count from the action (the last start, the kill, the publish) to th
 our process read the news. All members are asked in the same way, at the same time.
 """
 
+import gc
 import random
 import time
 
+from sidebyside.processes import idle_seconds_per_core
 from sidebyside.samples import milliseconds, spread
 from sidebyside.system import PAYLOAD_BYTES
 from sidebyside.trouble import Trouble
@@ -17,10 +19,15 @@ PROMPT_SHARE_MIN = 0.99
 RATE_KEPT_MIN = 0.95
 WARM_UP_SECONDS = 60
 WARM_UP_EVERY_SECONDS = 2
-DRAIN_CHECK_SECONDS = 0.25
+WARM_RATE, WARM_SECONDS = 300, 1
+QUIET_SECONDS = 0.02
 LATE_SECONDS = 10  # Copies that come even later count as lost.
 STEADY_SECONDS = 3
-RATES = (10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000, 20000)
+CLOSED_SECONDS = 1  # Until members have dealt with the end of our connections.
+PUBLISHES_PER_READ = 16
+SATURATED_PERCENT = 90
+RATES = (10, 20, 50, 100, 200, 300, 500, 700, 1000, 1500, 2000, 3000, 5000, 7000, 10000, 15000,
+         20000, 30000, 50000)
 
 
 def join(system):
@@ -38,10 +45,16 @@ def join(system):
             "burst_ms": milliseconds(system.last_spawn_at - system.first_spawn_at)}
 
 
+def settle(system, seconds):
+    """Until the last member has run for so long."""
+    system.reactor.run(seconds - (time.monotonic_ns() - system.last_spawn_at) / 1e9)
+
+
 def idle(system, settle_seconds, seconds):
     """What members cost when nobody asks and nobody publishes: no connection of ours is open."""
     system.detach()
-    time.sleep(settle_seconds)
+    system.reactor.run(CLOSED_SECONDS)
+    settle(system, settle_seconds)
     before, (packets, sent), begun = system.costs(), system.sandbox.traffic(), time.monotonic()
     time.sleep(seconds)
     after, (packets_after, sent_after) = system.costs(), system.sandbox.traffic()
@@ -103,72 +116,150 @@ def warm_up(system):
     raise Trouble(f"events do not reach all members within {WARM_UP_SECONDS} s")
 
 
-def publish_steadily(system, rate, seconds, chance):
-    """Events at a fixed rate, each by a member drawn by lot. Returns when each was published."""
-    published, members = {}, system.survivors()
-    begun, total = time.monotonic(), int(rate * seconds)
-    for number in range(total):
+def prepare_events(system, settle_seconds, publishers=None):
+    """The start is over, the only connections are those for events, and all have been used."""
+    if system.is_warm:
+        return
+    system.detach()
+    settle(system, settle_seconds)
+    warm_up(system)
+    published, _ = publish_steadily(system, min(WARM_RATE, system.fixed_rate_max), WARM_SECONDS,
+                                    chance_of("warm"), publishers)
+    wait_for_copies(system, len(published) * system.count, LATE_SECONDS)
+    system.deliveries.take()
+    system.is_warm = True
+
+
+def publish_steadily(system, rate, seconds, chance, publishers=None):
+    """Events at a fixed rate, each by a random member, for so long even if we fall behind.
+
+    Returns when each was published, and the rate that we kept.
+    """
+    published, publishers = {}, publishers or system.survivors()
+    begun = time.monotonic()
+    for number in range(max(1, int(rate * seconds))):
         due = begun + number / rate
         while (left := due - time.monotonic()) > 0:
             system.reactor.turn(left)
-        at = time.monotonic_ns()
-        published[system.publish(chance.choice(members))] = at
-        if number % 64 == 63:
+        publisher, at = chance.choice(publishers), time.monotonic_ns()
+        published[system.publish(publisher)] = at
+        if number % PUBLISHES_PER_READ == PUBLISHES_PER_READ - 1:
             system.reactor.turn(0)  # Late: still read what has come, or the readers' lag counts.
-    return published, total / max(time.monotonic() - begun, 1e-9)
+        if time.monotonic() > begun + seconds / RATE_KEPT_MIN:
+            break
+    system.reactor.run(begun + seconds - time.monotonic())
+    return published, len(published) / (time.monotonic() - begun)
+
+
+def read_until_quiet(system, until):
+    while system.reactor.turn(QUIET_SECONDS) and time.monotonic() < until:
+        pass
 
 
 def wait_for_copies(system, copies, seconds):
-    """Until so many have come, or nothing comes any more within the time."""
-    return system.reactor.run_until(lambda: system.deliveries.count >= copies, seconds,
-                                    DRAIN_CHECK_SECONDS)
+    """Whether so many have come in time. Counting parses, so it waits for a pause."""
+    until = time.monotonic() + seconds
+    while True:
+        read_until_quiet(system, until)
+        if system.deliveries.count >= copies or time.monotonic() >= until:
+            return system.deliveries.count >= copies
+
+
+def publish_and_wait(system, rate, seconds, late_seconds, chance):
+    """Returns what was published, and what it cost from the first publish to the last copy."""
+    _, sent = system.sandbox.traffic()
+    used, own = system.cpu_seconds(), time.process_time()
+    idle_before, begun = idle_seconds_per_core(), time.monotonic()
+    published, kept_rate = publish_steadily(system, rate, seconds, chance)
+    elapsed = time.monotonic() - begun
+    idle_share = (idle_seconds_per_core() - idle_before) / elapsed
+    own, until = time.process_time() - own, time.monotonic() + late_seconds
+    while True:
+        read_until_quiet(system, until)
+        used_after = system.cpu_seconds()  # Before counting, which can take long.
+        if system.deliveries.count >= len(published) * len(system.survivors()) or \
+                time.monotonic() >= until:
+            break
+    return published, used_after - used, system.sandbox.traffic()[1] - sent, {
+        "kept_rate": round(kept_rate, 1), "seconds": round(elapsed, 3),
+        "busy_percent": round(max(0, 1 - idle_share) * 100, 1),
+        "observer_percent_of_a_core": round(own / elapsed * 100, 1)}
 
 
 def events(system, rate, seconds, late_seconds, chance):
     """A fixed rate: when the last member has each event, when each member has it, what is lost."""
-    members = system.survivors()
-    busy = sum(cost.cpu_seconds for cost in system.costs())
-    _, sent = system.sandbox.traffic()
-    refused = system.refused()
-    published, kept_rate = publish_steadily(system, rate, seconds, chance)
-    wait_for_copies(system, len(published) * len(members), late_seconds)
+    members, refused = system.survivors(), system.refused()
+    gc.disable()  # A collection would stop the observer for milliseconds.
+    try:
+        published, used, sent, pace = publish_and_wait(system, rate, seconds, late_seconds, chance)
+    finally:
+        gc.enable()
     arrived, duplicates = system.deliveries.take()
     copies = {number: arrived.get(number, {}) for number in published}
     last = [milliseconds(max(at.values()) - published[number])
             for number, at in copies.items() if len(at) == len(members)]
-    each = [milliseconds(at - published[number])
+    each = [(at - published[number]) / 1e6
             for number, by_member in copies.items() for at in by_member.values()]
     delivered = len(each)
-    _, sent_after = system.sandbox.traffic()
-    busy = sum(cost.cpu_seconds for cost in system.costs()) - busy
     prompt = sum(1 for after in last if after <= PROMPT_MS) / len(published)
     return {
-        "rate": rate, "kept_rate": round(kept_rate, 1), "published": len(published),
+        "rate": rate, **pace, "published": len(published),
         "payload_bytes": PAYLOAD_BYTES, "refused": system.refused() - refused,
         "lost_copies": len(published) * len(members) - delivered, "duplicates": duplicates,
         "prompt_share": round(prompt, 4), "last": spread(last, 2), "delivery": spread(each, 2),
         "last_ms": last,
-        "cpu_us_per_delivery": round(busy * 1e6 / max(1, delivered), 2),
-        "bytes_per_delivery": round((sent_after - sent) / max(1, delivered), 1)}
+        "cpu_us_per_delivery": round(used * 1e6 / max(1, delivered), 2),
+        "bytes_per_delivery": round(sent / max(1, delivered), 1)}
+
+
+def is_delivered(step):
+    return step["lost_copies"] == 0 and step["prompt_share"] >= PROMPT_SHARE_MIN
 
 
 def is_sustained(step):
-    return (step["lost_copies"] == 0 and step["prompt_share"] >= PROMPT_SHARE_MIN
-            and step["kept_rate"] >= step["rate"] * RATE_KEPT_MIN)
+    return is_delivered(step) and step["kept_rate"] >= step["rate"] * RATE_KEPT_MIN
 
 
-def rate(system, seconds, chance, tell):
-    """Faster and faster, until something is lost or late. The last thing done with a cluster."""
-    steps = []
-    for wanted in RATES:
-        tell(f"{wanted} events/s")
-        step = events(system, wanted, seconds, LATE_SECONDS, chance)
-        del step["last_ms"]
-        steps.append(step)
+def is_saturated(step):
+    """Whether delays show the queue for a processor, and not the system."""
+    return step.get("busy_percent", 0) >= SATURATED_PERCENT
+
+
+def verdict(steps):
+    """The highest rate below the first that failed, and that failed step, if there is one."""
+    highest = 0
+    for step in sorted(steps, key=lambda step: step["rate"]):
         if not is_sustained(step):
-            break
-    good = [step for step in steps if is_sustained(step)]
-    return {"sustained_per_second": good[-1]["rate"] if good else 0, "steps": steps}
+            return highest, step
+        highest = step["rate"]
+    return highest, None
+
+
+def next_rate(steps):
+    """The rate to try after these steps; nothing when the highest is known."""
+    highest, failed = verdict(steps)
+    return next((wanted for wanted in RATES
+                 if wanted > highest and (not failed or wanted < failed["rate"])), None)
+
+
+def rate(system, fixed_rates, seconds, chance, tell):
+    """Faster and faster, until something is lost or late. The last thing done with a cluster."""
+    steps = list(system.fixed_steps)
+
+    def measure(wanted):
+        tell(f"{wanted} events/s")
+        steps.append(events(system, wanted, seconds, PROMPT_MS / 1000, chance))
+
+    for wanted in [] if steps else fixed_rates:
+        if wanted <= system.fixed_rate_max and not verdict(steps)[1]:
+            measure(wanted)
+    while wanted := next_rate(steps):
+        measure(wanted)
+    highest, failed = verdict(steps)
+    return {"sustained_per_second": highest,
+            "is_limited_by_observer": not failed or is_delivered(failed),
+            "steps": [{key: value for key, value in step.items() if key != "last_ms"}
+                      for step in steps]}
 
 
 def chance_of(*words):

@@ -5,10 +5,10 @@ from sidebyside import report
 PANELS = (
     "join: all list all, median",
     "SIGKILL: last survivor, median",
-    "event to the last member, p50",
-    "event to the last member, p99",
-    "events/s, all prompt, none lost",
-    "CPU per delivery at 100/s",
+    "events at 10/s: last member, p50",
+    "events at 300/s: last member, p50",
+    "highest rate without loss",
+    "events at 300/s: CPU per delivery",
     "idle: CPU of one core",
     "idle: proportional (PSS)",
     "idle: sent",
@@ -32,7 +32,8 @@ def draw(document, path):
     matplotlib.use("Agg")
     from matplotlib import pyplot, ticker  # pylint: disable=import-outside-toplevel
 
-    rows = {row.label: row for row in reversed(report.ROWS)}  # Of two with one label the first.
+    known = [*report.rows(document), *report.event_rows(10), *report.event_rows(300)]
+    rows = {row.label: row for row in reversed(known)}  # Of two with one label the first.
     height = -(-len(PANELS) // COLUMNS)
     figure, axes = pyplot.subplots(height, COLUMNS, squeeze=False, figsize=(
         PANEL_INCHES[0] * COLUMNS, PANEL_INCHES[1] * height))

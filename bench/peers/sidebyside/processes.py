@@ -1,15 +1,18 @@
 """The processes under test, and what the kernel says they cost."""
 
+import ctypes
 import dataclasses
 import os
 import pathlib
 import signal
 import subprocess
+import time
 
 from daemons import environment
 
 END_SECONDS = 10
 LAST_WORDS_BYTES = 400
+LIBC = ctypes.CDLL(None)
 
 
 @dataclasses.dataclass
@@ -27,9 +30,19 @@ class Cost:
 
 
 def cpu_seconds(pid):
-    """To the nanosecond: ticks (utime, stime) are too coarse for an idle daemon."""
-    return sum(int((task / "schedstat").read_text().split()[0])
-               for task in pathlib.Path(f"/proc/{pid}/task").iterdir()) / 1e9
+    """To the nanosecond: the sum of schedstat of all threads, also of those that have ended."""
+    clock = ctypes.c_int()
+    if error := LIBC.clock_getcpuclockid(pid, ctypes.byref(clock)):
+        raise OSError(error, f"no processor time of process {pid}: {os.strerror(error)}")
+    return time.clock_gettime(clock.value)
+
+
+def idle_seconds_per_core():
+    """How long the cores that we may use have been idle, on average."""
+    cores = {f"cpu{number}" for number in os.sched_getaffinity(0)}
+    lines = (line.split() for line in pathlib.Path("/proc/stat").read_text().splitlines())
+    ticks = sum(int(words[4]) + int(words[5]) for words in lines if words[0] in cores)
+    return ticks / os.sysconf("SC_CLK_TCK") / len(cores)
 
 
 def wakeups(pid):

@@ -10,7 +10,8 @@ import select
 import socket
 import time
 
-READ_BYTES = 1 << 18
+READ_BYTES = 1 << 16  # Below the size from which malloc maps memory for each read.
+EPOLL_RESOLUTION_SECONDS = 0.001
 RECEIVE_BUFFER_BYTES = 1 << 22
 CONNECT_SECONDS = 5
 
@@ -61,17 +62,20 @@ class Connection:
         if not self._waiting:
             self._reactor.modify(self, select.EPOLLIN)
 
-    def receive(self):
+    def read(self):
+        """What has arrived; empty at the end of the stream; None if nothing has."""
         try:
-            data = os.read(self._fd, READ_BYTES)
+            return os.read(self._fd, READ_BYTES)
         except BlockingIOError:
-            return
+            return None
         except OSError:
-            data = b""
-        if data:
-            self._on_data(time.monotonic_ns(), data)
-        else:
+            return b""
+
+    def deliver(self, now, data):
+        if not data:
             self.close()
+        elif self.is_open:
+            self._on_data(now, data)
 
     def close(self):
         if self._stream is None:
@@ -133,20 +137,32 @@ class Reactor:
         del self._connections[connection.fileno()]
 
     def turn(self, seconds):
-        """Serves what is ready; waits for that at most so long."""
+        """Serves what is ready; waits for that at most so long. Returns whether anything was read.
+
+        All connections are read before any data is parsed, so parsing delays no time stamp.
+        """
         for due in self._repeated:
             if due[0] <= time.monotonic():
                 due[0] = due[1]()
         for next_time, _ in self._repeated:
             seconds = min(seconds, next_time - time.monotonic())
+        if 0 < seconds < EPOLL_RESOLUTION_SECONDS:
+            # epoll would round up, and events at 1,000 a second would be published in pairs.
+            select.select([self._epoll], [], [], seconds)
+            seconds = 0
+        received = []
         for number, events in self._epoll.poll(max(0, seconds)):
             connection = self._connections.get(number)
             if connection is None:
                 continue  # Closed by what was served before it in this turn.
             if events & select.EPOLLOUT:
                 connection.flush()
-            if connection.is_open and events & ~select.EPOLLOUT:
-                connection.receive()
+            if connection.is_open and events & ~select.EPOLLOUT and \
+                    (data := connection.read()) is not None:
+                received.append((connection, time.monotonic_ns(), data))
+        for connection, now, data in received:
+            connection.deliver(now, data)
+        return bool(received)
 
     def run(self, seconds):
         until = time.monotonic() + seconds

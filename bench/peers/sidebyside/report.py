@@ -3,10 +3,16 @@
 import dataclasses
 import typing
 
+from sidebyside import calls, measures
 from sidebyside.samples import median, percentile
 
 REFERENCE = "grapevine"
-COST_RATES = (100, 1000)
+NOTES = {
+    "*": f"* The cores were saturated: at least {measures.SATURATED_PERCENT} % busy, the observer "
+         "and all other processes included.",
+    "+": "+ The observer was the limit: it could not publish at the next rate, and nothing was "
+         "lost or late.",
+}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -19,45 +25,79 @@ class Row:
     digits: int
     take: typing.Callable  ## From the list of values to a number, or nothing.
     has_ratio: bool = True
+    rate: int | None = None  ## Only the results at this rate.
+    mark: typing.Callable = lambda results: ""  ## From the list of values to a key of NOTES.
 
 
 def _kills(results, key):
     return [kill[key] for values in results for kill in values["kills"]]
 
 
+def of_runs(take):
+    """The median of the runs that have this figure."""
+    return lambda results: median([figure for values in results
+                                   if (figure := take(values)) is not None])
+
+
 def _of_members(key):
-    return lambda results: median([number for values in results
-                                   for number in values[key] or ()])
+    return of_runs(lambda values: median(values[key] or ()))
 
 
 def _mean(key):
-    return lambda results: median([values[key] for values in results
-                                   if values[key] is not None])
+    return of_runs(lambda values: values.get(key))
 
 
-def _events(group, key):
-    return lambda results: median([values[group][key] for values in results
-                                   if key in values[group]])
+def _in(group, key):
+    return of_runs(lambda values: values[group].get(key))
 
 
 def _sum(key):
     return lambda results: sum(values[key] for values in results)
 
 
-def _at_rate(wanted, key):
-    return lambda results: median([step[key] for values in results for step in values["steps"]
-                                   if step["rate"] == wanted and step["lost_copies"] == 0])
+def _in_most_runs(sign, is_true):
+    return lambda results: sign if 2 * sum(map(is_true, results)) > len(results) else ""
 
 
-def _in(group, key):
-    return lambda results: max(values[group][key] for values in results)
+def event_rows(rate):
+    saturated = _in_most_runs("*", measures.is_saturated)
+    at = f"events at {rate}/s"
+    return (
+        *(Row("events", f"{at}: last member, {key}", "ms", 2, _in("last", key), rate=rate,
+              mark=saturated) for key in ("p50", "p99")),
+        Row("events", f"{at}: CPU per delivery", "us", 0, _mean("cpu_us_per_delivery"), rate=rate),
+        Row("events", f"{at}: sent per delivery", "B", 0, _mean("bytes_per_delivery"), rate=rate),
+        Row("events", f"{at}: cores busy", "%", 0, _mean("busy_percent"), False, rate),
+        Row("events", f"{at}: copies lost in all runs", "", 0, _sum("lost_copies"), False, rate))
 
 
-def _worst(key):
-    return lambda results: max(values[key] for values in results)
+def counted(what, rate, roles):
+    """Calls or allocations of these roles per delivery; at the rate 0, per member and second."""
+    def take(values):
+        step = next(step for step in values["steps"] if step["rate"] == rate)
+        if step[what] is None:
+            return None
+        total = sum(sum(step[what][role].values()) if what == "calls" else step[what][role]
+                    for role in roles)
+        members = sum(1 if role == "publisher" else values["members"] - 1 for role in roles)
+        return total / members / (step["published"] if rate else step["seconds"])
+
+    return of_runs(take)
 
 
-ROWS = (
+def call_rows():
+    everybody = ("publisher", "receivers")
+    for what, name in (("calls", "system calls"), ("allocations", "allocations")):
+        for rate in calls.RATES:
+            for label, roles in (("per delivery", everybody), ("of a receiver", ("receivers",)),
+                                 ("of the publisher", ("publisher",))):
+                yield Row("calls", f"{name} at {rate}/s: {label}", "", 2,
+                          counted(what, rate, roles))
+        yield Row("calls", f"{name} of a member without events", "/s", 1,
+                  counted(what, 0, everybody))
+
+
+MEMBERSHIP_ROWS = (
     Row("join", "join: all list all, median", "ms", 0,
         lambda results: median([values["last_ms"] for values in results])),
     Row("join", "join: worst run", "ms", 0,
@@ -71,17 +111,12 @@ ROWS = (
     Row("detect", "SIGKILL: each survivor, p99", "ms", 0,
         lambda results: percentile([after for each in _kills(results, "each_ms")
                                     for after in each], 0.99)),
-    Row("detect", "false deaths", "", 0, _sum("false_deaths"), False),
-    Row("events", "event to the last member, p50", "ms", 1, _events("last", "p50")),
-    Row("events", "event to the last member, p99", "ms", 1, _events("last", "p99")),
-    Row("events", "event to the last member, max", "ms", 1, _events("last", "max")),
-    Row("events", "event to each member, p50", "ms", 1, _events("delivery", "p50")),
-    Row("events", "copies lost", "", 0, _sum("lost_copies"), False),
-    Row("rate", "events/s, all prompt, none lost", "/s", 0, _mean("sustained_per_second")),
-    *(Row("rate", f"CPU per delivery at {rate}/s", "us", 1, _at_rate(rate, "cpu_us_per_delivery"))
-      for rate in COST_RATES),
-    *(Row("rate", f"wire bytes per delivery at {rate}/s", "B", 0,
-          _at_rate(rate, "bytes_per_delivery")) for rate in COST_RATES),
+    Row("detect", "SIGKILL: false deaths in all runs", "", 0, _sum("false_deaths"), False),
+)
+OTHER_ROWS = (
+    Row("rate", "highest rate without loss", "/s", 0, _mean("sustained_per_second"),
+        mark=_in_most_runs("+", lambda values: values.get("is_limited_by_observer", False))),
+    *call_rows(),
     Row("idle", "idle: CPU of one core", "%", 3, _of_members("cpu_percent")),
     Row("idle", "idle: wake-ups", "/s", 1, _of_members("wakeups_per_second")),
     Row("idle", "idle: resident (RSS)", "MiB", 1, _of_members("rss_mib")),
@@ -89,22 +124,36 @@ ROWS = (
     Row("idle", "idle: sent", "B/s", 0, _mean("bytes_per_second")),
     Row("idle", "idle: sent", "packets/s", 1, _mean("packets_per_second")),
     Row("partition", "partition: last to list the other half as gone", "ms", 0,
-        lambda results: max(values["noticed"].get("max", 0) for values in results)),
-    Row("partition", "partition healed: all list all", "ms", 0, _worst("healed_ms")),
-    Row("vanish", "silent host: last to know, worst", "ms", 0,
-        lambda results: max(host["last_ms"] for values in results for host in values["hosts"])),
-    Row("vanish", "silent host: false deaths", "", 0, _sum("false_deaths"), False),
-    Row("loss", "30% loss: healthy members taken for dead", "", 0, _sum("false_deaths"), False),
+        of_runs(lambda values: None if values["not_noticed"] else values["noticed"]["max"])),
+    Row("partition", "partition: entries not removed in time", "", 0, _mean("not_noticed"), False),
+    Row("partition", "partition healed: all list all", "ms", 0, _mean("healed_ms")),
+    Row("vanish", "silent host: last to know, median", "ms", 0,
+        lambda results: median([host["last_ms"] for values in results
+                                for host in values["hosts"]])),
+    Row("vanish", "silent host: false deaths in all runs", "", 0, _sum("false_deaths"), False),
+    Row("loss", "30% loss: false deaths in all runs", "", 0, _sum("false_deaths"), False),
     Row("loss", "30% loss: SIGKILL, last survivor", "ms", 0, _in("kill", "last_ms")),
-    Row("loss", "30% loss: event to the last member, p99", "ms", 0,
-        lambda results: max(values["events"]["last"].get("p99", 0) for values in results)),
-    Row("loss", "30% loss: copies lost", "", 0, _in("events", "lost_copies"), False),
+    *(Row("loss", f"30% loss: event to the last member, {key}", "ms", 0,
+          of_runs(lambda values, key=key: values["events"]["last"].get(key)))
+      for key in ("p50", "p99")),
+    Row("loss", "30% loss: copies lost in all runs", "", 0,
+        lambda results: sum(values["events"]["lost_copies"] for values in results), False),
     Row("stalls", "stalls: healthy members taken for dead", "", 0,
-        _worst("healthy_taken_for_dead"), False),
+        _mean("healthy_taken_for_dead"), False),
     Row("stalls", "stalls: stalled members taken for dead", "", 0,
-        _worst("stalled_taken_for_dead"), False),
-    Row("stalls", "stalls over: all list all", "ms", 0, _worst("full_after_ms")),
+        _mean("stalled_taken_for_dead"), False),
+    Row("stalls", "stalls over: all list all", "ms", 0, _mean("full_after_ms")),
 )
+
+
+def rates(document):
+    return sorted({entry["values"]["rate"] for entry in document["results"]
+                   if entry["measure"] == "events" and "values" in entry})
+
+
+def rows(document):
+    return [*MEMBERSHIP_ROWS, *(row for rate in rates(document) for row in event_rows(rate)),
+            *OTHER_ROWS]
 
 
 def sizes(document):
@@ -116,26 +165,35 @@ def entries(document, members, system, measure):
             and entry["system"] == system and entry["measure"] == measure]
 
 
+def _results(row, found):
+    return [entry["values"] for entry in found if "values" in entry
+            and (row.rate is None or entry["values"]["rate"] == row.rate)]
+
+
 def value_of(row, found):
     """The number of one cell, or the reason why there is none, or nothing."""
-    good = [entry["values"] for entry in found if "values" in entry]
-    if good:
+    if good := _results(row, found):
         return row.take(good)
-    return found[0]["trouble"] if found else None
+    return next((entry["trouble"] for entry in found if "trouble" in entry), None)
+
+
+def mark_of(row, found):
+    return row.mark(_results(row, found))
 
 
 def _ratio(ratio):
     if ratio < 0.001:
         return "<0.001x" if ratio > 0 else "0x"
-    return f"{ratio:.0f}x" if ratio >= 100 else f"{ratio:.2g}x"
+    return f"{ratio:.0f}x" if ratio >= 100 else f"{ratio:.{3 if ratio >= 1 else 2}g}x"
 
 
-def _cell(row, value, reference):
+def _cell(row, found, reference):
+    value = value_of(row, found)
     if value is None:
         return "-"
     if isinstance(value, str):
         return "failed"
-    text = f"{value:.{row.digits}f}"
+    text = f"{value:.{row.digits}f}{mark_of(row, found)}"
     if row.has_ratio and reference:
         text += f" ({_ratio(value / reference)})"
     return text
@@ -173,23 +231,26 @@ def merged(documents):
 
 def table(document):
     """All blocks, as text."""
-    out = []
+    out, marks = [], set()
     for members in sizes(document):
         systems = [name for name in document["systems"]
                    if any(entry["system"] == name and entry["members"] == members
                           for entry in document["results"])]
         lines = [[f"N = {members}", *systems]]
-        for row in ROWS:
-            by_system = {name: value_of(row, entries(document, members, name, row.measure))
-                         for name in systems}
-            if all(value is None for value in by_system.values()):
+        for row in rows(document):
+            found = {name: entries(document, members, name, row.measure) for name in systems}
+            if all(value_of(row, each) is None for each in found.values()):
                 continue
-            reference = by_system.get(REFERENCE)
+            reference = value_of(row, found.get(REFERENCE, []))
             reference = reference if isinstance(reference, (int, float)) else None
+            marks.update(mark_of(row, each) for each in found.values())
             lines.append([f"{row.label}, {row.unit}" if row.unit else row.label, *(
-                _cell(row, value, None if name == REFERENCE else reference)
-                for name, value in by_system.items())])
+                _cell(row, each, None if name == REFERENCE else reference)
+                for name, each in found.items())])
         out += [*_aligned(lines), ""]
-    troubles = [f"{entry['system']}, N = {entry['members']}, {entry['measure']}: "
-                f"{entry['trouble']}" for entry in document["results"] if "trouble" in entry]
-    return "\n".join([*out, *troubles])
+    return "\n".join([*out, *(NOTES[sign] for sign in NOTES if sign in marks), *troubles(document)])
+
+
+def troubles(document):
+    return [f"{entry['system']}, N = {entry['members']}, {entry['measure']}: {entry['trouble']}"
+            for entry in document["results"] if "trouble" in entry]

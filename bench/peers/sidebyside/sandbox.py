@@ -147,10 +147,10 @@ class Sandbox:
             os.chown(folder, self.user(index), self.user(index))
         return folder
 
-    def copy_of(self, program):
+    def copy_of(self, program, name=None):
         """A copy that every user may run: the original may be in a home that is closed."""
         program = pathlib.Path(program)
-        copy = self.folder / program.name
+        copy = self.folder / (name or program.name)
         if not copy.exists():
             shutil.copyfile(program, copy)
             copy.chmod(0o755)

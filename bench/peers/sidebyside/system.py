@@ -9,12 +9,13 @@ an event is published. It reports what a member's own list says by `saw_alive` a
 Both are connections of our one process; nothing runs beside a member to observe it.
 """
 
+import math
 import re
 import shutil
 import subprocess
 import time
 
-from sidebyside.processes import Process, cost
+from sidebyside.processes import Process, cost, cpu_seconds
 from sidebyside.reactor import Reactor
 from sidebyside.trouble import Trouble
 
@@ -26,6 +27,7 @@ READY_SECONDS = 60
 
 MEASURES = ("join", "idle", "events", "rate", "detect")
 TAILS = ("partition", "vanish", "loss", "stalls")
+SERVICES = ("registration", "check", "deregistration", "memory", "dns", "silent", "quorum")
 
 
 def payload_of(number):
@@ -33,29 +35,35 @@ def payload_of(number):
 
 
 class Deliveries:
-    """Which events reached which member, and when."""
+    """Which events reached which member, and when. Nothing is parsed until somebody asks."""
 
     def __init__(self):
-        self.count = 0
+        self._count = 0
         self._chunks = []
+        self._unparsed = []
+        self._rests = {}  # By observer: a marker may be split between two reads.
 
     def feeder(self, observer):
-        """What takes the bytes of one member's stream. A marker may be split between two reads."""
-        rest = b""
+        """What takes the bytes of one member's stream."""
+        return lambda now, data: self._unparsed.append((now, observer, data))
 
-        def feed(now, data):
-            nonlocal rest
-            data = rest + data
-            found = MARKER.findall(data)
-            if found:
-                self.count += len(found)
+    @property
+    def count(self):
+        self._parse()
+        return self._count
+
+    def _parse(self):
+        for now, observer, data in self._unparsed:
+            data = self._rests.get(observer, b"") + data
+            if found := MARKER.findall(data):
+                self._count += len(found)
                 self._chunks.append((now, observer, found))
-            rest = data[1 - MARKER_BYTES:]
-
-        return feed
+            self._rests[observer] = data[1 - MARKER_BYTES:]
+        self._unparsed.clear()
 
     def take(self):
         """By event, by observer: when it came first. And how many came more than once."""
+        self._parse()
         arrived, duplicates = {}, 0
         for now, observer, found in self._chunks:
             for text in found:
@@ -64,7 +72,7 @@ class Deliveries:
                     duplicates += 1
                 else:
                     by_observer[observer] = now
-        self.count, self._chunks = 0, []
+        self._count, self._chunks = 0, []
         return arrived, duplicates
 
 
@@ -76,10 +84,12 @@ class System:
     program = ""  ## Started for each member.
     package = ""  ## What brings that program.
     version_words = ("--version",)
-    debian_package = None  ## Whose version is told too.
-    measures = (*MEASURES, *TAILS)
-    measures_unless_named = MEASURES
-    runs_max = None  ## Fresh clusters for join and detect; fewer than asked for when each is slow.
+    debian_package: str | None = None  ## Whose version is told too.
+    measures: tuple[str, ...] = (*MEASURES, "calls", *TAILS)
+    measures_unless_named: tuple[str, ...] = MEASURES
+    runs_max: int | None = None  ## Fewer runs than asked for, when each is slow.
+    fixed_rate_max = math.inf  ## More would leave a backlog that spoils the next measure.
+    retained_events_max = 0  ## So many events fill what a member retains, if `is_counted`.
     has_connections = True  ## Whether members speak TCP to each other.
     changes_are_logs = False  ## Read from what a member writes, by `open_log`, and never closed.
     detect_seconds_max = 60
@@ -98,6 +108,9 @@ class System:
         self.deliveries = Deliveries()
         self.last_spawn_at = None
         self.first_spawn_at = None
+        self.is_counted = False  ## Set before `start`, for the measure `calls`.
+        self.is_warm = False
+        self.fixed_steps = []  ## The results of the measure `events`.
         self._changes = [None] * count
         self._events = [None] * count
         self._publishers = [None] * count
@@ -125,6 +138,14 @@ class System:
     def arguments(self, index):
         """The command line of a member."""
         raise NotImplementedError
+
+    def variables(self, index):
+        """What a member has in its environment."""
+        return {}
+
+    def allocations(self):
+        """How many each member has made so far; nothing if they are not counted."""
+        return []
 
     def open_changes(self, index):
         """A connection that tells what the list of this member says; nothing if it is too early."""
@@ -219,7 +240,7 @@ class System:
     def spawn(self, index):
         self.processes[index] = Process(
             self.arguments(index), self.sandbox.member_folder(self.life, index),
-            self.sandbox.user(index), pipe=self.changes_are_logs)
+            self.sandbox.user(index), pipe=self.changes_are_logs, variables=self.variables(index))
 
     def survivors(self):
         return [index for index in range(self.count) if index not in self.killed]
@@ -254,6 +275,7 @@ class System:
             raise Trouble(f"no streams of events within {READY_SECONDS} s")
 
     def unsubscribe(self):
+        self.is_warm = False
         self._events = self._close_all(self._events)
         self._publishers = self._close_all(self._publishers)
 
@@ -289,6 +311,9 @@ class System:
     def costs(self):
         """Of each member that was not killed."""
         return [cost(self.processes[index].pid) for index in self.survivors()]
+
+    def cpu_seconds(self):
+        return sum(cpu_seconds(self.processes[index].pid) for index in self.survivors())
 
     def false_deaths_since(self, before):
         """Members that lived and were taken for dead, by whomever, behind so many `deaths`."""

@@ -1,11 +1,14 @@
 """Grapevine: `grapevine agent`, its HTTP API and server-sent events. Sealed, as always."""
 
 import re
+import sys
 
 from daemons import BINARY
 from harness import KEY
 
+from sidebyside import calls
 from sidebyside.system import System
+from sidebyside.trouble import Trouble
 
 HTTP_PORT, GOSSIP_PORT = 9470, 9471
 
@@ -20,10 +23,12 @@ class Grapevine(System):
     program = BINARY
     package = "./dev bench builds it, or name the program in GRAPEVINE_BINARY"
     has_connections = False
+    # The least retention is 1 MiB, and an event counts as its payload and 256 bytes more.
+    retained_events_max = 2**20 // (64 + 256) + 1000
 
     def __init__(self, sandbox, count, options):
         super().__init__(sandbox, count, options)
-        self._program = sandbox.copy_of(BINARY)
+        self._program = sandbox.copy_of(self.program, self.name)
         self._accepted = self._refused = 0
 
     def arguments(self, index):
@@ -32,7 +37,23 @@ class Grapevine(System):
         return [self._program, "agent", "--state", folder / "state", "--name", f"m{index}",
                 "--http-bind", f"{address}:{HTTP_PORT}", "--http-anonymous", "loopback",
                 "--overlay", "bench", "--bind", f"{address}:{GOSSIP_PORT}", "--key", KEY,
-                "--seed", f"{self.sandbox.address(0)}:{GOSSIP_PORT}", "--profile", self.profile]
+                "--seed", f"{self.sandbox.address(0)}:{GOSSIP_PORT}", "--profile", self.profile,
+                *(["--retention-bytes", "1MiB"] if self.is_counted else [])]
+
+    def _counter(self, index):
+        return self.sandbox.member_folder(self.life, index) / "allocations"
+
+    def variables(self, index):
+        return {"LD_PRELOAD": str(self.sandbox.copy_of(calls.COUNTER)),
+                "ALLOCATIONS_FILE": str(self._counter(index))} if self.is_counted else {}
+
+    def allocations(self):
+        files = [self._counter(index) for index in range(self.count)]
+        counts = [int.from_bytes(file.read_bytes(), sys.byteorder) if file.exists() else 0
+                  for file in files]
+        if not all(counts):
+            raise Trouble("no allocation was counted: the program must use the shared glibc")
+        return counts
 
     def _stream(self, index, query, on_data):
         address = self.sandbox.address(index)
@@ -72,3 +93,10 @@ class GrapevineFast(Grapevine):
     about = "profile fast, sealed with ChaCha20-Poly1305"
     profile = "fast"
     measures_unless_named = ("join", "idle", "detect")  # Of events it makes nothing else.
+
+
+class Against(Grapevine):
+    """Another build of Grapevine. `--against` sets its program."""
+
+    name = "against"
+    package = "the program that --against names"

@@ -21,6 +21,7 @@ class Memberlist(System):
     program = str(PROGRAM)
     package = "golang 1.25 or newer; the library comes from the Go module proxy"
     version_words = ("-version",)
+    fixed_rate_max = 10
 
     def __init__(self, sandbox, count, options):
         super().__init__(sandbox, count, options)

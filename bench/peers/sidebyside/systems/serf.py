@@ -23,6 +23,7 @@ class Serf(System):
     version_words = ("version",)
     package = "Debian package serf"
     debian_package = "serf"
+    fixed_rate_max = 10
 
     def arguments(self, index):
         address = self.sandbox.address(index)
