@@ -9,8 +9,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent.parent / "tests" / "system")]
 
 # pylint: disable=wrong-import-position
-from sidebyside import calls, command, measures, msgpack, report, samples
-from sidebyside.system import Deliveries, System, payload_of
+from sidebyside import calls, command, measures, msgpack, page, report, samples, web
+from sidebyside.system import SERVICES, Deliveries, System, payload_of
 from sidebyside.systems import grapevine, nats, serf
 
 
@@ -133,6 +133,36 @@ class PlanTest(unittest.TestCase):
         with self.assertRaisesRegex(SystemExit, "--against PATH"):
             self.plan("--systems against")
 
+    def test_consul_is_compared_by_the_measures_of_services(self):
+        self.assertEqual(self.plan("--systems grapevine,consul --runs 1"),
+                         [(name, 1, *SERVICES) for name in ("grapevine", "consul")])
+        with self.assertRaisesRegex(SystemExit, "--members: whole numbers from 5"):
+            self.plan("--measures quorum --members 4")
+
+    def test_systems_and_measures_select_a_part_of_the_page(self):
+        self.assertEqual(self.plan("--page --systems nats,consul --measures calls,dns --runs 1"),
+                         [("nats", 1, "calls"), ("consul", 1, "dns")])
+        with self.assertRaisesRegex(SystemExit, "none of these systems"):
+            self.plan("--page --systems consul --measures calls")
+
+    def test_a_comparison_measures_both_programs_alike(self):
+        planned = self.plan("--compare --against x")
+        self.assertEqual([cluster[0] for cluster in planned], ["grapevine", "against"] * 4)
+        self.assertEqual([cluster[1:] for cluster in planned[::2]],
+                         [cluster[1:] for cluster in planned[1::2]])
+
+
+class WebTest(unittest.TestCase):
+    def test_an_answer_is_taken_only_when_it_is_complete(self):
+        for rest in (b"Content-Length: 5\r\n\r\nhello",
+                     b"Transfer-Encoding: chunked\r\n\r\n2\r\nhe\r\n3\r\nllo\r\n0\r\n\r\n"):
+            whole = b"HTTP/1.1 200 OK\r\nX-Index: 7\r\n" + rest
+            for cut in range(len(whole)):
+                self.assertEqual(web.take_answer(whole[:cut]), (None, whole[:cut]))
+            answer, left = web.take_answer(whole + b"HTTP")
+            self.assertEqual((answer.status, answer.headers["x-index"], answer.body, left),
+                             (200, "7", b"hello", b"HTTP"))
+
 
 def step(rate, **changes):
     return {"lost_copies": 0, "prompt_share": 1.0, "kept_rate": rate, "rate": rate, **changes}
@@ -201,6 +231,18 @@ class ReportTest(unittest.TestCase):
     def test_a_delay_is_marked_if_most_runs_were_saturated(self):
         for busy, text in (((90, 90, 10), "1.00*"), ((100, 89.9, 89.9), "1.00")):
             self.assertEqual(self.cell("p50", *((10, 1, each, 0) for each in busy)), text)
+
+    def test_the_page_shows_saturation_losses_and_what_did_not_happen(self):
+        events = {"rate": 300, "last": {"p50": 1, "p99": 2}, "busy_percent": 95, "lost_copies": 3}
+        quorum = {"read_ms": None, "stale_read_ms": 4, "registration_ms": None}
+        lines = page.tables({"systems": ["nats", "consul"], "results": [
+            self.entry("nats", "events", values=events),
+            self.entry("consul", "quorum", values=quorum)]}).splitlines()
+        for line in ("| 5 | 300 | 1.00 / 2.00\\* |", "\\" + report.NOTES["*"],
+                     "nats lost 3 copies with 5 hosts at 300 a second.", "| 5 hosts | consul |",
+                     "| lost quorum: a read answers, ms | no |",
+                     "| lost quorum: a stale read answers, ms | 4.0 |"):
+            self.assertIn(line, lines)
 
     def test_results_of_several_runs_are_one_table(self):
         one = {"systems": ["grapevine"], "results": [1], "versions": {"grapevine": "a"},

@@ -33,6 +33,7 @@ def test_grapevine_alone():
     found = {entry["measure"]: entry["values"] for entry in document["results"]}
     check(len(found["join"]["each_ms"]) == 4, "every member has listed every other")
     check(found["events"]["lost_copies"] == 0, "every event has reached every member", found)
+    check(found["events"]["cpu_us_per_delivery"] > 0, "its processor time is known", found)
     check(len(found["detect"]["kills"][0]["each_ms"]) == 3, "every survivor knows of a death")
     if TIMED:  # The profile `fast` declares a member dead that is stopped for 150 ms.
         check(found["detect"]["false_deaths"] == 0, "and of no other")

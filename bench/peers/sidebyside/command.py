@@ -13,8 +13,8 @@ import subprocess
 import sys
 import time
 
-from sidebyside import calls, measures, plan, plot, report, sandbox, tails
-from sidebyside.system import MEASURES, TAILS
+from sidebyside import calls, measures, page, plan, plot, report, sandbox, services, tails
+from sidebyside.system import MEASURES, SERVICES, TAILS
 from sidebyside.trouble import Trouble
 
 SYSTEMS = {
@@ -25,21 +25,40 @@ SYSTEMS = {
     "memberlist": "memberlist.Memberlist",
     "nats": "nats.Nats",
     "floor": "floor.Floor",
+    "consul": "consul.Consul",
     "redis": "redis.Redis",
     "zookeeper": "zookeeper.ZooKeeper",
     "zookeeper-30s": "zookeeper.ZooKeeper30s",
 }
 
-KNOWN_MEASURES = (*MEASURES, "calls", *TAILS)
+KNOWN_MEASURES = (*MEASURES, "calls", *SERVICES, *TAILS)
 
-FULL = {"systems": ",".join(name for name in SYSTEMS if name != "against"),
+FULL = {"systems": ",".join(name for name in SYSTEMS if name not in ("against", "consul")),
         "members": "5,20,50,100", "measures": "", "runs": 3, "fault_runs": 0, "kills": 1,
         "rates": "10,300,1000", "seconds": 10, "fast_seconds": 3, "rate_seconds": 2, "settle": 11,
-        "idle_seconds": 20, "fault_seconds": 60}
+        "idle_seconds": 20, "fault_seconds": 60, "samples": 20, "shared": ()}
 QUICK = {"systems": "grapevine,serf,nats", "members": "5,20", "runs": 1, "seconds": 5,
          "idle_seconds": 10, "fault_seconds": 20}
 TAILED = {"systems": "grapevine,grapevine-fast,serf", "members": "50",
           "measures": ",".join(("join", *TAILS)), "runs": 10, "fault_runs": 1, "kills": 3}
+DISCOVERY: dict[str, object] = {
+    "systems": "grapevine,consul", "members": "10", "measures": ",".join(SERVICES)}
+# To save time, these two let more measures share a cluster than plan.GROUPS does.
+COMPARE = {"systems": "grapevine", "members": "20", "fault_runs": 1,
+           "measures": "idle,events,registration,detect,partition,loss",
+           "shared": (("idle", "events", "registration", "detect"), ("partition", "loss")),
+           "seconds": 5, "fast_seconds": 2, "idle_seconds": 5, "fault_seconds": 6, "samples": 15}
+MEMBERSHIP: dict[str, object] = {
+    "members": "20", "measures": "idle,detect,vanish", "runs": 1, "idle_seconds": 10,
+    "shared": (("idle", "detect", "vanish"),)}
+PAGE: tuple[dict[str, object], ...] = (
+    {"systems": "grapevine,nats,floor", "members": "20,50", "measures": "events,rate",
+     "fast_seconds": 2},
+    {"systems": "grapevine,nats,floor", "members": "20", "measures": "calls", "runs": 1},
+    DISCOVERY,
+    {"systems": "grapevine,grapevine-fast,serf", "members": "20", "measures": "join", "runs": 2},
+    {**MEMBERSHIP, "systems": "grapevine,grapevine-fast", "kills": 3},
+    {**MEMBERSHIP, "systems": "serf"})  # Each of its kills takes ten seconds.
 
 FAST_RATE = 100
 
@@ -54,7 +73,7 @@ def parser():
     shown = argparse.ArgumentParser(
         prog="bench/peers/run", description="Grapevine and its peers, side by side.",
         epilog=EPILOG, formatter_class=argparse.RawDescriptionHelpFormatter)
-    shown.add_argument("--systems", help=f"some of {FULL['systems']}")
+    shown.add_argument("--systems", help=f"some of {','.join(SYSTEMS)}")
     shown.add_argument("--against", metavar="PATH",
                        help="another grapevine program, measured as the column `against`")
     shown.add_argument("--members", help=f"cluster sizes, {FULL['members']} unless given")
@@ -65,15 +84,22 @@ def parser():
     shown.add_argument("--rates", help=f"events a second, {FULL['rates']} unless given")
     shown.add_argument("--seconds", type=float, help=f"of events at a rate below {FAST_RATE}/s")
     shown.add_argument("--fast-seconds", type=float, help="of events at a higher rate")
-    shown.add_argument("--rate-seconds", type=float, help="of each step of rate and calls")
+    shown.add_argument("--rate-seconds", type=float, help="of each step of rate, calls and dns")
     shown.add_argument("--settle", type=float,
                        help="seconds from the last start until costs and events are measured")
     shown.add_argument("--idle-seconds", type=float, help="for how long idle costs are measured")
     shown.add_argument("--fault-seconds", type=float,
                        help="how long a partition, loss and stalls last")
-    shown.add_argument("--tails", action="store_true",
-                       help="when things go wrong: N = 50, ten joins and each fault")
-    shown.add_argument("--quick", action="store_true", help="about five minutes, small clusters")
+    shown.add_argument("--samples", type=int, help="of each change of a service, in each run")
+    shown.add_argument("--quick", action="store_true", help="about ten minutes, small clusters")
+    presets = shown.add_mutually_exclusive_group()
+    presets.add_argument("--tails", action="store_true",
+                         help="when things go wrong: N = 50, ten joins and each fault")
+    presets.add_argument("--compare", action="store_true",
+                         help="five minutes beside the program of --against")
+    presets.add_argument("--page", action="store_true",
+                         help="the tables of docs/benchmarks.md, in 20 minutes; --systems and "
+                         "--measures select a part")
     shown.add_argument("--json", metavar="FILE", help="write every sample there")
     shown.add_argument("--plot", metavar="FILE.svg", help="draw it (needs python3-matplotlib)")
     shown.add_argument("--show", nargs="+", metavar="FILE.json",
@@ -83,25 +109,55 @@ def parser():
 
 
 def parse(arguments):
-    options = parser().parse_args(arguments)
-    for chosen in (TAILED if options.tails else {}, QUICK if options.quick else {}, FULL):
-        for name, value in chosen.items():
-            if getattr(options, name) is None:
-                setattr(options, name, value)
-    options.systems = options.systems.split(",")
-    options.measures = options.measures.split(",") if options.measures else []
-    options.members = numbers("--members", options.members, 2, sandbox.MEMBERS_MAX)
-    options.rates = sorted(numbers("--rates", options.rates, 1, measures.RATES[-1]))
-    for given, known in ((options.systems, SYSTEMS), (options.measures, KNOWN_MEASURES)):
-        for name in given:
+    """The command line. Its `parts` have all settings: one part, or those of the page."""
+    given = parser().parse_args(arguments)
+    systems, chosen = (text.split(",") if text else [] for text in (given.systems, given.measures))
+    for names, known in ((systems, SYSTEMS), (chosen, KNOWN_MEASURES)):
+        for name in names:
             if name not in known:
                 raise SystemExit(f"no {name!r}; there are: {', '.join(known)}")
-    if options.against:
-        load("against").program = os.path.abspath(options.against)
-        if "against" not in options.systems:
-            options.systems.insert(1, "against")
-    elif "against" in options.systems:
-        raise SystemExit("the system `against` has no program: name it with --against PATH")
+    if given.against:
+        load("against").program = os.path.abspath(given.against)
+        load("against").about = given.against
+    elif given.compare or "against" in systems:
+        raise SystemExit("there is no program to compare with: name it with --against PATH")
+    if given.page:
+        given.parts = [completed(given, {
+            **part, "systems": selected(part["systems"], systems),
+            "measures": selected(part["measures"], chosen)}, ("systems", "measures"))
+            for part in PAGE
+            if selected(part["systems"], systems) and selected(part["measures"], chosen)]
+    else:
+        is_discovery = "consul" in systems or (chosen and set(chosen) <= set(SERVICES))
+        given.parts = [completed(given, {
+            **(DISCOVERY if is_discovery else {}), **(QUICK if given.quick else {}),
+            **(TAILED if given.tails else {}), **(COMPARE if given.compare else {})})]
+    if not clusters_of(given):
+        raise SystemExit("none of these systems has one of these measures: see the README.md of "
+                         "bench/peers")
+    return given
+
+
+def selected(text, names):
+    return ",".join(name for name in text.split(",") if not names or name in names)
+
+
+def completed(given, preset, fixed=()):
+    """All settings: from the command line unless they are `fixed`, or the preset, or FULL."""
+    options = argparse.Namespace(**{**FULL, **preset, **{
+        name: value for name, value in vars(given).items()
+        if name in FULL and name not in fixed and value is not None}})
+    options.systems = options.systems.split(",")
+    options.measures = options.measures.split(",") if options.measures else []
+    least = services.MEMBERS_MIN if set(options.measures) & set(SERVICES) else 2
+    options.members = numbers("--members", options.members, least, sandbox.MEMBERS_MAX)
+    options.rates = sorted(numbers("--rates", options.rates, 1, measures.RATES[-1]))
+    for name in ("runs", "kills", "samples", "seconds", "fast_seconds", "rate_seconds"):
+        if getattr(options, name) <= 0:
+            raise SystemExit(f"--{name.replace('_', '-')}: a number above 0")
+    if given.against and "against" not in options.systems and \
+            ("grapevine" in options.systems or not given.page):
+        options.systems.insert(1, "against")
     return options
 
 
@@ -125,7 +181,12 @@ def tell(text):
 # -- Inside the namespace. -----------------------------------------------------------------------
 
 def clusters_of(options):
-    return plan.clusters(options, [load(name) for name in options.systems])
+    return [cluster for part in options.parts
+            for cluster in plan.clusters(part, [load(name) for name in part.systems])]
+
+
+def systems_of(options):
+    return list(dict.fromkeys(cluster.kind.name for cluster in clusters_of(options)))
 
 
 class Comparison:
@@ -139,7 +200,7 @@ class Comparison:
         system = None
         try:
             system = cluster.kind(self.sandbox, cluster.members, cluster.options)
-            system.is_counted = "calls" in cluster.measures
+            system.planned = cluster.measures
             for name, rate in plan.steps(cluster):
                 if not self._step(cluster, system, name, rate, title):
                     break
@@ -187,6 +248,16 @@ class Comparison:
                                      lambda text: tell(f"{title}: {text}"))
             case "calls":
                 return calls.calls(system, options.settle, options.rate_seconds)
+            case "registration" | "check" | "deregistration":
+                return services.changes(system, name, options.samples, chance)
+            case "memory":
+                return services.memory(system)
+            case "dns":
+                return services.dns(system, options.rate_seconds)
+            case "silent":
+                return services.silent(system, chance)
+            case "quorum":
+                return services.quorum(system)
             case "partition":
                 return tails.partition(system, options.fault_seconds)
             case "vanish":
@@ -229,12 +300,13 @@ def save(document, path):
 
 
 def compare(options, arguments):
+    systems = systems_of(options)
     document = {
         "command": ["bench/peers/run", *arguments], "begun": time.strftime("%FT%TZ", time.gmtime()),
-        "commit": commit(), "machine": machine(), "systems": options.systems,
-        "versions": {name: load(name).version() for name in options.systems},
-        "about": {name: load(name).about for name in options.systems},
-        "settings": {name: getattr(options, name) for name in FULL}}
+        "commit": commit(), "machine": machine(), "systems": systems,
+        "versions": {name: load(name).version() for name in systems},
+        "about": {name: load(name).about for name in systems},
+        "settings": [vars(part) for part in options.parts]}
     comparison = Comparison(sandbox.Sandbox(options.inside))
     document["results"] = comparison.results
     status, clusters = 0, clusters_of(options)
@@ -254,7 +326,7 @@ def compare(options, arguments):
 
 def show(document, options):
     print(report.heading(document))
-    print(report.table(document))
+    print(page.tables(document) if options.page else report.table(document))
     if options.plot and plot.missing():
         tell(f"no picture: not here is {plot.missing()}")
     elif options.plot:
@@ -274,9 +346,10 @@ def main(script):
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
         return compare(options, arguments[2:])
     missing = [f"{tool} (package {package})" for tool, package in sandbox.missing_tools().items()]
-    missing += [text for name in options.systems if (text := load(name).missing())]
-    if "calls" in options.measures and (text := calls.missing()):
-        missing.append(text)
+    missing += [text for name in systems_of(options) if (text := load(name).missing())]
+    planned = {name for cluster in clusters_of(options) for name in cluster.measures}
+    missing += [text for name, find in (("calls", calls.missing), ("dns", services.missing_for_dns))
+                if name in planned and (text := find())]
     if missing:
         print("not here: " + "\n          ".join(missing), file=sys.stderr)
         return 3

@@ -19,10 +19,12 @@ PROMPT_SHARE_MIN = 0.99
 RATE_KEPT_MIN = 0.95
 WARM_UP_SECONDS = 60
 WARM_UP_EVERY_SECONDS = 2
+SUBSCRIBED_SECONDS = 0.1  # Usually enough for interest to spread, which saves a second attempt.
 WARM_RATE, WARM_SECONDS = 300, 1
 QUIET_SECONDS = 0.02
 LATE_SECONDS = 10  # Copies that come even later count as lost.
 STEADY_SECONDS = 3
+JOINED_SECONDS = 3  # NATS closes double routes and sends its first pings within 2 s.
 CLOSED_SECONDS = 1  # Until members have dealt with the end of our connections.
 PUBLISHES_PER_READ = 16
 SATURATED_PERCENT = 90
@@ -76,6 +78,7 @@ def idle(system, settle_seconds, seconds):
 
 def detect(system, kills, chance):
     """SIGKILL of one member after another, until all survivors list it as gone."""
+    system.attach()  # An earlier measure may have closed the streams.
     found, before = [], len(system.deaths)
     for _ in range(kills):
         system.reactor.run(STEADY_SECONDS)
@@ -103,6 +106,7 @@ def until_all_know(system, victim, at):
 def warm_up(system):
     """Until an event of each member reaches each subscriber: interest has spread."""
     system.subscribe()
+    system.reactor.run(SUBSCRIBED_SECONDS)
     members = set(system.survivors())
     until = time.monotonic() + WARM_UP_SECONDS
     while time.monotonic() < until:
@@ -121,7 +125,10 @@ def prepare_events(system, settle_seconds, publishers=None):
     if system.is_warm:
         return
     system.detach()
-    settle(system, settle_seconds)
+    if system.is_quiet_once_joined:
+        system.reactor.run(min(settle_seconds, JOINED_SECONDS))
+    else:
+        settle(system, settle_seconds)
     warm_up(system)
     published, _ = publish_steadily(system, min(WARM_RATE, system.fixed_rate_max), WARM_SECONDS,
                                     chance_of("warm"), publishers)

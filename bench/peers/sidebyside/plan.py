@@ -5,10 +5,11 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from sidebyside.system import TAILS
+from sidebyside.system import SERVICES, TAILS
 
 # The measures of one line share a cluster, in this order. Only its last ones may damage it.
-GROUPS = (("idle", "events", "rate"), ("calls",), ("detect",), *((name,) for name in TAILS))
+GROUPS = (("idle", "events", "rate"), ("calls",), SERVICES, ("detect",),
+          *((name,) for name in TAILS))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -20,9 +21,11 @@ class Cluster:
     options: argparse.Namespace
 
 
-def clusters(options: argparse.Namespace, kinds: Sequence[Any],
-             groups: Sequence[tuple[str, ...]] = GROUPS) -> list[Cluster]:
+def clusters(options: argparse.Namespace, kinds: Sequence[Any]) -> list[Cluster]:
     """Run 1 of each system, then run 2 of each, so that a change of the load affects all alike."""
+    shared = {name for group in options.shared for name in group}
+    groups = [*options.shared,
+              *([name for name in group if name not in shared] for group in GROUPS)]
     fault_runs = options.fault_runs or options.runs
     planned: list[Cluster] = []
     for members in options.members:

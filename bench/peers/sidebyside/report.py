@@ -1,6 +1,7 @@
 """The result as one table: a block per cluster size, a column per system, ratios to Grapevine."""
 
 import dataclasses
+import math
 import typing
 
 from sidebyside import calls, measures
@@ -12,6 +13,8 @@ NOTES = {
          "and all other processes included.",
     "+": "+ The observer was the limit: it could not publish at the next rate, and nothing was "
          "lost or late.",
+    "#": "# The load generator may have been the limit: it used more processor time than all "
+         "members together.",
 }
 
 
@@ -97,6 +100,36 @@ def call_rows():
                   counted(what, 0, everybody))
 
 
+def _or_never(key):
+    return of_runs(lambda values: math.inf if values[key] is None else values[key])
+
+
+def dns_rows(role):
+    def is_limited(values):
+        return values[role]["dnsperf_cpu_seconds"] > values[role]["members_cpu_seconds"]
+
+    return (Row("dns", f"DNS answers of a {role}", "/s", 0, _in(role, "per_second"),
+                mark=_in_most_runs("#", is_limited)),
+            Row("dns", f"DNS answers of a {role} per second of processor time", "", 0,
+                _in(role, "per_core_second")))
+
+
+SERVICE_ROWS = (
+    Row("registration", "registration: seen by the last host", "ms", 1, _in("last", "p50")),
+    Row("registration", "registration: acknowledged", "ms", 1, _in("acknowledged", "p50")),
+    Row("check", "failing check: dropped by the last host", "ms", 1, _in("last", "p50")),
+    Row("deregistration", "deregistration: dropped by the last host", "ms", 1, _in("last", "p50")),
+    Row("silent", "silent host: its service is dropped by the last host", "ms", 0,
+        _mean("last_ms")),
+    Row("quorum", "lost quorum: a read answers", "ms", 1, _or_never("read_ms"), False),
+    Row("quorum", "lost quorum: a stale read answers", "ms", 1, _or_never("stale_read_ms"), False),
+    Row("quorum", "lost quorum: a registration is seen", "ms", 1, _or_never("registration_ms"),
+        False),
+    *(Row("memory", f"memory of a {role}: {name}", "MiB", 1,
+          of_runs(lambda values, role=role, key=key: median(values[f"{role}s"][key])))
+      for role in ("server", "client") for name, key in (("RSS", "rss_mib"), ("PSS", "pss_mib"))),
+    *dns_rows("server"), *dns_rows("client"),
+)
 MEMBERSHIP_ROWS = (
     Row("join", "join: all list all, median", "ms", 0,
         lambda results: median([values["last_ms"] for values in results])),
@@ -117,6 +150,7 @@ OTHER_ROWS = (
     Row("rate", "highest rate without loss", "/s", 0, _mean("sustained_per_second"),
         mark=_in_most_runs("+", lambda values: values.get("is_limited_by_observer", False))),
     *call_rows(),
+    *SERVICE_ROWS,
     Row("idle", "idle: CPU of one core", "%", 3, _of_members("cpu_percent")),
     Row("idle", "idle: wake-ups", "/s", 1, _of_members("wakeups_per_second")),
     Row("idle", "idle: resident (RSS)", "MiB", 1, _of_members("rss_mib")),
@@ -187,12 +221,18 @@ def _ratio(ratio):
     return f"{ratio:.0f}x" if ratio >= 100 else f"{ratio:.{3 if ratio >= 1 else 2}g}x"
 
 
-def _cell(row, found, reference):
+def title(row):
+    return f"{row.label}, {row.unit}" if row.unit else row.label
+
+
+def cell(row, found, reference=None):
     value = value_of(row, found)
     if value is None:
         return "-"
     if isinstance(value, str):
         return "failed"
+    if value == math.inf:
+        return "no"
     text = f"{value:.{row.digits}f}{mark_of(row, found)}"
     if row.has_ratio and reference:
         text += f" ({_ratio(value / reference)})"
@@ -244,8 +284,8 @@ def table(document):
             reference = value_of(row, found.get(REFERENCE, []))
             reference = reference if isinstance(reference, (int, float)) else None
             marks.update(mark_of(row, each) for each in found.values())
-            lines.append([f"{row.label}, {row.unit}" if row.unit else row.label, *(
-                _cell(row, each, None if name == REFERENCE else reference)
+            lines.append([title(row), *(
+                cell(row, each, None if name == REFERENCE else reference)
                 for name, each in found.items())])
         out += [*_aligned(lines), ""]
     return "\n".join([*out, *(NOTES[sign] for sign in NOTES if sign in marks), *troubles(document)])

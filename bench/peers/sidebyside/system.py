@@ -6,7 +6,8 @@ an event is published. It reports what a member's own list says by `saw_alive` a
     changes   what the list of one member says: who is there, who is gone
     events    what one member delivers to a subscriber; payloads carry a marker, found by one regex
 
-Both are connections of our one process; nothing runs beside a member to observe it.
+Both are connections of our one process; nothing runs beside a member to observe it. For the
+measures of SERVICES an adapter also has the requests that services.py sends: see systems/consul.py.
 """
 
 import math
@@ -88,8 +89,9 @@ class System:
     measures: tuple[str, ...] = (*MEASURES, "calls", *TAILS)
     measures_unless_named: tuple[str, ...] = MEASURES
     runs_max: int | None = None  ## Fewer runs than asked for, when each is slow.
+    is_quiet_once_joined = False  ## Then events need not wait for `--settle`.
     fixed_rate_max = math.inf  ## More would leave a backlog that spoils the next measure.
-    retained_events_max = 0  ## So many events fill what a member retains, if `is_counted`.
+    retained_events_max = 0  ## So many events fill what a member retains in the measure `calls`.
     has_connections = True  ## Whether members speak TCP to each other.
     changes_are_logs = False  ## Read from what a member writes, by `open_log`, and never closed.
     detect_seconds_max = 60
@@ -108,7 +110,7 @@ class System:
         self.deliveries = Deliveries()
         self.last_spawn_at = None
         self.first_spawn_at = None
-        self.is_counted = False  ## Set before `start`, for the measure `calls`.
+        self.planned = ()  ## The measures of this cluster; set before `start`.
         self.is_warm = False
         self.fixed_steps = []  ## The results of the measure `events`.
         self._changes = [None] * count

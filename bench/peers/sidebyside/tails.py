@@ -45,6 +45,7 @@ def partition(system, seconds):
 
 def vanish(system, hosts, chance):
     """Hosts that fall silent one after another: nothing is answered, nothing refused."""
+    system.attach()  # An earlier measure may have closed the streams.
     found, before = [], len(system.deaths)
     for _ in range(hosts):
         system.reactor.run(measures.STEADY_SECONDS)

@@ -15,6 +15,7 @@ class Floor(System):
     about = "one datagram to each member and one line to each subscriber; no encryption, no repair"
     measures = ("events", "rate", "calls")
     has_connections = False
+    is_quiet_once_joined = True
 
     @classmethod
     def missing(cls) -> str | None:

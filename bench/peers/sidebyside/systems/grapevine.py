@@ -1,16 +1,19 @@
 """Grapevine: `grapevine agent`, its HTTP API and server-sent events. Sealed, as always."""
 
+import json
 import re
 import sys
 
 from daemons import BINARY
 from harness import KEY
 
-from sidebyside import calls
-from sidebyside.system import System
+from sidebyside import calls, services
+from sidebyside.system import SERVICES, System
 from sidebyside.trouble import Trouble
+from sidebyside.web import request
 
 HTTP_PORT, GOSSIP_PORT = 9470, 9471
+SERVICES_PATH = "/v1/overlays/bench/services"
 
 CHANGE = re.compile(rb'"kind":"(?P<kind>\w+)","member":\{"id":"\w+","name":"m(?P<who>\d+)"')
 KINDS = {b"joined": True, b"returned": True, b"died": False, b"left": False, b"forgotten": False}
@@ -22,7 +25,10 @@ class Grapevine(System):
     profile = "lan"
     program = BINARY
     package = "./dev bench builds it, or name the program in GRAPEVINE_BINARY"
+    measures = (*System.measures, *SERVICES)
     has_connections = False
+    http_port = HTTP_PORT
+    dns_domain = "grapevine.internal"
     # The least retention is 1 MiB, and an event counts as its payload and 256 bytes more.
     retained_events_max = 2**20 // (64 + 256) + 1000
 
@@ -38,14 +44,16 @@ class Grapevine(System):
                 "--http-bind", f"{address}:{HTTP_PORT}", "--http-anonymous", "loopback",
                 "--overlay", "bench", "--bind", f"{address}:{GOSSIP_PORT}", "--key", KEY,
                 "--seed", f"{self.sandbox.address(0)}:{GOSSIP_PORT}", "--profile", self.profile,
-                *(["--retention-bytes", "1MiB"] if self.is_counted else [])]
+                *(["--retention-bytes", "1MiB"] if "calls" in self.planned else []),
+                *(["--dns-bind", f"{address}:{services.DNS_PORT}"]
+                  if "dns" in self.planned else [])]
 
     def _counter(self, index):
         return self.sandbox.member_folder(self.life, index) / "allocations"
 
     def variables(self, index):
         return {"LD_PRELOAD": str(self.sandbox.copy_of(calls.COUNTER)),
-                "ALLOCATIONS_FILE": str(self._counter(index))} if self.is_counted else {}
+                "ALLOCATIONS_FILE": str(self._counter(index))} if "calls" in self.planned else {}
 
     def allocations(self):
         files = [self._counter(index) for index in range(self.count)]
@@ -86,6 +94,27 @@ class Grapevine(System):
 
     def refused(self):
         return self._refused
+
+    def request_to_register(self, name, instance, address, has_check):
+        check = {"checks": [{"type": "ttl", "ttl_ms": 600_000}]} if has_check else {}
+        return request("PUT", f"{SERVICES_PATH}/{instance}",
+                       {"name": name, "address": address, "port": 80, **check})
+
+    def request_to_report(self, instance, is_passing):
+        return request("POST", f"{SERVICES_PATH}/{instance}/report",
+                       {"status": "passing" if is_passing else "critical"})
+
+    def request_to_deregister(self, instance):
+        return request("DELETE", f"{SERVICES_PATH}/{instance}")
+
+    def request_to_list(self, name, cursor, _is_stale):
+        """Every read is answered from the member's own copy."""
+        return request("GET", f"{SERVICES_PATH}/{name}"
+                       + ("" if cursor is None else f"?after={cursor}&wait_ms=300000"))
+
+    def read_list(self, answer):
+        listing = json.loads(answer.body)
+        return {instance["id"] for instance in listing["instances"]}, listing["index"]
 
 
 class GrapevineFast(Grapevine):

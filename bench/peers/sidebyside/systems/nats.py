@@ -23,6 +23,7 @@ class Nats(System):
     package = "Debian package nats-server"
     debian_package = "nats-server"
     changes_are_logs = True
+    is_quiet_once_joined = True
 
     def arguments(self, index):
         address = self.sandbox.address(index)
