@@ -11,6 +11,7 @@ from sidebyside.samples import milliseconds, spread
 from sidebyside.trouble import Trouble
 
 HEAL_SECONDS_MAX = 180
+NOTICE_SECONDS_MAX = 20  # A shorter partition goes on until all have noticed it.
 LOSS_PERCENT = 30
 EVENT_RATE = 10
 STALLED_SHARE = 5  # One member in so many.
@@ -31,15 +32,19 @@ def partition(system, seconds):
     system.reactor.run(measures.STEADY_SECONDS)
     half = system.count // 2
     left, right = range(half), range(half, system.count)
+    pairs = [(observer, subject) for here, there in ((left, right), (right, left))
+             for observer in here for subject in there]
     begun = time.monotonic_ns()
     with system.sandbox.partition(left, right):
         system.reactor.run(seconds)
+        system.reactor.run_until(
+            lambda: all(subject in system.gone_at[observer] for observer, subject in pairs),
+            NOTICE_SECONDS_MAX - seconds)
         healed = time.monotonic_ns()
-    pairs = [(observer, subject) for here, there in ((left, right), (right, left))
-             for observer in here for subject in there]
     gone = [milliseconds(system.gone_at[observer][subject] - begun)
             for observer, subject in pairs if subject in system.gone_at[observer]]
-    return {"seconds": seconds, "not_noticed": len(pairs) - len(gone), "noticed": spread(gone),
+    return {"seconds": round((healed - begun) / 1e9, 1), "not_noticed": len(pairs) - len(gone),
+            "noticed": spread(gone),
             "healed_ms": wait_for_full_lists(system, healed)}
 
 
