@@ -64,7 +64,8 @@ class DeliveriesTest(unittest.TestCase):
 class ChangesTest(unittest.TestCase):
     def read(self, module, *chunks):
         system = FakeSystem()
-        reader = system.change_reader(0, module.CHANGE, module.KINDS)
+        reader = grapevine.change_reader(system, 0) if module is grapevine else \
+            system.change_reader(0, module.CHANGE, module.KINDS)
         for at, chunk in enumerate(chunks, 1):
             reader(at, chunk)
         return system
@@ -77,6 +78,12 @@ class ChangesTest(unittest.TestCase):
             system = self.read(grapevine, stream[:cut], stream[cut:])
             self.assertEqual(system.alive[0], {3}, cut)
             self.assertEqual(set(system.gone_at[0]), {2}, cut)
+
+    def test_grapevine_reports_several_deaths_in_one_item(self):
+        joined = b'data: {"type":"member","kind":"joined","member":{"name":"m%d"}}\n\n'
+        died = b'data: {"type":"members","kind":"died","members":[{"name":"m1"},{"name":"m3"}]}\n'
+        system = self.read(grapevine, joined % 1, joined % 2, joined % 3, died)
+        self.assertEqual((system.alive[0], system.gone_at[0]), ({2}, {1: 4, 3: 4}))
 
     def test_serf_tells_members_in_its_log(self):
         system = self.read(serf, b"[INFO] serf: EventMemberJoin: m1 127.0.1.2",

@@ -1,7 +1,6 @@
 """Grapevine: `grapevine agent`, its HTTP API and server-sent events. Sealed, as always."""
 
 import json
-import re
 import sys
 
 from daemons import BINARY
@@ -15,8 +14,23 @@ from sidebyside.web import request
 HTTP_PORT, GOSSIP_PORT = 9470, 9471
 SERVICES_PATH = "/v1/overlays/bench/services"
 
-CHANGE = re.compile(rb'"kind":"(?P<kind>\w+)","member":\{"id":"\w+","name":"m(?P<who>\d+)"')
-KINDS = {b"joined": True, b"returned": True, b"died": False, b"left": False, b"forgotten": False}
+KINDS = {"joined": True, "returned": True, "died": False, "left": False, "forgotten": False}
+
+
+def change_reader(system, observer):
+    """Takes a member's stream. Members that die at the same time are one item of it."""
+    rest = b""
+
+    def read(now, data):
+        nonlocal rest
+        *lines, rest = (rest + data).split(b"\n")
+        for item in (json.loads(line[5:]) for line in lines if line.startswith(b"data:")):
+            if item["type"] in ("member", "members") and item["kind"] in KINDS:
+                report = system.saw_alive if KINDS[item["kind"]] else system.saw_gone
+                for member in item["members"] if item["type"] == "members" else [item["member"]]:
+                    report(observer, int(member["name"][1:]), now)
+
+    return read
 
 
 class Grapevine(System):
@@ -74,8 +88,7 @@ class Grapevine(System):
     def open_changes(self, index):
         # A member does not announce itself to itself.
         self.alive[index].add(index)
-        return self._stream(index, "members=1&events=0&from=oldest",
-                            self.change_reader(index, CHANGE, KINDS))
+        return self._stream(index, "members=1&events=0&from=oldest", change_reader(self, index))
 
     def open_events(self, index):
         return self._stream(index, "topic=bench", self.deliveries.feeder(index))
