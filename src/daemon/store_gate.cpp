@@ -85,6 +85,8 @@ struct StoreGate::State : std::enable_shared_from_this<State> {
         }
         bytes_waiting += job.bytes;
         (storage::is_state_bucket(job.bucket) ? bulk : urgent).push_back(std::move(job));
+        // Otherwise the thread wakes up only to wait for the mutex.
+        lock.unlock();
         has_work.notify_one();
     }
 

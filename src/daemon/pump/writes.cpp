@@ -38,7 +38,7 @@ Writes::Writes(runtime::Loop& loop, std::string overlay, Persist persist, Persis
       on_written_(std::move(on_written)),
       patience_max_(patience),
       patience_(loop, [this] { give_up(); }),
-      retry_(loop, [this] { write_map(); }) {}
+      map_timer_(loop, [this] { write_map(); }) {}
 
 Writes::~Writes() {
     lifetime_.end();
@@ -59,7 +59,7 @@ void Writes::write(const storage::Batch& batch) {
     if (storage::is_state_bucket(batch.writes.front().bucket)) {
         collect_changes(batch);
         if (wanted) wanting_.push_back(wanted);
-        return write_map();
+        return write_map_when_due();
     }
     write_batch(batch, wanted);
 }
@@ -134,8 +134,20 @@ std::shared_ptr<storage::BucketChanges> Writes::take_changes() {
     return std::make_shared<storage::BucketChanges>(std::exchange(changes_, {}));
 }
 
+void Writes::write_map_when_due() {
+    if (changes_.is_empty()) return;
+    // While the disk fails, each write tries whether it works again.
+    if (is_map_due_ || !wanting_.empty() || failure_ || changes_.is_erased ||
+        changes_.by_key.size() >= kMapCellsEnough)
+        return write_map();
+    if (!map_timer_.is_armed()) map_timer_.arm(loop_.now() + kMapPause);
+}
+
 void Writes::write_map() {
-    if (writing_ || changes_.is_empty()) return;
+    if (changes_.is_empty()) return;
+    is_map_due_ = writing_ != nullptr;
+    if (is_map_due_) return;
+    map_timer_.cancel();
     writing_ = take_changes();
     persist_map_(writing_,
                  watch([this, wanting = std::exchange(wanting_, {})](const Outcome<void>& written) {
@@ -152,8 +164,8 @@ void Writes::map_written(const Wanting& wanting, const Outcome<void>& written) {
     }
     free_in_turns(loop_, tried);
     for (const auto& wanted : wanting) end(wanted, written);
-    if (written) return write_map();
-    retry_.arm(loop_.now() + kRetryPause);
+    if (written) return write_map_when_due();
+    map_timer_.arm(loop_.now() + kRetryPause);
 }
 
 // -- Waiting --

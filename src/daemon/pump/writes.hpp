@@ -31,10 +31,15 @@ namespace grapevine::daemon {
 /// Of the shared map one write is under way at a time. Meanwhile its changes are collected by key,
 /// so they take no more memory than the map. What the disk refuses is tried again every second, so
 /// that a restart never finds an older state than was acknowledged. A write of the map is
-/// flushed if a user waits for it.
+/// flushed if a user waits for it. Other changes wait for kMapPause, so that the disk does not
+/// compete with their readers: the members that sent them have them.
 class Writes {
 public:
     static constexpr Duration kPatience = std::chrono::seconds(3);
+    /// Longer than a change takes to reach the readers of all members.
+    static constexpr Duration kMapPause = std::chrono::milliseconds(200);
+    /// So many changed cells are written without that pause, which keeps transactions short.
+    static constexpr std::size_t kMapCellsEnough = 256;
 
     using Persist = std::function<void(storage::Batch, control::Reply<void>)>;
     using PersistMap =
@@ -50,6 +55,8 @@ public:
     Writes& operator=(const Writes&) = delete;
 
     void write(const storage::Batch& batch);
+    /// Writes the collected changes of the map now, or after the write that is under way.
+    void write_map();
 
     /// What is written within `change` is what a user asked for.
     template <typename Change>
@@ -87,7 +94,7 @@ private:
     void write_batch(storage::Batch batch, const std::shared_ptr<Wanted>& wanted);
     void collect_changes(const storage::Batch& batch);
     std::shared_ptr<storage::BucketChanges> take_changes();
-    void write_map();
+    void write_map_when_due();
     void map_written(const Wanting& wanting, const Outcome<void>& written);
     static void end(const std::shared_ptr<Wanted>& wanted, const Outcome<void>& written);
     void refuse_waiting(const Refusal& refusal);
@@ -117,9 +124,10 @@ private:
     std::vector<std::weak_ptr<Wanted>> waiting_;  ///< Answers.
     storage::BucketChanges changes_;              ///< Of the shared map.
     Wanting wanting_;                             ///< Requests that wait for these changes.
+    bool is_map_due_ = false;                     ///< They wait only for `writing_`.
     std::shared_ptr<storage::BucketChanges> writing_;
     runtime::Timer patience_;
-    runtime::Timer retry_;
+    runtime::Timer map_timer_;  ///< Ends kMapPause, or the pause after a failure.
     Lifetime lifetime_;
 };
 

@@ -5,6 +5,7 @@
 
 #include "daemon/limits.hpp"
 #include "runtime/log.hpp"
+#include "runtime/testing.hpp"
 #include "storage/state_image.hpp"
 
 using namespace std::chrono_literals;
@@ -126,9 +127,11 @@ TEST_F(WritesTest, a_disk_that_does_not_answer_counts_as_one_that_failed) {
 TEST_F(WritesTest, changes_of_the_map_are_collected_while_one_write_is_under_way) {
     begin();
     writes.write(cell("k", 1));
+    writes.write_map();
     writes.write(cell("k", 2));
     writes.write(cell("k", 3));
     writes.write(cell("l", 4));
+    writes.write_map();
     ASSERT_EQ(disk.size(), 1U);
     answer({});
     ASSERT_EQ(disk.size(), 1U);
@@ -136,9 +139,35 @@ TEST_F(WritesTest, changes_of_the_map_are_collected_while_one_write_is_under_way
     EXPECT_EQ(disk.front().first.writes[0].value, Bytes{3});
 }
 
+TEST_F(WritesTest, changes_of_the_map_that_nobody_waits_for_are_written_together_after_a_pause) {
+    begin();
+    const Instant begun = loop.now();
+    writes.write(cell("k", 1));
+    writes.write(cell("l", 2));
+    EXPECT_TRUE(disk.empty());
+    ASSERT_TRUE(runtime::run_until(loop, [&] { return !disk.empty(); }));
+    EXPECT_GE(loop.now() - begun, Writes::kMapPause);
+    EXPECT_EQ(disk.front().first.writes.size(), 2U);
+}
+
+TEST_F(WritesTest, a_user_or_many_cells_end_that_pause) {
+    begin();
+    writes.write(cell("theirs", 1));
+    change(cell("ours", 2));
+    ASSERT_EQ(disk.size(), 1U);
+    EXPECT_EQ(disk.front().first.writes.size(), 2U);
+    answer({});
+    for (std::size_t count = 0; count < Writes::kMapCellsEnough; ++count) {
+        EXPECT_TRUE(disk.empty());
+        writes.write(cell(std::to_string(count), 1));
+    }
+    EXPECT_EQ(disk.size(), 1U);
+}
+
 TEST_F(WritesTest, what_the_disk_refused_of_the_map_comes_with_what_came_later) {
     begin();
     writes.write(cell("k", 1));
+    writes.write_map();
     writes.write(cell("l", 2));
     answer(std::unexpected(kFull));
     EXPECT_TRUE(disk.empty()) << "not at once";
@@ -165,6 +194,7 @@ TEST_F(WritesTest, more_datagrams_than_the_limit_are_dropped_and_counted) {
 TEST_F(WritesTest, the_map_is_flushed_only_if_a_user_waits) {
     begin();
     writes.write(cell("theirs", 1));
+    writes.write_map();
     change(cell("ours", 2));
     EXPECT_EQ(disk.front().first.durability, storage::Durability::lazy);
     answer({});

@@ -196,6 +196,8 @@ Outcome<void> MapRequests::write_services(const service::EntryWrites& entries) {
     pump_.sync_wall_clock(now);
     auto written = overlay::write_services(overlay_, now, entries);
     pump_.drain();
+    // After the datagrams, but without a pause: after a crash, our own lists begin with these.
+    pump_.writes.write_map();
     return written;
 }
 
