@@ -26,15 +26,12 @@ std::string distance_text(std::int64_t ahead_ms) {
                        ahead_ms > 0 ? "ahead of" : "behind");
 }
 
-}  // namespace
-
-Outcome<void> write_services(Overlay& overlay, Instant now, const service::EntryWrites& entries) {
-    const protocol::Moment moment = overlay.node().moment(now);
+Outcome<void> write_entries(protocol::SharedMap& map, protocol::Moment moment,
+                            const Overlay& overlay, const service::EntryWrites& entries) {
     const auto erase = [&](bool are_troubles) -> Outcome<void> {
         for (const auto& [name, content] : entries) {
             if (content || name.is_trouble() != are_troubles) continue;
-            const auto gone =
-                overlay.node(now)->state(now)->erase(moment, service::key_of(name), std::nullopt);
+            const auto gone = map.erase(moment, service::key_of(name), std::nullopt);
             if (!gone && gone.error().code != Refusal::Code::not_found)
                 return std::unexpected(gone.error());
         }
@@ -49,12 +46,20 @@ Outcome<void> write_services(Overlay& overlay, Instant now, const service::Entry
         const Bytes value =
             name.is_signed() ? crypto::sign_bytes(overlay.signer(), place, *content) : *content;
         if (values.size() == kStateSpreadCellsMax)
-            GV_TRY_VOID(overlay.node(now)->state(now)->put_all(moment, std::exchange(values, {})));
+            GV_TRY_VOID(map.put_all(moment, std::exchange(values, {})));
         values.emplace_back(std::move(key), as_text(value));
     }
-    GV_TRY_VOID(overlay.node(now)->state(now)->put_all(moment, values));
+    GV_TRY_VOID(map.put_all(moment, values));
     // After the statuses, so that no reader sees a status whose explanation is gone.
     return erase(/*are_troubles=*/true);
+}
+
+}  // namespace
+
+Outcome<void> write_services(Overlay& overlay, Instant now, const service::EntryWrites& entries) {
+    const protocol::Moment moment = overlay.node().moment(now);
+    // The input ends with this statement, so the writes share their datagrams.
+    return write_entries(*overlay.node(now)->state(now).operator->(), moment, overlay, entries);
 }
 
 service::EntryPage read_services(const Overlay& overlay, Instant now, const std::string& after) {
