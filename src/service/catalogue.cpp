@@ -71,6 +71,8 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     }
     if (entry.name.kind == EntryKind::host) {
         host.described = held && decode_host(held->content) ? held : std::nullopt;
+        host.open_described = entry.open;
+        if (entry.open) host.described = Held{.content = {}, .digest = entry.digest};
         return derive(now, found);
     }
     auto statuses = held ? decode_statuses(held->content) : Result<PublishedStatuses>();

@@ -87,6 +87,9 @@ public:
         Stamp version{};
         Duration age{};
         std::uint64_t digest = 0;  ///< Of its value with the signature, for `confirm`.
+        /// For the description of a host, in the place of `content`: checks the signature and gives
+        /// the content. It is called only when that is needed, so not while the host is a member.
+        std::function<std::optional<Bytes>()> open{};
     };
 
     /// `remembered`: what `take_unsaved` gave before the daemon started.
@@ -222,6 +225,8 @@ private:
         bool is_refused = false;
         bool is_forgotten = false;  ///< It is unknown because this daemon has dropped it.
         std::optional<Held> described;
+        /// While this is set, `described` has no content yet. See `Entry::open`.
+        std::function<std::optional<Bytes>()> open_described;
         std::optional<Held> reported;
         Stamp reported_version{};
         PublishedStatuses statuses;  ///< The content of `reported`.
@@ -255,6 +260,7 @@ private:
 
     // catalogue_hosts.cpp: what follows from them
     [[nodiscard]] static Instant grace_until(const Host& host);
+    static void open_description(Host& host);
     /// `description`: of the member, if that is news. The host is dropped if nothing is left of it.
     void derive(Instant now, Hosts::iterator found, const HostDescription* description = nullptr);
     void derive(Instant now, Hosts::iterator host, const std::string& id, Instance& instance,

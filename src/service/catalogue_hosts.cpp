@@ -18,10 +18,21 @@ Instant Catalogue::grace_until(const Host& host) {
     return is_announced && host.reported ? host.reported->written + kRestartGrace : Instant::min();
 }
 
+void Catalogue::open_description(Host& host) {
+    if (!host.open_described || !host.described) return;
+    std::optional<Bytes> content = std::exchange(host.open_described, nullptr)();
+    if (content && decode_host(*content)) {
+        host.described->content = *std::move(content);
+    } else {
+        host.described.reset();
+    }
+}
+
 void Catalogue::derive(Instant now, Hosts::iterator found, const HostDescription* description) {
     const MemberId id = found->first;
     Host& host = found->second;
     touched_.insert(id);
+    if (!host.is_member || id == self_) open_description(host);
     if (!host.is_member && host.status && now >= host.since + kRememberedMax) {
         host.status.reset();
         host.is_forgotten = true;

@@ -394,6 +394,21 @@ TEST_F(CatalogueTest, a_member_that_never_knew_a_host_counts_its_grace_from_the_
     EXPECT_EQ(all("web").front().address, "10.0.0.9");
 }
 
+TEST_F(CatalogueTest, the_description_of_a_host_is_opened_once_and_only_when_it_is_no_member) {
+    int opened = 0;
+    serve(kOther);
+    catalogue.take_entry(now, {.name = {kOther, EntryKind::host}, .open = [&] {
+                                   ++opened;
+                                   return std::optional(encode(HostDescription{"described"}));
+                               }});
+    member(kOther, control::MemberStatus::dead);
+    EXPECT_EQ(opened, 0);
+    catalogue.forget_member(now, kOther);
+    say(kOther, {{1, Status::warning}});
+    EXPECT_EQ(all("web").front().host, "described");
+    EXPECT_EQ(opened, 1);
+}
+
 TEST_F(CatalogueTest, a_dead_host_is_remembered_for_a_day_or_until_it_is_forgotten) {
     serve(kOther);
     serve(MemberId(3));

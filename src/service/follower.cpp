@@ -9,6 +9,18 @@
 #include "crypto/signed_bytes.hpp"
 
 namespace grapevine::service {
+namespace {
+
+/// See Catalogue::Entry::open.
+auto opening_of(MemberId host, std::string place, std::string value) {
+    return [host, place = std::move(place), value = std::move(value)]() -> std::optional<Bytes> {
+        const auto content = crypto::open_signed(host, place, as_bytes(value));
+        if (!content) return std::nullopt;
+        return Bytes(content->begin(), content->end());
+    };
+}
+
+}  // namespace
 
 void Follower::start(Instant now, bool has_seeds) {
     is_running_ = true;
@@ -72,10 +84,14 @@ void Follower::take_entry(Instant now, const std::string& key,
         const ByteView value = as_bytes(entry->value);
         taken.digest = fnv1a(value);
         if (catalogue_.confirm(taken.name, taken.digest)) return;
-        taken.content =
-            taken.name.is_signed()
-                ? crypto::open_signed(taken.name.host, signed_place(overlay_, key), value)
-                : value;
+        if (taken.name.kind == EntryKind::host) {
+            taken.open = opening_of(taken.name.host, signed_place(overlay_, key), entry->value);
+        } else if (taken.name.is_signed()) {
+            taken.content =
+                crypto::open_signed(taken.name.host, signed_place(overlay_, key), value);
+        } else {
+            taken.content = value;
+        }
         taken.version = entry->version;
         // Longer ago than this, only a wrong clock can have dated it.
         constexpr std::int64_t kAgeMaxMs = 10LL * 365 * 24 * 3600 * 1000;
