@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fmt/core.h>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -29,6 +30,11 @@ std::unexpected<Refusal> defined_by_file(const std::string& id, std::string cure
 bool is_watched(const Registration& registration) {
     return std::ranges::count(registration.spec.checks, "process", &control::ServiceCheck::type) >
            0;
+}
+
+bool needs_disk(const Registration& registration) {
+    return !registration.is_file && std::ranges::count(registration.spec.checks, "connection",
+                                                       &control::ServiceCheck::type) == 0;
 }
 
 /// The ids that an instance answers to, the most general one first.
@@ -94,6 +100,7 @@ void LocalServices::remove(const std::string& id) {
     unstored_.insert(id);
     health_.remove(id);
     instances_.erase(id);
+    forget_undos(id);
     limit_drains();
     ++version_;
 }
@@ -169,11 +176,17 @@ std::optional<std::string> LocalServices::predecessor_of(const Registration& wan
 Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registration wanted) {
     const std::string id = wanted.spec.id;
     const Registration* const held = find(id);
+    Undo undo{id};
     for (const std::string& going : GV_TRY(room_for(wanted))) {
         outbox_.push(Judged{going, std::nullopt, !health_.ended_at(going)});
+        undo.displaced.push_back(former_of(going));
         remove(going);
     }
-    if (const auto predecessor = predecessor_of(wanted)) remove(*predecessor);
+    if (const auto predecessor = predecessor_of(wanted)) {
+        undo.displaced.push_back(former_of(*predecessor));
+        remove(*predecessor);
+    }
+    if (held != nullptr) undo.replaced = former_of(id);
     if (held != nullptr && is_living_program(id) && held->process &&
         held->process != wanted.process) {
         std::vector<Process>& earlier = instances_.at(id).earlier;
@@ -188,8 +201,58 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
     if (is_same && wanted.is_file) return finish(moment);
     wanted.has_old_row = wanted.has_old_row && is_same;
     if (!wanted.is_file || !GV_MUTANT(store_keeps_replaced)) unstored_.insert(id);
+    const bool can_be_taken_back = needs_disk(wanted);
     add(moment.now, std::move(wanted), {});
-    return finish(moment, Durability::flush);
+    const StoreNumber number = finish(moment, Durability::flush);
+    if (can_be_taken_back) {
+        undos_.emplace(number, std::move(undo));
+    } else {
+        forget_undos(id);
+    }
+    return number;
+}
+
+LocalServices::Former LocalServices::former_of(const std::string& id) const {
+    const Instance& instance = instances_.at(id);
+    return {instance.registration, health_.memories_of(id), instance.earlier, instance.is_stopping};
+}
+
+void LocalServices::bring_back(Instant now, Former former) {
+    const std::string id = former.registration.spec.id;
+    // A later write may have removed that row.
+    former.registration.has_old_row = false;
+    // Otherwise it would keep the fresh checks of its successor.
+    if (std::ranges::any_of(former.checks, &Health::Memory::is_ended)) health_.remove(id);
+    add(now, std::move(former.registration), former.checks);
+    Instance& instance = instances_.at(id);
+    instance.earlier = std::move(former.earlier);
+    instance.is_stopping = former.is_stopping && instance.holders.empty();
+    unstored_.insert(id);
+}
+
+void LocalServices::take_back(Instant now, StoreNumber number, Undo undo) {
+    const auto next = std::find_if(undos_.upper_bound(number), undos_.end(),
+                                   [&](const auto& later) { return later.second.id == undo.id; });
+    // It is replaced already, so the write of that registration decides.
+    if (next != undos_.end()) {
+        next->second.replaced = std::move(undo.replaced);
+        std::ranges::move(undo.displaced, std::back_inserter(next->second.displaced));
+        return;
+    }
+    if (undo.replaced) {
+        bring_back(now, *std::move(undo.replaced));
+    } else {
+        remove(undo.id);
+    }
+    for (Former& former : undo.displaced) {
+        const auto going = room_for(former.registration);
+        if (going && going->empty() && !instances_.contains(former.registration.spec.id))
+            bring_back(now, std::move(former));
+    }
+}
+
+void LocalServices::forget_undos(const std::string& id) {
+    std::erase_if(undos_, [&](const auto& entry) { return entry.second.id == id; });
 }
 
 Outcome<LocalServices::StoreNumber> LocalServices::erase(Moment moment, const std::string& id,
@@ -434,9 +497,13 @@ void LocalServices::run_checks(Moment moment, const std::string& id) {
 
 void LocalServices::stored(Moment moment, StoreNumber number, bool is_written) {
     const auto ended = storing_.extract(number);
+    auto undo = undos_.extract(number);
     if (is_written || !ended) return;
     unstored_.merge(ended.mapped());
     retry_at_ = std::min(retry_at_, moment.now + kStoreRetry);
+    if (!undo) return;
+    take_back(moment.now, number, std::move(undo.mapped()));
+    finish(moment);
 }
 
 void LocalServices::freeze(Moment moment) {

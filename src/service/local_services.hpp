@@ -38,7 +38,9 @@ namespace grapevine::service {
 /// published. No instance has a better status than the worst of these checks.
 ///
 /// Instances of files and of the API are stored alike. A write that fails is repeated until the
-/// disk takes it. Rights are not checked here. A machine (protocol/machine.hpp).
+/// disk takes it. But a registration of the API is taken back if its write fails, unless it has a
+/// check of type connection: a session goes on without the disk, and registers again after a
+/// restart. Rights are not checked here. A machine (protocol/machine.hpp).
 class LocalServices {
 public:
     using HolderId = std::uint64_t;
@@ -154,10 +156,29 @@ private:
         std::vector<Process> earlier{};
     };
 
+    /// An instance as it was before a registration replaced or removed it.
+    struct Former {
+        Registration registration;
+        std::vector<Health::Memory> checks;
+        std::vector<Process> earlier;
+        bool is_stopping = false;
+    };
+    /// Takes back a registration that is not on the disk yet.
+    struct Undo {
+        std::string id;
+        std::optional<Former> replaced{};
+        std::vector<Former> displaced{};  ///< They had ended.
+    };
+
     [[nodiscard]] Outcome<Instance*> known(const std::string& id);
     [[nodiscard]] Outcome<void> restore(const std::string& id);
     void add(Instant now, Registration registration, const std::vector<Health::Memory>& memories);
     void remove(const std::string& id);
+    [[nodiscard]] Former former_of(const std::string& id) const;
+    void bring_back(Instant now, Former former);
+    void take_back(Instant now, StoreNumber number, Undo undo);
+    /// What has happened to this id since stands, whatever becomes of earlier writes.
+    void forget_undos(const std::string& id);
     void tell(const Instance& instance, control::HoldNews news);
     void limit_drains();
     [[nodiscard]] std::optional<std::string> predecessor_of(const Registration& wanted) const;
@@ -184,6 +205,7 @@ private:
     /// Ids whose stored form is out of date. The empty one stands for the drain of the host.
     std::set<std::string> unstored_;
     std::map<StoreNumber, std::set<std::string>> storing_;
+    std::map<StoreNumber, Undo> undos_;  ///< For some of `storing_`.
     StoreNumber last_store_ = 0;
     Instant retry_at_ = kNever;
     Outbox<Action> outbox_;

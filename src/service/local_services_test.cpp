@@ -402,6 +402,20 @@ TEST_F(LocalServicesTest, a_removal_that_the_disk_refused_is_written_later) {
     EXPECT_EQ(local->size(), 0U);
 }
 
+TEST_F(LocalServicesTest, a_crash_stays_known_if_the_disk_refuses_the_successor) {
+    put("web", {"process"});
+    local->process_ended(moment, "web", "signal 9");
+    drain();
+    is_disk_full = true;
+    for (const char* id : {"web", "another"}) {
+        put(id, {"process"});
+        drain();
+        ASSERT_EQ(local->size(), 1U);
+        EXPECT_EQ(status(), Status::critical) << id;
+        EXPECT_EQ(view().checks.at(0).output, "signal 9") << id;
+    }
+}
+
 TEST_F(LocalServicesTest, a_full_host_makes_room_only_with_what_has_ended) {
     for (std::size_t number = 0; number < kServicesMax; ++number)
         put(std::to_string(number), {"process"});

@@ -7,6 +7,7 @@ The disk is played by a library that holds up writes and flushes below the state
 import contextlib
 import http.client
 import pathlib
+import select
 import signal
 import subprocess
 import tempfile
@@ -84,6 +85,44 @@ def test_a_dead_disk_stops_neither_protocol_nor_api():
         check(True, "when the disk answers again it writes again, and is ready")
         for reader in (follower, listener):
             reader.close()
+
+
+def ports_of(agent):
+    answer = agent.ask_overlay("GET", "/services/web")
+    return [each["port"] for each in answer.json["instances"]] if answer.status == 200 else []
+
+
+def test_a_registration_is_seen_before_the_disk_has_it_and_answered_after():
+    arguments = cluster(2, *tolerating("1h"))
+    with tempfile.TemporaryDirectory(prefix="gv-dead-") as folder, \
+            Disk(pathlib.Path(folder), arguments.pop("d1")) as disk, \
+            agents(arguments) as others:
+        one, two = disk.agent, others["d2"]
+        all_see({"d1": one, "d2": two})
+
+        def register(port):
+            disk.flag.touch()
+            connection = one.connect()
+            connection.request("PUT", "/v1/overlays/demo/services/web", f'{{"port": {port}}}',
+                               {"Authorization": f"Bearer {one.token}",
+                                "Content-Type": "application/json"})
+            wait_until(lambda: ports_of(one) == ports_of(two) == [port], PATIENCE, "it is listed")
+            # A later request to the same loop, so an answer that was due has been sent.
+            one.view()
+            check(not select.select([connection.sock], [], [], 0)[0], "it is listed, not answered")
+            return contextlib.closing(connection)
+
+        with register(80) as connection:
+            disk.flag.unlink()
+            check(connection.getresponse().status == 200, "the answer comes with the disk")
+        with register(81):
+            one.kill()
+        disk.flag.unlink()
+        # It may not have stored its peers yet.
+        one.arguments += ["--seed", two.run_file["overlays"]["demo"]]
+        one.start()
+        wait_until(lambda: ports_of(one) == ports_of(two) == [80], PATIENCE,
+                   "after a crash, all list what was acknowledged")
 
 
 def test_a_dead_disk_keeps_no_daemon_from_ending():

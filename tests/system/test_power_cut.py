@@ -170,6 +170,12 @@ def test_a_disk_that_turns_read_only() -> None:
         refused = agent.ask_overlay("PUT", "/state/during", {"value": "d"})
         check(refused.status >= 400 and "Read-only" in refused.text, "a write is refused",
               refused.text)
+        services = contents(agent)[-1]
+        statuses = [agent.ask_overlay("PUT", f"/services/{name}", {"port": 81}).status
+                    for name in ("web", "db")]
+        web = agent.ask_overlay("GET", "/local-services/web").json["service"]
+        check(min(statuses) >= 400 and contents(agent)[-1] == services and web["port"] == 80,
+              "a refused registration changes nothing", statuses, contents(agent), web)
         check(agent.ask("GET", "/v1/ready").status == 503, "the daemon is not ready")
         check(agent.ask_overlay("GET", "/state/hits").json["count"] == 3, "reads continue")
         (agent.folder / "read-only").unlink()

@@ -174,7 +174,7 @@ void ServiceKeeper::put(control::ServiceSpec spec, const control::Registrar& by,
         return registry_.local().put(moment(), std::move(wanted));
     }();
     if (!storing) return reply(std::unexpected(storing.error()));
-    // It is published even if the write to the disk fails, but then the caller gets the error.
+    // It is published while the disk writes, and only the answer waits for both.
     commands_.push_back({*storing, registry_.local().version(),
                          [this, id, reply = std::move(reply)](const Outcome<void>& done) {
                              reply(done ? find_own(id) : std::unexpected(done.error()));
