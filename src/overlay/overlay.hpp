@@ -9,14 +9,14 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "base/containers/sliding_queue.hpp"
+#include "base/containers/spares.hpp"
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 #include "base/outbox.hpp"
 #include "base/random.hpp"
-#include "base/sliding_queue.hpp"
-#include "base/spares.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 #include "crypto/aead.hpp"

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "base/containers/spares.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 #include "base/outbox.hpp"
 #include "base/random.hpp"
-#include "base/spares.hpp"
 #include "base/time.hpp"
 #include "protocol/aggregate/aggregates.hpp"
 #include "protocol/coordinates/coordinates.hpp"

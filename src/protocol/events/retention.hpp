@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
+#include "base/containers/sliding_queue.hpp"
 #include "base/ids.hpp"
-#include "base/sliding_queue.hpp"
 #include "base/time.hpp"
 #include "protocol/events/event.hpp"
 #include "protocol/events/event_pool.hpp"

@@ -1,4 +1,4 @@
-#include "base/sliding_queue.hpp"
+#include "base/containers/sliding_queue.hpp"
 
 #include <algorithm>
 #include <deque>

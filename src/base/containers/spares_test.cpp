@@ -1,4 +1,4 @@
-#include "base/spares.hpp"
+#include "base/containers/spares.hpp"
 
 #include <gtest/gtest.h>
 
