@@ -123,7 +123,9 @@ public:
         const ByteView view = sized_view(field, max);
         if (!is_sound()) return;
         require(field, is_valid(as_text(view)));
-        text.assign(view.begin(), view.end());
+        // A string would copy iterators of bytes into a temporary one first.
+        const auto* const first = reinterpret_cast<const typename Text::value_type*>(view.data());
+        text.assign(first, first + view.size());
     }
     /// The same without a copy; empty after an error.
     ByteView sized_view(std::string_view field, std::size_t max) {

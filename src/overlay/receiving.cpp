@@ -254,7 +254,7 @@ void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
         const bool is_record = decoded.error().field.starts_with("record.");
         ++(is_record ? counters_.dropped_record : counters_.dropped_malformed);
     }
-    packet.clear();
+    decoded_.clear();
     const std::uint64_t checked = records_->verification_count() + judged_count_ - before;
     sessions_.peer(from).signatures.charge(static_cast<double>(checked));
     finish(now);

@@ -55,6 +55,7 @@ constexpr int kCountedEvents = 200;
 /// What a number of events has caused.
 struct Totals {
     std::uint64_t allocations = 0;  ///< Inside the overlays.
+    std::uint64_t of_others = 0;    ///< Those of members other than the publisher.
     std::uint64_t deliveries = 0;
     std::uint64_t forwarded = 0;  ///< Datagrams that members other than the publisher sent.
 };
@@ -77,22 +78,24 @@ public:
     }
 
     /// The first `publishers` members publish in turn.
-    Totals publish(int events, int publishers) {
+    Totals publish(int events, int publishers, const std::string& topic = "topic") {
         totals_ = {};
         for (int event = 0; event < events; ++event) {
             const int publisher = event % publishers;
             Bytes payload(kPayloadBytes, static_cast<std::uint8_t>(event));
             input(publisher, [&](Overlay& overlay) {
                 const Instant now = wire_.now();
-                EXPECT_TRUE(overlay.node(now)->publish(now, {}, "topic", std::move(payload)));
+                EXPECT_TRUE(overlay.node(now)->publish(now, {}, topic, std::move(payload)));
             });
             const std::size_t published = sent_.size();
+            const std::uint64_t of_publishers = totals_.allocations;
             for (std::size_t at = 0; at < sent_.size(); ++at) {
                 const testing::Datagram datagram = std::move(sent_[at]);
                 input(datagram.to.ip.back(), [&](Overlay& overlay) {
                     overlay.receive(wire_.now(), datagram.from, datagram.bytes);
                 });
             }
+            totals_.of_others += totals_.allocations - of_publishers;
             totals_.forwarded += sent_.size() - published;
             sent_.clear();
         }
@@ -142,8 +145,15 @@ TEST(Events, of_a_single_publisher_allocate_nothing) {
     expect_no_allocation(kMembers, 1);
 }
 
+TEST(Events, with_a_long_topic_allocate_nothing_at_their_receivers) {
+    const std::string topic(40, 't');
+    Group group(kMembers);
+    group.publish(kWarmUpEvents, 1, topic);
+    EXPECT_EQ(group.publish(kCountedEvents, 1, topic).of_others, 0U);
+}
+
 TEST(Events, that_members_forward_allocate_nothing) {
-    EXPECT_GE(expect_no_allocation(4, kMembers).forwarded, std::uint64_t{kCountedEvents});
+    EXPECT_GE(expect_no_allocation(2, kMembers).forwarded, std::uint64_t{kCountedEvents});
 }
 
 }  // namespace

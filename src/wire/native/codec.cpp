@@ -45,12 +45,15 @@ static_assert(kFrameBytes + 8 + 8 + 2 + 1 + kRecordKeyBytesMax + 3 + 5 + 2 + 4 *
               "the largest step of an aggregate fits");
 
 /// Decodes the body of one section.
-Result<void> read_section(std::uint8_t type, SectionReader reader, Section& section) {
+Result<void> read_section(std::uint8_t type, SectionReader reader, Decoded& decoded) {
+    Section& section = decoded.packet.emplace_back();
     // Alternatives are numbered from 1, in order.
     static_assert(std::variant_size_v<Section> == to_bits(SectionType::aggregate_step));
     reader.require("section.type", type >= 1 && type <= std::variant_size_v<Section>,
                    Error::Code::unsupported);
     reader.choose(section, type - 1U);
+    if (auto* const fragment = std::get_if<EventFragment>(&section))
+        fragment->topic = decoded.topics.take();
     std::visit([&](auto& alternative) { fields(reader, alternative); }, section);
     return reader.finish("section");
 }
@@ -112,6 +115,14 @@ void pad_to(Bytes& out, std::size_t size) {
     }
 }
 
+void Decoded::clear() {
+    for (Section& section : packet) {
+        if (auto* const fragment = std::get_if<EventFragment>(&section))
+            topics.give_back(std::move(fragment->topic));
+    }
+    packet.clear();
+}
+
 Result<Decoded> decode(ByteView bytes, RecordIntern& records) {
     const auto buffer = std::make_shared<const Bytes>(bytes.begin(), bytes.end());
     Decoded decoded;
@@ -146,11 +157,11 @@ Result<void> decode_into(Decoded& decoded, ByteView bytes,
             ++decoded.skipped_count;
             continue;
         }
-        Section& section = decoded.packet.emplace_back();
-        if (const auto read = read_section(type, {body, buffer, records}, section); !read) {
+        if (const auto read = read_section(type, {body, buffer, records}, decoded); !read) {
             return moved(read.error(), body_start);
         }
-        if (std::holds_alternative<Ping>(section) && ping_count++ == kPingsPerDatagramMax) {
+        if (std::holds_alternative<Ping>(decoded.packet.back()) &&
+            ping_count++ == kPingsPerDatagramMax) {
             return moved(Error{Error::Code::over_limit, "packet.pings", 0}, start);
         }
     }

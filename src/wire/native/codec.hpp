@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/bytes.hpp"
+#include "base/containers/spares.hpp"
 #include "base/error.hpp"
 #include "base/reader.hpp"
 #include "wire/limits.hpp"
@@ -81,6 +82,10 @@ struct Decoded {
     Packet packet;
     std::uint32_t skipped_count = 0;  ///< Sections of unknown types that may be skipped.
     std::uint32_t padding_bytes = 0;  ///< Frames of the padding included.
+    Spares<std::string, kSectionsMax, 2 * kTopicBytesMax> topics{};
+
+    /// Empties the packet, and keeps its memory for the next one.
+    void clear();
 };
 
 /// The sections of one datagram, in order; an empty packet has no bytes. Every section keeps the
