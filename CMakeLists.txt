@@ -87,6 +87,8 @@ grapevine_module(sim LABELS simulated soak LINKS gv_overlay gv_client gv_service
 grapevine_module(runtime UNOPTIMIZED LABELS threads LINKS gv_base Boost::headers OpenSSL::SSL
                  OpenSSL::Crypto PkgConfig::NGHTTP2 PkgConfig::SQLITE Threads::Threads)
 target_include_directories(gv_runtime SYSTEM PRIVATE ${PROTOZERO_HEADERS})
+target_compile_definitions(gv_runtime PUBLIC
+  BOOST_ASIO_CUSTOM_HANDLER_TRACKING="runtime/asio_hooks.hpp")
 grapevine_module(api FUZZED UNOPTIMIZED LINKS gv_control gv_client Boost::json Boost::url
                  PkgConfig::RE2)
 grapevine_module(overlay FUZZED LABELS simulated LINKS gv_protocol gv_gossiperl gv_crypto

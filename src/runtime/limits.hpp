@@ -17,10 +17,10 @@ inline constexpr std::size_t kReceiveBatchBytesMax = 256 * 1024;
 /// Batches read before other work of the loop has its turn.
 /// At the limit: the rest waits in the kernel.
 inline constexpr std::size_t kReceiveBatchesPerWake = 4;
-/// Datagrams that wait while the kernel has no room: 1.2 MB of ours. If full, the newest is
+/// Datagrams that wait while the kernel has no room: 2.4 MB of ours. If full, the newest is
 /// refused.
 /// At the limit: the newest is dropped and counted.
-inline constexpr std::size_t kSendQueueDatagramsMax = 1024;
+inline constexpr std::size_t kSendQueueDatagramsMax = 2048;
 /// Their bytes, for sockets whose datagrams are larger than ours. If full, the newest is refused.
 /// At the limit: the newest is dropped and counted.
 inline constexpr std::size_t kSendQueueBytesMax = 4 * 1024 * 1024;

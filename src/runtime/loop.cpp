@@ -1,5 +1,7 @@
 #include "runtime/loop.hpp"
 
+#include <algorithm>
+#include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -12,6 +14,7 @@
 #include <mutex>
 #include <utility>
 
+#include "runtime/asio_hooks.hpp"
 #include "runtime/turn_meter.hpp"
 
 namespace grapevine::runtime {
@@ -28,6 +31,54 @@ Duration processor_time_of_thread() {
     return std::chrono::duration_cast<Duration>(std::chrono::seconds(used.tv_sec) +
                                                 std::chrono::nanoseconds(used.tv_nsec));
 }
+
+/// The processor time of the turns of one thread. To read that clock is a system call, so a short
+/// turn is measured with the ordinary clock. A long one may have waited for a processor.
+class TurnTimes {
+public:
+    Duration used_by_turn(Duration elapsed) {
+        constexpr int kTurnsPerReading = 32;
+        const bool is_short = elapsed <= TurnMeter::kLong;
+        if (is_short && ++short_turns_ < kTurnsPerReading) {
+            short_time_ += elapsed;
+            return elapsed;
+        }
+        const Duration before = std::exchange(reading_, processor_time_of_thread());
+        const Duration used = reading_ - before - std::exchange(short_time_, {});
+        short_turns_ = 0;
+        return is_short ? elapsed : std::clamp(used, Duration::zero(), elapsed);
+    }
+
+private:
+    Duration reading_ = processor_time_of_thread();
+    Duration short_time_{};  ///< Since the reading.
+    int short_turns_ = 0;
+};
+
+/// The right to use what belongs to one loop. Its own thread has it, except while that waits.
+struct Turn {
+    std::mutex mutex;
+    /// Changes only under the mutex. False keeps a thread from trying a mutex that it holds.
+    std::atomic<bool> is_free = false;
+    bool is_held_by_loop = false;  ///< Only for the loop's thread, as the next two.
+    Instant begun_at;
+    SteadyClock clock;
+
+    void take() {
+        if (std::exchange(is_held_by_loop, true)) return;
+        mutex.lock();
+        is_free.store(false, std::memory_order_relaxed);
+        begun_at = clock.now();
+    }
+    void release(bool for_visitors) {
+        is_held_by_loop = false;
+        is_free.store(for_visitors, std::memory_order_relaxed);
+        mutex.unlock();
+    }
+};
+
+/// Of the loop that this thread runs.
+thread_local Turn* own_turn = nullptr;
 
 struct SignalWatch {
     SignalWatch(asio::io_context& context, std::move_only_function<void(int)> handler_in)
@@ -47,7 +98,12 @@ struct SignalWatch {
 
 }  // namespace
 
+void before_handler() {
+    if (own_turn != nullptr) own_turn->take();
+}
+
 struct Loop::State {
+    Turn turn;
     // The hint 1 means that one thread runs the loop, so its own calls need no lock.
     asio::io_context context{1};
     asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
@@ -57,22 +113,53 @@ struct Loop::State {
     bool is_yielding_posted = false;
 };
 
-Loop::Loop(SteadyClock clock) : clock_(clock), state_(std::make_unique<State>()) {}
+Loop::Loop(SteadyClock clock) : clock_(clock), state_(std::make_unique<State>()) {
+    state_->turn.clock = clock;
+}
 
 Loop::~Loop() = default;
 
 void Loop::run() {
-    state_->context.run();
-    state_->context.restart();
+    run_turns(nullptr);
 }
 
 void Loop::run(TurnMeter& meter) {
-    Duration before = processor_time_of_thread();
+    run_turns(&meter);
+}
+
+void Loop::run_turns(TurnMeter* meter) {
+    Turn& turn = state_->turn;
+    Turn* const outer = std::exchange(own_turn, &turn);  // A handler may run another loop.
+    TurnTimes times;
+    turn.take();
+    turn.release(true);
     while (state_->context.run_one() > 0) {
-        const Duration after = processor_time_of_thread();
-        meter.add(now(), after - std::exchange(before, after));
+        // Asio also returns after a socket was ready for which nobody waits.
+        if (!turn.is_held_by_loop) continue;
+        turn.release(true);
+        if (meter == nullptr) continue;
+        const Instant ended_at = now();
+        meter->add(ended_at, times.used_by_turn(ended_at - turn.begun_at));
     }
+    turn.take();
+    turn.release(false);
+    own_turn = outer;
     state_->context.restart();
+}
+
+bool Loop::begin_visit() {
+    Turn& turn = state_->turn;
+    if (!turn.is_free.load(std::memory_order_relaxed) || !turn.mutex.try_lock()) return false;
+    const std::scoped_lock lock(state_->mutex);
+    if (!state_->is_yielding_posted && turn.is_free.exchange(false, std::memory_order_relaxed))
+        return true;
+    turn.mutex.unlock();
+    return false;
+}
+
+void Loop::end_visit() {
+    state_->turn.is_free.store(true, std::memory_order_relaxed);
+    state_->turn.mutex.unlock();
 }
 
 void Loop::run_for(Duration duration) {
@@ -128,43 +215,57 @@ asio::io_context& Loop::context() {
 }
 
 struct Timer::State : std::enable_shared_from_this<State> {
-    State(Loop& loop_in, Loop::Task on_fire_in)
-        : clock(loop_in.clock()), timer(loop_in.context()), on_fire(std::move(on_fire_in)) {}
+    State(Loop& loop_in, Loop::Task on_fire_in, Use use_in)
+        : clock(loop_in.clock()),
+          timer(loop_in.context()),
+          on_fire(std::move(on_fire_in)),
+          use(use_in) {}
 
     void close() {
-        if (armed_for == kNever) return;
         armed_for = kNever;
+        if (std::exchange(wakes_at, kNever) == kNever) return;
         ++generation;
         timer.cancel();
+    }
+
+    void wait() {
+        wakes_at = armed_for;
+        timer.expires_at(clock.to_system(wakes_at));
+        timer.async_wait(
+            [self = shared_from_this(), number = ++generation](boost::system::error_code) {
+                if (number == self->generation) self->wake();
+            });
+    }
+
+    void wake() {
+        const bool is_due = armed_for <= std::exchange(wakes_at, kNever);
+        if (armed_for == kNever) return;
+        if (!is_due) return wait();
+        armed_for = kNever;
+        on_fire();
     }
 
     SteadyClock clock;
     asio::steady_timer timer;
     Loop::Task on_fire;
+    Use use;
     Instant armed_for = kNever;
+    Instant wakes_at = kNever;  ///< Earlier than `armed_for` only for a timeout.
     // Asio may have queued the call before it is cancelled. Such a call has an old number.
     std::uint64_t generation = 0;
 };
 
-Timer::Timer(Loop& loop, Loop::Task on_fire)
-    : state_(own(std::make_shared<State>(loop, std::move(on_fire)))) {}
+Timer::Timer(Loop& loop, Loop::Task on_fire, Use use)
+    : state_(own(std::make_shared<State>(loop, std::move(on_fire), use))) {}
 
 void Timer::arm(Instant at) {
-    if (at == kNever) return cancel();
-    if (at == state_->armed_for) return;
     state_->armed_for = at;
-    const std::uint64_t generation = ++state_->generation;
-    state_->timer.expires_at(state_->clock.to_system(at));
-    state_->timer.async_wait(
-        [state = state_->shared_from_this(), generation](boost::system::error_code) {
-            if (generation != state->generation) return;
-            state->armed_for = kNever;
-            state->on_fire();
-        });
+    if (at == state_->wakes_at || (state_->use == Use::timeout && at > state_->wakes_at)) return;
+    at == kNever ? state_->close() : state_->wait();
 }
 
 void Timer::cancel() {
-    state_->close();
+    arm(kNever);
 }
 
 bool Timer::is_armed() const {

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <initializer_list>
 #include <memory>
+#include <utility>
 
 #include "base/time.hpp"
 #include "runtime/clock.hpp"
@@ -20,8 +22,8 @@ class TurnMeter;
 /// other on the thread that calls `run`. Objects that use one loop therefore need no lock.
 ///
 /// The daemon has one loop for HTTP and files, and one per worker for the overlays, each on a
-/// thread of its own. `post` and `stop` may be called from any thread, everything else only from
-/// the loop's thread (or before it runs). The loop must outlive everything that uses it.
+/// thread of its own. `post`, `try_visit` and `stop` may be called from any thread, everything else
+/// only from the loop's thread (or before it runs). The loop must outlive everything that uses it.
 class Loop {
 public:
     using Task = std::move_only_function<void()>;
@@ -51,6 +53,18 @@ public:
     /// keep their order among themselves, not with those of `post`.
     void post_yielding(Task task);
 
+    /// Calls `task` now, on the thread of the caller, if the loop's thread is waiting and no task
+    /// of `post_yielding` is left. That saves waking the other thread. The loop does nothing
+    /// meanwhile, so the task may use all that belongs to it, and must be short. It can overtake
+    /// the tasks of `post`. False: `task` was not called.
+    template <typename ShortTask>
+    [[nodiscard]] bool try_visit(ShortTask&& task) {
+        if (!begin_visit()) return false;
+        std::forward<ShortTask>(task)();
+        end_visit();
+        return true;
+    }
+
     /// Calls `handler` with the signal number each time one of these signals arrives, on the loop
     /// and not in signal context.
     void on_signal(std::initializer_list<int> signals, std::move_only_function<void(int)> handler);
@@ -62,7 +76,10 @@ public:
     [[nodiscard]] boost::asio::io_context& context();
 
 private:
+    void run_turns(TurnMeter* meter);
     void run_yielding();
+    [[nodiscard]] bool begin_visit();
+    void end_visit();
 
     struct State;
     SteadyClock clock_;
@@ -76,7 +93,13 @@ private:
 /// passed. It may arm, cancel and destroy its own timer.
 class Timer {
 public:
-    Timer(Loop& loop, Loop::Task on_fire);
+    enum class Use : std::uint8_t {
+        deadline,
+        /// It is moved or cancelled often, and rarely fires. That then costs nothing, but the loop
+        /// wakes up once at the earliest instant that was set.
+        timeout,
+    };
+    Timer(Loop& loop, Loop::Task on_fire, Use use = Use::deadline);
 
     /// Fires once, at or soon after `at`. Replaces the previous instant. An instant in the past
     /// fires as soon as the loop runs; `kNever` cancels.

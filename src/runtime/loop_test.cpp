@@ -200,5 +200,76 @@ TEST(TurnMeter, keeps_the_longest_turn_for_a_minute) {
     EXPECT_EQ(meter.read(Instant() + 90s).long_turns, 1U);
 }
 
+TEST(Loop, is_visited_only_while_its_thread_waits) {
+    Loop loop;
+    const auto visit = [&loop] { return loop.try_visit([] {}); };
+    EXPECT_FALSE(visit()) << "it does not run yet";
+    loop.post([&] {
+        EXPECT_FALSE(visit()) << "by its own thread";
+        std::jthread([&] { EXPECT_FALSE(visit()) << "during a task"; }).join();
+        loop.stop();
+    });
+    loop.run();
+    EXPECT_FALSE(visit()) << "it has ended";
+}
+
+TEST(Loop, a_visit_excludes_tasks_timers_and_other_visits) {
+    constexpr int kEach = 2000;
+    Loop loop;
+    int sum = 0;  // Without a lock: the thread sanitizer sees an overlap.
+    int visits = 0;
+    Timer timer(loop, [&] { ++sum; });
+    const std::jthread runner([&] { loop.run(); });
+    const auto work = [&] {
+        for (int done = 0; done < kEach;) {
+            const bool has_visited = loop.try_visit([&] {
+                EXPECT_FALSE(loop.try_visit([] {}));
+                ++visits;
+                ++sum;
+                timer.arm(loop.now());
+                loop.post([&] { ++sum; });
+            });
+            has_visited ? void(++done) : std::this_thread::yield();
+        }
+    };
+    std::jthread other(work);
+    work();
+    other.join();
+    loop.post([&] {
+        EXPECT_EQ(visits, 2 * kEach);
+        EXPECT_GE(sum, 4 * kEach);
+        loop.stop();
+    });
+}
+
+TEST(Loop, a_visit_does_not_overtake_yielding_tasks) {
+    Loop loop;
+    const std::jthread runner([&] { loop.run(); });
+    int done = 0;
+    for (int posted = 1; posted <= 500; ++posted) {
+        loop.post_yielding([&done] { ++done; });
+        while (!loop.try_visit([&] { EXPECT_EQ(done, posted); })) std::this_thread::yield();
+    }
+    loop.stop();
+}
+
+TEST(Timer, a_timeout_fires_at_its_last_instant_only) {
+    Loop loop;
+    std::vector<Instant> fired;
+    Timer moved(loop, [&] { fired.push_back(loop.now()), loop.stop(); }, Timer::Use::timeout);
+    Timer cancelled(loop, [] { ADD_FAILURE() << "it was cancelled"; }, Timer::Use::timeout);
+    cancelled.arm(loop.now());
+    cancelled.cancel();
+    EXPECT_FALSE(cancelled.is_armed());
+    moved.arm(loop.now() + 1h);
+    moved.arm(loop.now());
+    const Instant last = loop.now() + 20ms;
+    moved.arm(last);
+    loop.run();
+    ASSERT_EQ(fired.size(), 1U);
+    EXPECT_GE(fired.front(), last);
+    EXPECT_FALSE(moved.is_armed());
+}
+
 }  // namespace
 }  // namespace grapevine::runtime::loop_test

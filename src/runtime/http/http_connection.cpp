@@ -1,11 +1,14 @@
 #include "runtime/http/http_connection.hpp"
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/beast/core/string.hpp>
 #include <cassert>
+#include <charconv>
 #include <fmt/core.h>
+#include <span>
 
 #include "base/limits.hpp"
 #include "runtime/http/http_head.hpp"
@@ -26,6 +29,9 @@ constexpr std::size_t kWaitingReadBytes = 512;
 constexpr Duration kReservedPatience = std::chrono::seconds(1);
 // A slow reader must take this much within the write timeout.
 constexpr std::size_t kWriteBytes = 64 * 1024;
+// A larger piece of a stream goes through the loop. So a writer with much to send fills its share
+// of pending bytes, and then lets others have their turn.
+constexpr std::size_t kDirectBytesMax = 8 * 1024;
 constexpr Duration kLingerTimeout = std::chrono::seconds(2);
 
 bool may_have_body(unsigned status) {
@@ -67,7 +73,7 @@ HttpConnection::HttpConnection(std::shared_ptr<HttpServerShared> server,
       transport_(std::move(transport)),
       origin_(origin),
       admission_(admission),
-      timer_(server_->loop, [this] { on_timer(); }) {}
+      timer_(server_->loop, [this] { on_timer(); }, Timer::Use::timeout) {}
 
 void HttpConnection::start() {
     enter(Phase::handshake, server_->options.header_timeout);
@@ -414,7 +420,7 @@ std::shared_ptr<HttpStream> HttpConnection::start_stream(HttpResponse head) {
     }
     enter(Phase::streaming, Duration::max());
     ++server_->counters.streams_open;
-    append_piece(head.body);
+    send_piece(head.body);
     pump_output();
     input_.clear();
     read();
@@ -433,18 +439,28 @@ std::shared_ptr<WebSocket> HttpConnection::accept_websocket(std::string_view sub
 // -- Streaming -----------------------------------------------------------------------------------
 
 /// HTTP/1.0 does not support chunks: there the end of the connection ends the body.
-void HttpConnection::append_piece(std::string_view text) {
+void HttpConnection::send_piece(std::string_view text) {
     if (text.empty()) return;  // An empty chunk would end the body.
-    if (!is_http_1_0_) waiting_ += fmt::format("{:x}\r\n", text.size());
-    waiting_ += text;
-    if (!is_http_1_0_) waiting_ += "\r\n";
+    std::array<char, 18> size_line{};
+    char* size_end = std::to_chars(size_line.data(), &size_line[16], text.size(), 16).ptr;
+    *size_end++ = '\r';
+    *size_end++ = '\n';
+    const std::array<std::string_view, 3> chunk{{{size_line.data(), size_end}, text, "\r\n"}};
+    const auto parts =
+        is_http_1_0_ ? std::span(chunk).subspan(1, 1) : std::span(chunk).subspan(0, 3);
+    const bool is_direct = text.size() <= kDirectBytesMax && !is_writing_ && pending_bytes() == 0;
+    std::size_t sent = is_direct ? transport_->write_now(parts) : 0;
+    for (const std::string_view part : parts) {
+        waiting_ += part.substr(std::min(sent, part.size()));
+        sent -= std::min(sent, part.size());
+    }
 }
 
-bool HttpConnection::write(std::string text) {
+bool HttpConnection::write(std::string_view text) {
     if (phase_ != Phase::streaming) return false;
     if (pending_bytes() > 0 && pending_bytes() + text.size() > kHttpPendingBytesMax) return false;
-    append_piece(text);
-    pump_output();
+    send_piece(text);
+    if (pending_bytes() > 0) pump_output();
     return true;
 }
 

@@ -50,7 +50,7 @@ public:
     void on_abandoned(Loop::Task task);
 
     // As a stream.
-    [[nodiscard]] bool write(std::string text) override;
+    [[nodiscard]] bool write(std::string_view text) override;
     [[nodiscard]] std::size_t pending_bytes() const override;
     void on_drained(Loop::Task task) override;
     void on_closed(Loop::Task task) override;
@@ -94,7 +94,7 @@ private:
     [[nodiscard]] HttpRequest take_request();
     void refuse_and_linger(HttpResponse response);
     [[nodiscard]] HttpEnding ending() const;
-    void append_piece(std::string_view text);
+    void send_piece(std::string_view text);
     void pump_output();
     void write_shared();
     void on_written(boost::system::error_code failure, std::size_t count);

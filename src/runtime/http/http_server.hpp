@@ -30,10 +30,11 @@ public:
 
     /// False, without effect, if the stream is closed, or if data waits and would grow above
     /// `kHttpPendingBytesMax`. Then wait for `on_drained`.
-    [[nodiscard]] virtual bool write(std::string text) = 0;
+    [[nodiscard]] virtual bool write(std::string_view text) = 0;
     [[nodiscard]] virtual std::size_t pending_bytes() const = 0;
 
-    /// Called each time the kernel has taken the last waiting byte. Replaces the previous task.
+    /// Called each time the kernel has taken the last waiting byte, so not after a `write` that
+    /// left nothing waiting. Replaces the previous task.
     virtual void on_drained(Loop::Task task) = 0;
 
     /// Called once when the reader has disconnected, was disconnected, or the server ends; not

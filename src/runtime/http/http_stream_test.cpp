@@ -114,5 +114,24 @@ TEST(HttpStream, http_1_0_gets_it_without_chunks) {
     EXPECT_EQ(client.read_to_the_end(), "");
 }
 
+TEST(HttpStream, small_pieces_stay_whole_and_in_order_when_the_kernel_takes_only_a_part) {
+    TestServer server;
+    RawClient client(server.bound(), 4096);
+    client.send("GET /stream HTTP/1.1\r\nHost: x\r\n\r\n");
+    client.read_until("data: first\n\n\r\n");
+    const auto stream = server.last_stream();
+    const auto expected = server.on_loop<std::string>([&] {
+        std::string chunks;
+        for (int number = 0;; ++number) {
+            const std::string piece(0x3e7, static_cast<char>('a' + number % 26));
+            if (!stream->write(piece)) break;
+            chunks += "3e7\r\n" + piece + "\r\n";
+        }
+        stream->close();
+        return chunks + "0\r\n\r\n";
+    });
+    EXPECT_TRUE(client.read_to_the_end() == expected);
+}
+
 }  // namespace
 }  // namespace grapevine::runtime::http_stream_test

@@ -145,7 +145,7 @@ public:
           server_(std::move(server)),
           request_(std::move(request)),
           stream_(std::move(transport), std::move(unread)),
-          write_timer_(server_->loop, [this] { on_write_timeout(); }) {
+          write_timer_(server_->loop, [this] { on_write_timeout(); }, Timer::Use::timeout) {
         websocket::stream_base::timeout patience{};
         patience.handshake_timeout = server_->options.header_timeout;
         patience.idle_timeout = server_->options.idle_timeout;

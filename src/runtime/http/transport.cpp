@@ -11,6 +11,7 @@
 #include <fmt/core.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <sys/socket.h>
 
 #include "runtime/system_refusal.hpp"
 
@@ -33,6 +34,15 @@ public:
     }
     void write_some(asio::const_buffer bytes, Transferred done) override {
         socket_.async_write_some(bytes, std::move(done));
+    }
+    std::size_t write_now(std::span<const std::string_view> parts) override {
+        std::array<iovec, 4> vectors{};
+        msghdr message{};
+        message.msg_iov = vectors.data();
+        for (const std::string_view part : parts.first(std::min(parts.size(), vectors.size())))
+            vectors[message.msg_iovlen++] = {const_cast<char*>(part.data()), part.size()};
+        const auto sent = ::sendmsg(socket_.native_handle(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+        return sent < 0 ? 0 : static_cast<std::size_t>(sent);
     }
     void shutdown(Done done) override {
         error_code failure;

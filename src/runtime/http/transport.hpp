@@ -6,7 +6,9 @@
 #include <boost/system/error_code.hpp>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
+#include <string_view>
 
 #include "base/error.hpp"
 #include "runtime/http/http_server.hpp"
@@ -38,6 +40,11 @@ public:
     virtual void handshake(Done done) = 0;
     virtual void read_some(boost::asio::mutable_buffer room, Transferred done) = 0;
     virtual void write_some(boost::asio::const_buffer bytes, Transferred done) = 0;
+    /// Gives the kernel what it takes at once, and returns how much that was. No write may be under
+    /// way. After an error, and with TLS, it is 0: `write_some` then does the work.
+    [[nodiscard]] virtual std::size_t write_now(std::span<const std::string_view> /*parts*/) {
+        return 0;
+    }
 
     /// Signals to the other side that no more data follows. With TLS, `done` is called after its
     /// answer.

@@ -187,7 +187,7 @@ TEST(SendQueue, its_bytes_are_limited_too) {
         ASSERT_TRUE(queue.push({Endpoint(), Bytes(kOldDatagramBytesMax)}));
     }
     EXPECT_FALSE(queue.push({Endpoint(), Bytes(kOldDatagramBytesMax)}));
-    queue.pop(1);
+    queue.pop();
     EXPECT_TRUE(queue.push({Endpoint(), Bytes(kOldDatagramBytesMax)}));
 }
 

@@ -1,9 +1,9 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 
 #include "base/bytes.hpp"
+#include "base/containers/sliding_queue.hpp"
 #include "base/endpoint.hpp"
 #include "runtime/limits.hpp"
 
@@ -34,9 +34,11 @@ public:
         return true;
     }
 
-    void pop(std::size_t count) {
-        for (std::size_t index = 0; index < count; ++index) bytes_ -= waiting_[index].bytes.size();
-        waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(count));
+    Outgoing pop() {
+        Outgoing first = std::move(waiting_.front());
+        waiting_.pop_front();
+        bytes_ -= first.bytes.size();
+        return first;
     }
 
     [[nodiscard]] const Outgoing& at(std::size_t index) const { return waiting_[index]; }
@@ -44,7 +46,7 @@ public:
     [[nodiscard]] bool is_empty() const { return waiting_.empty(); }
 
 private:
-    std::deque<Outgoing> waiting_;
+    SlidingQueue<Outgoing> waiting_;
     std::size_t bytes_ = 0;  ///< Of all waiting datagrams; never above kSendQueueBytesMax.
 };
 

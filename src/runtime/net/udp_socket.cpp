@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/posix/stream_descriptor.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <cassert>
 #include <cerrno>
@@ -22,6 +20,7 @@
 #include "runtime/files/file_descriptor.hpp"
 #include "runtime/limits.hpp"
 #include "runtime/net/socket_address.hpp"
+#include "runtime/net/socket_watch.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::runtime {
@@ -111,11 +110,11 @@ std::optional<Obstacle> obstacle_of(int error_number) {
     return std::nullopt;
 }
 
-// The buffers for one system call with `kDatagramBatch` datagrams.
+// The buffers for one system call with `kDatagramBatch` datagrams. Only those in use are written.
 struct MessageBatch {
-    std::array<mmsghdr, kDatagramBatch> headers{};
-    std::array<iovec, kDatagramBatch> vectors{};
-    std::array<sockaddr_in6, kDatagramBatch> addresses{};
+    std::array<mmsghdr, kDatagramBatch> headers;
+    std::array<iovec, kDatagramBatch> vectors;
+    std::array<sockaddr_in6, kDatagramBatch> addresses;
     std::array<PacketInfo, kDatagramBatch> controls;
 
     void set(std::size_t index, const std::uint8_t* bytes, std::size_t count, socklen_t length) {
@@ -132,38 +131,37 @@ struct MessageBatch {
 }  // namespace
 
 struct UdpSocket::State : std::enable_shared_from_this<State> {
-    State(Loop& loop, const UdpOptions& options, Handlers handlers_in, FileDescriptor socket)
-        : handlers(std::move(handlers_in)),
-          descriptor(loop.context(), socket.value()),
+    State(Loop& loop_in, const UdpOptions& options, Handlers handlers_in, FileDescriptor socket_in)
+        : loop(loop_in),
+          handlers(std::move(handlers_in)),
+          socket(std::move(socket_in)),
           datagram_bytes_max(options.datagram_bytes_max),
           batch_size(std::clamp(kReceiveBatchBytesMax / datagram_bytes_max, std::size_t{1},
                                 kDatagramBatch)),
           family(family_of(options.bind)),
           arena(std::make_unique_for_overwrite<std::uint8_t[]>(datagram_bytes_max * batch_size)),
-          delay_timer(loop.context()) {
-        // From now on the stream descriptor owns the socket.
-        static_cast<void>(socket.release());
-    }
+          delay_timer(loop.context()) {}
 
-    [[nodiscard]] int fd() { return descriptor.native_handle(); }
+    [[nodiscard]] int fd() const { return socket.value(); }
     [[nodiscard]] std::uint8_t* room_for(std::size_t index) {
         return arena.get() + index * datagram_bytes_max;
     }
 
     void close() {
         is_closed = true;
-        error_code ignored;
-        descriptor.close(ignored);
+        watch.reset();
+        socket = FileDescriptor();
     }
 
-    void wait_readable() {
-        if (is_closed) return;
-        descriptor.async_wait(asio::posix::stream_descriptor::wait_read,
-                              [self = shared_from_this()](error_code failure) {
-                                  if (failure || self->is_closed) return;
-                                  self->receive();
-                                  self->wait_readable();
-                              });
+    // The watch ends in `close`, and a handler may call that.
+    Outcome<void> start() {
+        watch.emplace(GV_TRY(SocketWatch::open(
+            loop, fd(), [this] { shared_from_this()->receive(); },
+            [this] {
+                is_waiting_writable = false;
+                flush();
+            })));
+        return {};
     }
 
     // An error (EPOLLERR) also makes the socket readable.
@@ -176,31 +174,30 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
                 if (error_number == EINTR) continue;
                 if (is_about_a_peer(error_number) || batch == 0) read_errors();
                 if (error_number == EAGAIN) return;
-                if (!is_about_a_peer(error_number)) {
-                    ++counters.receive_failed;
-                    return;
-                }
+                if (!is_about_a_peer(error_number)) ++counters.receive_failed;
                 continue;
             }
             deliver(static_cast<std::size_t>(count));
             if (static_cast<std::size_t>(count) < batch_size) return;
         }
+        if (!is_closed) watch->read_again();
     }
 
     int read_batch() {
-        for (std::size_t index = 0; index < batch_size; ++index) {
+        for (std::size_t index = 0; index < std::min(used_headers, batch_size); ++index) {
             incoming.set(index, room_for(index), datagram_bytes_max, sizeof(sockaddr_in6));
             msghdr& header = incoming.headers[index].msg_hdr;
             header.msg_control = incoming.controls[index].bytes.data();
             header.msg_controllen = incoming.controls[index].bytes.size();
         }
-        return ::recvmmsg(fd(), incoming.headers.data(), static_cast<unsigned>(batch_size),
-                          MSG_DONTWAIT, nullptr);
+        const int count = ::recvmmsg(fd(), incoming.headers.data(),
+                                     static_cast<unsigned>(batch_size), MSG_DONTWAIT, nullptr);
+        used_headers = static_cast<std::size_t>(std::max(count, 0));
+        return count;
     }
 
     void deliver(std::size_t count) {
-        std::array<Received, kDatagramBatch> batch;
-        std::size_t kept = 0;
+        received.clear();
         for (std::size_t index = 0; index < count; ++index) {
             const mmsghdr& header = incoming.headers[index];
             if ((header.msg_hdr.msg_flags & MSG_TRUNC) != 0) {
@@ -213,12 +210,10 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
             if (!from) continue;
             ++counters.received;
             counters.received_bytes += header.msg_len;
-            batch[kept++] = {*from, ByteView(room_for(index), header.msg_len),
-                             destination_of(header.msg_hdr)};
+            received.push_back(
+                {*from, ByteView(room_for(index), header.msg_len), destination_of(header.msg_hdr)});
         }
-        if (kept > 0 && handlers.on_received) {
-            handlers.on_received(std::span<const Received>(batch.data(), kept));
-        }
+        if (!received.empty() && handlers.on_received) handlers.on_received(received);
     }
 
     /// Returns whether there was an ICMP message.
@@ -261,7 +256,7 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
     /// Later, because the callback must not run within `queue` or `flush` of the caller.
     void report(const Endpoint& to, Obstacle obstacle) {
         if (!handlers.on_unreachable) return;
-        asio::post(descriptor.get_executor(), [self = shared_from_this(), to, obstacle] {
+        loop.post([self = shared_from_this(), to, obstacle] {
             if (!self->is_closed) self->handlers.on_unreachable(to, obstacle);
         });
     }
@@ -291,10 +286,11 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
             const int count = write_batch();
             if (count > 0) {
                 for (int index = 0; index < count; ++index) {
-                    counters.sent_bytes += waiting.at(static_cast<std::size_t>(index)).bytes.size();
+                    Bytes sent = waiting.pop().bytes;
+                    counters.sent_bytes += sent.size();
+                    if (handlers.on_sent) handlers.on_sent(std::move(sent));
                 }
                 counters.sent += static_cast<std::uint64_t>(count);
-                waiting.pop(static_cast<std::size_t>(count));
                 tries = 0;
                 continue;
             }
@@ -314,7 +310,7 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
                 if (const auto obstacle = obstacle_of(error_number))
                     report(waiting.at(0).to, *obstacle);
             }
-            waiting.pop(1);
+            waiting.pop();
             tries = 0;
         }
     }
@@ -355,16 +351,13 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
 
     void wait_writable() {
         is_waiting_writable = true;
-        descriptor.async_wait(asio::posix::stream_descriptor::wait_write,
-                              [self = shared_from_this()](error_code failure) {
-                                  self->is_waiting_writable = false;
-                                  if (failure || self->is_closed) return;
-                                  self->flush();
-                              });
+        watch->wait_writable();
     }
 
+    Loop& loop;
     Handlers handlers;
-    asio::posix::stream_descriptor descriptor;
+    FileDescriptor socket;
+    std::optional<SocketWatch> watch;
     std::size_t datagram_bytes_max;
     std::size_t batch_size;
     int family;
@@ -374,6 +367,8 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
     /// Not written before datagrams arrive, so unused parts take no memory.
     std::unique_ptr<std::uint8_t[]> arena;
     MessageBatch incoming;
+    std::size_t used_headers = kDatagramBatch;  ///< Of `incoming`: they must be set again.
+    std::vector<Received> received;
     SendQueue waiting;
     SendQueue delayed;
     asio::steady_timer delay_timer;
@@ -391,7 +386,7 @@ Outcome<UdpSocket> UdpSocket::open(Loop& loop, const UdpOptions& options, Handle
         state->group.emplace(state->fd(), *options.group);
         GV_TRY_VOID(state->group->join());
     }
-    state->wait_readable();
+    GV_TRY_VOID(state->start());
     return UdpSocket(own(std::move(state)));
 }
 

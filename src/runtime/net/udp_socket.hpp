@@ -84,6 +84,9 @@ public:
         std::move_only_function<void(std::span<const Received>)> on_received;
         /// A datagram to this endpoint did not arrive.
         std::move_only_function<void(const Endpoint&, Obstacle)> on_unreachable;
+        /// Gets the buffer of a sent datagram, for reuse. It runs within `queue` and `flush`, and
+        /// must not use the socket.
+        std::move_only_function<void(Bytes)> on_sent{};
     };
 
     /// Refuses, with the cure, a port in use, an address of another host, IPv6 on a host without

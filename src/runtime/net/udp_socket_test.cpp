@@ -230,7 +230,8 @@ TEST(SendQueue, full_refuses_the_newest_and_takes_again_after_a_pop) {
     }
     EXPECT_FALSE(queue.push({Endpoint(), bytes_of("one too many")}));
     EXPECT_EQ(queue.size(), kSendQueueDatagramsMax);
-    queue.pop(2);
+    EXPECT_EQ(as_text(queue.pop().bytes), "0");
+    queue.pop();
     EXPECT_EQ(as_text(queue.at(0).bytes), "2");
     EXPECT_TRUE(queue.push({Endpoint(), bytes_of("room again")}));
 }
