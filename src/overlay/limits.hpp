@@ -19,8 +19,9 @@ inline constexpr std::size_t kTwinsMax = 64;
 /// Addresses at which one member is tried: its four, the link-local ones on several interfaces.
 /// At the limit: the worst are left out.
 inline constexpr std::size_t kRoutesMax = 8;
-/// Key agreements at one moment: at some 35 us each they take less than a millisecond.
-inline constexpr std::size_t kAgreementsAtOnceMax = 24;
+/// Key agreements at one moment: enough for a first event to a whole star. At some 35 us each they
+/// take two milliseconds.
+inline constexpr std::size_t kAgreementsAtOnceMax = 64;
 /// Verified votes of other members: three about each of a thousand members that fail together, with
 /// room for earlier votes. 2.5 MB when full.
 inline constexpr std::size_t kVotesVerifiedMax = 8192;

@@ -96,6 +96,7 @@ public:
 
     void run_for(Duration duration) {
         const Instant end = now_ + duration;
+        for (const auto& [host, overlay] : hosts_) drain(host);
         for (;;) {
             deliver_all();
             Instant next = kNever;

@@ -147,7 +147,7 @@ inline constexpr std::size_t kSourcesMax = 8;
 /// At the limit: the claim is dropped.
 inline constexpr std::uint64_t kSequenceAheadMax = std::uint64_t{1} << 32U;
 /// Fragments of an event that is forwarded as a whole without a request; of a larger one, only the
-/// first is forwarded. A publisher sends to 32 members at once: 512 datagrams, half of its send
+/// first is forwarded. A publisher sends to 64 members at most: 1,024 datagrams, half of its send
 /// queue, and 16 of the some 90 of full size for which each receive buffer has room.
 /// At the limit: of a larger one only the first is forwarded.
 inline constexpr std::size_t kEagerFragmentsMax = 16;

@@ -267,6 +267,8 @@ Outcome<void> Node::forget(Instant now, MemberId member) {
 }
 
 void Node::leave(Instant now) {
+    events_.push_gathered();
+    settle(now);
     has_left_ = true;
     membership_.leave(now);
     for (const MemberId peer : zones_.pick(random_, kFarewellsMax)) {

@@ -18,6 +18,8 @@ void Tree::added(Instant now, const Arrival& arrival) {
     const wire::StreamId& stream = arrival.event.stream;
     const bool is_ours = arrival.from == kNobody;
     if (arrival.is_repair) {
+        expect_loss(now, kLossIntervals);
+        warn_neighbours(now, arrival);
         announce_soon(now, stream, true);
         return;
     }
@@ -44,7 +46,36 @@ void Tree::added(Instant now, const Arrival& arrival) {
         if (!link.is_eager || link.to == arrival.from || link.to == stream.publisher) continue;
         outbox_.push(Push{link.to, arrival.event});
     }
-    announce_soon(now, stream, false);
+    if (!is_left_to_probes(now, arrival)) announce_soon(now, stream, false);
+}
+
+// Probes have a summary of the main channel only.
+bool Tree::has_calm_times(const wire::StreamId& stream) const {
+    return reaches_all_ && stream.channel == 0 && config_.has_frontier_digests;
+}
+
+bool Tree::is_left_to_probes(Instant now, const Arrival& arrival) const {
+    const wire::StreamId& stream = arrival.event.stream;
+    const bool is_direct = arrival.from == kNobody || arrival.from == stream.publisher;
+    return has_calm_times(stream) && is_direct && now >= loss_expected_until_;
+}
+
+// Our own announcements do not help us, and we may be the only member that loses datagrams.
+void Tree::warn_neighbours(Instant now, const Arrival& repair) {
+    const wire::StreamId& stream = repair.event.stream;
+    refresh_neighbours();
+    if (!has_calm_times(stream) || now < warned_until_) return;
+    warned_until_ = now + kLossIntervals * config_.frontier_interval / 2;
+    for (const MemberId member : neighbours_) {
+        // A PRUNE changes nothing on a lazy link, also for older releases.
+        if (member != stream.publisher && member != repair.from && member != upstream(stream))
+            outbox_.push(Tell{member, wire::EventLink{stream, false}});
+    }
+}
+
+void Tree::expect_loss(Instant now, int intervals) {
+    loss_expected_until_ =
+        std::max(loss_expected_until_, now + intervals * config_.frontier_interval);
 }
 
 void Tree::push_large(const Arrival& arrival) {
@@ -78,6 +109,7 @@ void Tree::duplicate(Instant now, const Arrival& arrival) {
 }
 
 void Tree::repaired(Instant now, const wire::StreamId& stream, MemberId from) {
+    expect_loss(now, kLossIntervals);
     Branch& branch = open(now, stream);
     if (from == branch.parent || GV_MUTANT(graft_nobody)) return;
     tell(now, stream, branch, from, true);
@@ -99,6 +131,7 @@ void Tree::tell(Instant now, const wire::StreamId& stream, Branch& branch, Membe
 void Tree::handle(Instant now, MemberId from, const wire::Section& section) {
     const auto* word = std::get_if<wire::EventLink>(&section);
     if (word == nullptr) return;
+    expect_loss(now, kLossIntervals);
     if (!word->is_eager) {
         Branch* branch = find(word->stream);
         if (branch == nullptr) return;
@@ -144,11 +177,17 @@ void Tree::refresh_neighbours() {
     if (refreshed_ == view_) return;
     refreshed_ = view_;
     neighbours_ = peers_.neighbours(config_.tree_degree);
-    roots_ =
-        peers_.neighbours(std::max<std::size_t>(config_.tree_root_degree, config_.tree_degree));
+    const std::size_t root_degree = config_.tree_root_degree;
+    const std::size_t peer_count = peers_.peer_count();
+    const bool is_small = peer_count <= std::min(2 * root_degree, kTreeLinksMax);
+    if (is_small) roots_ = peers_.neighbours(peer_count);
+    // With zones, some peers are nobody's neighbours here.
+    reaches_all_ = is_small && roots_.size() >= peer_count;
+    if (!reaches_all_)
+        roots_ = peers_.neighbours(std::max<std::size_t>(root_degree, config_.tree_degree));
     // This depends on the degree of publishers, and not on the number of our own links: if one
     // member has links to all and the others only to it, it must send events on.
-    is_star_ = config_.tree_root_degree >= peers_.peer_count();
+    is_star_ = reaches_all_ || root_degree >= peer_count;
 }
 
 /// The link to `member`, created if needed; null if the branch is full of eager links.
@@ -163,13 +202,13 @@ Tree::Link* Tree::make_link(Branch& branch, MemberId member, bool is_eager) {
 }
 
 void Tree::peer_joined(Instant now, MemberId member) {
-    (void)now;
     (void)member;
+    expect_loss(now, kViewIntervals);
     ++view_;
 }
 
 void Tree::peer_left(Instant now, MemberId member) {
-    (void)now;
+    expect_loss(now, kViewIntervals);
     ++view_;
     for (auto& [stream, branch] : branches_) {
         std::erase_if(branch.links, [member](const Link& link) { return link.to == member; });
@@ -180,7 +219,7 @@ void Tree::peer_left(Instant now, MemberId member) {
 void Tree::forget(const wire::StreamId& stream) {
     // The shared tree has another id, and stays.
     branches_.erase(stream);
-    pending_.erase(stream);
+    std::erase_if(pending_, [&](const Pending& each) { return each.stream == stream; });
     if (pending_.empty()) announce_at_ = kNever;
 }
 
@@ -188,7 +227,12 @@ void Tree::forget(const wire::StreamId& stream) {
 
 void Tree::announce_soon(Instant now, const wire::StreamId& stream, bool to_eager_links) {
     if (pending_.empty()) pending_since_ = now;
-    pending_[stream] |= to_eager_links;
+    const auto place = std::ranges::lower_bound(pending_, stream, {}, &Pending::stream);
+    if (place != pending_.end() && place->stream == stream) {
+        place->to_eager_links |= to_eager_links;
+    } else {
+        pending_.insert(place, {stream, to_eager_links});
+    }
     announce_at_ = std::min(now + config_.announce_delay,
                             pending_since_ + kAnnounceStretch * config_.announce_delay);
 }

@@ -43,9 +43,14 @@ namespace grapevine::protocol {
 ///   stream has its own. With `is_tree_shared` it is as in the paper: a tree costs some six
 ///   copies per member until it has formed, which publishers of few events never earn back.
 /// - *Links come from the full view* (`Peers::neighbours`), without negotiation: `tree_degree`
-///   of each member. A publisher begins with `tree_root_degree`, so that a group of up to 33 is
-///   reached in one hop, and one of a thousand in about three. If the publisher itself reaches
-///   all members, the others begin with lazy links, and nothing is flooded.
+///   of each member. A publisher begins with `tree_root_degree`, so that a thousand members are
+///   reached in about three hops. If it has at most twice as many peers (and kTreeLinksMax), it
+///   sends to all of them: a *star*. The others then begin with lazy links, and nothing is flooded.
+/// - *A star without losses makes no announcements.* For rare events they would cost four times
+///   as much as the events. No member depends on another one there, so the summaries in probes
+///   find the first loss, some hundred milliseconds later than an announcement would. The
+///   member that had the loss then sends a PRUNE to its neighbours, and each EventLink makes its
+///   receiver announce for a while.
 /// - *Only the receiver makes a link lazy.* In the paper, the sender of a PRUNE also stops
 ///   sending on that link. Here a late answer to a request can be an unneeded copy, and it says
 ///   nothing about what the other side gets from us.
@@ -97,6 +102,10 @@ public:
     [[nodiscard]] std::size_t stream_count() const { return branches_.size(); }
 
     static constexpr int kAnnounceStretch = 4;
+    /// For so many `frontier_interval`s after a loss, and after a change of the view, which a
+    /// publisher may not know yet, all events are announced.
+    static constexpr int kLossIntervals = 10;
+    static constexpr int kViewIntervals = 2;
 
 private:
     struct Link {
@@ -138,6 +147,10 @@ private:
     void tell(Instant now, const wire::StreamId& stream, Branch& branch, MemberId to,
               bool is_eager);
     void push_large(const Arrival& arrival);
+    [[nodiscard]] bool is_left_to_probes(Instant now, const Arrival& arrival) const;
+    [[nodiscard]] bool has_calm_times(const wire::StreamId& stream) const;
+    void warn_neighbours(Instant now, const Arrival& repair);
+    void expect_loss(Instant now, int intervals);
     void announce_soon(Instant now, const wire::StreamId& stream, bool to_eager_links);
     void announce();
 
@@ -151,10 +164,17 @@ private:
     std::uint64_t refreshed_ = 0;  ///< View of the next three members.
     std::vector<MemberId> neighbours_;
     std::vector<MemberId> roots_;  ///< The first links of our own streams.
-    bool is_star_ = false;         ///< A publisher reaches all members itself.
+    bool is_star_ = false;         ///< Receivers begin with lazy links.
+    bool reaches_all_ = false;     ///< A publisher has links to all members.
 
-    /// Streams to announce. The value: announce to eager links too.
-    std::map<wire::StreamId, bool> pending_;
+    Instant loss_expected_until_{};
+    Instant warned_until_{};  ///< Our neighbours still expect losses of ours.
+
+    struct Pending {
+        wire::StreamId stream;
+        bool to_eager_links = false;
+    };
+    std::vector<Pending> pending_;  ///< The streams to announce, in order.
     Instant pending_since_{};
     Instant announce_at_ = kNever;
 

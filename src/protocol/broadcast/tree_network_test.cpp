@@ -137,12 +137,12 @@ TEST(TreeNetwork, a_cut_link_heals_within_the_graft_timeout_and_two_hops) {
 }
 
 TEST(TreeNetwork, a_member_in_the_middle_that_dies_holds_nobody_up) {
-    EventNetwork network(60, 3);
+    EventNetwork network(80, 3);
     network.faults.delay_max = 3ms;
     network.run_for(10s);
     for (int round = 0; round < 8; ++round) publish_round(network, 1, 20ms);
     std::set<MemberId> inner;
-    for (std::uint64_t id = 2; id <= 60; ++id) {
+    for (std::uint64_t id = 2; id <= 80; ++id) {
         inner.insert(tree_of(network, MemberId{id}).upstream(stream_of(1)));
     }
     inner.erase(MemberId{1});

@@ -124,11 +124,74 @@ TEST(RingNeighbours, are_known_to_each_other_and_connect_everybody) {
 }
 
 TEST(Tree, a_publisher_in_a_small_group_reaches_everybody_and_nobody_else_sends) {
-    Fixture f(32);
+    Fixture f(64);
     f.publish(at(1s), 1);
-    EXPECT_EQ(f.pushed.size(), 32U);
+    EXPECT_EQ(f.pushed.size(), 64U);
     f.add(at(1s), 1, kStream.publisher);
     EXPECT_TRUE(f.pushed.empty());
+    Fixture larger(65);
+    larger.publish(at(1s), 1);
+    EXPECT_EQ(larger.pushed.size(), larger.config.tree_root_degree);
+}
+
+/// Whether an event that comes from its publisher at `now` is announced.
+bool announces(Fixture& f, Instant now, wire::StreamId stream = kStream) {
+    f.tree.advance(f.tree.deadline() == kNever ? now : f.tree.deadline());
+    f.tree.added(now, {key(9, stream), stream.publisher, 1, false, false});
+    f.drain();
+    return f.tree.deadline() != kNever;
+}
+
+TEST(Tree, a_star_announces_only_for_a_while_after_a_loss_or_a_change_of_the_view) {
+    Fixture f(20);
+    EXPECT_FALSE(announces(f, at(1s)));
+    const auto announces_after = [&](Instant cause, int intervals) {
+        const Instant end = cause + intervals * f.config.frontier_interval;
+        return announces(f, end - 1ns) && !announces(f, end);
+    };
+    f.tree.repaired(at(100s), kStream, MemberId{5});
+    EXPECT_TRUE(announces_after(at(100s), Tree::kLossIntervals));
+    f.tree.added(at(200s), {key(2), MemberId{5}, 1, true, false});
+    EXPECT_TRUE(announces_after(at(200s), Tree::kLossIntervals));
+    f.hear(at(300s), MemberId{6}, true);
+    EXPECT_TRUE(announces_after(at(300s), Tree::kLossIntervals));
+    f.tree.peer_joined(at(400s), MemberId{7});
+    EXPECT_TRUE(announces_after(at(400s), Tree::kViewIntervals));
+    f.tree.peer_left(at(500s), MemberId{7});
+    EXPECT_TRUE(announces_after(at(500s), Tree::kViewIntervals));
+}
+
+TEST(Tree, a_member_of_a_star_that_loses_events_makes_its_neighbours_announce) {
+    Fixture f(20);
+    const MemberId source = *f.neighbours_but(kNobody).begin();
+    const auto warned_by_repair = [&](Instant now) {
+        f.tree.added(now, {key(2), source, 1, true, false});
+        f.drain();
+        std::set<MemberId> members;
+        for (const auto& [member, is_eager] : f.told) {
+            EXPECT_FALSE(is_eager);
+            members.insert(member);
+        }
+        return members;
+    };
+    EXPECT_EQ(warned_by_repair(at(100s)), f.neighbours_but(source));
+    const Instant again = at(100s) + Tree::kLossIntervals * f.config.frontier_interval / 2;
+    EXPECT_TRUE(warned_by_repair(again - 1ns).empty());
+    EXPECT_EQ(warned_by_repair(again), f.neighbours_but(source));
+
+    Fixture neighbour(20);
+    neighbour.hear(at(100s), MemberId{6}, false);
+    EXPECT_TRUE(announces(neighbour, at(101s)));
+}
+
+TEST(Tree, what_probes_cannot_find_soon_is_always_announced) {
+    Fixture star(20);
+    EXPECT_TRUE(announces(star, at(1s), {kStream.publisher, Epoch{1}, 7}));
+    Fixture relayed(20);
+    relayed.add(at(1s), 1, MemberId{5});
+    EXPECT_NE(relayed.tree.deadline(), kNever);
+    Fixture large(100);
+    EXPECT_TRUE(announces(large, at(1s)));
 }
 
 TEST(Tree, a_publisher_begins_with_the_root_degree) {
@@ -265,12 +328,12 @@ TEST(Tree, a_large_event_goes_to_a_few_at_random_and_leaves_the_tree_alone) {
 }
 
 TEST(Tree, links_follow_the_view) {
-    Fixture f(40);
+    Fixture f(80);
     f.add(at(1s), 1, MemberId{90});
     const std::set<MemberId> before = f.pushed_to();
     const MemberId gone = *before.begin();
     std::vector<MemberId> members;
-    for (std::uint64_t id = 2; id < 42; ++id) {
+    for (std::uint64_t id = 2; id < 82; ++id) {
         if (MemberId{id} != gone) members.emplace_back(id);
     }
     f.peers.set(members);

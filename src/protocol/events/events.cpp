@@ -134,7 +134,9 @@ Outcome<EventSequence> Events::publish(Instant now, WallTime wall, std::string t
     const Arrival arrival{{own_, sequence}, kNobody, 0, false, is_large(event->payload->size())};
     trace(now, *event, flow, arrival);
     spreader_->added(now, arrival);
-    spread(now);
+    const Duration gather = std::max(options.gather, config_.event_gather);
+    if (gather == Duration::zero()) push_gathered();  // Earlier events go first.
+    spread(now, gather);
     return sequence;
 }
 

@@ -99,8 +99,9 @@ namespace grapevine::protocol {
 /// that was away for longer than the retention reports one gap per publisher, with the right
 /// limits.
 ///
-/// Gathering. With `event_gather`, copies wait for others to the same member. They are sent
-/// when the first of all has waited for that time; above kGatheredMax, at once.
+/// Gathering. With `event_gather` or `PublishOptions::gather`, copies wait for others to the same
+/// member. They are sent when the first of all has waited for that time; above kGatheredMax, at
+/// once.
 ///
 /// Back-pressure (pressure.hpp). A member that gets a stream more slowly than it is published
 /// reports this to its parent in the tree every half `frontier_interval`. Each member on the way
@@ -206,6 +207,8 @@ public:
     /// The summary in a ping shows that `peer` has other frontiers than we. Compares them, at most
     /// every half `frontier_interval` (all peers together).
     void peer_differs(Instant now, MemberId peer) { exchange_soon(now, peer); }
+    /// Sends the copies that wait for others now.
+    void push_gathered();
     /// A member joined or returned: our first contact, or the end of a partition. Same limit.
     void peer_joined(Instant now, MemberId peer);
     /// The member is dead, has left, or was removed.
@@ -286,9 +289,9 @@ private:
     /// Notes how a traced event arrived.
     void trace(Instant now, const Event& event, const Flow& flow, const Arrival& arrival);
     /// Carries out the actions of the spreader.
-    void spread(Instant now);
-    void push(Instant now, MemberId to, const EventKey& key);
-    void push_gathered();
+    void spread(Instant now) { spread(now, config_.event_gather); }
+    void spread(Instant now, Duration gather);
+    void push(Instant now, Duration gather, MemberId to, const EventKey& key);
     void push_now(MemberId to, const EventKey& key);
     void announce(MemberId to, const std::vector<wire::StreamId>& streams);
     void tell(MemberId to, wire::Section section);

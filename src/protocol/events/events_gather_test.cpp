@@ -37,6 +37,23 @@ TEST(EventsGather, copies_go_together_when_the_first_has_waited) {
     EXPECT_EQ(f.delivered.size(), 2U) << "we ourselves do not wait";
 }
 
+TEST(EventsGather, a_burst_waits_until_its_time_is_over_or_an_event_that_must_not_wait) {
+    Fixture f(3, ProtocolConfig());
+    const auto publish_in_burst = [&f](Instant now) {
+        ASSERT_TRUE(f.events->publish(now, WallTime{1}, "t", Bytes(10), {.gather = 1ms}));
+        f.drain();
+    };
+    publish_in_burst(at(100s));
+    publish_in_burst(at(100s) + 900us);
+    EXPECT_TRUE(f.sent_of<wire::EventFragment>().empty());
+    f.advance_to(at(100s) + 1ms);
+    EXPECT_EQ(f.sent_of<wire::EventFragment>().size(), 2U * 3U);
+    f.clear();
+    publish_in_burst(at(101s));
+    publish(f, at(101s));
+    EXPECT_EQ(f.sent_of<wire::EventFragment>().size(), 2U * 3U);
+}
+
 TEST(EventsGather, the_next_copy_waits_anew) {
     Fixture f(3, gathering());
     publish(f, at(100s));

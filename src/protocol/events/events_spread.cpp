@@ -9,18 +9,18 @@
 
 namespace grapevine::protocol {
 
-void Events::spread(Instant now) {
+void Events::spread(Instant now, Duration gather) {
     drain(*spreader_,
           Overloaded{
-              [&](const Spreader::Push& push) { this->push(now, push.to, push.event); },
+              [&](const Spreader::Push& push) { this->push(now, gather, push.to, push.event); },
               [this](const Spreader::Announce& news) { announce(news.to, news.streams); },
               [this](Spreader::Tell& word) { tell(word.to, std::move(word.section)); },
           });
 }
 
-void Events::push(Instant now, MemberId to, const EventKey& key) {
-    if (config_.event_gather > Duration::zero() && gathered_count_ < kGatheredMax) {
-        if (gathered_.empty()) gathered_at_ = now + config_.event_gather;
+void Events::push(Instant now, Duration gather, MemberId to, const EventKey& key) {
+    if (gather > Duration::zero() && gathered_count_ < kGatheredMax) {
+        if (gathered_.empty()) gathered_at_ = now + gather;
         gathered_[to].push_back(key);
         ++gathered_count_;
         return;

@@ -74,7 +74,7 @@ TEST(EventsSpread, who_has_not_got_what_is_missing_is_followed_by_the_next_at_on
 
 TEST(EventsSpread, sends_on_what_is_new_but_not_back_nor_to_its_publisher) {
     ProtocolConfig config;
-    config.tree_root_degree = 7;  // So that the publisher does not reach everybody.
+    config.tree_root_degree = 3;  // So that the publisher does not reach everybody.
     config.tree_degree = 7;
     Fixture f(8, config);
     EventFragment first = fragment(1);

@@ -92,7 +92,7 @@ TEST(PressureNetwork, a_clogged_member_slows_its_publisher_and_misses_nothing) {
 }
 
 TEST(PressureNetwork, the_word_travels_up_the_tree) {
-    EventNetwork network(60, 2);
+    EventNetwork network(80, 2);
     network.faults.delay_max = 3ms;
     network.run_for(10s);
     std::size_t count = publish_paced(network, 2s, 300);

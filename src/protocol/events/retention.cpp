@@ -108,7 +108,10 @@ Instant Retention::deadline() const {
     if (withdrawn_count_ < order_.size()) {
         deadline = std::min(deadline, order_[withdrawn_count_].stored_at + age_ - notice_);
     }
-    return deadline;
+    // Otherwise each event of a stream would wake the daemon twice more when it is old.
+    const Duration step = notice_ / 4;
+    if (deadline == kNever || step == Duration::zero()) return deadline;
+    return deadline + (step - deadline.time_since_epoch() % step) % step;
 }
 
 const Event* Retention::at_or_after(wire::StreamId stream, EventSequence sequence) const {

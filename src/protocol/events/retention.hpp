@@ -50,6 +50,7 @@ public:
     /// Withdraws the oldest offered event if it is close to a limit, and drops events above the
     /// limits. Call it until it returns nothing, after every `add` and at the deadline.
     std::optional<EventKey> withdraw(Instant now);
+    /// Up to a quarter of the notice late, so that many events share one.
     [[nodiscard]] Instant deadline() const;
     /// Drops all events of other streams at once.
     void keep_only(wire::StreamId stream);

@@ -69,6 +69,16 @@ TEST(Retention, an_event_is_withdrawn_before_it_is_dropped_and_neither_too_early
     EXPECT_EQ(retention.deadline(), kNever);
 }
 
+TEST(Retention, events_of_about_the_same_age_share_a_deadline) {
+    Retention retention(80s, 1U << 20U, 2s);
+    retention.add(at(1ms), event(kA, 1));
+    retention.add(at(500ms), event(kA, 2));
+    retention.add(at(501ms), event(kA, 3));
+    ASSERT_EQ(retention.deadline(), at(78500ms));
+    EXPECT_EQ(withdrawn(retention, at(78500ms)), (std::vector<std::uint64_t>{1, 2}));
+    EXPECT_EQ(retention.deadline(), at(79s));
+}
+
 TEST(Retention, the_oldest_go_first_over_all_streams) {
     const std::size_t cost = cost_of(*event(kA, 1));
     Retention retention(80s, 8 * cost, 1s);

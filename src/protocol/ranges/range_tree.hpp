@@ -70,7 +70,7 @@ wire::StateFingerprint fingerprint_of(const RangeSum& sum);
 /// Source: Meyer, "Range-Based Set Reconciliation and Authenticated Set Representations", 2022.
 ///
 /// 28 bytes per entry in the leaves. Leaves are full after inserts in the order of time, and about
-/// 70 % full after random inserts: 29 and 42 bytes with the inner nodes (docs/benchmarks.md).
+/// 70 % full after random inserts: 29 and 42 bytes with the inner nodes (docs/internals/ranges.md).
 /// Memory of erased entries is used again, but freed only with the tree.
 class RangeTree {
 public:
