@@ -67,10 +67,10 @@ public:
     virtual ~StreamSink() = default;
     /// Sends the chunk when the peer can receive it. False if the peer has disconnected. The API
     /// keeps the pending bytes below `kStreamPendingBytesMax`; only a single chunk can be larger.
-    virtual bool write(std::string chunk) = 0;
+    virtual bool write(std::string_view chunk) = 0;
     /// Bytes that the kernel does not have yet.
     [[nodiscard]] virtual std::size_t pending_bytes() const = 0;
-    /// Calls `wake` each time the pending bytes reach 0.
+    /// Calls `wake` each time the last pending byte is sent. A write may leave nothing pending.
     virtual void on_drained(std::function<void()> wake) = 0;
     /// Ends the body after the pending bytes, even if the sink is released at once. A second call
     /// does nothing.
@@ -85,7 +85,7 @@ class SocketSink {
 public:
     virtual ~SocketSink() = default;
     /// Sends one text message; otherwise like `StreamSink::write`.
-    virtual bool write(std::string message) = 0;
+    virtual bool write(std::string_view message) = 0;
     [[nodiscard]] virtual std::size_t pending_bytes() const = 0;
     virtual void on_drained(std::function<void()> wake) = 0;
     /// Calls `take` for each received text message, in order. Earlier messages are kept for it.

@@ -5,7 +5,7 @@
 #include <boost/url/encode.hpp>
 #include <boost/url/pct_string_view.hpp>
 #include <boost/url/rfc/unreserved_chars.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "api/limits.hpp"
 #include "base/nearest.hpp"
@@ -177,7 +177,20 @@ std::string media_type(std::string_view value) {
 }
 
 std::string to_string(const Cursor& cursor) {
-    return fmt::format("{}-{}", cursor.life, cursor.offset);
+    std::string text;
+    append_cursor(text, cursor.life, cursor.offset);
+    return text;
+}
+
+void append_cursor(std::string& text, std::string_view life, std::uint64_t offset) {
+    const fmt::format_int number(offset);
+    ((text += life) += '-').append(number.data(), number.size());
+}
+
+void release_if_large(std::string& text) {
+    constexpr std::size_t kKeptBytesMax = 4096;
+    text.clear();
+    if (text.capacity() > kKeptBytesMax) text.shrink_to_fit();
 }
 
 Outcome<Cursor> parse_cursor(std::string_view text, std::string_view field) {

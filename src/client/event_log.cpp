@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "base/overloaded.hpp"
+#include "base/topics.hpp"
 #include "client/packed_change.hpp"
 #include "client/topic_pattern.hpp"
 
@@ -18,6 +19,8 @@ using control::LogItem;
 /// The item with its largest alternative, its control block, its entry and the data of the heap,
 /// rounded to a power of two, so that a million empty items are not free.
 constexpr std::size_t kItemOverheadBytes = 256;
+/// As many as a batch of datagrams usually brings.
+constexpr std::size_t kSpareEventsMax = 64;
 
 std::size_t cost_of_member(const control::MemberView& member) {
     std::size_t cost = member.name.size() + member.addresses.size() * sizeof(Endpoint);
@@ -68,17 +71,33 @@ struct CostOf {
     }
 };
 
-bool passes(const Bytes& change, const control::Log::Filter& filter, const TopicFilter&) {
+/// `previous` is that of a dropped event, or null.
+std::shared_ptr<const Bytes> copy_of_payload(const std::shared_ptr<const Bytes>& payload,
+                                             std::shared_ptr<const Bytes> previous) {
+    if (!payload || payload->size() > kCopiedPayloadBytes) return payload;
+    // Room that stays unused is not in the cost of an item, so there must not be much.
+    const bool fits = previous.use_count() == 1 && previous->capacity() <= 2 * payload->size() + 64;
+    if (!fits) return std::make_shared<Bytes>(*payload);
+    *std::const_pointer_cast<Bytes>(previous) = *payload;
+    return previous;
+}
+
+bool passes(const Bytes& change, const control::Log::Filter& filter, bool /*has_topics*/) {
     return std::ranges::any_of(filter.services, [&](const auto& name) {
         return name == "*" || name == service_of(change);
     });
 }
 
 bool passes(const std::shared_ptr<const LogItem>& item, const control::Log::Filter& filter,
-            const TopicFilter& topics) {
+            bool has_topics) {
     return std::visit(
-        Overloaded{[&](const LogItem::Event& event) { return topics.matches(event.topic); },
-                   [&](const LogItem::Gap&) { return !topics.is_empty(); },
+        Overloaded{[&](const LogItem::Event& event) {
+                       return has_topics &&
+                              std::ranges::any_of(filter.topics, [&](const auto& each) {
+                                  return topic_matches(each, event.topic);
+                              });
+                   },
+                   [&](const LogItem::Gap&) { return has_topics; },
                    [&](const LogItem::Record&) { return filter.with_records; },
                    [&](const LogItem::StateReload&) { return !filter.state_prefixes.empty(); },
                    [&](const LogItem::State& state) {
@@ -113,18 +132,51 @@ EventLog::Item EventLog::Entry::item() const {
 }
 
 std::uint64_t EventLog::append(Instant now, LogItem item) {
+    const std::uint64_t offset = next_;
+    append(now, std::span(&item, 1));
+    return offset;
+}
+
+void EventLog::append(Instant now, std::span<LogItem> items) {
+    // Readers must not miss the first items of a batch that is larger than the log.
+    std::size_t unread_bytes = 0;
+    for (LogItem& item : items) {
+        const std::size_t cost = cost_of(item);
+        if (unread_bytes > 0 && unread_bytes + cost > limits_.bytes_max) {
+            wake_readers();
+            unread_bytes = 0;
+        }
+        unread_bytes += cost;
+        add(now, cost, item);
+    }
+    if (!items.empty()) wake_readers();
+}
+
+void EventLog::add(Instant now, std::size_t cost, LogItem& item) {
     item.offset = next_++;
-    const std::size_t cost = cost_of(item);
     bytes_ += cost;
     if (std::holds_alternative<LogItem::Service>(item.what)) {
         items_.push_back({now, cost, pack_change(item)});
+    } else if (std::holds_alternative<LogItem::Event>(item.what)) {
+        items_.push_back({now, cost, copy_of_event(item)});
     } else {
         items_.push_back({now, cost, std::make_shared<const LogItem>(std::move(item))});
     }
     make_room(now);
-    const std::uint64_t offset = next_ - 1;
-    wake_readers();
-    return offset;
+}
+
+EventLog::Item EventLog::copy_of_event(const LogItem& item) {
+    if (spare_.empty())
+        spare_.push_back(std::make_shared<LogItem>(LogItem{0, {}, LogItem::Event()}));
+    auto copy = std::const_pointer_cast<LogItem>(std::move(spare_.back()));
+    spare_.pop_back();
+    auto& event = std::get<LogItem::Event>(copy->what);
+    auto previous = std::move(event.payload);
+    copy->offset = item.offset;
+    copy->seen_at = item.seen_at;
+    event = std::get<LogItem::Event>(item.what);
+    event.payload = copy_of_payload(event.payload, std::move(previous));
+    return copy;
 }
 
 void EventLog::lose(std::uint64_t count) {
@@ -151,13 +203,14 @@ bool EventLog::is_repeated(const LogItem& item) const {
 }
 
 void EventLog::wake_readers() {
-    std::erase_if(wakes_, [](const auto& wake) { return wake.expired(); });
-    // A copy, because woken readers may create or destroy handles. Locked one by one, because one
-    // reader may end another.
-    const auto wakes = wakes_;
-    for (const auto& weak : wakes) {
-        if (const auto wake = weak.lock()) (*wake)();
+    if (waking_depth_++ == 0)
+        std::erase_if(wakes_, [](const auto& wake) { return wake.expired(); });
+    // By index, because woken readers may create handles. Locked one by one, because one reader may
+    // end another.
+    for (std::size_t index = 0, count = wakes_.size(); index < count; ++index) {
+        if (const auto wake = wakes_[index].lock()) (*wake)();
     }
+    --waking_depth_;
 }
 
 void EventLog::expire(Instant now) {
@@ -175,24 +228,29 @@ void EventLog::make_room(Instant now) {
 }
 
 void EventLog::drop_oldest() {
-    bytes_ -= items_.front().cost;
+    Entry entry = std::move(items_.front());
     items_.pop_front();
+    bytes_ -= entry.cost;
+    auto* const item = std::get_if<Item>(&entry.held);
+    if (item == nullptr || item->use_count() > 1 || spare_.size() == kSpareEventsMax) return;
+    const auto* const event = std::get_if<LogItem::Event>(&(*item)->what);
+    if (event != nullptr && (!event->payload || event->payload->size() <= kCopiedPayloadBytes))
+        spare_.push_back(std::move(*item));
 }
 
-control::Log::Page EventLog::read(std::uint64_t offset, const Filter& filter, std::size_t items_max,
-                                  std::size_t bytes_max) const {
-    Page page;
+void EventLog::read_into(Page& page, std::uint64_t offset, const Filter& filter,
+                         std::size_t items_max, std::size_t bytes_max) const {
     offset = std::max<std::uint64_t>(offset, 1);
-    if (offset < oldest()) page.missed = oldest() - offset;
+    page.items.clear();
+    page.missed = oldest() - std::min(offset, oldest());
     page.next = std::clamp(offset, oldest(), next_);
-    const auto topics = TopicFilter::parse(filter.topics);
-    const TopicFilter wanted = topics ? *topics : TopicFilter{};
+    const bool has_topics = !filter.topics.empty() && TopicFilter::check(filter.topics);
 
     std::size_t bytes = 0;
     for (auto index = static_cast<std::size_t>(page.next - oldest()); index < items_.size();
          ++index) {
         const Entry& entry = items_[index];
-        if (std::visit([&](const auto& held) { return passes(held, filter, wanted); },
+        if (std::visit([&](const auto& held) { return passes(held, filter, has_topics); },
                        entry.held)) {
             const bool is_full = page.items.size() >= items_max ||
                                  (!page.items.empty() && bytes + entry.cost > bytes_max);
@@ -202,7 +260,6 @@ control::Log::Page EventLog::read(std::uint64_t offset, const Filter& filter, st
         }
         ++page.next;
     }
-    return page;
 }
 
 std::shared_ptr<void> EventLog::on_append(std::function<void()> wake) {

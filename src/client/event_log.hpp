@@ -2,16 +2,17 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <tuple>
 #include <variant>
 #include <vector>
 
+#include "base/containers/sliding_queue.hpp"
 #include "base/time.hpp"
 #include "control/control.hpp"
 
@@ -42,6 +43,9 @@ public:
     /// Adds an item, removes old ones if there is no room, and wakes waiting readers. Returns its
     /// offset.
     std::uint64_t append(Instant now, control::LogItem item);
+    /// The same for several, with one waking. Events are copied, into the memory of those that were
+    /// dropped, so the caller can reuse its own. Other items are moved.
+    void append(Instant now, std::span<control::LogItem> items);
     /// Leaves out the offsets of `count` items that were lost before they came here, so that
     /// readers miss them. All earlier items are dropped.
     void lose(std::uint64_t count);
@@ -60,11 +64,11 @@ public:
     /// that would exceed `bytes_max`, but has at least one item if one matches. Invalid topic
     /// patterns (see `TopicFilter`) match nothing, so check patterns of users before. A gap has no
     /// topic and matches every filter that wants events.
-    [[nodiscard]] Page read(std::uint64_t offset, const Filter& filter, std::size_t items_max,
-                            std::size_t bytes_max) const override;
+    void read_into(Page& page, std::uint64_t offset, const Filter& filter, std::size_t items_max,
+                   std::size_t bytes_max) const override;
     [[nodiscard]] std::uint64_t oldest() const override { return next_ - items_.size(); }
     [[nodiscard]] std::uint64_t next() const override { return next_; }
-    [[nodiscard]] std::string life() const override { return life_; }
+    [[nodiscard]] const std::string& life() const override { return life_; }
     /// `wake` may read, append, and create or destroy handles.
     [[nodiscard]] std::shared_ptr<void> on_append(std::function<void()> wake) override;
     [[nodiscard]] std::shared_ptr<void> want(const std::vector<std::string>& topics) override;
@@ -74,6 +78,8 @@ public:
     /// not append, or create or destroy handles.
     void on_want(std::function<void()> changed) { readers_->changed = std::move(changed); }
 
+    /// At most so many are woken by an append.
+    [[nodiscard]] std::size_t reader_count() const { return wakes_.size(); }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     [[nodiscard]] std::size_t count() const { return items_.size(); }
     /// Asserts what must hold between any two calls.
@@ -95,6 +101,8 @@ private:
         std::function<void()> changed;
     };
 
+    void add(Instant now, std::size_t cost, control::LogItem& item);
+    [[nodiscard]] Item copy_of_event(const control::LogItem& item);
     void wake_readers();
     void make_room(Instant now);
     void drop_oldest();
@@ -103,12 +111,18 @@ private:
     std::string life_;
     std::uint64_t next_ = 1;
     std::size_t bytes_ = 0;
-    std::deque<Entry> items_;
+    SlidingQueue<Entry> items_;
+    std::vector<Item> spare_;  ///< Dropped events that no reader holds: kSpareEventsMax.
     /// By publisher, epoch and channel.
     std::map<std::tuple<std::string, std::uint32_t, std::uint32_t>, std::uint64_t> last_sequences_;
     std::vector<std::weak_ptr<std::function<void()>>> wakes_;
+    int waking_depth_ = 0;
     std::shared_ptr<Readers> readers_ = std::make_shared<Readers>();
 };
+
+/// A payload up to this size is copied, so that the protocol and the log can each reuse the memory
+/// of an event that they drop. A larger one is shared.
+inline constexpr std::size_t kCopiedPayloadBytes = 1024;
 
 /// The memory of an item: its texts and payload, and a fixed amount for the structures around them.
 std::size_t cost_of(const control::LogItem& item);

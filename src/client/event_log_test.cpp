@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <limits>
+#include <set>
 #include <string>
 #include <tuple>
 
@@ -270,6 +271,53 @@ TEST(EventLog, one_who_is_woken_may_end_another_and_read) {
     log.append(at(0s), event("a"));
     EXPECT_EQ(seen, 1U);
     EXPECT_EQ(woken, 0);
+}
+
+const LogItem::Event& event_at(const Log::Page& page, std::size_t index) {
+    return std::get<LogItem::Event>(page.items.at(index)->what);
+}
+
+TEST(EventLog, reuses_the_memory_of_dropped_events_but_not_what_a_reader_holds) {
+    EventLog log({.bytes_max = 1}, "aa");
+    log.append(at(0s), event("held", 10, 1));
+    const Log::Page held = log.read(1, all(), kMany, kMany);
+    log.append(at(0s), event("payload", 11, 2));
+    const auto payload = event_at(log.read(1, all(), kMany, kMany), 0).payload;
+    std::set<const LogItem*> places;
+    for (std::uint64_t sequence = 3; sequence < 100; ++sequence) {
+        log.append(at(0s), event("t", 12, sequence));
+        const Log::Page page = log.read(1, all(), kMany, kMany);
+        EXPECT_EQ(event_at(page, 0).sequence, sequence);
+        EXPECT_EQ(event_at(page, 0).payload->size(), 12U);
+        places.insert(page.items.at(0).get());
+    }
+    EXPECT_EQ(places.size(), 2U);
+    EXPECT_EQ(event_at(held, 0).topic, "held");
+    EXPECT_EQ(payload->size(), 11U);
+    log.check_invariants();
+}
+
+TEST(EventLog, copies_a_small_payload_and_shares_a_larger_one) {
+    EventLog log({}, "aa");
+    std::vector items{event("t", kCopiedPayloadBytes), event("t", kCopiedPayloadBytes + 1)};
+    log.append(at(0s), items);
+    const Log::Page page = log.read(1, all(), kMany, kMany);
+    EXPECT_NE(event_at(page, 0).payload, std::get<LogItem::Event>(items[0].what).payload);
+    EXPECT_EQ(event_at(page, 1).payload, std::get<LogItem::Event>(items[1].what).payload);
+}
+
+TEST(EventLog, a_batch_wakes_once_unless_a_reader_would_miss_a_part) {
+    EventLog log({.bytes_max = 4 * cost_of(event("t"))}, "aa");
+    std::vector<std::size_t> sizes;
+    const auto reader = log.on_append([&, offset = log.next()]() mutable {
+        const Log::Page page = log.read(offset, all(), kMany, kMany);
+        EXPECT_EQ(page.missed, 0U);
+        sizes.push_back(page.items.size());
+        offset = page.next;
+    });
+    std::vector items(10, event("t"));
+    log.append(at(0s), items);
+    EXPECT_EQ(sizes, (std::vector<std::size_t>{4, 4, 2}));
 }
 
 }  // namespace

@@ -28,6 +28,11 @@ TopicPattern::TopicPattern(std::string text) : text_(std::move(text)) {
 }
 
 Outcome<TopicPattern> TopicPattern::parse(std::string_view text) {
+    GV_TRY_VOID(check(text));
+    return TopicPattern(std::string(text));
+}
+
+Outcome<void> TopicPattern::check(std::string_view text) {
     if (text.empty())
         return refuse(Refusal::Code::invalid, "the pattern is empty", "use \">\" for every topic",
                       "topic");
@@ -67,14 +72,14 @@ Outcome<TopicPattern> TopicPattern::parse(std::string_view text) {
                           "'*' and '>' stand for whole tokens, as in \"orders.*.new\"", "topic");
         }
     }
-    return TopicPattern(std::string(text));
+    return {};
 }
 
 bool TopicPattern::matches(std::string_view topic) const {
     return is_exact_ ? topic == text_ : topic_matches(text_, topic);
 }
 
-Outcome<TopicFilter> TopicFilter::parse(const std::vector<std::string>& patterns) {
+Outcome<void> TopicFilter::check(const std::vector<std::string>& patterns) {
     if (patterns.size() > kTopicPatternsMax) {
         return refuse(Refusal::Code::over_limit,
                       fmt::format("{} patterns in one subscription", patterns.size()),
@@ -83,6 +88,12 @@ Outcome<TopicFilter> TopicFilter::parse(const std::vector<std::string>& patterns
                                   kTopicPatternsMax),
                       "topic");
     }
+    for (const std::string& text : patterns) GV_TRY_VOID(TopicPattern::check(text));
+    return {};
+}
+
+Outcome<TopicFilter> TopicFilter::parse(const std::vector<std::string>& patterns) {
+    GV_TRY_VOID(check(patterns));
     TopicFilter filter;
     filter.patterns_.reserve(patterns.size());
     for (const std::string& text : patterns) {

@@ -30,6 +30,8 @@ public:
     /// Refused: empty, above kTopicBytesMax, control characters, an empty token, a wildcard that is
     /// not a whole token, a '>' that is not the last one.
     [[nodiscard]] static Outcome<TopicPattern> parse(std::string_view text);
+    /// Refuses the same.
+    [[nodiscard]] static Outcome<void> check(std::string_view text);
 
     [[nodiscard]] bool matches(std::string_view topic) const;
     [[nodiscard]] const std::string& text() const { return text_; }
@@ -47,6 +49,8 @@ public:
     /// Refuses all of them and names the first wrong pattern. Also refused: more than
     /// kTopicPatternsMax.
     [[nodiscard]] static Outcome<TopicFilter> parse(const std::vector<std::string>& patterns);
+    /// Refuses the same.
+    [[nodiscard]] static Outcome<void> check(const std::vector<std::string>& patterns);
 
     /// False for every topic if there is no pattern.
     [[nodiscard]] bool matches(std::string_view topic) const;

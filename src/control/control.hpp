@@ -97,6 +97,8 @@ public:
     /// Refused if the overlay does not run, or is of the other protocol.
     template <typename Question, typename Then>
     void on(const std::string& overlay, Question question, Then reply);
+    /// Puts `Overlay::publish` in that way.
+    virtual void publish(const std::string& overlay, Publish wanted, Reply<PublishReceipt> reply);
 
     /// Refused (unavailable) while a running overlay has not found the members of its `wait_for`.
     /// Then nothing may be answered that speaks for the whole overlay.
@@ -199,6 +201,16 @@ void Control::on(const std::string& overlay, Question question, Then reply) {
             question(**part, reply);
         }
     });
+}
+
+inline void Control::publish(const std::string& overlay, Publish wanted,
+                             Reply<PublishReceipt> reply) {
+    on(
+        overlay,
+        [event = std::move(wanted)](Overlay& target, Reply<PublishReceipt> published) mutable {
+            target.publish(std::move(event), std::move(published));
+        },
+        std::move(reply));
 }
 
 }  // namespace grapevine::control

@@ -1,6 +1,7 @@
 #include "control/event_id.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <fmt/core.h>
 #include <limits>
 #include <optional>
@@ -37,8 +38,20 @@ bool is_member_id(std::string_view part) {
 }  // namespace
 
 std::string format_event_id(const EventId& id) {
-    const std::string text = fmt::format("{}-{}-{}", id.publisher, id.epoch, id.sequence);
-    return id.channel == 0 ? text : fmt::format("{}-{}", text, id.channel);
+    return std::string(EventIdText(id).view());
+}
+
+EventIdText::EventIdText(std::string_view publisher, std::uint32_t epoch, std::uint64_t sequence,
+                         std::uint32_t channel) {
+    size_ = publisher.copy(letters_.data(), 16);
+    const auto append = [this](std::uint64_t number) {
+        letters_[size_] = '-';
+        const auto written = std::to_chars(&letters_[size_ + 1], &letters_.back() + 1, number);
+        size_ = static_cast<std::size_t>(written.ptr - letters_.data());
+    };
+    append(epoch);
+    append(sequence);
+    if (channel != 0) append(channel);
 }
 
 Outcome<EventId> parse_event_id(std::string_view text, std::string_view field) {

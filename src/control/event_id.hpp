@@ -1,5 +1,7 @@
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -19,6 +21,22 @@ struct EventId {
 };
 
 std::string format_event_id(const EventId& id);
+
+/// The same text in a buffer of its own, for what has the fields of an `EventId`.
+class EventIdText {
+public:
+    template <typename Event>
+    explicit EventIdText(const Event& event)
+        : EventIdText(event.publisher, event.epoch, event.sequence, event.channel) {}
+    [[nodiscard]] std::string_view view() const { return {letters_.data(), size_}; }
+
+private:
+    EventIdText(std::string_view publisher, std::uint32_t epoch, std::uint64_t sequence,
+                std::uint32_t channel);
+
+    std::array<char, 16 + 11 + 21 + 11> letters_{};
+    std::size_t size_ = 0;
+};
 
 /// Refuses what `format_event_id` does not make; `field` is named in the refusal.
 Outcome<EventId> parse_event_id(std::string_view text, std::string_view field);

@@ -104,13 +104,20 @@ public:
 
     virtual ~Log() = default;
     /// Items at or after `offset` that pass, at most `items_max` and about `bytes_max`.
-    [[nodiscard]] virtual Page read(std::uint64_t offset, const Filter& filter,
-                                    std::size_t items_max, std::size_t bytes_max) const = 0;
+    [[nodiscard]] Page read(std::uint64_t offset, const Filter& filter, std::size_t items_max,
+                            std::size_t bytes_max) const {
+        Page page;
+        read_into(page, offset, filter, items_max, bytes_max);
+        return page;
+    }
+    /// The same for a reader that keeps one page, and clears its items when it has used them.
+    virtual void read_into(Page& page, std::uint64_t offset, const Filter& filter,
+                           std::size_t items_max, std::size_t bytes_max) const = 0;
     [[nodiscard]] virtual std::uint64_t oldest() const = 0;  ///< First offset still held.
     [[nodiscard]] virtual std::uint64_t next() const = 0;    ///< The offset of the next item.
     /// Which life of the log offsets belong to: a cursor is "<life>-<offset>".
-    [[nodiscard]] virtual std::string life() const = 0;
-    /// Calls `wake` (on this thread) after each append, until the handle is destroyed.
+    [[nodiscard]] virtual const std::string& life() const = 0;
+    /// Calls `wake` (on this thread) after items were appended, until the handle is destroyed.
     [[nodiscard]] virtual std::shared_ptr<void> on_append(std::function<void()> wake) = 0;
     /// Declares a reader of events of these topics until the handle is destroyed. Events that are
     /// sent to subscribers only come here while there is such a reader.

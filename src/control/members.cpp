@@ -21,7 +21,19 @@ std::string_view to_string(MemberPath path) {
 }
 
 std::string id_text(MemberId member) {
-    return member == kNobody ? std::string() : fmt::format("{:016x}", member.value());
+    std::string text;
+    assign_id_text(text, member);
+    return text;
+}
+
+void assign_id_text(std::string& text, MemberId member) {
+    constexpr std::string_view kDigits = "0123456789abcdef";
+    text.resize(member == kNobody ? 0 : 16);
+    std::uint64_t rest = member.value();
+    for (char& digit : text) {
+        digit = kDigits[static_cast<std::size_t>(rest >> 60U)];
+        rest <<= 4U;
+    }
 }
 
 }  // namespace grapevine::control

@@ -44,5 +44,7 @@ inline constexpr std::array<std::string_view, 6> kMemberPathNames = {
 
 /// 16 hexadecimal digits; empty for kNobody.
 [[nodiscard]] std::string id_text(MemberId member);
+/// The same into the memory of `text`.
+void assign_id_text(std::string& text, MemberId member);
 
 }  // namespace grapevine::control

@@ -55,7 +55,7 @@ private:
 class Stream final : public Adapted<api::StreamSink, runtime::HttpStream> {
 public:
     using Adapted::Adapted;
-    bool write(std::string chunk) override { return stream().write(std::move(chunk)); }
+    bool write(std::string_view chunk) override { return stream().write(chunk); }
     void close() override {
         stream().close();
         report_end();
@@ -65,7 +65,7 @@ public:
 class Socket final : public Adapted<api::SocketSink, runtime::WebSocket> {
 public:
     using Adapted::Adapted;
-    bool write(std::string message) override { return stream().send(std::move(message)); }
+    bool write(std::string_view message) override { return stream().send(std::string(message)); }
     void on_message(std::function<void(std::string)> take) override {
         stream().on_message(std::move(take));
     }

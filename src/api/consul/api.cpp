@@ -358,9 +358,9 @@ struct Api::State {
         followed_log = log;
         keys->change_all();
         log_subscription = log->on_append([this, &read = *log, offset = log->next()]() mutable {
+            static const control::Log::Filter kAllKeys{.state_prefixes = {""}};
             while (offset < read.next()) {
-                const auto page =
-                    read.read(offset, {.state_prefixes = {""}}, kPageItemsMax, kPageBytesMax);
+                const auto page = read.read(offset, kAllKeys, kPageItemsMax, kPageBytesMax);
                 offset = page.next;
                 if (page.missed > 0) note_key(nullptr);
                 for (const auto& item : page.items)

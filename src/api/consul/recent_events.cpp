@@ -88,12 +88,8 @@ Attempt<void> fire_event(const Call& call) {
                 "the event has more than {} bytes as JSON; use 'grapevine publish' for larger ones",
                 kConsulEventBytesMax));
     }
-    call.control.on(
-        call.overlay,
-        [wanted = control::Publish{std::string(kEventTopic), Bytes(text.begin(), text.end())}](
-            control::Overlay& overlay, control::Reply<control::PublishReceipt> published) {
-            overlay.publish(wanted, std::move(published));
-        },
+    call.control.publish(
+        call.overlay, {std::string(kEventTopic), Bytes(text.begin(), text.end())},
         [reply = call.reply, event](const Outcome<control::PublishReceipt>& receipt) {
             if (!receipt) return reply.refuse(receipt.error());
             json::object fired = event;

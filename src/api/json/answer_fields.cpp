@@ -1,7 +1,11 @@
 #include "api/json/answer_fields.hpp"
 
+#include <array>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
+#include <boost/json/serializer.hpp>
+#include <fmt/format.h>
+#include <utility>
 
 #include "api/text.hpp"
 #include "base/bytes.hpp"
@@ -10,12 +14,35 @@ namespace grapevine::api {
 
 namespace json = boost::json;
 
+namespace {
+
+/// ASCII that JSON writes as it is. Without a branch, so that the compiler checks many at once.
+bool needs_no_escape(std::string_view text) {
+    unsigned odd = 0;
+    for (const char letter : text) {
+        const auto byte = static_cast<unsigned char>(letter);
+        odd |= static_cast<unsigned>(byte < 0x20) | static_cast<unsigned>(byte > 0x7f) |
+               static_cast<unsigned>(byte == '"') | static_cast<unsigned>(byte == '\\');
+    }
+    return odd == 0;
+}
+
+/// `source` is a text, or points to a value.
+void append_serialized(std::string& line, const auto& source) {
+    json::serializer serializer;
+    serializer.reset(source);
+    std::array<char, 2048> room;  // NOLINT(*-member-init): only what was written is read.
+    while (!serializer.done()) line += std::string_view(serializer.read(room.data(), room.size()));
+}
+
+}  // namespace
+
 void AnswerFields::add_bytes(std::string_view key, std::string_view bytes, const Rules& rules) {
     if (schema_ != nullptr) return schema_->add_bytes(key, simple_schema<std::string>(), rules);
-    if (is_utf8(bytes)) {
-        write(key, json::string(bytes));
+    if (needs_no_escape(bytes) || is_utf8(bytes)) {
+        write_text(key, bytes);
     } else {
-        write(std::string(key) + "_base64", json::string(to_base64(as_bytes(bytes))));
+        write_text(std::string(key) + "_base64", to_base64(as_bytes(bytes)));
     }
 }
 
@@ -59,7 +86,36 @@ json::object schema_from(Schemas& schemas, void (*add)(AnswerFields&)) {
 }
 
 void AnswerFields::write(std::string_view key, json::value value) {
-    object_.insert_or_assign(key, std::move(value));
+    if (line_ == nullptr) {
+        object_.insert_or_assign(key, std::move(value));
+        return;
+    }
+    if (value.is_string() && needs_no_escape(value.get_string()))
+        return write_text(key, value.get_string());
+    append_key(key);
+    const auto append_number = [this](const fmt::format_int& number) {
+        line_->append(number.data(), number.size());
+    };
+    if (value.is_int64()) return append_number(fmt::format_int(value.get_int64()));
+    if (value.is_uint64()) return append_number(fmt::format_int(value.get_uint64()));
+    append_serialized(*line_, &std::as_const(value));
+}
+
+void AnswerFields::write_text(std::string_view key, std::string_view text) {
+    if (line_ == nullptr) return write(key, text_of(text));
+    append_key(key);
+    if (needs_no_escape(text)) {
+        ((*line_ += '"') += text) += '"';
+    } else if (is_utf8(text)) {
+        append_serialized(*line_, json::string_view(text));
+    } else {
+        append_serialized(*line_, json::string_view(to_utf8(text)));
+    }
+}
+
+void AnswerFields::append_key(std::string_view key) {
+    if (!line_->ends_with('{')) *line_ += ',';
+    ((*line_ += '"') += key) += "\":";
 }
 
 json::string AnswerFields::text_of(std::string_view text) {

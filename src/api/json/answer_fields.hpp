@@ -27,6 +27,9 @@ class AnswerFields {
 public:
     AnswerFields() = default;
     explicit AnswerFields(ObjectSchema& schema) : schema_(&schema) {}
+    /// Appends each field to `line` at once, so texts and numbers need no memory of their own. The
+    /// caller writes the braces, and adds no key twice.
+    explicit AnswerFields(std::string& line) : line_(&line) {}
 
     /// Names the schema. Without a name it stands inside the schemas that use it.
     void name(std::string_view name, std::string_view about = {}) {
@@ -36,7 +39,7 @@ public:
     /// A field that is always there; null for a std::optional without a value.
     template <typename T>
     void add(std::string_view key, const T& value, const Rules& rules = kNoRules) {
-        if (schema_ == nullptr) return write(key, value_of(value));
+        if (schema_ == nullptr) return put(key, value);
         add_to_schema<T>(key, rules);
     }
     /// A field that is always there, but written by other code.
@@ -54,7 +57,7 @@ public:
             schema_->add(key, schema_of<T>(schema_->schemas()), rules,
                          ObjectSchema::Presence::optional);
         } else if (is_there) {
-            write(key, value_of(value));
+            put(key, value);
         }
     }
     /// A field that is left out when it is empty, false or 0.
@@ -67,7 +70,7 @@ public:
     void add_optional(std::string_view key, const std::optional<T>& value,
                       const Rules& rules = kNoRules) {
         if (schema_ != nullptr) return add_if(false, key, T(), rules);
-        if (value) write(key, value_of(*value));
+        if (value) put(key, *value);
     }
 
     /// Text under `key`, or base64 under `key`_base64 if the bytes are not UTF-8.
@@ -88,7 +91,17 @@ public:
     [[nodiscard]] std::string text() const;
 
 private:
+    template <typename T>
+    void put(std::string_view key, const T& value) {
+        if constexpr (Text<T>) {
+            write_text(key, value);
+        } else {
+            write(key, value_of(value));
+        }
+    }
     void write(std::string_view key, boost::json::value value);
+    void write_text(std::string_view key, std::string_view text);
+    void append_key(std::string_view key);
     /// Valid UTF-8, whatever other members have in their names and records.
     static boost::json::string text_of(std::string_view text);
 
@@ -129,6 +142,7 @@ private:
     static boost::json::object schema_of(Schemas& schemas);
 
     ObjectSchema* schema_ = nullptr;
+    std::string* line_ = nullptr;
     boost::json::object object_;
 };
 

@@ -79,7 +79,7 @@ void add_fields(AnswerFields& to, const Logins::Login& login);
 /// The id of an event, from what has its parts.
 template <typename Event>
 [[nodiscard]] std::string event_id(const Event& event) {
-    return control::format_event_id({event.publisher, event.epoch, event.sequence, event.channel});
+    return std::string(control::EventIdText(event).view());
 }
 
 // -- Streams --
@@ -91,12 +91,10 @@ struct StreamItem {
     std::string json;
 };
 
-/// Names the `subscription` if there is one.
-[[nodiscard]] StreamItem encode_item(const control::LogItem& item, const std::string& life,
-                                     std::optional<std::string_view> subscription);
-/// The same with a cursor of the caller.
-[[nodiscard]] StreamItem encode_item_at(const control::LogItem& item, std::string cursor,
-                                        std::optional<std::string_view> subscription);
+/// Appends the JSON of an item to `text`. Names the `subscription` if there is one. Returns the
+/// kind of the item, as a view into `text`.
+std::string_view append_item(std::string& text, const control::LogItem& item,
+                             std::string_view cursor, std::optional<std::string_view> subscription);
 
 enum class MissedReason : std::uint8_t {
     unknown_position,  ///< The cursor is of another life of the log: the number is unknown.

@@ -248,12 +248,10 @@ void reply_page(const Call& call, Feed feed) {
 void handle_publish(Service& service, const CallPointer& call) {
     auto event = read_event(*call);
     if (!event) return call->refuse(event.error());
-    ask(service, call,
-        [publish = control::Publish{std::move(event->topic), std::move(event->payload),
-                                    event->is_traced, std::move(event->after)}](
-            control::Overlay& overlay, control::Reply<control::PublishReceipt> reply) mutable {
-            overlay.publish(std::move(publish), std::move(reply));
-        });
+    service.control().publish(call->path_value("overlay"),
+                              {std::move(event->topic), std::move(event->payload), event->is_traced,
+                               std::move(event->after)},
+                              answer(call));
 }
 
 void handle_events(Service& service, const CallPointer& call) {

@@ -6,6 +6,7 @@
 
 #include "api/json/decode.hpp"
 #include "api/json/encode.hpp"
+#include "api/text.hpp"
 
 namespace grapevine::api {
 
@@ -80,9 +81,10 @@ bool Session::read_next_source(std::size_t room_bytes) {
     auto next = parts_.upper_bound(last_read_);
     if (next == parts_.end()) next = parts_.begin();
     last_read_ = next->first;
-    std::string items = next->second->read(room_bytes);
-    if (items.empty()) return false;
-    write(std::move(items));
+    next->second->read(items_, room_bytes);
+    if (items_.empty()) return false;
+    write(items_);
+    release_if_large(items_);
     return true;
 }
 

@@ -16,8 +16,9 @@ namespace grapevine::api {
 class SessionPart {
 public:
     virtual ~SessionPart() = default;
-    /// About `bytes_max` bytes of waiting items, formatted by `session_item`; may be empty.
-    [[nodiscard]] virtual std::string read(std::size_t /*bytes_max*/) { return {}; }
+    /// Puts about `bytes_max` bytes of waiting items, formatted by `session_item`, into `items`,
+    /// which is empty.
+    virtual void read(std::string& /*items*/, std::size_t /*bytes_max*/) {}
     /// Called once in each `kHeartbeatPeriod`.
     virtual void advance() {}
     /// The id of the instance that it holds; or empty.
@@ -67,6 +68,7 @@ private:
     std::shared_ptr<control::Log> log_;
     std::shared_ptr<void> append_handle_;
     std::map<std::string, std::shared_ptr<SessionPart>> parts_;
+    std::string items_;      ///< Of one read.
     std::string last_read_;  ///< The name of the part that had the last turn.
 };
 

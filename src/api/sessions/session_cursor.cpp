@@ -1,7 +1,7 @@
 #include "api/sessions/session_cursor.hpp"
 
 #include <algorithm>
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -23,9 +23,16 @@ std::optional<control::EventId> parse_stream_entry(std::string_view entry) {
     return id ? std::optional(*id) : std::nullopt;
 }
 
-std::string stream_entry(const auto& name, std::uint64_t sequence) {
+/// Finds a stream without a copy of its name.
+auto name_of_stream(const control::EventId& id) {
+    return std::tie(id.epoch, id.publisher, id.channel);
+}
+
+void append_stream(std::string& text, const auto& name, std::uint64_t sequence) {
     const auto& [epoch, publisher, channel] = name;
-    return fmt::format(",{}-{}-{}:{}", publisher, epoch, channel, sequence);
+    text.append(",").append(publisher).append("-").append(fmt::format_int(epoch).c_str());
+    text.append("-").append(fmt::format_int(channel).c_str());
+    text.append(":").append(fmt::format_int(sequence).c_str());
 }
 
 }  // namespace
@@ -56,7 +63,8 @@ Outcome<SessionCursor> SessionCursor::parse(std::string_view text) {
 std::uint64_t SessionCursor::pass(const control::EventId& id) {
     // In a gossiperl overlay sequences count what one daemon has seen, and name no event.
     if (id.epoch == 0) return 0;
-    Passed& passed = streams_[{id.epoch, id.publisher, id.channel}];
+    const auto known = streams_.find(name_of_stream(id));
+    Passed& passed = known != streams_.end() ? known->second : streams_[name_of_stream(id)];
     const std::uint64_t before = passed.sequence;
     passed = {std::max(before, id.sequence), at.offset};
     if (streams_.size() > kCursorStreamsMax) forget_idle_streams();
@@ -82,21 +90,25 @@ void SessionCursor::hold_back(const control::EventId& id) {
 
 std::string SessionCursor::text() const {
     std::string all = "at:" + to_string(at);
-    for (const auto& [name, passed] : streams_) all += stream_entry(name, passed.sequence);
+    for (const auto& [name, passed] : streams_) append_stream(all, name, passed.sequence);
     return all;
 }
 
-std::string SessionCursor::change() {
-    std::string changed = "at:" + to_string(at);
-    for (const StreamName& name : std::exchange(held_back_, {}))
-        changed += stream_entry(name, streams_.at(name).sequence);
-    return changed;
+const std::string& SessionCursor::change() {
+    release_if_large(change_);
+    append_cursor(change_ += "at:", at.life, at.offset);
+    for (const StreamName& name : held_back_)
+        append_stream(change_, name, streams_.at(name).sequence);
+    held_back_.clear();
+    return change_;
 }
 
-std::string SessionCursor::change(const control::EventId& id) {
-    const StreamName name{id.epoch, id.publisher, id.channel};
-    held_back_.erase(name);
-    return change() + stream_entry(name, id.sequence);
+const std::string& SessionCursor::change(const control::EventId& id) {
+    if (const auto held = held_back_.find(name_of_stream(id)); held != held_back_.end())
+        held_back_.erase(held);
+    (void)change();
+    append_stream(change_, name_of_stream(id), id.sequence);
+    return change_;
 }
 
 }  // namespace grapevine::api

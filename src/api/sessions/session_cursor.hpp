@@ -34,8 +34,9 @@ public:
 
     [[nodiscard]] std::string text() const;
     /// Only the entries that an item changes: `at`, the streams held back, and the stream of `id`.
-    [[nodiscard]] std::string change();
-    [[nodiscard]] std::string change(const control::EventId& id);
+    /// Valid until the next of these calls.
+    [[nodiscard]] const std::string& change();
+    [[nodiscard]] const std::string& change(const control::EventId& id);
 
     Cursor at;
 
@@ -49,8 +50,9 @@ private:
 
     void forget_idle_streams();
 
-    std::map<StreamName, Passed> streams_;
-    std::set<StreamName> held_back_;  ///< Each is in `streams_`.
+    std::map<StreamName, Passed, std::less<>> streams_;
+    std::set<StreamName, std::less<>> held_back_;  ///< Each is in `streams_`.
+    std::string change_;
 };
 
 }  // namespace grapevine::api

@@ -88,15 +88,14 @@ SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control:
           services_->readers().attach({control::ReaderKind::session, wanted_.who, {wanted_.name}},
                                       [wake = wake_](const control::ListDemand&) { wake(); })) {}
 
-std::string SessionLookup::read(std::size_t /*bytes_max*/) {
+void SessionLookup::read(std::string& items, std::size_t /*bytes_max*/) {
     const control::ServiceLookup& lookup = services_->lookup();
-    if (!lookup.is_settled() || !control_.check_view(overlay_)) return {};
+    if (!lookup.is_settled() || !control_.check_view(overlay_)) return;
     const auto outlook = services_->outlook(wanted_.name);
     const std::uint64_t index = lookup.index_of(wanted_.name);
     if (std::exchange(confirmed_index_, index) != index)
         services_->readers().has_list(attachment_.number, wanted_.name, index, {});
-    return sent_ && moved_.empty() && index == sent_->index() ? std::string()
-                                                              : read_difference(*outlook);
+    if (!sent_ || !moved_.empty() || index != sent_->index()) items = read_difference(*outlook);
 }
 
 std::string SessionLookup::read_difference(const control::Outlook& outlook) {

@@ -37,7 +37,7 @@ public:
     SessionLookup(control::Control& control, std::shared_ptr<control::Services> services,
                   Session& session, std::string part, Wanted wanted);
 
-    [[nodiscard]] std::string read(std::size_t bytes_max) override;
+    void read(std::string& items, std::size_t bytes_max) override;
     void advance() override { ask_for_distances(); }
 
 private:

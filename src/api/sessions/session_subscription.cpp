@@ -76,8 +76,9 @@ void SessionSubscription::skip_to(std::uint64_t offset) {
     cursor_.at.offset = offset;
 }
 
-std::string SessionSubscription::read(std::size_t bytes_max) {
-    if (sent_bytes_ >= kSubscriptionWindowBytes) return {};
+void SessionSubscription::read(std::string& items, std::size_t bytes_max) {
+    if (sent_bytes_ >= kSubscriptionWindowBytes) return;
+    items_.swap(items);
     Cursor& at = cursor_.at;
     if (sent_bytes_ == 0 && (at.life != log_->life() || at.offset > log_->next())) {
         at = {log_->life(), log_->oldest()};
@@ -85,19 +86,20 @@ std::string SessionSubscription::read(std::size_t bytes_max) {
             encode_missed(MissedReason::unknown_position, {}, cursor_.change(), name_).json);
     }
     while (items_.empty() && at.offset < log_->next()) {
-        const auto page = log_->read(at.offset, filter_, kSubscriptionReadItemsMax, bytes_max);
-        if (page.missed > 0) {
-            at.offset += page.missed;
+        log_->read_into(page_, at.offset, filter_, kSubscriptionReadItemsMax, bytes_max);
+        if (page_.missed > 0) {
+            at.offset += page_.missed;
             items_ += session_item(
-                encode_missed(MissedReason::overrun, page.missed, cursor_.change(), name_).json);
+                encode_missed(MissedReason::overrun, page_.missed, cursor_.change(), name_).json);
         }
-        for (const auto& item : page.items) take(*item);
-        at.offset = page.next;
+        for (const auto& item : page_.items) take(*item);
+        page_.items.clear();
+        at.offset = page_.next;
     }
     if (is_position_due_) add_position("position");
     sent_bytes_ += items_.size();
     if (sent_bytes_ >= kSubscriptionWindowBytes) add_position("paused");
-    return std::exchange(items_, {});
+    items_.swap(items);
 }
 
 void SessionSubscription::take(const LogItem& item) {
@@ -120,7 +122,9 @@ void SessionSubscription::take(const LogItem& item) {
 }
 
 void SessionSubscription::take_event(const LogItem& item, const LogItem::Event& event) {
-    const control::EventId id{event.publisher, event.epoch, event.sequence, event.channel};
+    id_.publisher = event.publisher;
+    id_ = {std::move(id_.publisher), event.epoch, event.sequence, event.channel};
+    const control::EventId& id = id_;
     const std::uint64_t before = cursor_.pass(id);
     if (event.sequence <= before) return;
     if (before != 0 && event.sequence > before + 1) {
@@ -139,8 +143,9 @@ void SessionSubscription::add_gap(WallTime seen_at, const control::EventId& last
         cursor_.change(last));
 }
 
-void SessionSubscription::add(const LogItem& item, std::string cursor) {
-    items_ += session_item(encode_item_at(item, std::move(cursor), name_).json);
+void SessionSubscription::add(const LogItem& item, std::string_view cursor) {
+    append_item(items_ += "data: ", item, cursor, name_);
+    items_ += "\n\n";
 }
 
 void SessionSubscription::add_position(std::string_view type) {

@@ -23,7 +23,7 @@ public:
         std::shared_ptr<control::Log> log, SubscribeMessage wanted);
 
     [[nodiscard]] std::string cursor() const { return cursor_.text(); }
-    [[nodiscard]] std::string read(std::size_t bytes_max) override;
+    void read(std::string& items, std::size_t bytes_max) override;
     void advance() override { is_position_due_ = cursor_.at.offset != reported_offset_; }
 
 private:
@@ -31,7 +31,7 @@ private:
     void take(const control::LogItem& item);
     void take_event(const control::LogItem& item, const control::LogItem::Event& event);
     void add_gap(WallTime seen_at, const control::EventId& last, std::uint64_t first);
-    void add(const control::LogItem& item, std::string cursor);
+    void add(const control::LogItem& item, std::string_view cursor);
     void add_position(std::string_view type);
 
     std::string name_;
@@ -40,7 +40,10 @@ private:
     control::Log::Filter filter_;  ///< Of all topics: sequences count over all of them.
     client::TopicFilter topics_;
     SessionCursor cursor_;
-    std::string items_;  ///< Of the running `read`.
+    // Of the running `read`.
+    std::string items_;
+    control::Log::Page page_;
+    control::EventId id_;
     std::size_t sent_bytes_ = 0;
     std::uint64_t reported_offset_ = 0;
     bool is_position_due_ = false;

@@ -44,14 +44,14 @@ protected:
         });
     }
 
-    void write(std::string message) {
-        outlet_.write(std::move(message));
+    void write(std::string_view message) {
+        outlet_.write(message);
         if (outlet_.is_lost()) set_closed();
     }
     /// Writes `heartbeat` unless messages wait. Also after other messages: if it were left out
     /// then, the stream could be silent for two periods.
-    void keep_alive(std::string heartbeat) {
-        if (!is_backed_up()) write(std::move(heartbeat));
+    void keep_alive(std::string_view heartbeat) {
+        if (!is_backed_up()) write(heartbeat);
     }
     /// Reads no source any more, and closes when all that was written is sent.
     void close_when_sent() {

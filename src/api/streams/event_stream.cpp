@@ -59,11 +59,14 @@ void EventStream::end(std::string_view reason) {
 }
 
 bool EventStream::read_next_source(std::size_t room_bytes) {
-    const auto items = feed_.read(kStreamReadItemsMax, room_bytes);
-    for (const StreamItem& item : items) {
-        write(fmt::format("id: {}\nevent: {}\ndata: {}\n\n", item.cursor, item.kind, item.json));
-    }
-    if (feed_.is_at_end()) {
+    const bool has_items =
+        feed_.read(kStreamReadItemsMax, room_bytes, [this](const StreamItem& item) {
+            text_.append("id: ").append(item.cursor).append("\nevent: ").append(item.kind);
+            text_.append("\ndata: ").append(item.json).append("\n\n");
+        });
+    if (has_items) write(text_);
+    release_if_large(text_);
+    if (!demands_.empty() && feed_.is_at_end()) {
         for (const auto& [name, demand] : std::exchange(demands_, {})) {
             const boost::json::object data{{"service", name},
                                            {"reader", attachment_.number},
@@ -72,7 +75,7 @@ bool EventStream::read_next_source(std::size_t room_bytes) {
             write(fmt::format("event: confirm\ndata: {}\n\n", boost::json::serialize(data)));
         }
     }
-    return !items.empty();
+    return has_items;
 }
 
 }  // namespace grapevine::api

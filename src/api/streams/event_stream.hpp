@@ -46,6 +46,7 @@ private:
     control::Control& control_;
     std::shared_ptr<control::Log> log_;
     Feed feed_;
+    std::string text_;  ///< Of the items of one read.
     std::shared_ptr<void> append_handle_;
     control::ServiceReaders::Attachment attachment_;
     /// By name. Sent when the reader has all that the log had before.

@@ -1,6 +1,7 @@
 #include "api/streams/feed.hpp"
 
 #include <cassert>
+#include <utility>
 
 #include "api/sessions/session_cursor.hpp"
 
@@ -43,28 +44,37 @@ Feed::Feed(const std::shared_ptr<control::Log>& log, control::Log::Filter filter
 
 std::vector<StreamItem> Feed::read(std::size_t items_max, std::size_t bytes_max) {
     std::vector<StreamItem> items;
-    if (has_lost_position_) {
-        has_lost_position_ = false;
-        items.push_back(
-            encode_missed(MissedReason::unknown_position, std::nullopt, cursor(), subscription_));
-    }
+    read(items_max, bytes_max, [&items](const StreamItem& item) { items.push_back(item); });
+    return items;
+}
+
+bool Feed::read(std::size_t items_max, std::size_t bytes_max,
+                const std::function<void(const StreamItem&)>& take) {
+    bool has_items = std::exchange(has_lost_position_, false);
+    if (has_items)
+        take(encode_missed(MissedReason::unknown_position, std::nullopt, cursor(), subscription_));
     // A read may pass over a stretch in which nothing passes the filter: go on until something
     // does.
-    bool has_items = false;
-    while (!has_items && !is_at_end()) {
-        const control::Log::Page page = log_->read(offset_, filter_, items_max, bytes_max);
-        if (page.missed > 0) {
-            offset_ += page.missed;
-            items.push_back(
-                encode_missed(MissedReason::overrun, page.missed, cursor(), subscription_));
+    while (!is_at_end()) {
+        log_->read_into(page_, offset_, filter_, items_max, bytes_max);
+        if (page_.missed > 0) {
+            offset_ += page_.missed;
+            take(encode_missed(MissedReason::overrun, page_.missed, cursor(), subscription_));
         }
-        for (const auto& item : page.items)
-            items.push_back(encode_item(*item, life_, subscription_));
-        has_items = !items.empty();
-        if (page.next <= offset_) break;
-        offset_ = page.next;
+        for (const auto& item : page_.items) {
+            item_.cursor.clear();
+            append_cursor(item_.cursor, life_, item->offset + 1);
+            item_.kind = append_item(item_.json, *item, item_.cursor, subscription_);
+            take(item_);
+            release_if_large(item_.json);
+        }
+        has_items = has_items || page_.missed > 0 || !page_.items.empty();
+        page_.items.clear();
+        if (page_.next <= offset_) break;
+        offset_ = page_.next;
+        if (has_items) break;
     }
-    return items;
+    return has_items;
 }
 
 std::string Feed::cursor() const {

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,6 +42,9 @@ public:
 
     /// The next items: at most `items_max` of the log, and one `missed`.
     [[nodiscard]] std::vector<StreamItem> read(std::size_t items_max, std::size_t bytes_max);
+    /// The same without a copy: each item is valid during its call. False if there was none.
+    bool read(std::size_t items_max, std::size_t bytes_max,
+              const std::function<void(const StreamItem&)>& take);
 
     /// The position after the last item that `read` returned.
     [[nodiscard]] std::string cursor() const;
@@ -56,6 +60,9 @@ private:
     std::string life_;
     std::uint64_t offset_ = 0;
     bool has_lost_position_ = false;
+    // Only their memory is kept between reads.
+    control::Log::Page page_;
+    StreamItem item_;
 };
 
 }  // namespace grapevine::api

@@ -4,6 +4,7 @@
 #include <deque>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "api/limits.hpp"
@@ -20,21 +21,18 @@ class Outlet {
 public:
     explicit Outlet(std::shared_ptr<Sink> sink) : sink_(std::move(sink)) {}
 
-    void write(std::string message) {
-        waiting_bytes_ += message.size();
-        waiting_.push_back(std::move(message));
+    void write(std::string_view message) {
         flush();
+        if (waiting_.empty() && try_send(message)) return;
+        waiting_bytes_ += message.size();
+        waiting_.emplace_back(message);
     }
 
     /// After the sink has drained.
     void flush() {
-        while (!waiting_.empty() && !is_lost_) {
-            const std::size_t pending = sink_->pending_bytes();
-            const std::size_t size = waiting_.front().size();
-            if (pending > 0 && pending + size > kStreamPendingBytesMax) return;
-            is_lost_ = !sink_->write(std::move(waiting_.front()));
+        while (!waiting_.empty() && try_send(waiting_.front())) {
+            waiting_bytes_ -= waiting_.front().size();
             waiting_.pop_front();
-            waiting_bytes_ -= size;
         }
     }
 
@@ -54,6 +52,14 @@ public:
     [[nodiscard]] Sink& sink() { return *sink_; }
 
 private:
+    bool try_send(std::string_view message) {
+        const std::size_t pending = sink_->pending_bytes();
+        if (is_lost_ || (pending > 0 && pending + message.size() > kStreamPendingBytesMax))
+            return false;
+        is_lost_ = !sink_->write(message);
+        return true;
+    }
+
     std::shared_ptr<Sink> sink_;
     std::deque<std::string> waiting_;
     std::size_t waiting_bytes_ = 0;

@@ -122,24 +122,19 @@ void SocketSession::handle(PublishMessage message) {
         return;
     }
     ++publishes_in_flight_;
-    control_.on(
-        overlay(),
-        [publish =
-             control::Publish{std::move(message.event.topic), std::move(message.event.payload),
-                              message.event.is_traced, std::move(message.event.after)}](
-            control::Overlay& target, control::Reply<control::PublishReceipt> reply) mutable {
-            target.publish(std::move(publish), std::move(reply));
-        },
-        [weak = weak_from_this(),
-         id = message.id](const Outcome<control::PublishReceipt>& receipt) {
-            const auto alive = weak.lock();
-            if (!alive) return;
-            auto* const self = static_cast<SocketSession*>(alive.get());
-            --self->publishes_in_flight_;
-            if (!self->is_open()) return;
-            if (!receipt) return self->refuse(id, to_problem(receipt.error()));
-            self->send(encode_published(id, *receipt));
-        });
+    control_.publish(overlay(),
+                     {std::move(message.event.topic), std::move(message.event.payload),
+                      message.event.is_traced, std::move(message.event.after)},
+                     [weak = weak_from_this(),
+                      id = message.id](const Outcome<control::PublishReceipt>& receipt) {
+                         const auto alive = weak.lock();
+                         if (!alive) return;
+                         auto* const self = static_cast<SocketSession*>(alive.get());
+                         --self->publishes_in_flight_;
+                         if (!self->is_open()) return;
+                         if (!receipt) return self->refuse(id, to_problem(receipt.error()));
+                         self->send(encode_published(id, *receipt));
+                     });
 }
 
 void SocketSession::refuse(std::string_view id, const Problem& problem) {
@@ -148,9 +143,8 @@ void SocketSession::refuse(std::string_view id, const Problem& problem) {
 
 bool SocketSession::read_next_source(std::size_t room_bytes) {
     next_feed_ = (next_feed_ + 1) % feeds_.size();
-    const auto items = feeds_[next_feed_].read(kSocketReadItemsMax, room_bytes);
-    for (const StreamItem& item : items) send(item.json);
-    return !items.empty();
+    return feeds_[next_feed_].read(kSocketReadItemsMax, room_bytes,
+                                   [this](const StreamItem& item) { send(item.json); });
 }
 
 void SocketSession::close_sink() {

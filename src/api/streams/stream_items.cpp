@@ -14,7 +14,7 @@ using control::LogItem;
 namespace {
 
 struct ItemHead {
-    std::string cursor;
+    std::string_view cursor;
     std::optional<std::string_view> subscription;
     std::int64_t seen_at_ms = 0;
 };
@@ -31,7 +31,7 @@ void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::Event& ev
     for (const control::EventId& id : event.after) after.push_back(control::format_event_id(id));
     to.name("EventItem", "With payload if it is UTF-8, otherwise with payload_base64.");
     add_head(to, "event", head);
-    to.add("id", event_id(event));
+    to.add("id", control::EventIdText(event).view());
     to.add("publisher", event.publisher);
     to.add("epoch", event.epoch);
     to.add("sequence", event.sequence);
@@ -155,18 +155,14 @@ void add_fields(AnswerFields& to,
     to.add_bytes_or_null("value", change.second, {"Null if the key was erased."});
 }
 
-StreamItem encode_item(const LogItem& item, const std::string& life,
-                       std::optional<std::string_view> subscription) {
-    return encode_item_at(item, to_string(Cursor{life, item.offset + 1}), subscription);
-}
-
-StreamItem encode_item_at(const LogItem& item, std::string cursor,
-                          std::optional<std::string_view> subscription) {
-    const ItemHead head{std::move(cursor), subscription, item.seen_at.unix_ms};
-    AnswerFields fields;
+std::string_view append_item(std::string& text, const LogItem& item, std::string_view cursor,
+                             std::optional<std::string_view> subscription) {
+    const std::size_t kind_at = text.size() + std::string_view(R"({"type":")").size();
+    const ItemHead head{cursor, subscription, item.seen_at.unix_ms};
+    AnswerFields fields(text += '{');
     std::visit([&](const auto& what) { add_fields(fields, head, what); }, item.what);
-    const json::object object = fields.take();
-    return {std::string(object.at("type").as_string()), head.cursor, json::serialize(object)};
+    text += '}';
+    return std::string_view(text).substr(kind_at, text.find('"', kind_at) - kind_at);
 }
 
 StreamItem encode_missed(MissedReason reason, std::optional<std::uint64_t> missed,

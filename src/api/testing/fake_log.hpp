@@ -42,10 +42,10 @@ public:
                                        std::make_shared<const Bytes>(bytes.begin(), bytes.end())});
     }
 
-    Page read(std::uint64_t offset, const Filter& filter, std::size_t items_max,
-              std::size_t bytes_max) const override {
+    void read_into(Page& page, std::uint64_t offset, const Filter& filter, std::size_t items_max,
+                   std::size_t bytes_max) const override {
         ++read_count;
-        Page page;
+        page = {};
         page.next = offset;
         if (offset < oldest()) {
             page.missed = oldest() - offset;
@@ -63,13 +63,12 @@ public:
             const auto* const event = std::get_if<control::LogItem::Event>(&item->what);
             bytes += event != nullptr && event->payload ? event->payload->size() : 64;
         }
-        return page;
     }
     std::uint64_t oldest() const override {
         return items_.empty() ? next_ : items_.front()->offset;
     }
     std::uint64_t next() const override { return next_; }
-    std::string life() const override { return life_; }
+    const std::string& life() const override { return life_; }
     std::shared_ptr<void> on_append(std::function<void()> wake) override {
         auto handle = std::make_shared<std::function<void()>>(std::move(wake));
         wakes_.push_back(handle);

@@ -26,7 +26,7 @@ namespace grapevine::api::testing {
 /// Accepts everything and keeps it pending until `drain`, which simulates a peer that reads.
 class FakeStream : public StreamSink {
 public:
-    bool write(std::string chunk) override {
+    bool write(std::string_view chunk) override {
         if (is_gone) return false;
         pending += chunk.size();
         text += chunk;
@@ -58,10 +58,10 @@ public:
 
 class FakeSocket : public SocketSink {
 public:
-    bool write(std::string message) override {
+    bool write(std::string_view message) override {
         if (is_gone) return false;
         pending += message.size();
-        messages.push_back(std::move(message));
+        messages.emplace_back(message);
         return true;
     }
     std::size_t pending_bytes() const override { return pending; }

@@ -267,7 +267,7 @@ void GossiperlPump::drain() {
     socket_->flush();
     if (client_socket_) client_socket_->flush();
     timer_.arm(overlay_->deadline());
-    if (!news_.empty()) sinks_.news(std::exchange(news_, {}));
+    if (auto news = std::exchange(news_, {}); !news.empty()) sinks_.news(news);
 }
 
 void GossiperlPump::note(const Node::MemberChanged& changed) {

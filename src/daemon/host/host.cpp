@@ -49,17 +49,33 @@ std::map<std::string, std::string> Host::bound() const {
     return addresses;
 }
 
+// On this thread if that of the overlay is waiting: the datagrams leave before it could wake up.
+void Host::publish(const std::string& overlay, control::Publish wanted,
+                   control::Reply<control::PublishReceipt> reply) {
+    const auto entry = overlays_.find_running(overlay);
+    const bool is_passed = entry && (*entry)->worker->try_visit([&] {
+        (*entry)->pump->publish(std::move(wanted),
+                                control::from_afar(std::move(reply), way_home()));
+    });
+    // NOLINTNEXTLINE(bugprone-use-after-move): they were moved only if there was a visit.
+    if (!is_passed) Control::publish(overlay, std::move(wanted), std::move(reply));
+}
+
+std::function<void(std::move_only_function<void()>)> Host::way_home() const {
+    const auto run = lifetime_.guard([](std::move_only_function<void()>& task) { task(); });
+    return [&loop = loop_, run](std::move_only_function<void()> task) {
+        loop.post([run, task = std::move(task)]() mutable { run(task); });
+    };
+}
+
 Outcome<Host::Passage> Host::reach(const std::string& overlay) {
     const HostedOverlay* const entry = GV_TRY(overlays_.find_running(overlay));
-    const auto run = lifetime_.guard([](std::move_only_function<void()>& task) { task(); });
     return Passage{
         [worker = entry->worker,
          pump = entry->pump](std::move_only_function<void(control::Overlay&)> visit) {
             worker->post_yielding([pump, visit = std::move(visit)]() mutable { visit(*pump); });
         },
-        [&loop = loop_, run](std::move_only_function<void()> task) {
-            loop.post([run, task = std::move(task)]() mutable { run(task); });
-        }};
+        way_home()};
 }
 
 Outcome<void> Host::check_view(const std::string& overlay) {

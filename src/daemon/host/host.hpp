@@ -109,6 +109,8 @@ public:
     void change_gossiperl(const std::string& name, control::gossiperl::Settings settings,
                           control::Reply<void> reply) override;
     std::shared_ptr<control::Log> log(const std::string& overlay) override;
+    void publish(const std::string& overlay, control::Publish wanted,
+                 control::Reply<control::PublishReceipt> reply) override;
     Outcome<void> check_view(const std::string& overlay) override;
     Outcome<std::shared_ptr<control::Aggregates>> aggregates(const std::string& overlay) override;
     Outcome<std::shared_ptr<control::Services>> services(const std::string& overlay) override;
@@ -145,6 +147,7 @@ private:
     using Farewell = OverlayLauncher::Farewell;
 
     Outcome<Passage> reach(const std::string& overlay) override;
+    [[nodiscard]] std::function<void(std::move_only_function<void()>)> way_home() const;
 
     // -- Reading (host.cpp) --
     /// Everything that is wrong now.

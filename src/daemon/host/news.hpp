@@ -20,6 +20,7 @@ class News {
 public:
     /// False: a call of `take` is already pending.
     [[nodiscard]] bool put(std::vector<control::LogItem> items) {
+        for (control::LogItem& item : items) separate(item);
         const std::scoped_lock lock(mutex_);
         for (control::LogItem& item : items) {
             const std::size_t cost = client::cost_of(item);
@@ -47,6 +48,11 @@ public:
         return {std::exchange(waiting_, {}), std::exchange(lost_, 0)};
     }
 
+    /// All that was put has been taken.
+    [[nodiscard]] bool is_empty() const {
+        const std::scoped_lock lock(mutex_);
+        return !is_awaited_;
+    }
     [[nodiscard]] std::size_t waiting() const {
         const std::scoped_lock lock(mutex_);
         return waiting_.size();
@@ -58,6 +64,13 @@ public:
     }
 
 private:
+    /// The protocol reuses the memory of a small payload, so another thread needs a copy.
+    static void separate(control::LogItem& item) {
+        auto* const event = std::get_if<control::LogItem::Event>(&item.what);
+        if (event && event->payload && event->payload->size() <= client::kCopiedPayloadBytes)
+            event->payload = std::make_shared<const Bytes>(*event->payload);
+    }
+
     mutable std::mutex mutex_;
     std::vector<control::LogItem> waiting_;
     std::size_t bytes_ = 0;

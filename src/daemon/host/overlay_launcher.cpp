@@ -49,6 +49,19 @@ Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     return store.erase(sessions_bucket_of(name));
 }
 
+/// Whether the thread of an overlay may write these news to the readers itself. Its probes wait
+/// meanwhile, so that must take about a millisecond at most.
+bool is_short_work(const std::vector<control::LogItem>& items, std::size_t reader_count) {
+    constexpr std::size_t kCostMax = std::size_t{128} * 1024;
+    constexpr std::size_t kWriteCost = 4096;  // A system call takes as long as so many bytes.
+    std::size_t cost = kWriteCost;
+    for (const control::LogItem& item : items) {
+        if (!std::holds_alternative<control::LogItem::Event>(item.what)) return false;
+        cost += client::cost_of(item);
+    }
+    return cost <= kCostMax / std::max<std::size_t>(reader_count, 1);
+}
+
 void warn_without_operators(const control::OverlaySpec& spec) {
     if (is_gossiperl(spec) || (spec.operators && !spec.operators->empty())) return;
     runtime::log::warn("overlay",
@@ -240,9 +253,20 @@ OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
     sinks.persist = persist;
     sinks.persist_map = persist;
     const auto on_news = lifetime_.guard([this, name] { take_news(name); });
-    sinks.news = [&loop = host_.loop, news = entry.news,
-                  on_news](std::vector<control::LogItem> items) {
-        if (news->put(std::move(items))) loop.post(on_news);
+    const auto on_events =
+        lifetime_.guard([this, name](std::vector<control::LogItem>& items, bool& is_taken) {
+            const HostedOverlay* const target = overlays_.get(name);
+            is_taken = target != nullptr && is_short_work(items, target->log->reader_count());
+            if (is_taken) take_items(*target, items, true);
+        });
+    sinks.news = [&loop = host_.loop, news = entry.news, on_news,
+                  on_events](std::vector<control::LogItem>& items) {
+        bool is_taken = false;
+        // `news` is asked within the visit, when its reader cannot be half way through.
+        (void)loop.try_visit([&] {
+            if (news->is_empty()) on_events(items, is_taken);
+        });
+        if (!is_taken && news->put(std::move(items))) loop.post(on_news);
     };
     sinks.retain = [&loop = host_.loop, log = entry.log](client::EventLog::Limits limits) {
         loop.post([&loop, log, limits] { log->limit(loop.now(), limits); });
@@ -349,24 +373,32 @@ void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal)
 
 // -- Running --
 
-void OverlayLauncher::take_news(const std::string& name) {
-    if (!overlays_.contains(name)) return;
-    const HostedOverlay& entry = overlays_.at(name);
+void OverlayLauncher::take_items(const HostedOverlay& entry, std::vector<control::LogItem>& items,
+                                 bool is_whole) const {
     // Copies, because a woken reader may remove the overlay.
     const auto log = entry.log;
     const auto company = entry.company;
     const auto aggregates = entry.aggregates;
     const auto services = entry.services;
-    News::Taken taken = entry.news->take();
-    std::erase_if(taken.items, [&](const auto& item) { return log->is_repeated(item); });
-    if (services) services->take_news(taken.items, taken.lost == 0);
+    std::erase_if(items, [&](const auto& item) { return log->is_repeated(item); });
+    if (services) services->take_news(items, is_whole);
     const bool was_complete = company->is_complete();
-    for (control::LogItem& item : taken.items) {
+    for (const control::LogItem& item : items) {
         company->note(item);
         if (aggregates) aggregates->note(item);
-        log->append(host_.loop.now(), std::move(item));
     }
+    log->append(host_.loop.now(), items);
     if (aggregates && !was_complete && company->is_complete()) aggregates->refresh();
+}
+
+void OverlayLauncher::take_news(const std::string& name) {
+    if (!overlays_.contains(name)) return;
+    const HostedOverlay& entry = overlays_.at(name);
+    const auto log = entry.log;
+    const auto company = entry.company;
+    const auto aggregates = entry.aggregates;
+    News::Taken taken = entry.news->take();
+    take_items(entry, taken.items, taken.lost == 0);
     if (taken.lost == 0) return;
     log->lose(taken.lost);
     host_.control.on(

@@ -114,6 +114,9 @@ private:
     void tell_interest(const std::string& name);
     /// Passes on what has happened in an overlay.
     void take_news(const std::string& name);
+    /// `is_whole`: none were lost after them.
+    void take_items(const HostedOverlay& entry, std::vector<control::LogItem>& items,
+                    bool is_whole) const;
 
     Context host_;
     OverlayTable& overlays_;

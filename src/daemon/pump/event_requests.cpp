@@ -11,6 +11,15 @@
 #include "runtime/log.hpp"
 
 namespace grapevine::daemon {
+namespace {
+
+/// An event that follows the last one so soon has been waiting for us. Such events share datagrams,
+/// so that a daemon that is behind catches up. Reading a request takes about half of the gap.
+constexpr Duration kBurstGap = std::chrono::microseconds(150);
+/// About ten requests, which fill a datagram.
+constexpr Duration kBurstGather = std::chrono::microseconds(750);
+
+}  // namespace
 
 EventRequests::EventRequests(const PumpContext& pump, const runtime::UdpSocket& socket)
     : pump_(pump),
@@ -28,11 +37,15 @@ Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publish wan
     const std::uint32_t channel = overlay_.node().channels().channel_of(wanted.topic);
     is_publishing_for_others_ = true;
     const Instant now = pump_.loop.now();
+    const bool is_burst = now < published_at_ + kBurstGap && channel == 0 &&
+                          wanted.payload.size() <= kFragmentBytesMax / 2;
+    if (is_burst) options.gather = kBurstGather;
     const auto event =
         overlay_.node(now)->publish(now, runtime::wall_now(), std::move(wanted.topic),
                                     std::move(wanted.payload), std::move(options));
     pump_.drain();
     is_publishing_for_others_ = false;
+    published_at_ = pump_.loop.now();
     if (!event) return std::unexpected(event.error());
     const auto& membership = overlay_.node().membership();
     return control::PublishReceipt{id_text(membership.self()), overlay_.node().epoch().value(),
@@ -63,17 +76,30 @@ void EventRequests::tell_interest() {
 control::LogItem::Event EventRequests::log_item_of(
     const overlay::Overlay::EventDelivered& delivered) {
     const protocol::Event& event = *delivered.event;
-    control::LogItem::Event item{id_text(event.stream.publisher),
-                                 event.stream.epoch.value(),
-                                 event.sequence.value(),
-                                 event.published_at,
-                                 event.topic,
-                                 content_of(event)};
+    if (spare_events_.empty()) spare_events_.emplace_back();
+    control::LogItem::Event item = std::move(spare_events_.back());
+    spare_events_.pop_back();
+    control::assign_id_text(item.publisher, event.stream.publisher);
+    item.epoch = event.stream.epoch.value();
+    item.sequence = event.sequence.value();
+    item.published_at = event.published_at;
+    item.topic = event.topic;
+    item.payload = content_of(event);
     item.channel = event.stream.channel;
     item.is_traced = event.is_traced;
     for (const protocol::EventKey& key : event.after) item.after.push_back(id_of(key));
     item.is_causal_unknown = delivered.is_causal_unknown;
     return item;
+}
+
+void EventRequests::reuse(std::vector<control::LogItem>& news) {
+    for (control::LogItem& item : news) {
+        auto* const event = std::get_if<control::LogItem::Event>(&item.what);
+        if (event == nullptr || spare_events_.size() == kDatagramBatch) continue;
+        event->payload.reset();
+        event->after.clear();
+        spare_events_.push_back(std::move(*event));
+    }
 }
 
 void EventRequests::publish(control::Publish wanted,

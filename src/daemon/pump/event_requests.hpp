@@ -38,6 +38,8 @@ public:
     void set_interest(std::vector<std::string> patterns);
 
     void on_delivered(const overlay::Overlay::EventDelivered& delivered);
+    /// Takes the memory of the events among news that were passed on.
+    void reuse(std::vector<control::LogItem>& news);
     void on_member_changed(const protocol::MemberChange& change);
 
     void add_client_counters(Counters& counters) const;
@@ -46,7 +48,7 @@ public:
 private:
     [[nodiscard]] Instant publish_at(Instant now);
     Outcome<control::PublishReceipt> publish_now(control::Publish wanted);
-    [[nodiscard]] static control::LogItem::Event log_item_of(
+    [[nodiscard]] control::LogItem::Event log_item_of(
         const overlay::Overlay::EventDelivered& delivered);
     /// Sent again by peers after our start, though old clients may have had it before.
     [[nodiscard]] bool is_refill(const protocol::Event& event) const;
@@ -57,10 +59,12 @@ private:
     overlay::Overlay& overlay_ = pump_.overlay;
     const runtime::UdpSocket& socket_;
     Instant started_at_ = pump_.loop.now();
+    Instant published_at_;  ///< When the last `publish_now` ended.
     WallTime started_wall_ = runtime::wall_now();
     std::unique_ptr<ClientDoor> clients_;
     std::vector<std::string> reader_topics_;
     std::vector<std::string> told_interest_;
+    std::vector<control::LogItem::Event> spare_events_;
     bool is_publishing_for_others_ = false;  ///< And not for one of `clients_`.
     PublishQueue publishes_;
 };

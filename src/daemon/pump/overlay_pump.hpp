@@ -35,8 +35,8 @@ public:
         std::function<void(std::shared_ptr<const storage::BucketChanges>, control::Reply<void>)>
             persist_map;
         /// What happened, in order, since the last call. Called at the end of an input, on this
-        /// thread.
-        std::function<void(std::vector<control::LogItem>)> news;
+        /// thread. It may change the list, and move from it.
+        std::function<void(std::vector<control::LogItem>&)> news;
         /// How much of it is to be kept for subscribers from now on: a roll-out can override the
         /// specification.
         std::function<void(client::EventLog::Limits)> retain;

@@ -53,7 +53,8 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
          },
          [pump = pump.get()](const Endpoint& to, Obstacle obstacle) {
              pump->on_unreachable(to, obstacle);
-         }});
+         },
+         [pump = pump.get()](Bytes sent) { pump->overlay_->give_back(std::move(sent)); }});
     if (!socket) return std::unexpected(socket.error());
     pump->socket_.emplace(std::move(*socket));
 
@@ -266,11 +267,19 @@ void Pump::when_written(std::move_only_function<void(Outcome<void>)> done) {
 void Pump::settle() {
     socket_->flush();
     arm();
-    if (!news_.empty()) sinks_.news(std::exchange(news_, {}));
+    if (!news_.empty()) pass_news();
     auto verdicts = overlay::path_verdicts(*overlay_, paths_version_);
     if (verdicts && sinks_.paths) sinks_.paths(*std::move(verdicts));
     if (const auto& twin = overlay_->twins().yielded_to(); twin && sinks_.displaced)
         std::exchange(sinks_.displaced, nullptr)(twin->where);
+}
+
+void Pump::pass_news() {
+    constexpr std::size_t kKeptItemsMax = 64;
+    sinks_.news(news_);
+    parts_->events.reuse(news_);
+    news_.clear();
+    if (news_.capacity() > kKeptItemsMax) news_.shrink_to_fit();
 }
 
 void Pump::watch_paths(const std::vector<MemberId>& hosts) {

@@ -130,6 +130,7 @@ private:
     /// once per batch of datagrams.
     void perform(Instant now);
     void settle();
+    void pass_news();
     void arm();
     void transmit(overlay::Overlay::Transmit transmit);
     void resolve(const std::string& name);

@@ -27,9 +27,8 @@ void SharedDefinitions::on_change(std::function<void()> changed) {
 }
 
 void SharedDefinitions::follow() {
-    control::Log::Filter filter;
-    filter.state_prefixes = {std::string(kPrefix)};
-    const auto page = log_->read(offset_, filter, 1, kPageBytesMax);
+    static const control::Log::Filter kDefinitions{.state_prefixes = {std::string(kPrefix)}};
+    const auto page = log_->read(offset_, kDefinitions, 1, kPageBytesMax);
     offset_ = log_->next();
     if (page.items.empty() && page.missed == 0 && !is_unread_) return;
     if (is_reading_) {

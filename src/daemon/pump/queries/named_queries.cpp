@@ -57,10 +57,10 @@ void NamedQueries::query(std::uint64_t ticket, control::AskQuery wanted, control
     const auto filter = control::MemberFilter::parse(wanted.filters, "filter");
     if (!filter) return take(std::unexpected(filter.error()));
     if (!is_query_name(wanted.name) || wanted.payload.size() > kQueryPayloadBytesMax) {
-        return take(refuse(
-            Refusal::Code::over_limit, "the question for the other members is too long",
-            fmt::format("use a name of at most {} bytes, and an id or payload of at most {}",
-                        kQueryNameBytesMax, kQueryPayloadBytesMax)));
+        return take(
+            refuse(Refusal::Code::over_limit, "the question for the other members is too long",
+                   fmt::format("use a name of at most {} bytes, and an id or payload of at most {}",
+                               kQueryNameBytesMax, kQueryPayloadBytesMax)));
     }
     std::vector<MemberId> targets;
     std::vector<MemberId> excluded;
