@@ -23,7 +23,6 @@ class Nats(System):
     package = "Debian package nats-server"
     debian_package = "nats-server"
     changes_are_logs = True
-    is_quiet_once_joined = True
 
     def arguments(self, index):
         address = self.sandbox.address(index)
