@@ -200,8 +200,11 @@ def test_the_request_above_the_limit_of_those_that_wait_is_refused():
         host.get("/services/web")
         for _ in range(1024 + 1):
             connection = overlay.enter_context(contextlib.closing(host.connect()))
+            # On a busy machine, the first must still wait when the last one arrives.
             connection.request("POST", "/v1/overlays/demo/services/web/confirm",
-                               headers={"authorization": f"Bearer {host.token}"})
+                               body='{"wait_ms": 120000}',
+                               headers={"authorization": f"Bearer {host.token}",
+                                        "content-type": "application/json"})
             selector.register(connection.sock, selectors.EVENT_READ, connection)
         answered = [key.data.getresponse().status for key, _ in selector.select(PATIENCE)]
         check(answered == [429], "one is refused, and the others wait", answered)
