@@ -175,7 +175,9 @@ Finding records(std::uint64_t seed) {
 /// Events along trees: one copy for each member, also again after a link has broken, and then
 /// nobody has to ask.
 Finding trees(std::uint64_t seed) {
-    World world(config_of(40, protocol::Profile::fast, seed));
+    WorldConfig config = config_of(40, protocol::Profile::fast, seed);
+    config.protocol.tree_root_degree = 16;  // So that the publisher does not reach everybody.
+    World world(config);
     if (!start_and_converge(world, 500ms, 30s)) return failed(world);
     world.run_for(2s);
     const auto publish = [&](int count) {

@@ -89,7 +89,8 @@ TEST(Trees, hundred_members_miss_nothing_at_thirty_percent_loss) {
 // timeout varies by a quarter.
 TEST(Trees, a_cut_link_is_replaced_within_the_graft_timeout_and_two_hops) {
     for_each_seed(3, [](std::uint64_t seed) {
-        WorldConfig config = world_config(60, protocol::Profile::lan, seed);
+        // Up to 65 members, the publisher sends to all itself.
+        WorldConfig config = world_config(70, protocol::Profile::lan, seed);
         World world(config);
         ASSERT_TRUE(start_and_converge(world));
         world.run_for(5s);
@@ -109,7 +110,7 @@ TEST(Trees, a_cut_link_is_replaced_within_the_graft_timeout_and_two_hops) {
         constexpr Duration kHop = 3ms;
         EXPECT_LE(*world.statistics().delivery_quantile(1.0),
                   config.protocol.announce_delay + config.protocol.repair_delay * 5 / 4 + 6 * kHop);
-        EXPECT_LE(static_cast<double>(fragments_sent(world) - before), 1.05 * 10 * 59);
+        EXPECT_LE(static_cast<double>(fragments_sent(world) - before), 1.05 * 10 * 69);
     });
 }
 
