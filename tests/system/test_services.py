@@ -4,6 +4,7 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -108,7 +109,9 @@ class Services(Hosts):
         # If it waited for the daemon, its process check would pass, and it would deregister later.
         self.two.start()
         self.assertEqual(service_run.wait(20), 128 + signal.SIGKILL)
-        self.assertTrue(until(lambda: "has ended" in self.two.run("service", "results", "web")[1]))
+        # A daemon that is back in time learns the signal; otherwise it only misses the process.
+        ended = re.compile("has ended|ended with signal 9")
+        self.assertTrue(until(lambda: ended.search(self.two.run("service", "results", "web")[1])))
         self.everywhere("web", [])
 
     def test_a_check_decides_what_is_listed(self):

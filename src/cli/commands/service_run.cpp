@@ -88,9 +88,10 @@ public:
     /// Tells the daemon why our connection is about to end. False if the daemon is an older one,
     /// which forgets a crash after minutes, and so should not list it at all.
     bool explain_end(Remote& remote, const std::string& reason) const {
-        // A program that fails at once can be quicker than the connection.
+        // A program that fails at once can be quicker than the first connection. Do not wait for
+        // a daemon that restarts: it would list the service meanwhile.
         constexpr int kLooks = 50;
-        for (int look = 0; look < kLooks && holder_ == 0; ++look)
+        for (int look = 0; look < kLooks && !has_held_; ++look)
             std::this_thread::sleep_for(kRegisterPause / kLooks);
         // Without this, the daemon still sees the crash, but not its reason.
         const auto sent = remote.send("PUT", path("/ended"), json::object{{"reason", reason}});
@@ -180,6 +181,7 @@ private:
 
     void take_hold(const json::value& held) {
         holder_ = number_at(held, "holder");
+        has_held_ = true;
         // If this fails, the daemon has ended again, and the next connection repeats it.
         if (is_stopping_) (void)stop(remote_);
     }
@@ -199,6 +201,7 @@ private:
     std::string id_;                        ///< As the daemon has chosen it. Guarded by `mutex_`.
     std::string overlay_;                   ///< Likewise.
     std::atomic<std::int64_t> holder_ = 0;  ///< 0: there is no connection, or an older daemon.
+    std::atomic<bool> has_held_ = false;
     std::atomic<bool> is_watched_ = false;
     std::atomic<bool> is_stopping_ = false;
     bool is_lost_ = false;  ///< The daemon does not know the service.
