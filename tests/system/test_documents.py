@@ -32,8 +32,8 @@ _MEASURES = "it measures for minutes"
 _INSTALLS = "./dev test install does it, on a system with an init"
 INSTEAD = (
     Instead("README.md", r"\./dev run$", "it builds, and then starts this", "grapevine demo"),
-    Instead("docs/benchmarks.md", r"\./dev bench peers (.*)", _MEASURES,
-            r"accepts bench/peers/run \1"),
+    Instead("docs/benchmarks.md", r"GRAPEVINE_BINARY=\S+ (bench/peers/run .*)", _MEASURES,
+            r"accepts \1"),
     Instead(".*", r"\./dev (\w+)", _BUILDS, r"./dev help | grep '^  \1 '"),
     Instead(".*", r"cmake --preset (\w+) && cmake --build --preset \1", _BUILDS,
             r"""jq -e '.buildPresets[] | select(.name == "\1")' CMakePresets.json"""),
