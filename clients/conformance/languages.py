@@ -19,6 +19,13 @@ CLIENTS = Path(__file__).resolve().parents[1]
 BUILT = CLIENTS.parent / "build/libraries"
 BINARY = os.path.abspath(os.environ.get("GRAPEVINE_BINARY", CLIENTS.parent / "build/dev/grapevine"))
 LANGUAGES = sorted(path.parts[-3] for path in CLIENTS.glob("*/conformance/tasks.sh"))
+# The others take minutes to fetch or compile.
+DEFAULT_LANGUAGES = [
+    name
+    for name in LANGUAGES
+    if os.environ.get("GRAPEVINE_CLIENTS") == "all"
+    or not (CLIENTS / name / "conformance/named-only").exists()
+]
 PATIENCE_SECONDS = 40
 _GENERATED = {"node_modules", "dist", "target", "__pycache__"}
 
@@ -80,6 +87,7 @@ def _task(language: str, task: str) -> str:
 
 def _digest(language: str) -> str:
     digest = hashlib.sha256((CLIENTS / "conformance/tool.sh").read_bytes())
+    digest.update(os.environ.get("GRAPEVINE_CLIENTS", "").encode())
     for folder, below, files in os.walk(CLIENTS / language):
         below[:] = sorted(set(below) - _GENERATED)
         for path in (Path(folder, name) for name in sorted(files)):

@@ -10,7 +10,16 @@ import time
 from pathlib import Path
 
 from browser import check_browser
-from languages import BINARY, BUILT, CLIENTS, LANGUAGES, drivers_of, environment, install
+from languages import (
+    BINARY,
+    BUILT,
+    CLIENTS,
+    DEFAULT_LANGUAGES,
+    LANGUAGES,
+    drivers_of,
+    environment,
+    install,
+)
 from scenario import ERRORS, Driver, play
 
 SCENARIOS = {path.stem: path for path in sorted(CLIENTS.glob("conformance/scenarios/*.txt"))}
@@ -52,7 +61,7 @@ def table_of(columns: list[str], results: dict[str, dict[str, str]]) -> str:
 def main() -> int:
     everything = [*SCENARIOS, "fork", "chat", "browser"]
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("languages", nargs="*", default=LANGUAGES)
+    parser.add_argument("languages", nargs="*", default=DEFAULT_LANGUAGES)
     parser.add_argument("--only", nargs="+", choices=everything, help="these, and no linters")
     parser.add_argument("--write", action="store_true", help=f"update the table in {PAGE.name}")
     arguments = parser.parse_args()
