@@ -1,0 +1,409 @@
+%% @doc The client of a Grapevine daemon, which need not run yet. Processes can share a client.
+%%
+%% Subscriptions, lookups, registrations and handlers are its parts. A part ends with its owner,
+%% which is the process that made it. Texts are UTF-8 binaries, and times are milliseconds.
+-module(grapevine).
+
+-export([child_spec/1, start_link/1, start/1, stop/1, ready/1, format_error/1]).
+-export([request/3, request/4, publish/3, publish/4, ask/3, ask/4, serve/3]).
+-export([subscribe/2, active/2, next/2, cursor/1, close/1]).
+-export([register/3, report/2, report/3, wait_for_drain/2, drain/1, drain/2]).
+-export([lookup/2, lookup/3, wait/3, instances/1, random/1, nearest/1, owner/2]).
+-export([members/1, record/1, record/2, set_record/3, delete_record/2]).
+-export([get/2, put/3, put/4, add/3, change_set/4, delete/2, entries/2]).
+-export_type([client/0, options/0, part/0, error/0, result/1, item/0, member/0, instance/0]).
+-export_type([entry/0, health/0, query_result/0, drain_result/0]).
+
+-include_lib("kernel/include/logger.hrl").
+
+-import(grapevine_values, [escape/1, invalid/2]).
+
+-type client() :: gen_server:server_ref().
+-type options() :: #{
+    name => atom() | gen_server:server_name(),
+    url | state | token_file | overlay | ca => unicode:chardata(),
+    token => unicode:chardata() | fun(() -> unicode:chardata()),
+    timeout => pos_integer()
+}.
+-type part() :: {pid(), ets:table(), binary()}.
+-type error() ::
+    {refused, #{status := integer(), detail | cure | field := binary(), atom() => term()}}
+    | {unavailable, #{message := binary(), was_sent := boolean()}}
+    | {invalid, binary()}
+    | closed | timeout | not_found | no_instance.
+-type result() :: ok | {error, error()}.
+-type result(Value) :: {ok, Value} | {error, error()}.
+-type health() :: passing | warning | critical.
+%% The README lists the keys of these maps.
+-type item() :: #{type := atom(), atom() => term()}.
+-type member() :: #{id := binary(), name := binary(), atom() => term()}.
+-type instance() :: #{id := binary(), endpoint := binary(), url := binary(), atom() => term()}.
+-type entry() :: #{key := binary(), value := binary() | undefined, atom() => term()}.
+-type query_result() :: #{answers := [map()], missing := #{binary() => binary()}}.
+-type drain_result() :: #{is_confirmed := boolean(), readers := [map()], behind := [map()]}.
+
+-define(IS_COUNT(N), (is_integer(N) andalso N >= 0 andalso N < 1 bsl 31)).
+-define(IS_TIMEOUT(T), (T =:= infinity orelse ?IS_COUNT(T))).
+-define(CONFIRM_MS_MAX, 120000).
+% Lookups learn of a change within half of this.
+-define(UNCONFIRMED_MS, 1000).
+
+%% The client
+
+-spec child_spec(options()) -> supervisor:child_spec().
+child_spec(Options) ->
+    #{
+        id => maps:get(name, Options, ?MODULE),
+        start => {?MODULE, start_link, [grapevine_discovery:hide(Options)]},
+        shutdown => 10000,
+        modules => [grapevine_client]
+    }.
+
+%% @doc What is not given comes from GRAPEVINE_URL and so on, or from the daemon's files.
+-spec start_link(options()) -> gen_server:start_ret().
+start_link(#{name := Name} = Options) when is_atom(Name) ->
+    start_link(Options#{name := {local, Name}});
+start_link(Options) ->
+    try {grapevine_discovery:settings(Options), Options} of
+        {Settings, #{name := Name}} -> gen_server:start_link(Name, grapevine_client, Settings, []);
+        {Settings, _} -> gen_server:start_link(grapevine_client, Settings, [])
+    catch
+        throw:Error -> {error, Error}
+    end.
+
+%% @doc For scripts and the shell: starts the application, and a client that stops with it.
+-spec start(options()) -> supervisor:startchild_ret().
+start(Options) ->
+    then(application:ensure_all_started(grapevine), fun(_) ->
+        supervisor:start_child(grapevine_sup, [grapevine_discovery:hide(Options)])
+    end).
+
+%% @doc Closes all parts, and ends the client if it is running.
+-spec stop(client()) -> ok.
+stop(Client) ->
+    try gen_server:stop(Client)
+    catch exit:noproc -> ok; exit:{Reason, _} when Reason =:= normal; Reason =:= noproc -> ok
+    end.
+
+%% @doc Waits until the daemon has all parts of the client.
+-spec ready(client()) -> result().
+ready(Client) -> repeat(Client, ready).
+
+-spec format_error(error()) -> binary().
+format_error({refused, #{detail := Detail, cure := <<>>}}) -> Detail;
+format_error({refused, #{detail := Detail, cure := Cure}}) -> <<Detail/binary, "; ", Cure/binary>>;
+format_error({unavailable, #{message := Message}}) -> Message;
+format_error({invalid, Message}) -> Message;
+format_error(Word) -> atom_to_binary(Word).
+
+%% @doc Any route, with JSON both ways. A path without a leading / is below the overlay.
+-spec request(client(), atom(), iodata()) -> result(grapevine_json:json()).
+request(Client, Method, Path) -> request(Client, Method, Path, null).
+
+-spec request(client(), atom(), iodata(), grapevine_json:json()) -> result(grapevine_json:json()).
+request(Client, Method, Path, Body) -> request(Client, Method, Path, Body, 0).
+
+%% Events and queries
+
+-spec publish(client(), binary(), iodata()) -> result(Id :: binary()).
+publish(Client, Topic, Payload) -> publish(Client, Topic, Payload, []).
+
+%% @doc Subscribers get it after the events with these ids. Waits while a member cannot keep up.
+-spec publish(client(), binary(), iodata(), After :: [binary()]) -> result(Id :: binary()).
+publish(Client, Topic, Payload, After) ->
+    Body = #{topic => Topic, payload_base64 => to_base64(Payload), 'after' => After},
+    % An earlier subscription must get this event.
+    case repeat(Client, parts_ready) of
+        ok -> map(request(Client, post, "events", Body), fun(#{<<"id">> := Id}) -> Id end);
+        Error -> Error
+    end.
+
+%% @doc Follows `topics', `members', `records', `keys' and `services'. With none: all events.
+-spec subscribe(client(), #{atom() => term()}) -> result(part()).
+subscribe(Client, Options) ->
+    Has = fun(Key) -> not lists:member(maps:get(Key, Options, false), [false, []]) end,
+    Wanted = (maps:without([keys, from_oldest | [cursor || not has_cursor(Options)]], Options))#{
+        events => Has(topics) orelse not lists:any(Has, [members, records, keys, services]),
+        state => maps:get(keys, Options, []),
+        from => case Has(from_oldest) of true -> oldest; false -> now end
+    },
+    add_part(Client, #{route => subscriptions}, Wanted).
+
+has_cursor(Options) -> not lists:member(maps:get(cursor, Options, <<>>), [<<>>, undefined]).
+
+%% @doc Lets the part send `Count' more messages `{grapevine, Part, Item}' to its owner. The last
+%% one is followed by `{grapevine_passive, Part}'.
+-spec active(part(), non_neg_integer()) -> result().
+active(Part, Count) when ?IS_COUNT(Count) -> call_part(Part, {active, Count}).
+
+%% @doc Takes the next item without a message.
+-spec next(part(), timeout()) -> result(item()).
+next(Part, Timeout) when ?IS_TIMEOUT(Timeout) -> call_part(Part, {wait, next, Timeout}).
+
+%% @doc The position after all items that were sent, even if they are still in your mailbox.
+-spec cursor(part()) -> result(binary()).
+cursor(Subscription) -> call_part(Subscription, cursor).
+
+-spec close(part()) -> ok.
+close(Part) ->
+    _ = call_part(Part, close),
+    ok.
+
+-spec ask(client(), binary(), iodata()) -> result(query_result()).
+ask(Client, Name, Payload) -> ask(Client, Name, Payload, #{}).
+
+%% @doc Asks all members, or those that match conditions such as `<<"dc=fra">>'.
+-spec ask(client(), binary(), iodata(), #{where => [binary()], timeout => pos_integer()}) ->
+    result(query_result()).
+ask(Client, Name, Payload, Options) ->
+    Timeout = maps:get(timeout, Options, 2000),
+    Body = (maps:without([where, timeout], Options))#{
+        name => Name, payload_base64 => to_base64(Payload),
+        filter => maps:get(where, Options, []), timeout_ms => Timeout
+    },
+    map(request(Client, post, "queries", Body, Timeout), fun grapevine_values:query_result/1).
+
+%% @doc Answers the queries of this name, each in a new process.
+-spec serve(client(), binary(), fun((#{sender := binary(), payload := binary()}) -> iodata())) ->
+    result(part()).
+serve(Client, Name, Fun) when is_function(Fun, 1) ->
+    Answer = fun(Pid, #{id := Id} = Query) ->
+        Body = #{payload_base64 => to_base64(Fun(maps:with([sender, payload], Query)))},
+        case request(Pid, post, ["queries/", escape(Id), "/answer"], Body) of
+            {ok, _} -> ok;
+            % Another application was faster, or nobody waits.
+            {error, {refused, #{status := 404}}} -> ok;
+            {error, Why} -> ?LOG_ERROR("grapevine: an answer is lost: ~ts", [format_error(Why)])
+        end
+    end,
+    add_part(Client, #{route => handlers, answer => Answer}, #{name => Name}).
+
+%% Services
+
+%% @doc Lists an instance while its owner lives. The options are the fields of the HTTP API.
+-spec register(client(), binary(), #{atom() => term()}) -> result(part()).
+register(Client, Name, Options) when is_binary(Name) ->
+    add_part(Client, #{route => registrations}, Options#{name => Name}).
+
+-spec report(part(), health()) -> result().
+report(Registration, Status) -> report(Registration, Status, <<>>).
+
+%% @doc Sets its health until the next report. While it is critical it is in no list.
+-spec report(part(), health(), Output :: binary()) -> result().
+report(Registration, Status, Output) ->
+    Health = #{status => Status, output => Output},
+    case lists:member(Status, [passing, warning, critical]) andalso is_binary(Output) of
+        true -> then(encode(Health), fun(_) -> call_part(Registration, {report, Health}) end);
+        false -> {error, invalid("report passing, warning or critical, and a binary", [])}
+    end.
+
+%% @doc Waits until an operator asks the instance to end, or deregisters it.
+-spec wait_for_drain(part(), timeout()) -> result().
+wait_for_drain(Registration, Timeout) when ?IS_TIMEOUT(Timeout) ->
+    call_part(Registration, {wait, drain, Timeout}).
+
+-spec drain(part()) -> result(drain_result()).
+drain(Registration) -> drain(Registration, #{}).
+
+%% @doc Leaves all lists, then waits at most `timeout' until the readers of the service have the
+%% new list. With `wait' it waits that long instead, and asks nobody.
+-spec drain(part(), #{timeout | wait => non_neg_integer()}) -> result(drain_result()).
+drain({Client, _, _} = Registration, Options) ->
+    then(call_part(Registration, service), fun(Service) ->
+        case {call_part(Registration, close), Options} of
+            {_, #{wait := Wait}} -> unconfirmed(Wait);
+            {{ok, true}, _} ->
+                Wait = min(maps:get(timeout, Options, 30000), ?CONFIRM_MS_MAX),
+                Path = <<"services/", (escape(Service))/binary, "/confirm">>,
+                Body = grapevine_json:encode(#{drain => true, wait_ms => Wait}),
+                confirmed(call(Client, {request, {<<"POST">>, Path, Body, Wait}}));
+            _ ->
+                % A daemon that has restarted may still list the instance.
+                confirmed({error, grapevine_values:unavailable("no connection to the daemon", [])})
+        end
+    end).
+
+confirmed({ok, Answer}) -> {ok, grapevine_values:drain_result(Answer)};
+confirmed({error, Error}) ->
+    ?LOG_WARNING("grapevine: the drain cannot be confirmed: ~ts", [format_error(Error)]),
+    unconfirmed(?UNCONFIRMED_MS).
+
+unconfirmed(Wait) ->
+    timer:sleep(Wait),
+    {ok, #{is_confirmed => false, readers => [], behind => []}}.
+
+-spec lookup(client(), binary()) -> result(part()).
+lookup(Client, Name) -> lookup(Client, Name, #{}).
+
+%% @doc Keeps a copy of the available instances that have all the `tags'.
+-spec lookup(client(), binary(), #{atom() => term()}) -> result(part()).
+lookup(Client, Name, Options) -> add_part(Client, #{route => lookups}, Options#{name => Name}).
+
+%% @doc Waits for at least `Count' instances.
+-spec wait(part(), non_neg_integer(), timeout()) -> result().
+wait(Lookup, Count, Timeout) when ?IS_COUNT(Count), ?IS_TIMEOUT(Timeout) ->
+    call_part(Lookup, {wait, {count, Count}, Timeout}).
+
+-spec instances(part()) -> result([instance()]).
+instances(Lookup) -> map(available(Lookup), fun(All) -> [Each || {Each, false} <- All] end).
+
+%% @doc Picks by weight.
+-spec random(part()) -> result(instance()).
+random(Lookup) -> pick(instances(Lookup), fun grapevine_pick:random/1).
+
+%% @doc Picks among those on the host with the shortest round trip.
+-spec nearest(part()) -> result(instance()).
+nearest(Lookup) -> pick(instances(Lookup), fun grapevine_pick:nearest/1).
+
+%% @doc The same as `grapevine owners KEY --service NAME', in every language.
+-spec owner(part(), binary()) -> result(instance()).
+owner(Lookup, Key) ->
+    pick(available(Lookup), fun(All) -> grapevine_pick:owner(Key, [I || {I, _} <- All]) end).
+
+pick({ok, []}, _) -> {error, no_instance};
+pick(Result, Fun) -> map(Result, Fun).
+
+available({_, Table, Name}) ->
+    try ets:lookup_element(Table, Name, 2)
+    catch error:badarg -> {error, closed}
+    end.
+
+%% Members, records and the shared map
+
+-spec members(client()) -> result([member()]).
+members(Client) ->
+    Read = fun(#{<<"members">> := All}) -> lists:map(fun grapevine_values:member/1, All) end,
+    map(request(Client, get, "members"), Read).
+
+-spec record(client()) -> result(#{binary() => binary()}).
+record(Client) -> read_record(Client, "record").
+
+%% @doc The record of the member with this name or id.
+-spec record(client(), binary()) -> result(#{binary() => binary()}).
+record(Client, Member) -> read_record(Client, ["members/", escape(Member), "/record"]).
+
+read_record(Client, Path) ->
+    map(request(Client, get, Path), fun(#{<<"items">> := All}) -> grapevine_values:record(All) end).
+
+-spec set_record(client(), binary(), binary()) -> result().
+set_record(Client, Key, Value) ->
+    then(request(Client, put, ["record/", escape(Key)], #{value => Value}), fun(_) -> ok end).
+
+-spec delete_record(client(), binary()) -> result().
+delete_record(Client, Key) -> deleted(request(Client, delete, ["record/", escape(Key)])).
+
+-spec get(client(), binary()) -> result(entry()).
+get(Client, Key) ->
+    case on_key(Client, get, Key, null) of
+        {error, {refused, #{status := 404, field := <<"key">>}}} -> {error, not_found};
+        Result -> Result
+    end.
+
+-spec put(client(), binary(), iodata()) -> result(entry()).
+put(Client, Key, Value) -> put(Client, Key, Value, #{}).
+
+-spec put(client(), binary(), iodata(), #{ttl_ms => pos_integer()}) -> result(entry()).
+put(Client, Key, Value, Options) ->
+    on_key(Client, put, Key, Options#{value_base64 => to_base64(Value)}).
+
+%% @doc Changes a counter.
+-spec add(client(), binary(), integer()) -> result(entry()).
+add(Client, Key, Amount) when Amount < 0 -> on_key(Client, put, Key, #{subtract => -Amount});
+add(Client, Key, Amount) -> on_key(Client, put, Key, #{add => Amount}).
+
+-spec change_set(client(), binary(), Add :: [binary()], Remove :: [binary()]) -> result(entry()).
+change_set(Client, Key, Add, Remove) ->
+    on_key(Client, put, Key, #{elements_add => Add, elements_remove => Remove}).
+
+-spec delete(client(), binary()) -> result().
+delete(Client, Key) -> deleted(request(Client, delete, ["state/", escape(Key)])).
+
+%% @doc All keys of the shared map that begin with `Prefix', sorted.
+-spec entries(client(), binary()) -> result([entry()]).
+entries(Client, Prefix) -> entries(Client, Prefix, <<>>, []).
+
+entries(_, _, null, Pages) ->
+    {ok, lists:map(fun grapevine_values:entry/1, lists:append(lists:reverse(Pages)))};
+entries(Client, Prefix, After, Pages) ->
+    Path = ["state?limit=1000&prefix=", escape(Prefix), "&after=", escape(After)],
+    then(request(Client, get, Path), fun(#{<<"entries">> := Page, <<"next">> := Next}) ->
+        entries(Client, Prefix, Next, [Page | Pages])
+    end).
+
+on_key(Client, Method, Key, Body) ->
+    map(request(Client, Method, ["state/", escape(Key)], Body), fun grapevine_values:entry/1).
+
+deleted({error, {refused, #{status := 404, field := <<"key">>}}}) -> ok;
+deleted(Result) -> then(Result, fun(_) -> ok end).
+
+%% Calls. Arguments are checked here, so that a wrong one cannot crash the client.
+
+add_part(Client, Kind, Options) ->
+    Local = maps:merge(#{owner => self(), active => 0}, maps:with([owner, active], Options)),
+    Wanted = maps:without([owner, active], Options),
+    case {encode(Wanted), Local} of
+        {{ok, _}, #{owner := Owner, active := Count}} when is_pid(Owner), ?IS_COUNT(Count) ->
+            added(Kind, call(Client, {add, maps:merge(Local, Kind#{wanted => Wanted})}));
+        {{ok, _}, _} -> {error, invalid("owner must be a pid, and active a count", [])};
+        {Error, _} -> Error
+    end.
+
+added(#{route := lookups}, {ok, {Client, _, _} = Lookup, true}) ->
+    % After the timeout the lookup is empty, as it is while the daemon is away.
+    _ = then(call(Client, timeout), fun(Timeout) -> wait(Lookup, 0, Timeout) end),
+    {ok, Lookup};
+added(_, {ok, Part, _HasStream}) -> {ok, Part};
+added(_, Error) -> Error.
+
+request(Client, Method, Path, Body, Extra) when ?IS_COUNT(Extra) ->
+    [Verb, Target] = [string:uppercase(atom_to_binary(Method)), iolist_to_binary(Path)],
+    case re:run([Verb, $\s, Target], "^[A-Z]+ [!-~]+\\z") of
+        nomatch -> {error, invalid("the method must be a word, and the path percent-encoded", [])};
+        {match, _} ->
+            Send = fun(Text) -> repeat(Client, {request, {Verb, Target, Text, Extra}}) end,
+            then(encode(Body), Send)
+    end.
+
+%% Repeats a call until the timeout, while that cannot repeat its effect.
+repeat(Client, Call) -> repeat(Client, Call, erlang:monotonic_time(millisecond), 20, false).
+
+repeat(Client, Call, Begun, Pause, Had401) ->
+    Result = call(Client, Call),
+    Least = least_pause(Result, Call, Had401),
+    Spent = erlang:monotonic_time(millisecond) - Begun,
+    case Least =/= never andalso call(Client, timeout) of
+        {ok, Timeout} when Spent + Pause =< Timeout, Spent + Least =< Timeout ->
+            timer:sleep(max(Pause, Least)),
+            repeat(Client, Call, Begun, min(2 * Pause, 500), Had401 orelse is_401(Result));
+        _ -> Result
+    end.
+
+least_pause({error, {refused, #{status := 401}}}, _, false) -> 0;
+least_pause({error, {refused, #{status := Code} = Why}}, _, _) when Code =:= 429; Code =:= 503 ->
+    maps:get(retry_after_ms, Why, 0);
+least_pause({error, {unavailable, #{was_sent := false}}}, _, _) -> 0;
+least_pause({error, {unavailable, _}}, {request, {<<"GET">>, _, _, _}}, _) -> 0;
+least_pause(_, _, _) -> never.
+
+is_401({error, {refused, #{status := 401}}}) -> true;
+is_401(_) -> false.
+
+call_part({Client, _, Name}, Request) -> call(Client, {part, Name, Request}).
+
+call(Client, Request) ->
+    try gen_server:call(Client, Request, infinity)
+    catch exit:{_, {gen_server, call, _}} -> {error, closed}
+    end.
+
+encode(null) -> {ok, <<>>};
+encode(Body) ->
+    try {ok, grapevine_json:encode(Body)}
+    catch throw:Error -> {error, Error}
+    end.
+
+to_base64(Data) -> base64:encode(iolist_to_binary(Data)).
+
+then({ok, Value}, Fun) -> Fun(Value);
+then({error, _} = Error, _) -> Error.
+
+map(Result, Fun) -> then(Result, fun(Value) -> {ok, Fun(Value)} end).

@@ -1,0 +1,337 @@
+%% @private
+%% The process of a client. It holds the parts, and never waits for the network until it stops.
+%%
+%% Linked helpers do all that can block: requests, the stream, and answers to queries. Requests
+%% about parts are jobs, which run one at a time. Without a stream a job succeeds at once, because
+%% all parts are put again in the next session.
+-module(grapevine_client).
+-behaviour(gen_server).
+
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2, format_status/1]).
+
+-include_lib("kernel/include/logger.hrl").
+
+-import(grapevine_values, [unavailable/2]).
+
+-type caller() :: gen_server:from() | none.
+-type job() ::
+    {add | put | {delete, Query :: iodata()}, Name :: binary(), caller()} | {ready, none, caller()}.
+-type task() :: stream | {call, caller()} | {job, job(), Session :: binary()} | {query, binary()}.
+
+-record(state, {
+    settings :: grapevine_discovery:settings(),
+    % Has the instances of lookups, so that pickers need no call.
+    table :: ets:table(),
+    endpoint = none :: grapevine_discovery:endpoint() | none,
+    idle = [] :: [pid()],
+    busy = #{} :: #{pid() => task()},
+    stream = unused :: unused | waiting | pid(),
+    session = none :: binary() | none,
+    failure = none :: grapevine:error() | none,
+    pause_ms = 20 :: pos_integer(),
+    parts = #{} :: #{binary() => grapevine_part:part()},
+    jobs = [] :: [job()],
+    % Jobs wait for the running job, and for the first attempt to open the stream.
+    is_running = false :: boolean(),
+    is_tried = false :: boolean(),
+    has_waiting_parts = false :: boolean()
+}).
+-type state() :: #state{}.
+
+-define(IDLE_CONNECTIONS_MAX, 8).
+-define(RUNNING_QUERIES_MAX, 64).
+-define(CLOSE_MS_MAX, 5000).
+
+-spec init(grapevine_discovery:settings()) -> {ok, state()}.
+init(Settings) ->
+    process_flag(trap_exit, true),
+    {ok, #state{settings = Settings, table = ets:new(?MODULE, [{read_concurrency, true}])}}.
+
+-spec handle_call(term(), gen_server:from(), state()) -> {noreply, state()}.
+handle_call(Request, From, State) -> {noreply, run_jobs(call(Request, From, State))}.
+
+-spec handle_cast(term(), state()) -> {noreply, state()}.
+handle_cast(_, State) -> {noreply, State}.
+
+-spec handle_info(term(), state()) -> {noreply, state()}.
+handle_info(Message, State) -> {noreply, run_jobs(info(Message, State))}.
+
+-spec terminate(term(), state()) -> ok.
+terminate(Reason, #state{parts = Parts} = State) ->
+    Close = fun(Name, Acc) -> remove(Name, failure(Reason, "client"), none, Acc) end,
+    Closing = lists:foldl(Close, State#state{is_tried = true}, maps:keys(Parts)),
+    #state{idle = Idle, busy = Busy} = finish_jobs(run_jobs(Closing)),
+    lists:foreach(fun kill/1, Idle ++ maps:keys(Busy)),
+    Cut = {unavailable, #{message => <<"the client was stopped">>, was_sent => true}},
+    _ = [reply(From, {error, Cut}) || {call, From} <- maps:values(Busy)],
+    ok.
+
+%% Keeps payloads and the headers of checks out of crash reports.
+-spec format_status(gen_server:format_status()) -> gen_server:format_status().
+format_status(#{state := #state{parts = Parts} = State} = Status) ->
+    Brief = maps:map(fun(_, Part) -> maps:with([route, owner, active, error], Part) end, Parts),
+    Hidden = maps:map(fun(_, _) -> hidden end, maps:with([message], Status)),
+    maps:merge(Status#{state := State#state{parts = Brief}}, Hidden).
+
+finish_jobs(#state{is_running = false} = State) -> State;
+finish_jobs(State) ->
+    receive
+        {done, _, _, _, _} = Message -> finish_jobs(run_jobs(info(Message, State)))
+    after ?CLOSE_MS_MAX ->
+        ?LOG_WARNING("grapevine: the daemon does not answer; instances may count as crashed"),
+        State
+    end.
+
+call(timeout, From, #state{settings = #{timeout := Timeout}} = State) ->
+    reply(From, {ok, Timeout}, State);
+call({request, Request}, From, State) -> dispatch(Request, {call, From}, State);
+call(parts_ready, From, #state{has_waiting_parts = false} = State) -> reply(From, ok, State);
+call(Ready, From, State) when Ready =:= ready; Ready =:= parts_ready ->
+    enqueue({ready, none, From}, State);
+call({add, #{owner := Owner} = Given}, From, #state{table = Table} = State) ->
+    Name = integer_to_binary(erlang:unique_integer([positive])),
+    Monitor = monitor(process, Owner, [{tag, {owner, Name}}]),
+    ets:insert(Table, {Name, {ok, []}}),
+    Part = grapevine_part:new({self(), Table, Name}, Monitor, Given),
+    enqueue({add, Name, From}, store(Name, Part, State));
+call({items, Items}, {Pid, _} = From, State) ->
+    Take = fun(Item, Acc) when Acc#state.stream =:= Pid -> take(Item, Acc); (_, Acc) -> Acc end,
+    lists:foldl(Take, reply(From, ok, State), Items);
+call({part, Name, Request}, From, State) ->
+    case {Request, State#state.parts} of
+        {close, #{Name := _}} -> remove(Name, [], From, State);
+        {_, #{Name := #{error := none} = Part}} -> call_part(Request, Name, Part, From, State);
+        {_, #{Name := #{error := Error}}} -> reply(From, {error, Error}, State);
+        {_, #{}} -> reply(From, {error, closed}, State)
+    end.
+
+call_part({active, More}, Name, Part, From, State) ->
+    reply(From, ok, settle(Name, grapevine_part:add_credit(More, Part), State));
+call_part({wait, Condition, Timeout}, Name, Part, From, State) ->
+    settle(Name, grapevine_part:wait(Condition, Timeout, From, Part), State);
+call_part(cursor, _, #{route := subscriptions} = Part, From, State) ->
+    reply(From, {ok, grapevine_part:cursor(Part)}, State);
+call_part(service, _, #{route := registrations, wanted := #{name := Service}}, From, State) ->
+    reply(From, {ok, Service}, State);
+call_part({report, Health}, Name, #{route := registrations} = Part, From, State) ->
+    enqueue({put, Name, From}, store(Name, grapevine_part:report(Health, Part), State));
+call_part(_, _, #{route := Route}, From, State) ->
+    reply(From, {error, grapevine_values:invalid("~s do not have this call", [Route])}, State).
+
+info({done, Pid, Endpoint, Overlay, Result}, State) when is_map_key(Pid, State#state.busy) ->
+    #state{settings = Settings, idle = Idle} = State,
+    {Task, Busy} = maps:take(Pid, State#state.busy),
+    Known = Settings#{overlay := max(Overlay, map_get(overlay, Settings))},
+    IsKept = Endpoint =:= State#state.endpoint andalso Task =/= stream,
+    {Kept, Spare} = split_idle(IsKept, Pid, Idle),
+    lists:foreach(fun kill/1, Spare),
+    Next = State#state{settings = Known, busy = Busy, idle = Kept},
+    done(Task, Result, reset_after(Result, Next));
+info({'EXIT', Pid, Reason}, State) when is_map_key(Pid, State#state.busy) ->
+    {Task, Busy} = maps:take(Pid, State#state.busy),
+    {unavailable, Details} = unavailable("a connection has ended: ~0tP", [Reason, 5]),
+    done(Task, {error, {unavailable, Details#{was_sent := true}}}, State#state{busy = Busy});
+info({'EXIT', Pid, _}, State) -> State#state{idle = lists:delete(Pid, State#state.idle)};
+info({{owner, Name}, _, process, _, Reason}, State) ->
+    remove(Name, failure(Reason, "owner"), none, State);
+info({timeout, Timer, {wait, Name}}, State) ->
+    update(Name, fun(Part) -> grapevine_part:expire(Timer, Part) end, State);
+info(open_stream, State) -> dispatch(stream, stream, reset(State));
+info(_, State) -> State.
+
+%% Connections
+
+split_idle(true, Pid, Idle) when length(Idle) < ?IDLE_CONNECTIONS_MAX -> {[Pid | Idle], []};
+split_idle(_, Pid, Idle) -> {Idle, [Pid]}.
+
+dispatch(Request, Task, #state{endpoint = none} = State) ->
+    try grapevine_discovery:find(State#state.settings) of
+        Endpoint -> dispatch(Request, Task, State#state{endpoint = Endpoint})
+    catch
+        throw:Error -> done(Task, {error, Error}, State)
+    end;
+dispatch(Request, Task, #state{idle = [], settings = #{timeout := Timeout}} = State) ->
+    Pid = grapevine_connection:start_link(State#state.endpoint, Timeout),
+    dispatch(Request, Task, State#state{idle = [Pid]});
+dispatch(Request, Task, #state{idle = [Pid | Idle], busy = Busy, settings = Settings} = State) ->
+    grapevine_connection:request(Pid, map_get(overlay, Settings), Request),
+    Stream = if Task =:= stream -> Pid; true -> State#state.stream end,
+    State#state{idle = Idle, busy = Busy#{Pid => Task}, stream = Stream}.
+
+reset_after({error, {unavailable, _}}, State) -> reset(State);
+reset_after({error, {refused, #{status := 401}}}, State) -> reset(State);
+reset_after(_, State) -> State.
+
+%% The next request looks for the daemon and the token again.
+reset(State) ->
+    lists:foreach(fun kill/1, State#state.idle),
+    State#state{endpoint = none, idle = []}.
+
+kill(Pid) ->
+    unlink(Pid),
+    exit(Pid, kill).
+
+done({call, From}, Result, State) -> reply(From, Result, State);
+done(stream, {error, Error}, State) -> drop(Error, State);
+done({job, Job, Session}, Result, State) ->
+    job_done(Job, Result, Session, State#state{is_running = false});
+done({query, _}, _, State) -> State.
+
+%% The stream
+
+take({session, #{type := session, id := Id}}, #state{parts = Parts, jobs = Jobs} = State) ->
+    {Ready, Others} = lists:partition(fun({What, _, _}) -> What =:= ready end, Jobs),
+    Restore = fun(Name, Part, Acc) -> settle(Name, Part#{is_put := false}, Acc) end,
+    Next = maps:fold(Restore, State#state{session = Id, is_tried = true, jobs = Others}, Parts),
+    Next#state{jobs = Next#state.jobs ++ Ready};
+take({_, #{type := ended, reason := Reason}}, State) ->
+    drop(unavailable("the daemon has ended the stream: ~ts", [Reason]), State);
+take({Name, Item}, State) ->
+    case {Item, State#state.parts} of
+        {#{type := query}, #{Name := #{answer := Fun}}} -> start_answer(Name, Fun, Item, State);
+        {_, #{Name := #{error := none} = Part}} ->
+            settle(Name, grapevine_part:take(Item, Part), State);
+        _ -> State
+    end.
+
+drop(Error, #state{stream = Stream, pause_ms = Pause} = State) ->
+    _ = [kill(Stream) || is_pid(Stream)],
+    Text = grapevine:format_error(Error),
+    _ = [?LOG_WARNING("grapevine: ~ts (trying again)", [Text]) || Error =/= State#state.failure],
+    erlang:send_after(Pause, self(), open_stream),
+    State#state{
+        stream = waiting, session = none, failure = Error, is_tried = true,
+        busy = maps:remove(Stream, State#state.busy), pause_ms = min(2 * Pause, 500)
+    }.
+
+start_answer(Name, Fun, Query, #state{busy = Busy} = State) ->
+    case length([Name || {query, Of} <- maps:values(Busy), Of =:= Name]) of
+        ?RUNNING_QUERIES_MAX ->
+            ?LOG_ERROR("grapevine: a query gets no answer: ~b are running", [?RUNNING_QUERIES_MAX]),
+            State;
+        _ ->
+            Client = self(),
+            Pid = proc_lib:spawn_link(fun() -> Fun(Client, Query) end),
+            State#state{busy = Busy#{Pid => {query, Name}}}
+    end.
+
+%% Parts
+
+store(Name, Part, #state{parts = Parts} = State) -> State#state{parts = Parts#{Name => Part}}.
+
+update(Name, Fun, State) ->
+    case State#state.parts of
+        #{Name := Part} -> store(Name, Fun(Part), State);
+        #{} -> State
+    end.
+
+%% Delivers what can be delivered, and puts the part if it is due.
+settle(Name, Unsettled, #state{session = Session, jobs = Jobs} = State) ->
+    Part = grapevine_part:deliver(Unsettled),
+    IsDue = Session =/= none andalso grapevine_part:body(Part) =/= none,
+    Put = [{put, Name, none} || IsDue, not lists:member({put, Name, none}, Jobs)],
+    store(Name, Part, State#state{jobs = Jobs ++ Put}).
+
+remove(Name, Failure, From, State) ->
+    case maps:take(Name, State#state.parts) of
+        {#{monitor := Monitor, route := Route} = Part, Parts} ->
+            demonitor(Monitor, [flush]),
+            ets:delete(State#state.table, Name),
+            _ = grapevine_part:finish(closed, pid_of(From), Part),
+            Job = {{delete, [Failure || Route =:= registrations]}, Name, From},
+            State#state{parts = Parts, jobs = State#state.jobs ++ [Job]};
+        error -> State
+    end.
+
+%% All hosts see the failure, so it omits the exit reason, which can hold secrets.
+failure(Reason, _) when Reason =:= normal; Reason =:= shutdown -> [];
+failure({shutdown, _}, _) -> [];
+failure(_, Who) -> ["?failure=its%20", Who, "%20process%20crashed"].
+
+%% Jobs
+
+enqueue(Job, #state{stream = unused} = State) ->
+    enqueue(Job, dispatch(stream, stream, reset(State)));
+enqueue(Job, State) -> State#state{jobs = State#state.jobs ++ [Job]}.
+
+run_jobs(#state{is_running = false, is_tried = true, jobs = [Job | Jobs]} = State) ->
+    run_jobs(run(Job, State#state{jobs = Jobs}));
+run_jobs(#state{is_running = false, session = Session} = State) when Session =/= none ->
+    State#state{failure = none, pause_ms = 20, has_waiting_parts = false};
+run_jobs(State) -> State.
+
+run({What, _, _} = Job, #state{session = none, failure = {refused, #{status := Status}}} = State)
+when
+    What =:= add orelse What =:= ready, Status =:= 400 orelse Status =:= 401 orelse Status =:= 403
+->
+    refuse(Job, State#state.failure, State);
+run({ready, _, From}, #state{session = none, failure = Failure} = State) ->
+    Error = unavailable("not connected: ~ts", [grapevine:format_error(Failure)]),
+    reply(From, {error, Error}, State);
+run({ready, _, From}, State) -> reply(From, ok, State);
+run(Job, #state{session = none} = State) -> conclude(Job, State);
+run({{delete, Query}, Name, _} = Job, State) ->
+    send(Job, <<"DELETE">>, ["parts/", Name, Query], <<>>, State);
+run({_, Name, _} = Job, State) ->
+    Part = maps:get(Name, State#state.parts, #{}),
+    case grapevine_part:body(Part) of
+        none -> conclude(Job, State);
+        Body ->
+            Path = [atom_to_binary(map_get(route, Part)), $/, Name],
+            Next = store(Name, Part#{is_put := true}, State),
+            send(Job, <<"PUT">>, Path, grapevine_json:encode(Body), Next)
+    end.
+
+send(Job, Method, Path, Body, #state{session = Session} = State) ->
+    Request = {Method, iolist_to_binary(["sessions/", Session, $/, Path]), Body, 0},
+    dispatch(Request, {job, Job, Session}, State#state{is_running = true}).
+
+job_done({_, Name, _} = Job, {ok, Answer}, _, State) ->
+    conclude(Job, update(Name, fun(Part) -> grapevine_part:accepted(Answer, Part) end, State));
+job_done({{delete, [[_ | _]]}, Name, From}, {error, {refused, #{status := 400}}}, _, State) ->
+    % An older daemon does not know `failure'.
+    State#state{jobs = [{{delete, []}, Name, From} | State#state.jobs]};
+job_done({What, _, _} = Job, {error, {refused, #{status := Status}} = Error}, _, State) when
+    is_atom(What), Status < 500, Status =/= 401, Status =/= 404, Status =/= 429
+->
+    refuse(Job, Error, State);
+job_done(Job, {error, Error}, Session, #state{session = Session} = State) ->
+    conclude(Job, drop(Error, State));
+job_done({{delete, _}, _, From}, {error, _}, _, State) -> reply(From, {ok, false}, State);
+job_done(Job, {error, _}, _, State) -> conclude(Job, State).
+
+%% The callers of `add' and `delete' also learn whether there is a stream.
+conclude({{delete, _}, _, From}, State) -> reply(From, {ok, State#state.session =/= none}, State);
+conclude({What, Name, From}, #state{session = Session} = State) ->
+    case State#state.parts of
+        #{Name := #{error := none, handle := Handle}} when What =:= add ->
+            IsWaiting = State#state.has_waiting_parts orelse Session =:= none,
+            reply(From, {ok, Handle, Session =/= none}, State#state{has_waiting_parts = IsWaiting});
+        #{Name := #{error := none}} -> reply(From, ok, State);
+        #{Name := #{error := Error}} -> reply(From, {error, Error}, State);
+        #{} -> reply(From, {error, closed}, State)
+    end.
+
+%% A part whose handle is known stays, with its error, until it is closed.
+refuse({ready, _, From}, Error, State) -> reply(From, {error, Error}, State);
+refuse({What, Name, From}, Error, State) ->
+    Text = grapevine:format_error(Error),
+    _ = [?LOG_ERROR("grapevine: a part has ended: ~ts", [Text]) || From =:= none],
+    ets:update_element(State#state.table, Name, {2, {error, Error}}),
+    Informed = fun(#{owner := Owner}) -> if What =:= add -> Owner; true -> pid_of(From) end end,
+    Finish = fun(Part) -> grapevine_part:finish(Error, Informed(Part), Part) end,
+    Next = reply(From, {error, Error}, update(Name, Finish, State)),
+    case What of
+        add -> remove(Name, [], none, Next);
+        put -> enqueue({{delete, []}, Name, none}, Next)
+    end.
+
+pid_of({Pid, _}) -> Pid;
+pid_of(none) -> none.
+
+reply(none, _) -> ok;
+reply(From, Result) -> gen_server:reply(From, Result).
+
+reply(From, Result, State) ->
+    reply(From, Result),
+    State.
