@@ -1,0 +1,247 @@
+%% What the conformance scenarios cannot see. The daemons are real.
+-module(grapevine_tests).
+
+-include_lib("eunit/include/eunit.hrl").
+
+-define(PATIENCE_MS, 40000).
+
+json_test() ->
+    Term = #{<<"é\n\"\\"/utf8>> => [null, true, -2, 1.5, 1.0e30, <<0>>, #{}, []]},
+    ?assertEqual(Term, grapevine_json:decode(grapevine_json:encode(Term))),
+    Text = <<" [ \"\\ud83d\\ude00\\u00e9\\/\\t\" , 1e+2 , -1.5E-1 ] ">>,
+    ?assertEqual([<<"😀é/\t"/utf8>>, 100.0, -0.15], grapevine_json:decode(Text)),
+    Wrong = [<<>>, <<"[1,]">>, <<"{\"a\":1,}">>, <<"1 2">>, <<"\"a">>, <<"\"\\ud83d\"">>],
+    [?assertError(_, grapevine_json:decode(Each)) || Each <- Wrong].
+
+daemon_test_() ->
+    Tests = [
+        fun credit_limits_the_mailbox/1, fun a_lookup_without_credit_keeps_one_item/1,
+        fun parts_end_with_their_owner/1, fun stop_leaves_nothing/1,
+        fun wrong_arguments_do_not_end_the_client/1, fun a_handler_answers_64_at_a_time/1,
+        fun a_handler_can_stop_its_client/1, fun eight_connections_stay/1,
+        fun the_token_is_hidden/1
+    ],
+    Start = fun() ->
+        ok = logger:set_primary_config(level, critical),
+        {ok, Group} = grapevine_group:start_link(1),
+        Group
+    end,
+    Each = fun(Group) ->
+        [{spawn, {timeout, 120, {with, #{state => hd(grapevine_group:states(Group))}, [Test]}}}
+         || Test <- Tests]
+    end,
+    {setup, Start, fun grapevine_group:stop/1, Each}.
+
+credit_limits_the_mailbox(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    {ok, Slow} = grapevine:subscribe(Client, #{active => 2}),
+    {ok, Fast} = grapevine:subscribe(Client, #{}),
+    ?assertEqual({error, timeout}, grapevine:next(Fast, 0)),
+    [{ok, _} = grapevine:publish(Client, <<"t">>, [N]) || N <- "abcd"],
+    [{ok, #{payload := <<N>>}} = grapevine:next(Fast, ?PATIENCE_MS) || N <- "abcd"],
+    {grapevine, Slow, #{payload := <<"a">>, cursor := AfterFirst}} = message(),
+    {grapevine, Slow, #{payload := <<"b">>}} = message(),
+    ?assertEqual({grapevine_passive, Slow}, message()),
+    {ok, AfterSecond} = grapevine:cursor(Slow),
+    ?assertEqual({messages, []}, process_info(self(), messages)),
+    ok = grapevine:active(Slow, 1),
+    ?assertMatch({grapevine, Slow, #{payload := <<"c">>}}, message()),
+    [
+        begin
+            {ok, Again} = grapevine:subscribe(Client, #{cursor => Cursor}),
+            ?assertMatch({ok, #{payload := Next}}, grapevine:next(Again, ?PATIENCE_MS))
+        end
+     || {Cursor, Next} <- [{AfterFirst, <<"b">>}, {AfterSecond, <<"c">>}]
+    ].
+
+a_lookup_without_credit_keeps_one_item(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    {ok, Lookup} = grapevine:lookup(Client, <<"few">>),
+    [
+        begin
+            {ok, _} = grapevine:register(Client, <<"few">>, #{port => Port}),
+            ok = grapevine:wait(Lookup, Port, ?PATIENCE_MS)
+        end
+     || Port <- [1, 2, 3]
+    ],
+    ok = grapevine:active(Lookup, 5),
+    ?assertMatch({grapevine, Lookup, #{instances := [_, _, _]}}, message()).
+
+parts_end_with_their_owner(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    [
+        begin
+            Owner = spawn(timer, sleep, [infinity]),
+            {ok, Part} = grapevine:register(Client, Name, #{owner => Owner}),
+            exit(Owner, Reason),
+            ?assertEqual({error, closed}, grapevine:wait_for_drain(Part, ?PATIENCE_MS)),
+            until(fun() ->
+                {ok, Status} = grapevine:request(Client, get, ["status/services/", Name]),
+                {map_get(<<"available">>, Status), map_get(<<"crashed">>, Status)} =:= {0, Crashed}
+            end)
+        end
+     || {Name, Reason, Crashed} <- [{<<"clean">>, shutdown, 0}, {<<"broken">>, badarg, 1}]
+    ].
+
+stop_leaves_nothing(Options) ->
+    Before = processes() ++ erlang:ports(),
+    {ok, _} = grapevine:start_link(Options#{name => named}),
+    {ok, Lookup} = grapevine:lookup(named, <<"none">>),
+    ok = grapevine:stop(named),
+    ?assertEqual({grapevine_closed, Lookup, closed}, message()),
+    ?assertEqual({error, closed}, grapevine:random(Lookup)),
+    until(fun() -> (processes() ++ erlang:ports()) -- Before =:= [] end).
+
+wrong_arguments_do_not_end_the_client(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    {ok, Part} = grapevine:register(Client, <<"strict">>, #{}),
+    Results = [
+        grapevine:start_link(Options#{tokn => <<"x">>}),
+        grapevine:start_link(Options#{token => <<"x\n">>}),
+        grapevine:start_link(Options#{timeout => 0}),
+        grapevine:publish(Client, <<255>>, <<>>),
+        grapevine:request(Client, get, "members HTTP/1.1\r\n"),
+        grapevine:subscribe(Client, #{topics => [{a}]}),
+        grapevine:subscribe(Client, #{active => true}),
+        grapevine:report(Part, passing, <<255>>),
+        grapevine:cursor(Part)
+    ],
+    [?assertMatch({error, {invalid, _}}, Each) || Each <- Results],
+    ?assertMatch({error, {refused, _}}, grapevine:subscribe(Client, #{topic => <<"t">>})),
+    ?assertEqual(ok, grapevine:report(Part, warning)).
+
+a_handler_answers_64_at_a_time(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    Test = self(),
+    Block = fun(_) -> Test ! {running, self()}, timer:sleep(infinity) end,
+    {ok, _} = grapevine:serve(Client, <<"slow">>, Block),
+    Ask = fun() -> {ok, _} = grapevine:ask(Client, <<"slow">>, <<>>, #{timeout => 1}) end,
+    Running = [begin Ask(), {running, Pid} = message(), Pid end || _ <- lists:seq(1, 64)],
+    Ask(),
+    % The stream keeps its order, so the query has arrived before this event.
+    {ok, Events} = grapevine:subscribe(Client, #{topics => [<<"mark">>]}),
+    {ok, _} = grapevine:publish(Client, <<"mark">>, <<>>),
+    {ok, _} = grapevine:next(Events, ?PATIENCE_MS),
+    ?assertEqual({messages, []}, process_info(self(), messages)),
+    ok = grapevine:stop(Client),
+    until(fun() -> not lists:any(fun is_process_alive/1, Running) end).
+
+a_handler_can_stop_its_client(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    {ok, Asker} = grapevine:start_link(Options),
+    {ok, Handler} = grapevine:serve(Client, <<"quit">>, fun(_) -> grapevine:stop(Client), "" end),
+    {ok, _} = grapevine:ask(Asker, <<"quit">>, <<>>, #{timeout => 100}),
+    ?assertEqual({grapevine_closed, Handler, closed}, message()).
+
+eight_connections_stay(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    % All nine calls wait in the mailbox, so each gets its own connection.
+    ok = sys:suspend(Client),
+    [spawn_monitor(fun() -> {ok, _} = grapevine:members(Client) end) || _ <- lists:seq(1, 9)],
+    until(fun() -> process_info(Client, message_queue_len) =:= {message_queue_len, 9} end),
+    ok = sys:resume(Client),
+    [{'DOWN', _, _, _, normal} = message() || _ <- lists:seq(1, 9)],
+    {links, Links} = process_info(Client, links),
+    ?assertEqual(8, length(Links -- [self()])).
+
+the_token_is_hidden(Options) ->
+    #{start := {M, F, A}} = Spec = grapevine:child_spec(Options#{token => <<"gv_secret">>}),
+    {ok, Client} = apply(M, F, A),
+    {error, {refused, #{status := 401}}} = grapevine:members(Client),
+    Shown = io_lib:format("~p", [{Spec, sys:get_state(Client), sys:get_status(Client)}]),
+    ?assertNot(has(Shown, "gv_secret")).
+
+%% Servers of the test itself, for answers that a daemon never gives.
+
+a_line_has_at_most_64_mib_test_() ->
+    {timeout, 120, fun() ->
+        Size = (64 bsl 20) + 1,
+        Head = ["HTTP/1.1 200 OK\r\nContent-Length: ", integer_to_list(Size), "\r\n\r\n"],
+        Port = answer_once(gen_tcp, [], [Head, lists:duplicate(64, <<0:(8 bsl 20)>>), 0]),
+        Url = "http://127.0.0.1:" ++ Port,
+        {ok, Client} = grapevine:start_link(#{url => Url, overlay => "o", timeout => 60000}),
+        ?assert(has(first_failure(Client), "line_too_long")),
+        grapevine:stop(Client)
+    end}.
+
+first_failure(Client) ->
+    {error, Error} = gen_server:call(Client, ready, infinity),
+    grapevine:format_error(Error).
+
+certificates_test_() ->
+    {timeout, 120, fun() ->
+        {ok, _} = application:ensure_all_started(ssl),
+        Folder = string:trim(os:cmd("mktemp -d")),
+        try
+            certificate(Folder, "ca", "DNS:ca", ""),
+            Signed = "-CA ca.pem -CAkey ca.key",
+            [
+                begin
+                    certificate(Folder, "own", Names, Flags),
+                    ?assertEqual({Case, Expected}, {Case, get_with_tls(Folder, Host, Ca)})
+                end
+             || {Host, Names, Flags, Ca, Expected} = Case <- [
+                    {"127.0.0.1", "IP:127.0.0.1", "", "own", ok},
+                    {"127.0.0.1", "IP:127.0.0.1", "", "ca", "unknown_ca"},
+                    {"127.0.0.1", "IP:127.0.0.2", "", "own", "hostname_check_failed"},
+                    {"localhost", "DNS:localhost", "", "own", ok},
+                    {"localhost", "DNS:other", "", "own", "hostname_check_failed"},
+                    {"127.0.0.1", "IP:127.0.0.1", Signed, "ca", ok},
+                    {"127.0.0.1", "IP:127.0.0.2", Signed, "ca", "hostname_check_failed"},
+                    {"localhost", "DNS:localhost", Signed, "ca", ok},
+                    {"localhost", "DNS:other", Signed, "ca", "hostname_check_failed"}
+                ]
+            ]
+        after
+            file:del_dir_r(Folder)
+        end
+    end}.
+
+certificate(Folder, File, Names, Flags) ->
+    Command =
+        "cd '~s' && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+        " -keyout ~s.key -out ~s.pem -subj /CN=~s -addext subjectAltName=~s ~s && echo made",
+    Said = os:cmd(io_lib:format(Command, [Folder, File, File, File, Names, Flags])),
+    ?assert(has(Said, "made\n"), Said).
+
+%% Makes one attempt: the public call would repeat it until the timeout.
+get_with_tls(Folder, Host, Ca) ->
+    ok = ssl:clear_pem_cache(),
+    Files = [{certfile, Folder ++ "/own.pem"}, {keyfile, Folder ++ "/own.key"}, {log_level, none}],
+    Port = answer_once(ssl, Files, "HTTP/1.1 204 No Content\r\n\r\n"),
+    Options = #{url => ["https://", Host, ":", Port], ca => [Folder, "/", Ca, ".pem"]},
+    {ok, Client} = grapevine:start_link(Options),
+    Result = gen_server:call(Client, {request, {<<"GET">>, <<"/">>, <<>>, 0}}, infinity),
+    ok = grapevine:stop(Client),
+    case Result of
+        {ok, null} -> ok;
+        {error, Error} ->
+            Text = grapevine:format_error(Error),
+            hd([Why || Why <- ["unknown_ca", "hostname_check_failed"], has(Text, Why)] ++ [Text])
+    end.
+
+answer_once(Module, Options, Answer) ->
+    {ok, Listener} = Module:listen(0, [{ip, loopback}, {active, false} | Options]),
+    spawn(fun() ->
+        case accept(Module, Listener) of
+            {ok, Socket} ->
+                {ok, _} = Module:recv(Socket, 0),
+                Module:send(Socket, Answer),
+                Module:recv(Socket, 0);
+            {error, _RefusedByClient} -> ok
+        end
+    end),
+    {ok, {_, Port}} = (if Module =:= ssl -> ssl; true -> inet end):sockname(Listener),
+    integer_to_list(Port).
+
+accept(gen_tcp, Listener) -> gen_tcp:accept(Listener);
+accept(ssl, Listener) -> ssl:handshake(element(2, ssl:transport_accept(Listener))).
+
+has(Text, Part) -> string:find(Text, Part) =/= nomatch.
+
+message() -> receive Message -> Message after ?PATIENCE_MS -> error(no_message) end.
+
+until(Condition) -> until(Condition, ?PATIENCE_MS).
+
+until(Condition, Left) when Left > 0 ->
+    Condition() orelse begin timer:sleep(10), until(Condition, Left - 10) end.
