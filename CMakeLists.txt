@@ -74,7 +74,8 @@ grapevine_page()
 
 # The modules, highest first: these take longest to compile, and no core should be idle at the end.
 # tools/check_layers.py checks which module may include which.
-grapevine_module(cli UNOPTIMIZED LINKS gv_daemon gv_sim gv_render)
+grapevine_module(cli UNOPTIMIZED LINKS gv_daemon gv_sim gv_render gv_containers)
+grapevine_module(containers UNOPTIMIZED LINKS gv_control Boost::json)
 grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS
                  PkgConfig::YAML)
 grapevine_module(daemon FUZZED UNOPTIMIZED LINKS gv_overlay gv_api gv_client gv_runtime gv_sql

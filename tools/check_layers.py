@@ -38,6 +38,8 @@ LAYERS = {
     "status": {"base", "control", "service", "storage"},
     # control: filters on members, and the conditions that it reports. A client of the HTTP API.
     "render": {"base", "control"},
+    # control: the rules for instances, and the conditions that it reports. A client too.
+    "containers": {"base", "control"},
     "dns": {"base", "control"},
     # client: an event stream over HTTP is a client session; the session rules live there once.
     "api": {"base", "control", "client"},
@@ -50,8 +52,9 @@ LAYERS = {
     "daemon": CORE | OUTSIDE | {"overlay", "runtime", "sim"},
     # The tool talks HTTP like anybody else. daemon: `agent` and `demo` start it; sim: `sim` runs
     # it; runtime: its HTTP client and files; control: the words of what it asks; render:
-    # `render` drives it; client: it checks topic patterns without a daemon.
-    "cli": {"base", "control", "daemon", "sim", "runtime", "render", "client"},
+    # `render` drives it; client: it checks topic patterns without a daemon; containers:
+    # `containers` drives it.
+    "cli": {"base", "control", "daemon", "sim", "runtime", "render", "client", "containers"},
 }
 
 # Rooms that may touch the machine.

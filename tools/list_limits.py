@@ -30,6 +30,7 @@ TITLES = {
     "runtime": "Sockets, HTTP and the store",
     "dns": "DNS",
     "render": "Templates and handlers",
+    "containers": "Containers",
     "cli": "The command line",
     "sim": "The simulator and the lab",
 }

@@ -1,0 +1,198 @@
+#include "containers/inventory.hpp"
+
+#include <gtest/gtest.h>
+#include <set>
+
+#include "base/json.hpp"
+#include "containers/limits.hpp"
+
+namespace grapevine::containers::inventory_test {
+namespace {
+
+namespace json = boost::json;
+using namespace std::chrono_literals;
+
+constexpr Duration kLinger = 15s;
+
+/// An inventory, and an engine that answers at once.
+struct Engine : testing::Test {
+    void start(const std::string& id, int pid = 7, const std::string& name = "web") {
+        running[id] =
+            json_or_null(R"({"Id": ")" + id + R"(", "Name": "/)" + id +
+                         R"(", "State": {"Status": "running", "Pid": )" + std::to_string(pid) +
+                         R"(}, "Config": {"Labels": {"grapevine.name": ")" + name + "\"}}}");
+    }
+    void notify(const std::string& id, const std::string& action = "start") {
+        inventory.event(now, R"({"Type": "container", "Action": ")" + action +
+                                 R"(", "Actor": {"ID": ")" + id + "\"}}");
+        settle();
+    }
+    void go_away() {
+        is_away = true;
+        inventory.lost(now, {.message = "away"});
+        settle();
+    }
+
+    Outcome<json::value> inspection(const std::string& id) {
+        if (broken.contains(id)) return refuse(Refusal::Code::unavailable, "broken");
+        if (!running.contains(id)) return refuse(Refusal::Code::not_found, "no such container");
+        return running.at(id);
+    }
+    void perform(const Inventory::Action& action) {
+        if (const auto* const inspect = std::get_if<Inventory::Inspect>(&action)) {
+            asked.push_back(inspect->id);
+            if (!is_slow) inventory.inspected(now, inspect->id, inspection(inspect->id));
+        } else if (const auto* const watch = std::get_if<Inventory::Watch>(&action)) {
+            watched[watch->id] = watch->pid;
+            if (watch->pid > 1) inventory.watching(watch->id);
+        } else if (std::holds_alternative<Inventory::List>(action)) {
+            json::array list;
+            for (const auto& [id, unused] : running)
+                list.push_back(json::object{{"Id", id}, {"State", "running"}});
+            inventory.listed(now, json::value(list));
+        } else if (is_away) {
+            inventory.lost(now, {.message = "away"});
+        } else {
+            inventory.subscribed(now);
+        }
+    }
+    void settle() {
+        for (bool is_busy = true; is_busy;) {
+            inventory.advance(now);
+            is_busy = false;
+            for (; const auto action = inventory.poll(); is_busy = true) perform(*action);
+        }
+        if (auto taken = inventory.take_wanted()) wanted = *std::move(taken);
+    }
+    /// Wakes it only when it asks for that.
+    void pass(Duration time) {
+        const Instant end = now + time;
+        while (inventory.deadline() <= end) {
+            now = std::max(now, inventory.deadline());
+            settle();
+            ASSERT_GT(inventory.deadline(), now);
+        }
+        now = end;
+    }
+    [[nodiscard]] std::string listed() const {
+        std::string names;
+        for (const auto& [id, instance] : wanted.instances) names += instance.container;
+        return names;
+    }
+
+    Instant now{};
+    Inventory inventory{"/engine", kLinger};
+    Wanted wanted;
+    std::map<std::string, json::value> running;
+    std::set<std::string> broken;
+    std::map<std::string, std::int64_t> watched;  ///< The process 1 cannot be watched.
+    std::vector<std::string> asked;
+    bool is_away = false;
+    bool is_slow = false;
+};
+
+TEST_F(Engine, an_event_is_only_a_reason_to_inspect) {
+    start("a");
+    settle();
+    notify("a", "die");
+    notify("b", "start");
+    EXPECT_EQ(listed(), "a");
+    running.clear();
+    notify("a", "start");
+    EXPECT_EQ(listed(), "");
+    EXPECT_EQ(watched.at("a"), 0);
+}
+
+TEST_F(Engine, a_state_that_is_stored_after_its_event_is_found) {
+    start("a");
+    settle();
+    notify("a", "health_status");
+    running["a"].at("State").as_object()["Health"] = json::object{{"Status", "unhealthy"}};
+    pass(Inventory::kSecondLook);
+    EXPECT_EQ(wanted.instances.at("a:0").state, State::unhealthy);
+}
+
+TEST_F(Engine, changes_without_an_event_are_found_by_the_next_list) {
+    start("a");
+    settle();
+    running.clear();
+    start("b");
+    pass(Inventory::kListInterval - 1ms);
+    EXPECT_EQ(listed(), "a");
+    pass(1ms);
+    EXPECT_EQ(listed(), "b");
+}
+
+TEST_F(Engine, the_end_of_the_process_counts_although_the_engine_says_running) {
+    start("a");
+    settle();
+    inventory.process_ended(now, "a");
+    settle();
+    pass(2 * Inventory::kListInterval);
+    EXPECT_EQ(listed(), "");
+    start("a", 8);
+    notify("a");
+    EXPECT_EQ(listed(), "a");
+    EXPECT_EQ(watched.at("a"), 8);
+}
+
+TEST_F(Engine, while_it_is_away_only_watched_containers_stay_for_long) {
+    start("a");
+    start("b");
+    start("c", 1);
+    settle();
+    go_away();
+    EXPECT_TRUE(wanted.engine_problem);
+    inventory.process_ended(now, "b");
+    running.erase("b");
+    settle();
+    pass(kLinger - 1ms);
+    EXPECT_EQ(listed(), "ac");
+    pass(1ms);
+    EXPECT_EQ(listed(), "a");
+    start("d");
+    is_away = false;
+    pass(Inventory::kRetryPause);
+    EXPECT_EQ(listed(), "acd");
+    EXPECT_FALSE(wanted.engine_problem);
+}
+
+TEST_F(Engine, a_bad_container_costs_only_itself) {
+    start("a", 7, "no name");
+    start("b");
+    start("c");
+    broken = {"b"};
+    settle();
+    EXPECT_EQ(listed(), "c");
+    EXPECT_EQ(wanted.problems.at("a").field, "grapevine.name");
+    EXPECT_EQ(wanted.problems.at("b").message, "broken");
+    EXPECT_TRUE(wanted.is_complete);
+    broken = {"c"};
+    running.erase("a");
+    pass(Inventory::kListInterval);
+    EXPECT_EQ(listed(), "bc");
+    EXPECT_EQ(wanted.problems.size(), 1U);
+}
+
+TEST_F(Engine, inspections_beyond_the_limit_wait) {
+    for (std::size_t each = 0; each <= kInspectionsMax; ++each) start(std::to_string(each));
+    is_slow = true;
+    settle();
+    EXPECT_EQ(asked.size(), kInspectionsMax);
+    inventory.inspected(now, "0", inspection("0"));
+    settle();
+    EXPECT_EQ(asked.size(), kInspectionsMax + 1);
+    EXPECT_FALSE(wanted.is_complete);
+}
+
+TEST_F(Engine, a_container_beyond_the_limit_is_a_problem) {
+    for (std::size_t each = 0; each < kContainersMax; ++each) running[std::to_string(each)] = {};
+    is_slow = true;
+    settle();
+    EXPECT_FALSE(wanted.engine_problem);
+    notify("more");
+    EXPECT_TRUE(wanted.engine_problem);
+}
+
+}  // namespace
+}  // namespace grapevine::containers::inventory_test

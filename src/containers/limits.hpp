@@ -1,0 +1,22 @@
+#pragma once
+
+#include <cstddef>
+
+// The limits that this folder enforces. docs/reference/limits.md lists those with an "At the
+// limit:".
+namespace grapevine::containers {
+
+/// Running containers of one engine, with or without labels. A bridge of Linux has 1,024 ports.
+/// At the limit: further ones are not looked at, and that is a condition.
+inline constexpr std::size_t kContainersMax = 4096;
+/// Instances of one container, one for each listed port.
+/// At the limit: the container is not listed.
+inline constexpr std::size_t kContainerInstancesMax = 16;
+/// Questions about single containers that the engine has to answer at one time.
+/// At the limit: the others wait.
+inline constexpr std::size_t kInspectionsMax = 4;
+/// Bytes of an answer of the engine, and of one event. A container has about 2 kB in the list.
+/// At the limit: the request fails, and that is a condition.
+inline constexpr std::size_t kEngineAnswerBytesMax = std::size_t{32} * 1024 * 1024;
+
+}  // namespace grapevine::containers

@@ -1,0 +1,96 @@
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "containers/inventory.hpp"
+
+namespace grapevine::containers {
+
+/// Makes the daemon's instances equal to the wanted ones, with one request at a time. A machine
+/// without clock and sockets.
+///
+/// Each instance gets two checks of the type ttl. `container` has the state of the container.
+/// `lease` is renewed in each round, at least three times in `linger`; when it expires, the daemon
+/// takes the instance out and then removes it. So instances survive a restart of this program, but
+/// not its end.
+///
+/// It changes only instances whose metadata names its engine, by a list that it has just read.
+/// Bounds: one entry for each instance that is wanted, or that the daemon has.
+class Registrar {
+public:
+    static constexpr Duration kRetryPause = std::chrono::milliseconds(500);
+    static constexpr Duration kRoundMax = std::chrono::seconds(5);
+    /// How old the daemon's list may be when an instance is added or removed.
+    static constexpr Duration kListAgeMax = std::chrono::milliseconds(250);
+
+    /// To the daemon. Answer with `answered`.
+    struct Request {
+        std::string method;
+        std::string instance{};  ///< If it is set, the path is below "/services/ID".
+        std::string path{};
+        boost::json::value body{};
+    };
+    /// For the log.
+    struct Line {
+        std::string text;
+        bool is_warning = false;
+    };
+    using Action = std::variant<Request, Line>;
+
+    Registrar(std::string engine, Duration linger) : engine_(std::move(engine)), linger_(linger) {}
+
+    void want(Wanted wanted);
+    /// The refusal is `unavailable` if the daemon is away, and `not_found` for the status 404.
+    void answered(Instant now, const Outcome<boost::json::value>& answer);
+
+    /// Call it after each input too.
+    void advance(Instant now);
+    [[nodiscard]] Instant deadline() const;
+    [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
+
+private:
+    /// In the order of their urgency.
+    enum class Step : std::uint8_t { remove, report, renew, put, list, conditions };
+    /// An instance that the daemon has.
+    struct Held {
+        bool is_ours = false;
+        std::optional<control::ServiceSpec> spec{};    ///< Nothing: another run has registered it.
+        std::optional<State> state = State::starting;  ///< Nothing: it must be reported again.
+        bool is_renewed = false;                       ///< In this round.
+    };
+    struct Task {
+        Step step;
+        std::string id{};
+        Wanted::Instance instance{};
+    };
+
+    [[nodiscard]] std::optional<Task> next_task(Instant now) const;
+    [[nodiscard]] Request request_for(const Task& task) const;
+    void take_list(Instant now, const boost::json::value& list);
+    void succeeded(const Task& task);
+    void update_conditions();
+
+    std::string engine_;
+    Duration linger_;
+    Wanted wanted_;
+    std::map<std::string, Held> held_;
+    std::map<std::string, Refusal> refused_;  ///< By the id of the instance.
+    std::set<std::string> postponed_;         ///< Refused in this round.
+    /// By name and subject.
+    std::map<std::pair<std::string, std::string>, Refusal> conditions_;
+    std::optional<Task> running_;
+    Outbox<Action> outbox_;
+    std::optional<Instant> listed_at_;  ///< Nothing: `held_` may be wrong.
+    Instant round_at_{};  ///< A round reads the list, renews all leases, and repeats refused steps.
+    Instant conditions_at_{};  ///< The first report ends those of an earlier run.
+    std::string daemon_problem_;
+    std::string conditions_problem_;
+};
+
+}  // namespace grapevine::containers
