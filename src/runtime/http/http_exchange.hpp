@@ -10,7 +10,8 @@
 #include "runtime/http/http_client.hpp"
 #include "runtime/loop.hpp"
 
-// The HTTP client behind `HttpClient` and the probes. For the sources of `runtime` only.
+// The HTTP client behind `HttpClient` and the probes. Outside of `runtime`, use it only for
+// requests that must not block a loop.
 namespace grapevine::runtime {
 
 class Transport;

@@ -1,0 +1,312 @@
+#include <csignal>
+#include <filesystem>
+#include <fstream>
+#include <unistd.h>
+
+#include "cli/commands/service.hpp"
+#include "cli/daemon_command.hpp"
+#include "containers/labels.hpp"
+#include "containers/limits.hpp"
+#include "containers/registrar.hpp"
+#include "runtime/http/http_exchange.hpp"
+#include "runtime/log.hpp"
+#include "runtime/process/process.hpp"
+#include "runtime/process/process_watch.hpp"
+#include "runtime/threads.hpp"
+
+namespace grapevine::cli {
+namespace {
+
+using containers::Inventory;
+using containers::Registrar;
+
+constexpr std::int64_t kLingerMinMs = 1000;
+constexpr std::int64_t kLingerMaxMs = 3'600'000;
+constexpr const char* kEngineCure =
+    "start Docker or podman.socket, or name the right socket with --engine";
+
+runtime::HttpExchange engine_exchange(const std::string& socket, const std::string& path) {
+    return {.url = {.host = "localhost", .port = 80, .target = path},
+            .method = "GET",
+            .options = {.socket = socket,
+                        .body_bytes_max = containers::kEngineAnswerBytesMax,
+                        .cure_when_absent = kEngineCure}};
+}
+
+Outcome<json::value> engine_answer(const Outcome<runtime::HttpResponse>& answer) {
+    if (!answer) {
+        const std::string& cure = answer.error().cure;
+        return refuse(Refusal::Code::unavailable, answer.error().message,
+                      cure.empty() ? kEngineCure : cure);
+    }
+    json::value body = json_or_null(answer->body);
+    if (answer->status == 200 && !body.is_null()) return body;
+    const std::string message = string_at(body, "message");
+    return refuse(answer->status == 404 ? Refusal::Code::not_found : Refusal::Code::unavailable,
+                  fmt::format("the engine answered {}: {}", answer->status,
+                              message.empty() ? "not the JSON of Docker's API" : message),
+                  "look into its log, and check that --engine names its socket");
+}
+
+/// The number may be in use again, or be one of another pid namespace. Engines name the cgroup of a
+/// container after its id.
+bool is_in_container(std::int64_t pid, const std::string& id) {
+    std::ifstream groups(fmt::format("/proc/{}/cgroup", pid));
+    for (std::string line; std::getline(groups, line);) {
+        if (line.contains(id)) return true;
+    }
+    return false;
+}
+
+Outcome<json::value> ask_daemon(Remote& remote, const Registrar::Request& request) {
+    const std::string path =
+        (request.instance.empty() ? "" : "/services/" + percent_encoded(request.instance)) +
+        request.path;
+    auto answer = request.body.is_null() ? remote.send_bytes(request.method, path)
+                                         : remote.send(request.method, path, request.body);
+    if (answer) return *std::move(answer);
+    const Failure& failure = answer.error();
+    Refusal::Code code = Refusal::Code::invalid;
+    if (failure.code == ExitCode::not_found) code = Refusal::Code::not_found;
+    if (failure.code == ExitCode::unreachable || failure.code == ExitCode::timed_out)
+        code = Refusal::Code::unavailable;
+    return refuse(code, failure.message, failure.cure);
+}
+
+/// Without an id, that of the list.
+std::string container_path(const std::string& id) {
+    return id.empty() ? "/containers/json?all=1" : "/containers/" + percent_encoded(id) + "/json";
+}
+
+Outcome<json::value> ask_engine(const std::string& socket, const std::string& id) {
+    runtime::HttpClient client(engine_exchange(socket, "").options);
+    return engine_answer(client.request("GET", "http://localhost" + container_path(id)));
+}
+
+/// Connects the machines of `containers` to an engine, to processes and to the daemon. A request to
+/// the daemon has a thread; everything else runs on the loop.
+class ContainerDriver {
+public:
+    ContainerDriver(Remote& remote, const std::string& socket, Duration linger)
+        : remote_(remote),
+          socket_(socket),
+          inventory_(socket, linger),
+          registrar_(socket, linger) {}
+
+    /// Until SIGTERM or SIGINT. It leaves the instances to their leases.
+    void run() {
+        runtime::ignore_broken_pipes();
+        loop_.on_signal({SIGTERM, SIGINT}, [this](int) { loop_.stop(); });
+        runtime::log::info("containers", "following {}", safe_text(socket_));
+        step();
+        loop_.run();
+        stop_.request_stop();
+    }
+
+private:
+    void step() {
+        inventory_.advance(loop_.now());
+        while (const auto action = inventory_.poll()) {
+            if (const auto* const wanted = std::get_if<Inventory::Watch>(&*action)) {
+                watch(*wanted);
+            } else if (std::holds_alternative<Inventory::Subscribe>(*action)) {
+                subscribe();
+            } else {
+                const auto* const inspect = std::get_if<Inventory::Inspect>(&*action);
+                fetch(inspect != nullptr ? inspect->id : "");
+            }
+        }
+        if (auto wanted = inventory_.take_wanted()) registrar_.want(*std::move(wanted));
+        registrar_.advance(loop_.now());
+        while (auto action = registrar_.poll()) {
+            if (const auto* const line = std::get_if<Registrar::Line>(&*action)) {
+                using runtime::log::Level;
+                runtime::log::write(line->is_warning ? Level::warn : Level::info, "containers",
+                                    safe_text(line->text));
+            } else {
+                send(std::get<Registrar::Request>(*std::move(action)));
+            }
+        }
+        timer_.arm(std::min(inventory_.deadline(), registrar_.deadline()));
+    }
+
+    void fetch(const std::string& id) {
+        const auto take = [this, id](const Outcome<runtime::HttpResponse>& answer) {
+            if (id.empty()) inventory_.listed(loop_.now(), engine_answer(answer));
+            if (!id.empty()) inventory_.inspected(loop_.now(), id, engine_answer(answer));
+            step();
+        };
+        runtime::start_exchange(loop_, engine_exchange(socket_, container_path(id)), take);
+    }
+
+    void subscribe() {
+        // Engines answer before they have subscribed; `since` covers the time in between.
+        std::string path = "/events";
+        add_query(path, "since", std::to_string(runtime::wall_now().unix_ms / 1000 - 1));
+        add_query(path, "filters", R"({"type":["container"]})");
+        runtime::HttpExchange exchange = engine_exchange(socket_, path);
+        exchange.on_body = [this, is_open = false](std::string& text) mutable {
+            if (!std::exchange(is_open, true)) inventory_.subscribed(loop_.now());
+            std::size_t start = 0;
+            for (std::size_t end = 0; (end = text.find('\n', start)) != text.npos; start = end + 1)
+                inventory_.event(loop_.now(), std::string_view(text).substr(start, end - start));
+            text.erase(0, start);
+            step();
+            return true;
+        };
+        const auto on_end = [this](const Outcome<runtime::HttpResponse>& ended) {
+            const Refusal closed{.message = "it has ended its events", .cure = kEngineCure};
+            const bool was_open = ended && ended->status == 200;
+            inventory_.lost(loop_.now(), was_open ? closed : engine_answer(ended).error());
+            step();
+        };
+        runtime::start_exchange(loop_, std::move(exchange), on_end);
+    }
+
+    void watch(const Inventory::Watch& wanted) {
+        watches_.erase(wanted.id);
+        if (wanted.pid <= 0) return;
+        // In this order: `open` refuses a process with another start than that of the identity.
+        const runtime::ProcessIdentity process = runtime::identify_process(wanted.pid);
+        Outcome<runtime::ProcessWatch> opened = refuse(
+            Refusal::Code::not_found, fmt::format("no process {} is in its cgroup", wanted.pid),
+            "unless it has just ended, run this program in the pid namespace of the engine");
+        if (is_in_container(wanted.pid, wanted.id)) {
+            opened = runtime::ProcessWatch::open(loop_, process, [this, id = wanted.id] {
+                inventory_.process_ended(loop_.now(), id);
+                step();
+            });
+        }
+        if (opened) {
+            watches_.emplace(wanted.id, *std::move(opened));
+            inventory_.watching(wanted.id);
+        } else if (!std::exchange(has_warned_, true)) {
+            runtime::log::warn("containers",
+                               "only the engine reports the end of container {:.12}: {}",
+                               safe_text(wanted.id), describe(opened.error()));
+        }
+    }
+
+    void send(Registrar::Request request) {
+        const auto answer_with = [this](Outcome<json::value> answer) {
+            loop_.post([this, answer = std::move(answer)] {
+                registrar_.answered(loop_.now(), answer);
+                step();
+            });
+        };
+        auto thread = runtime::start_thread(
+            [this, answer_with, request = std::move(request), stop = stop_.get_token()] {
+                runtime::interrupt_requests_at(stop);
+                answer_with(ask_daemon(remote_, request));
+            });
+        if (!thread) return answer_with(std::unexpected(thread.error()));
+        request_ = *std::move(thread);
+    }
+
+    Remote& remote_;
+    std::string socket_;
+    Inventory inventory_;
+    Registrar registrar_;
+    runtime::Loop loop_;
+    runtime::Timer timer_{loop_, [this] { step(); }};
+    std::map<std::string, runtime::ProcessWatch> watches_;  ///< By the id of the container.
+    bool has_warned_ = false;
+    std::stop_source stop_;
+    std::jthread request_;  ///< The last, so that it is joined first.
+};
+
+struct ContainersCommand : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption engine{this, "--engine SOCKET",
+                      "The Unix socket of Docker or Podman; else $DOCKER_HOST, $CONTAINER_HOST, or "
+                      "the first of the usual ones that exists.",
+                      NotEmpty{}};
+    TextOption linger{this, "--linger DURATION",
+                      "How long containers stay listed when this program has ended; 1s to 1h.",
+                      Preset{"15s"}};
+    Flag is_dry{this, "--dry-run", "Show what would be listed, and why not; needs no daemon."};
+
+    Attempt<void> run() override {
+        const std::int64_t linger_ms = GV_TRY(milliseconds_of(*linger, "--linger"));
+        if (linger_ms < kLingerMinMs || linger_ms > kLingerMaxMs)
+            return fail(ExitCode::usage, "--linger is out of range", "give 1s to 1h");
+        if (*is_json) return fail(ExitCode::usage, "it prints no JSON", "leave out --json");
+        // The path marks our instances, so each way to write it must give the same. If it cannot be
+        // read, the first connection reports that.
+        std::error_code error;
+        std::filesystem::path socket = GV_TRY(find_engine());
+        if (auto real = std::filesystem::weakly_canonical(socket, error); !error) socket = real;
+        if (*is_dry) return show(socket);
+        connection.retry_seconds = 0;  // It tries again by itself.
+        // A daemon that is away may come; a wrong URL or several overlays stay.
+        if (const auto found = remote.overlay(); !found && found.error().code == ExitCode::usage)
+            return std::unexpected(found.error());
+        ContainerDriver(remote, socket, std::chrono::milliseconds(linger_ms)).run();
+        runtime::log::flush();
+        return {};
+    }
+
+private:
+    [[nodiscard]] Attempt<std::string> find_engine() const {
+        for (std::string named :
+             {*engine, console.variable("DOCKER_HOST"), console.variable("CONTAINER_HOST")}) {
+            if (named.starts_with("unix://")) named.erase(0, named.find('/') + 2);
+            if (named.empty()) continue;
+            if (!named.contains("://")) return console.path(named);
+            return fail(ExitCode::usage,
+                        fmt::format("the engine is named by {}://, not by a Unix socket",
+                                    named.substr(0, named.find(':'))),
+                        "run this on the engine's host, with --engine /run/docker.sock");
+        }
+        const std::string own = ::geteuid() == 0 ? "" : console.variable("XDG_RUNTIME_DIR");
+        for (const std::string& folder : {own, std::string("/run")}) {
+            for (const char* name : {"/docker.sock", "/podman/podman.sock"}) {
+                if (!folder.empty() && ::access((folder + name).c_str(), F_OK) == 0)
+                    return folder + name;
+            }
+        }
+        return fail(ExitCode::unreachable, "neither Docker nor Podman has a socket in /run",
+                    "start Docker or podman.socket, or name the socket with --engine");
+    }
+
+    Attempt<void> show(const std::string& socket) const {
+        const json::value listed = GV_TRY(attempt(ask_engine(socket, ""), ExitCode::unreachable));
+        std::int64_t bad = 0;
+        for (const std::string& id : containers::running_ids(listed)) {
+            const auto inspected = ask_engine(socket, id);
+            containers::Container container{.name = id};
+            if (inspected) container = containers::read_container(*inspected);
+            const auto specs = inspected ? containers::instances_of(container, socket)
+                                         : std::unexpected(inspected.error());
+            std::string text = specs ? "" : "  not listed: " + describe(specs.error()) + "\n";
+            if (!specs && specs.error().code != Refusal::Code::not_found) ++bad;
+            for (const auto& spec : specs.value_or(std::vector<control::ServiceSpec>())) {
+                text += fmt::format("  '{}' as '{}' at {}, port {}; {}\n", spec.id, spec.name,
+                                    spec.address.empty() ? "this host" : spec.address, spec.port,
+                                    containers::text_of(container.state));
+                for (const std::string& tag : spec.tags) text += fmt::format("    tag {}\n", tag);
+            }
+            console.out << safe_lines(container.name + "\n" + text) << '\n';
+        }
+        if (bad == 0) return {};
+        return fail(ExitCode::failed, fmt::format("{} cannot be listed", counted(bad, "container")),
+                    "follow the cures above, and create the containers again");
+    }
+};
+
+}  // namespace
+
+void add_containers(Commands& commands) {
+    commands.add<ContainersCommand>(
+        "containers", "List the containers of Docker or Podman as services.", R"(Examples:
+  grapevine containers --dry-run
+  grapevine containers --engine /run/podman/podman.sock
+  docker run -d -p 80 --label grapevine.name=web --label grapevine.check=/ nginx
+
+It runs until SIGTERM. A container is listed if it has the label grapevine.name, or Registrator's
+SERVICE_NAME. Further labels begin with 'grapevine.' too: port, tags, check, check.interval,
+check.timeout, weight, needs, meta.KEY, network, ignore. Labels of Traefik become tags.)");
+}
+
+}  // namespace grapevine::cli
