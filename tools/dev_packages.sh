@@ -74,7 +74,7 @@ install_debian_packages() {
     }
     # Debian starts the servers that it installs. The tests start their own, on loopback.
     for name in "${chosen[@]}"; do
-        [[ -d /run/systemd/system && $name =~ ^(nginx|haproxy|prometheus)$ ]] || continue
+        [[ -d /run/systemd/system && $name =~ ^(nginx|haproxy|prometheus|caddy)$ ]] || continue
         "${as_root[@]}" systemctl disable --now "$name" >>"$log" 2>&1 ||
             say "$name may be running now; stop it with: systemctl disable --now $name"
     done

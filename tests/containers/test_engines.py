@@ -1,0 +1,450 @@
+"""`grapevine containers` with a real engine, Compose, Traefik and Caddy, on three hosts.
+
+`./dev test containers` runs this, as root. Each host has its own network, mounts and engine.
+
+    GRAPEVINE_ENGINE=docker   runs the dockerd of the path in the place of Podman
+    GRAPEVINE_TIMED=1         also judges the times that it prints
+    GV_REWRITE=1              records the engine's answers for tests/system/test_containers.py
+"""
+
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(CHECKOUT / "tests/system"))
+
+from daemons import BINARY, PATIENCE, SLOW_DEATHS, Daemon, until
+from harness import KEY, TIMED, Failed, check, main, tell
+from networks import Namespace, Network
+
+ENGINE = os.environ.get("GRAPEVINE_ENGINE", "podman")
+EXAMPLE = CHECKOUT / "examples/containers"
+TRAEFIK = CHECKOUT / "build/clients/programs/bin/traefik"
+BUSYBOX = shutil.which("busybox") or "busybox"
+ANSWERS = CHECKOUT / "tests/system/engine_answers.json"
+IN_NAMESPACE = "ENGINES_IN_NAMESPACE"
+SERVER = ("busybox", "sh", "-c", "mkdir -p /www; hostname > /www/index.html; exec httpd -f -h /www")
+# Podman's default limits may be above what this machine allows.
+PODMAN = """[containers]
+default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+[engine]
+cgroup_manager = "cgroupfs"
+events_logger = "file"
+runtime = "runc"
+compat_api_enforce_docker_hub = false
+[network]
+network_config_dir = "/run/networks"
+"""
+STORAGE = '[storage]\ndriver = "vfs"\ngraphroot = "/var/lib/storage"\nrunroot = "/run/storage"\n'
+# Hides the sockets and the state of this machine's engines. $0 is the folder of the host.
+MOUNTS = """for folder in /run /var/lib /dev/shm; do mount -t tmpfs none $folder; done
+mount -t overlay -o lowerdir=/etc,upperdir=$0/etc,workdir=$0/work none /etc
+rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf
+echo ready; exec sleep infinity"""
+
+
+def get(server: pathlib.Path | tuple[str, int], path: str, host: str = "localhost",
+        seconds: float = PATIENCE) -> tuple[int, str]:
+    """The status is 0 if there is no answer."""
+    connection = http.client.HTTPConnection(host)
+    is_local = isinstance(server, pathlib.Path)
+    connection.sock = socket.socket(socket.AF_UNIX if is_local else socket.AF_INET)
+    with contextlib.closing(connection):
+        try:
+            connection.sock.settimeout(seconds)
+            connection.sock.connect(server if isinstance(server, tuple) else str(server))
+            connection.request("GET", path)
+            answer = connection.getresponse()
+            return answer.status, answer.read().decode().strip()
+        except (OSError, http.client.HTTPException) as failure:
+            return 0, str(failure)
+
+
+class Host(Namespace):
+    def __init__(self, stack: contextlib.ExitStack, lan: Network, number: int,
+                 flags: tuple[str, ...]) -> None:
+        super().__init__()
+        stack.callback(self.end)
+        self.stack, self.address = stack, f"192.0.2.{number}"
+        self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-")))
+        self.socket = self.folder / "engine.sock"
+        for name in ("etc", "work"):
+            (self.folder / name).mkdir()
+        for name, text in (("containers.conf", PODMAN), ("storage.conf", STORAGE),
+                           ("daemon.json", "{}")):
+            (self.folder / name).write_text(text)
+        self.variables = {"PATH": os.environ["PATH"], "HOME": str(self.folder),
+                          "DOCKER_HOST": f"unix://{self.socket}",
+                          "CONTAINERS_CONF": f"{self.folder}/containers.conf",
+                          "CONTAINERS_STORAGE_CONF": f"{self.folder}/storage.conf"}
+        lan.connect(self, f"{self.address}/24", card="lan")
+        mounts = self.launch("mounts", "unshare", "--mount", "sh", "-ec", MOUNTS, self.folder)
+        becomes("", lambda: self.log("mounts"), "ready\n")
+        self.enter = ["nsenter", f"--target={mounts.pid}", "--net", "--mount",
+                      f"--wd={os.getcwd()}"]
+        self.daemon = stack.enter_context(Daemon(
+            "--name", f"host{number}", "--overlay", "demo", "--key", KEY,
+            "--seed", "192.0.2.1:9471", "--bind", f"{self.address}:9471",
+            "--consul-bind", "127.0.0.1:8500", "--dns-bind", "127.0.0.1:8600", *flags,
+            prefix=self.enter))
+
+    def launch(self, name: str, *command: object) -> subprocess.Popen[bytes]:
+        with open(self.folder / f"{name}.log", "ab") as log:
+            process = subprocess.Popen([*self.enter, *map(str, command)], env=self.variables,
+                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.stack.callback(process.wait)
+        self.stack.callback(process.terminate)
+        return process
+
+    def log(self, name: str) -> str:
+        return (self.folder / f"{name}.log").read_text(errors="replace")
+
+    def run(self, *command: object, codes: tuple[int, ...] = (0,)) -> str:
+        done = subprocess.run([*self.enter, *map(str, command)], env=self.variables, text=True,
+                              capture_output=True, timeout=3 * PATIENCE, check=False)
+        if done.returncode not in codes:
+            raise Failed(f"{command} ended with {done.returncode}: {done.stdout}{done.stderr}")
+        return done.stdout.strip()
+
+    def start_engine(self) -> None:
+        command = ["podman", "system", "service", "--time=0", f"unix://{self.socket}"]
+        if ENGINE == "docker":
+            command = ["dockerd", f"--host=unix://{self.socket}", "--storage-driver=vfs",
+                       f"--config-file={self.folder}/daemon.json", "--live-restore"]
+        self.engine = self.launch("engine", *command)
+        if not until(lambda: get(self.socket, "/_ping")[0] == 200):
+            raise Failed(f"the engine does not answer: {self.log('engine')}")
+
+    def follow(self, *prefix: str) -> None:
+        self.program = self.launch("containers", *prefix, BINARY, "containers", "--engine",
+                                   self.socket, "--url", f"unix:{self.daemon.state}/api.sock")
+
+    def add_image(self, name: str, program: str | pathlib.Path, *flags: str) -> None:
+        """Of one program, without a registry."""
+        with tempfile.TemporaryDirectory() as root:
+            copy = pathlib.Path(root, "bin", pathlib.Path(program).name)
+            copy.parent.mkdir()
+            shutil.copy(program, copy)
+            # Traefik needs only the loader, and ldd does not name that for it.
+            linked = self.run("ldd", BUSYBOX, "/bin/true", codes=(0, 1))
+            for library in re.findall(r"(/\S+) \(0x", linked):
+                self.run("install", "-D", library, root + os.path.normpath(library))
+            if copy.name == "busybox":
+                for command in ("sh", "httpd", "hostname", "mkdir", "test", "touch", "rm"):
+                    copy.with_name(command).symlink_to("busybox")
+            self.run("tar", "-C", root, "-cf", "/run/image.tar", ".")
+        self.run(ENGINE, "import", "--change=ENV PATH=/bin", *flags, "/run/image.tar", name)
+
+    def start(self, name: str, *flags: str) -> None:
+        self.run(ENGINE, "run", "--detach", "--pull=never", f"--name={name}", f"--hostname={name}",
+                 *flags, *SERVER)
+
+    def inspect(self, name: str) -> Any:
+        return json.loads(get(self.socket, f"/containers/{name}/json")[1])
+
+    def kill(self, name: str) -> float:
+        """Without the engine. Returns when."""
+        pid = int(self.run(ENGINE, "inspect", "--format={{.State.Pid}}", name))
+        assert pid > 1, f"{name} does not run"
+        now = time.monotonic()
+        os.kill(pid, signal.SIGKILL)
+        return now
+
+    def remove_containers(self) -> None:
+        if names := self.run(ENGINE, "ps", "--all", "--quiet").split():
+            self.run(ENGINE, "rm", "--force", *(["--time=0"] if ENGINE == "podman" else []), *names)
+
+    def ask(self, path: str) -> Any:
+        status, text = get(self.daemon.state / "api.sock", f"/v1/overlays/demo/{path}")
+        return json.loads(text) if status == 200 else {}
+
+    def listed(self, service: str = "web") -> dict[str, str]:
+        answer = self.ask(f"services/{service}")
+        return {one["id"].partition(":")[0]: one["status"]
+                for one in answer.get("instances", []) + answer.get("missing", [])}
+
+
+def becomes(claim: str, value: Callable[[], object], expected: object) -> None:
+    if not until(lambda: value() == expected):
+        raise Failed(f"{claim}: {value()!r} instead of {expected!r}")
+    if claim:
+        check(True, claim)
+
+
+@contextlib.contextmanager
+def three_hosts(engines: int, *flags: str) -> Iterator[list[Host]]:
+    """The first ones have an engine. The test itself is in their network too."""
+    with contextlib.ExitStack() as stack:
+        lan = Network()
+        stack.callback(lan.end)
+        card = f"to{lan.pid}"
+        lan.ip("link", "add", "test", "type", "veth", "peer", "name", card, "netns",
+               str(os.getpid()))
+        lan.ip("link", "set", "test", "master", "bridge", "up")
+        subprocess.run(["sh", "-ec", f"ip address add 192.0.2.100/24 dev {card}; "
+                        f"ip link set {card} up"], check=True)
+        stack.callback(lambda: subprocess.run(["ip", "link", "delete", card], check=True))
+        hosts = [Host(stack, lan, number, flags) for number in (1, 2, 3)]
+        for host in hosts[:engines]:
+            host.start_engine()
+            host.add_image("busybox", BUSYBOX)
+            host.follow()
+        try:
+            yield hosts
+        except Exception:
+            for log in sorted(log for host in hosts for log in host.folder.glob("*.log")):
+                print(f"--- the end of {log}\n{log.read_text(errors='replace')[-2000:]}")
+            raise
+        finally:
+            for host in hosts[:engines]:
+                if host.engine.poll() is not None:
+                    host.start_engine()
+                host.remove_containers()
+
+
+def everywhere(hosts: list[Host], claim: str, **statuses: str) -> None:
+    becomes(claim, lambda: [host.listed() for host in hosts], [statuses] * len(hosts))
+
+
+def record(host: Host, name: str, states: dict[str, Any]) -> None:
+    """Only the parts that describe the container, and not this machine."""
+    inspected = host.inspect(name)
+    kept = {key: inspected[key] for key in ("Id", "Name", "State", "Config", "NetworkSettings")}
+    kept["HostConfig"] = {"NetworkMode": inspected["HostConfig"]["NetworkMode"]}
+    events = get(host.socket, f"/events?since=1&until={int(time.time()) + 1}")[1].splitlines()
+    answers = json.loads(ANSWERS.read_text()) if ANSWERS.exists() else {}
+    answers[ENGINE] = {
+        "version": json.loads(get(host.socket, "/version")[1])["Version"], "inspected": kept,
+        "listed": json.loads(get(host.socket, "/containers/json")[1])[0], "states": states,
+        "event": next(one for one in map(json.loads, events) if one["Action"] == "start")}
+    ANSWERS.write_text("{\n" + ",\n".join(
+        f' "{engine}": {{\n' + ",\n".join(f'  "{key}": {json.dumps(part)}'
+                                          for key, part in parts.items()) + "\n }"
+        for engine, parts in sorted(answers.items())) + "\n}\n")
+
+
+WEB = ("--publish=80", "--label=grapevine.name=web")
+
+
+def test_the_lists_follow_the_life_of_a_container() -> None:
+    with three_hosts(1, *SLOW_DEATHS) as hosts:
+        host, states = hosts[0], {}
+
+        def reaches(state: str, claim: str, **statuses: str) -> None:
+            everywhere(hosts, claim, **statuses)
+            states[state] = host.inspect("c1")["State"]
+
+        def set_health(*command: str) -> None:
+            host.run(ENGINE, "exec", "c1", *command)
+            if ENGINE == "podman":  # Its timers need systemd.
+                host.run("podman", "healthcheck", "run", "c1", codes=(0, 1))
+
+        # Docker runs the check itself, and would find the container unhealthy at once.
+        host.start("c1", *WEB, "--health-cmd=test -e /www/well", "--health-retries=1",
+                   *(["--health-interval=1s", "--health-start-period=1h"] * (ENGINE == "docker")))
+        reaches("starting", "it is not available before its first health check", c1="starting")
+        set_health("touch", "/www/well")
+        reaches("healthy", "a healthy container is listed on all hosts", c1="passing")
+        [instance] = hosts[2].ask("services/web")["instances"]
+        check(get((instance["address"], instance["port"]), "/") == (200, "c1"),
+              "it answers at the listed address and port", instance)
+        host.run(ENGINE, "pause", "c1")
+        reaches("paused", "a paused one is not available", c1="critical")
+        host.run(ENGINE, "unpause", "c1")
+        everywhere(hosts, "it is available when it goes on", c1="passing")
+        set_health("rm", "/www/well")
+        reaches("unhealthy", "an unhealthy one is not available", c1="critical")
+        host.run(ENGINE, "stop", "-t", "0", "c1")
+        reaches("exited", "a stopped one is gone")
+        host.run(ENGINE, "start", "c1")
+        set_health("touch", "/www/well")
+        everywhere(hosts, "it returns at its next start", c1="passing")
+        if os.environ.get("GV_REWRITE") == "1":
+            record(host, "c1", states)
+        host.run(ENGINE, "kill", "c1")
+        everywhere(hosts, "a killed one is gone")
+
+
+def test_each_kind_of_network_gives_an_address_that_works_or_a_cure() -> None:
+    with three_hosts(1, *SLOW_DEATHS) as hosts:
+        host = hosts[0]
+        own = ("--label=grapevine.name=web", "--label=grapevine.port=80",
+               "--label=grapevine.check=/")
+        host.start("named", *own, f"--publish={host.address}:8081:80")
+        host.start("shared", *own, "--network=host")
+        host.run(ENGINE, "network", "create", "--subnet=198.51.100.0/24", "routed")
+        host.start("routed", *own, "--network=routed", "--label=grapevine.network=routed")
+        host.start("hidden", *own)
+        host.start("loopback", *own, "--publish=127.0.0.1:8082:80")
+        host.start("old", "--publish=8083:80", "--publish=81", "--env=SERVICE_80_NAME=web",
+                   "--env=SERVICE_80_CHECK_HTTP=/")
+        everywhere(hosts, "their checks pass",
+                   **dict.fromkeys(("named", "shared", "routed", "old"), "passing"))
+        found = {(one["address"], one["port"]) for one in hosts[1].ask("services/web")["instances"]}
+        check(found == {(host.address, 8081), (host.address, 80), ("198.51.100.2", 80),
+                        (host.address, 8083)}, "each has its address and port", found)
+        becomes("another host names those that it cannot reach", lambda: [
+            text in " ".join(hosts[1].daemon.run("status")[1].split())
+            for text in ("not published", "on loopback only")], [True, True])
+
+
+def test_a_killed_container_is_gone_everywhere_at_once() -> None:
+    with three_hosts(1, *SLOW_DEATHS) as hosts:
+        times = []
+        hosts[0].start("c1", *WEB)
+        for _ in range(10):
+            everywhere(hosts, "", c1="passing")
+            killed_at = hosts[0].kill("c1")
+            while any(host.listed() for host in hosts) and time.monotonic() < killed_at + PATIENCE:
+                time.sleep(0.001)
+            times.append(time.monotonic() - killed_at)
+            hosts[0].run(ENGINE, "wait", "c1")
+            hosts[0].run(ENGINE, "restart", "c1")
+        tell(f"from SIGKILL to gone on three hosts: median {statistics.median(times) * 1000:.0f} "
+             f"ms, at most {max(times) * 1000:.0f} ms, of {len(times)}")
+        check(max(times) < (0.5 if TIMED else PATIENCE), "it was gone each time", times)
+
+
+def passing(*numbers: int) -> dict[str, str]:
+    return {f"c{number}": "passing" for number in numbers}
+
+
+def test_the_lists_are_right_after_each_restart() -> None:
+    with three_hosts(1, *SLOW_DEATHS) as hosts:
+        host = hosts[0]
+        for name in passing(1, 2, 3, 4):
+            host.start(name, *WEB)
+        everywhere(hosts, "four are listed", **passing(1, 2, 3, 4))
+        pid = host.inspect("c2")["State"]["Pid"]
+        host.engine.terminate()
+        host.engine.wait()
+        becomes("", lambda: "container_engine_failing" in host.log("containers"), True)
+        os.kill(pid, signal.SIGKILL)
+        everywhere(hosts, "without the engine, what runs stays and what ends is gone",
+                   **passing(1, 3, 4))
+        host.start_engine()
+        host.start("c5", *WEB)
+        everywhere(hosts, "the engine is followed again", **passing(1, 3, 4, 5))
+
+        host.program.kill()
+        host.kill("c3")
+        host.follow()
+        everywhere(hosts, "after a restart of the program", **passing(1, 4, 5))
+
+        host.daemon.stop()
+        host.kill("c4")
+        host.start("c6", *WEB)
+        host.daemon.start()
+        everywhere(hosts, "after a restart of the daemon", **passing(1, 5, 6))
+
+        host.program.terminate()
+        host.follow("unshare", "--pid", "--mount-proc", "--kill-child")
+        becomes("", lambda: "only the engine reports" in host.log("containers"), True)
+        host.kill("c5")
+        everywhere(hosts, "in another pid namespace, events do the work", **passing(1, 6))
+        host.program.kill()
+        everywhere(hosts, "nothing outlives the program for long")
+
+
+def failing_seconds(proxy: tuple[str, int], since: float) -> float:
+    """Until the last failed request, at ten a second, before 45 in a row have passed."""
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        sent: list[tuple[float, concurrent.futures.Future[tuple[int, str]]]] = []
+        while time.monotonic() < since + 3 * PATIENCE:
+            sent.append((time.monotonic(), pool.submit(get, proxy, "/", "web.example.com", 1)))
+            failed = [at for at, one in sent if one.done() and one.result()[0] != 200]
+            last = max(failed, default=since)
+            if sum(at > last and one.done() for at, one in sent) >= 45:
+                return last - since
+            time.sleep(0.1)
+    raise Failed(f"requests to {proxy} still fail")
+
+
+def start_other_proxies(host: Host) -> dict[str, int]:
+    """Caddy with the example's file, and both proxies without its settings. Returns their ports."""
+    (host.folder / "dnsmasq.conf").write_text(
+        host.run(BINARY, "dns", "setup", "dnsmasq", "--state", host.daemon.state) + "\n")
+    host.launch("dnsmasq", "dnsmasq", "--no-daemon", "--no-resolv", "--bind-interfaces",
+                "--listen-address=127.0.0.1", f"--conf-file={host.folder}/dnsmasq.conf")
+    recipe = (EXAMPLE / "Caddyfile").read_text()
+    for name, text in (("caddy", recipe),
+                       ("plain", recipe.replace("refresh 250ms", "").replace("8080", "8081"))):
+        (host.folder / name).write_text("{\n\tadmin off\n}\n" + text)
+        host.launch(name, "caddy", "run", "--adapter=caddyfile", f"--config={host.folder / name}")
+    host.launch("traefik", TRAEFIK, "--global.checkNewVersion=false",
+                "--entryPoints.web.address=:8001", "--providers.consulCatalog=true")
+    return {"Caddy": 8080, "Traefik with its defaults": 8001, "Caddy with its defaults": 8081}
+
+
+def test_proxies_route_to_the_containers_of_the_compose_example() -> None:
+    guide = (CHECKOUT / "docs/guide/containers.md").read_text()
+    check(all((EXAMPLE / name).read_text() in guide for name in ("traefik.yml", "Caddyfile")),
+          "the guide shows the recipes of the example")
+    with three_hosts(3) as hosts:
+        front = hosts[0]
+
+        def pages(port: int, site: str = "web.example.com") -> set[str]:
+            answers = [get((front.address, port), "/", site) for _ in range(30)]
+            return {text if status == 200 else "failed" for status, text in answers}
+
+        compose = ("docker-compose", "--file", EXAMPLE / "compose.yaml")
+        front.add_image("traefik:v3.7", TRAEFIK, '--change=ENTRYPOINT ["/bin/traefik"]')
+        front.run(*compose, "--profile", "proxy", "up", "-d")
+        for host in hosts[1:]:
+            host.run(*compose, "up", "-d")
+        becomes("", lambda: [one["status"] for one in front.ask("services/web").get(
+            "instances", [])], ["passing"] * 3)
+        names = {one["metadata"]["container"] for one in front.ask("services/web")["instances"]}
+        proxies = {"Traefik": 8000, **start_other_proxies(front)}
+        for name, port in proxies.items():
+            becomes(f"{name} uses the containers of three hosts", lambda: pages(port), names)
+
+        sites = [f"shop-{number}.example.com" for number in range(100)]
+        rule = " || ".join(f"Host(`{site}`)" for site in sites)
+        hosts[1].start("shop", "--publish=80", "--label=grapevine.name=shop",
+                       "--label=traefik.enable=true",
+                       f"--label=traefik.http.routers.shop.rule={rule}",
+                       "--label=traefik.http.services.shop.loadbalancer.server.port=80")
+        started_at = time.monotonic()
+        becomes(f"Traefik routes to a new one on another host, by a rule of {len(rule)} bytes",
+                lambda: get((front.address, 8000), "/", sites[-1]), (200, "shop"))
+        tell(f"{time.monotonic() - started_at:.2f} s after the engine has started it")
+
+        hosts[2].shell("nft 'add table inet t; " + "".join(
+            f"add chain inet t {hook} {{ type filter hook {hook} priority -400; policy drop; }}; "
+            for hook in ("prerouting", "output")) + "'")
+        silent_at = time.monotonic()
+        with concurrent.futures.ThreadPoolExecutor(len(proxies)) as pool:
+            times = dict(zip(proxies, pool.map(
+                lambda port: failing_seconds((front.address, port), silent_at), proxies.values())))
+        for name, seconds in times.items():
+            tell(f"a host falls silent: {name} fails requests for {seconds:.1f} s")
+        check(max(times["Traefik"], times["Caddy"]) < (3 if TIMED else 30),
+              "both recipes stop using it", times)
+        hosts[2].shell("nft delete table inet t")
+
+
+if __name__ == "__main__":
+    if os.geteuid() != 0:
+        sys.exit("error: these tests start containers, which takes root: run them with sudo")
+    if IN_NAMESPACE not in os.environ:
+        # No route leads out, and all processes end with the shell, which also reaps orphans.
+        os.environ[IN_NAMESPACE] = "1"
+        os.execvp("unshare", ["unshare", "--net", "--pid", "--mount-proc", "--kill-child", "bash",
+                              "-c", '"$@"; exit $?', "init", sys.executable, "-B", *sys.argv])
+    main(globals())
