@@ -27,8 +27,8 @@ SYSTEM_LIBRARY = re.compile(r"(lib(c|m|gcc_s|ssl|crypto|sqlite3)|ld-linux.*)\.so
 LINKED_IN = ("libcli11-dev", "libfmt-dev", "libnghttp2-dev", "libprotozero-dev", "libre2-dev",
              "libthrift-dev", "libtomlplusplus-dev", "libyaml-dev")
 # The folders of examples/ that the guides and tutorials name.
-EXAMPLES = ("alerts", "datacenters", "gossip", "haproxy", "nginx", "pipeline", "prometheus",
-            "rumor")
+EXAMPLES = ("alerts", "containers", "datacenters", "gossip", "haproxy", "nginx", "pipeline",
+            "prometheus", "rumor")
 
 
 def output_of(*command: str | Path, **variables: str) -> str:

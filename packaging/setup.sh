@@ -29,11 +29,12 @@ if command -v systemctl >/dev/null; then
     # By path, because systemd does not search every prefix.
     systemctl enable "$prefix/lib/systemd/system/grapevine.service"
     systemctl link "$prefix/lib/systemd/system/grapevine-render.service"
+    systemctl link "$prefix/lib/systemd/system/grapevine-containers.service"
 fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload
     systemctl restart grapevine
-    systemctl try-restart grapevine-render
+    systemctl try-restart grapevine-render grapevine-containers
     echo "Grapevine is running. Next: sudo $prefix/bin/grapevine info"
 else
     echo "systemd is not running. Let your service manager run this as the user grapevine:"

@@ -14,7 +14,9 @@ fi
 if deb-systemd-helper --quiet was-enabled grapevine.service; then
     deb-systemd-helper enable grapevine.service >/dev/null
 fi
-deb-systemd-helper update-state grapevine.service grapevine-render.service >/dev/null
+units="grapevine.service grapevine-render.service grapevine-containers.service"
+# shellcheck disable=SC2086  # A list of words.
+deb-systemd-helper update-state $units >/dev/null
 
 [ -d /run/systemd/system ] || exit 0
 systemctl --system daemon-reload
@@ -23,9 +25,9 @@ if ! grapevine agent --check >/dev/null; then
     echo "grapevine: not restarted. Correct $config, then run: systemctl restart grapevine" >&2
     exit 0
 fi
-for unit in grapevine.service grapevine-render.service; do
-    if systemctl --quiet is-enabled $unit || systemctl --quiet is-active $unit; then
-        deb-systemd-invoke restart $unit || echo "$unit has failed: see journalctl -u $unit" >&2
+for unit in $units; do
+    if systemctl --quiet is-enabled "$unit" || systemctl --quiet is-active "$unit"; then
+        deb-systemd-invoke restart "$unit" || echo "$unit has failed: see journalctl -u $unit" >&2
     fi
 done
 if [ "$1" = configure ] && [ -z "$2" ]; then

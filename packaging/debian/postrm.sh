@@ -4,7 +4,8 @@ config=/etc/grapevine/grapevine.toml
 
 # The user stays, so that no later user inherits its files or its group's members.
 if [ "$1" = purge ]; then
-    deb-systemd-helper purge grapevine.service grapevine-render.service >/dev/null
+    deb-systemd-helper purge grapevine.service grapevine-render.service \
+        grapevine-containers.service >/dev/null
     if dpkg-statoverride --list $config >/dev/null; then dpkg-statoverride --remove $config; fi
     for folder in /var/lib/grapevine /var/lib/grapevine-render; do
         if mountpoint -q $folder; then find $folder -mindepth 1 -delete; else rm -rf $folder; fi

@@ -56,7 +56,7 @@ class Packages(unittest.TestCase):
 
     def test_the_units_name_the_installed_program(self) -> None:
         for tree, prefix in ((self.work / "usr", "/usr"), (self.unpacked, "/usr/local")):
-            for unit in ("grapevine", "grapevine-render"):
+            for unit in ("grapevine", "grapevine-render", "grapevine-containers"):
                 text = (tree / f"lib/systemd/system/{unit}.service").read_text()
                 self.assertEqual(set(re.findall(r"=(\S*)/bin/grapevine", text)), {prefix})
 
