@@ -134,43 +134,8 @@ std::optional<Records> Responder::zone_records(const Question& question, std::si
     return records;
 }
 
-std::expected<Responder::Place, Code> Responder::overlay_of(const Name& name, std::size_t labels) {
-    const auto in_its_overlay = [&](Subject subject) -> std::expected<Place, Code> {
-        auto services = source_(subject.overlay);
-        if (services) return Place{std::move(subject), *std::move(services)};
-        const bool may_exist =
-            subject.overlay.empty() || services.error().code == Refusal::Code::unavailable;
-        return std::unexpected(may_exist ? Code::server_failure : Code::no_such_name);
-    };
-    const auto is_decided = [](const auto& place) {
-        return place || place.error() != Code::no_such_name;
-    };
-    // An overlay wins over a zone or a word of the same name, as before these had a meaning.
-    const Subject subject = subject_of(name, labels);
-    if (auto place = in_its_overlay(subject); is_decided(place)) return place;
-    if (auto place = zone_of(subject, labels); is_decided(place)) return place;
-    const auto with_policy = subject_with_policy(name, labels);
-    if (!with_policy) return std::unexpected(Code::no_such_name);
-    return in_its_overlay(*with_policy);
-}
-
-std::expected<Responder::Place, Code> Responder::zone_of(Subject subject, std::size_t labels) {
-    const std::string& label = subject.suffix.front();
-    subject.suffix = subject.suffix.subspan(1);
-    subject.overlay = to_text(subject.suffix.first(subject.suffix.size() - labels));
-    auto services = source_(subject.overlay);
-    if (!services || (*services)->lookup().zone_label().empty())
-        return std::unexpected(Code::no_such_name);
-    const control::ServiceLookup& lookup = (*services)->lookup();
-    if (!lookup.is_settled()) return std::unexpected(Code::server_failure);
-    const auto zone = std::ranges::find(lookup.zones(), label, control::dns_label);
-    if (zone == lookup.zones().end()) return std::unexpected(Code::no_such_name);
-    subject.policy = control::Policy::of_zone(*zone);
-    return Place{std::move(subject), *std::move(services)};
-}
-
-std::expected<Responder::Place, Code> Responder::place_of(const Name& name, std::size_t labels) {
-    Place place = GV_TRY(overlay_of(name, labels));
+std::expected<Place, Code> Responder::place_of(const Name& name, std::size_t labels) {
+    Place place = GV_TRY(overlay_of(source_, name, labels));
     const control::ServiceLookup& lookup = place.services->lookup();
     if (!lookup.is_settled()) return std::unexpected(Code::server_failure);
     if (place.subject.kind != Subject::Kind::service) return place;

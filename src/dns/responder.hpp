@@ -16,6 +16,7 @@
 #include "control/services.hpp"
 #include "dns/host_addresses.hpp"
 #include "dns/message.hpp"
+#include "dns/place.hpp"
 #include "dns/reverse.hpp"
 #include "dns/zone.hpp"
 
@@ -48,8 +49,6 @@ public:
         /// Called once for services that have the same `dns_label`, when one is asked for.
         std::function<void(const std::vector<std::string>&)> on_clash = [](const auto&) {};
     };
-    /// The services of an overlay, or of the default one if the name is empty.
-    using Source = std::function<Outcome<std::shared_ptr<control::Services>>(const std::string&)>;
     enum class Way : std::uint8_t { udp, tcp };
     struct Counters {
         std::uint64_t questions = 0;
@@ -93,13 +92,6 @@ private:
         std::map<Name, Addresses> followed{};  ///< Names of other services.
         Instant until = kNever;                ///< How long its result may be kept.
     };
-    /// A name below a domain, and where its records come from.
-    struct Place {
-        Subject subject;
-        std::shared_ptr<control::Services> services{};
-        std::string service{};  ///< The one that the subject means, if it is of that kind.
-        std::shared_ptr<const control::Outlook> outlook{};  ///< Of that service.
-    };
 
     [[nodiscard]] bool is_this_host(const Endpoint& from) const;
     /// The number of labels of the longest domain that `name` ends with; 0: none.
@@ -112,10 +104,6 @@ private:
     /// Of the domain itself, and of its name server. Nothing for other names.
     [[nodiscard]] std::optional<Records> zone_records(const Question& question, std::size_t labels,
                                                       const Endpoint& from) const;
-    /// The overlay and the subject of a name. Fails with no_such_name or server_failure.
-    std::expected<Place, Code> overlay_of(const Name& name, std::size_t labels);
-    /// The same for a name whose first label behind the form is no overlay, but may be a zone.
-    std::expected<Place, Code> zone_of(Subject subject, std::size_t labels);
     /// Fails with no_such_name or server_failure. Notes the reader of a service.
     std::expected<Place, Code> place_of(const Name& name, std::size_t labels);
     /// Of a name that has no records: it exists if it has names below it (RFC 8020).

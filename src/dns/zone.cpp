@@ -129,6 +129,24 @@ std::set<std::string> tags_meant(const control::ServiceRows& rows, const std::st
 
 }  // namespace
 
+std::vector<const control::ServiceRow*> rows_with_tag(const control::ServiceRows& rows,
+                                                      const std::string& tag) {
+    const auto tags = tag.empty() ? std::set<std::string>() : tags_meant(rows, tag);
+    const auto is_tag = [&](const std::string& own) { return tags.contains(own); };
+    std::vector<const control::ServiceRow*> wanted;
+    for (const auto& row : rows) {
+        if (tag.empty() || std::ranges::any_of(row->instance.tags, is_tag))
+            wanted.push_back(row.get());
+    }
+    return wanted;
+}
+
+std::uint16_t weight_of(const control::ServiceRow& row) {
+    const bool has_warning = row.instance.status == control::ServiceStatus::warning;
+    return row.consul && has_warning ? row.consul->given.warning_weight
+                                     : static_cast<std::uint16_t>(row.instance.weight);
+}
+
 const std::string* service_meant(const std::vector<std::string>& alike, const std::string& label) {
     if (alike.size() == 1) return &alike.front();
     if (const auto same = std::ranges::find(alike, label); same != alike.end()) return &*same;
@@ -186,18 +204,12 @@ std::optional<Subject> subject_with_policy(NameView name, std::size_t domain_lab
 
 Records service_records(const control::ServiceView& service, const control::Outlook& outlook,
                         const Subject& subject, Type type, const InstanceRules& rules) {
-    const control::ServiceRows& rows = service.list->rows();
-    const auto tags = subject.tag.empty() ? std::set<std::string>() : tags_meant(rows, subject.tag);
-    const auto is_tag = [&](const std::string& own) { return tags.contains(own); };
     const bool needs_addresses =
         Collector::is_address(type) || type == Type::any || type == Type::srv;
-    std::vector<const control::ServiceRow*> wanted;
-    for (const auto& row : rows) {
-        const control::ServiceInstance& instance = row->instance;
-        if (rules.is_only_passing && instance.status == control::ServiceStatus::warning) continue;
-        if (subject.tag.empty() || std::ranges::any_of(instance.tags, is_tag))
-            wanted.push_back(row.get());
-    }
+    auto wanted = rows_with_tag(service.list->rows(), subject.tag);
+    std::erase_if(wanted, [&](const control::ServiceRow* row) {
+        return rules.is_only_passing && row->instance.status == control::ServiceStatus::warning;
+    });
     const control::Choice choice(outlook, subject.policy.value_or(outlook.policy),
                                  std::move(wanted));
     Collector records(type);
@@ -213,11 +225,8 @@ Records service_records(const control::ServiceView& service, const control::Outl
         }
         records.add(location->addresses, instance.metadata);
         if (type != Type::srv) continue;
-        const bool has_own_weight =
-            row->consul && instance.status == control::ServiceStatus::warning;
-        Record record = service_record(has_own_weight ? row->consul->given.warning_weight
-                                                      : static_cast<std::uint16_t>(instance.weight),
-                                       static_cast<std::uint16_t>(instance.port), location->name);
+        Record record = service_record(weight_of(*row), static_cast<std::uint16_t>(instance.port),
+                                       location->name);
         record.addresses = std::move(location->addresses);
         records.add(std::move(record));
     }

@@ -45,6 +45,12 @@ struct Subject {
 [[nodiscard]] const std::string* service_meant(const std::vector<std::string>& alike,
                                                const std::string& label);
 
+/// The rows that the tag of a name selects; all if it is empty.
+[[nodiscard]] std::vector<const control::ServiceRow*> rows_with_tag(
+    const control::ServiceRows& rows, const std::string& tag);
+/// Consul's registrations have another weight for the time of a warning, which can be 0.
+[[nodiscard]] std::uint16_t weight_of(const control::ServiceRow& row);
+
 /// 4 or 16 bytes. Nothing for a link-local address: DNS cannot name the interface that it needs.
 [[nodiscard]] std::optional<std::string> address_bytes(const Endpoint& address);
 
