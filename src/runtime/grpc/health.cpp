@@ -11,8 +11,6 @@
 namespace grapevine::runtime {
 namespace {
 
-constexpr std::size_t kGrpcPrefixBytes = 5;
-
 /// HealthCheckResponse.ServingStatus
 enum class Serving : std::uint8_t { unknown, yes, no, no_such_service };
 

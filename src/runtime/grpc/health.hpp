@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <expected>
 #include <optional>
 #include <string>
@@ -9,7 +10,10 @@
 // Source: doc/PROTOCOL-HTTP2.md and doc/health-checking.md of the gRPC project.
 namespace grapevine::runtime {
 
-/// With the five bytes that precede each message of a body.
+/// Before each message of a body: 1 if it is compressed, and its length, big-endian.
+inline constexpr std::size_t kGrpcPrefixBytes = 5;
+
+/// With its prefix.
 [[nodiscard]] std::string grpc_body_of(std::string_view message);
 /// Nothing unless the body is exactly one message that is not compressed.
 [[nodiscard]] std::optional<std::string_view> grpc_message_in(std::string_view body);

@@ -54,6 +54,10 @@ struct Http2Session::Callbacks {
     static int on_frame(nghttp2_session* /*session*/, const nghttp2_frame* frame, void* self) {
         const nghttp2_frame_hd& head = frame->hd;
         if (head.type == NGHTTP2_SETTINGS) owner(self).has_greeted_ = true;
+        const bool is_request =
+            head.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST;
+        if (const auto& tell = owner(self).events_.on_request; tell && is_request)
+            tell(head.stream_id);
         const bool is_end = (head.type == NGHTTP2_HEADERS || head.type == NGHTTP2_DATA) &&
                             (head.flags & NGHTTP2_FLAG_END_STREAM) != 0;
         if (const auto& tell = owner(self).events_.on_end; tell && is_end) tell(head.stream_id);
@@ -65,6 +69,7 @@ struct Http2Session::Callbacks {
         owner(self).unsent_.erase(stream);
         if (const auto& tell = owner(self).events_.on_reset; tell && error != NGHTTP2_NO_ERROR)
             tell(stream, nghttp2_http2_strerror(error));
+        if (const auto& tell = owner(self).events_.on_closed) tell(stream);
         return 0;
     }
 
@@ -77,14 +82,19 @@ struct Http2Session::Callbacks {
         const std::string_view part = std::string_view(message.body).substr(sent, size);
         std::ranges::copy(as_bytes(part), room);
         sent += part.size();
-        if (sent == message.body.size()) *flags |= NGHTTP2_DATA_FLAG_EOF;
-        if (sent == message.body.size() && !message.trailers.empty()) {
+        const auto given = static_cast<ssize_t>(part.size());
+        if (sent < message.body.size()) return given;
+        std::string().swap(message.body);  // An open stream must not keep the memory.
+        sent = 0;
+        if (message.is_open) return given > 0 ? given : ssize_t{NGHTTP2_ERR_DEFERRED};
+        *flags |= NGHTTP2_DATA_FLAG_EOF;
+        if (!message.trailers.empty()) {
             *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
             const auto fields = http2_fields(message.trailers);
             if (nghttp2_submit_trailer(session, stream, fields.data(), fields.size()) != 0)
                 return NGHTTP2_ERR_CALLBACK_FAILURE;
         }
-        return static_cast<ssize_t>(part.size());
+        return given;
     }
 };
 
@@ -116,13 +126,32 @@ Http2Session::~Http2Session() {
 Http2Session::Attempt<void> Http2Session::submit(std::optional<Stream> stream, Message message) {
     const auto head = http2_fields(message.head);
     const nghttp2_data_provider provider{.source = {}, .read_callback = Callbacks::give_body};
-    const auto* const body = message.body.empty() && message.trailers.empty() ? nullptr : &provider;
+    const bool has_body = message.is_open || !message.body.empty() || !message.trailers.empty();
+    const auto* const body = has_body ? &provider : nullptr;
     const std::int32_t result =
         stream ? nghttp2_submit_response(session_, *stream, head.data(), head.size(), body)
                : nghttp2_submit_request(session_, nullptr, head.data(), head.size(), body, nullptr);
     GV_TRY_VOID(http2_result(result));
     if (body != nullptr) unsent_[stream.value_or(result)] = {std::move(message)};
     return {};
+}
+
+Http2Session::Attempt<void> Http2Session::append(Stream stream, std::string_view bytes) {
+    const auto found = unsent_.find(stream);
+    if (found == unsent_.end()) return {};
+    auto& [message, sent] = found->second;
+    message.body.erase(0, std::exchange(sent, 0)).append(bytes);
+    const int code = nghttp2_session_resume_data(session_, stream);
+    // With this code the library says that it was not waiting for us.
+    return http2_result(code == NGHTTP2_ERR_INVALID_ARGUMENT ? 0 : code);
+}
+
+Http2Session::Attempt<void> Http2Session::finish(Stream stream, HttpHeaders trailers) {
+    const auto found = unsent_.find(stream);
+    if (found == unsent_.end()) return {};
+    found->second.message.trailers = std::move(trailers);
+    found->second.message.is_open = false;
+    return append(stream, {});
 }
 
 Http2Session::Attempt<void> Http2Session::say_goodbye() {
@@ -146,6 +175,12 @@ Http2Session::Attempt<std::string> Http2Session::take_output() {
 
 bool Http2Session::is_over() const {
     return nghttp2_session_want_read(session_) == 0 && nghttp2_session_want_write(session_) == 0;
+}
+
+std::size_t Http2Session::unsent_bytes() const {
+    std::size_t bytes = 0;
+    for (const auto& [stream, unsent] : unsent_) bytes += unsent.message.body.size();
+    return bytes;
 }
 
 }  // namespace grapevine::runtime

@@ -28,8 +28,8 @@ public:
     template <typename T>
     using Attempt = std::expected<T, std::string_view>;
 
-    /// Called from within `receive` and `take_output`. They may call `request` and `respond`, and
-    /// must not destroy the session.
+    /// Called from within `receive` and `take_output`. They may call `request`, `respond`, `append`
+    /// and `finish`, and must not destroy the session.
     struct Events {
         /// Of the head or of the trailers.
         std::function<void(Stream, std::string_view name, std::string_view value)> on_field{};
@@ -38,12 +38,17 @@ public:
         std::function<void(Stream)> on_end{};
         /// The stream has ended with an error, such as "REFUSED_STREAM".
         std::function<void(Stream, std::string_view error)> on_reset{};
+        /// The head of a request is complete.
+        std::function<void(Stream)> on_request{};
+        /// The stream has ended, in any way.
+        std::function<void(Stream)> on_closed{};
     };
 
     struct Message {
         HttpHeaders head{};  ///< Begins with the fields such as ":path".
         std::string body{};
         HttpHeaders trailers{};
+        bool is_open = false;  ///< `append` continues the body, until `finish`.
     };
 
     static Attempt<std::unique_ptr<Http2Session>> open(Role role, Events events);
@@ -59,6 +64,9 @@ public:
     Attempt<void> respond(Stream stream, Message message) {
         return submit(stream, std::move(message));
     }
+    /// For a message that is open. They do nothing if its stream has ended.
+    Attempt<void> append(Stream stream, std::string_view bytes);
+    Attempt<void> finish(Stream stream, HttpHeaders trailers);
     /// Announces the end of the connection.
     Attempt<void> say_goodbye();
 
@@ -69,6 +77,8 @@ public:
     [[nodiscard]] bool has_greeted() const { return has_greeted_; }
     /// One of the two has ended the connection.
     [[nodiscard]] bool is_over() const;
+    /// Of bodies. They wait for `take_output`, or for the flow control of the peer.
+    [[nodiscard]] std::size_t unsent_bytes() const;
 
 private:
     struct Callbacks;
