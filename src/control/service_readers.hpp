@@ -20,7 +20,7 @@ inline constexpr std::string_view kRendererHeader = "grapevine-renderer";
 /// The numbers of this and of `ReaderState` are sent to other daemons.
 enum class ReaderKind : std::uint8_t {
     renderer,  ///< Confirms when it has reloaded.
-    session,   ///< Has a list when it was sent.
+    session,   ///< Has a list when it was sent; a client of xDS, when it has acknowledged it.
     query,     ///< A waiting request; likewise.
     stream,    ///< This and the following cannot confirm.
     dns,
@@ -85,6 +85,7 @@ struct AttachedReader {
     ReaderKind kind = ReaderKind::session;
     std::string who{};
     std::vector<std::string> names{};  ///< "*": all.
+    std::string_view why_behind{};     ///< Static text, in the place of the usual one of its kind.
 };
 
 /// A reader that has asked once.

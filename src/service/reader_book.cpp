@@ -38,10 +38,10 @@ std::vector<ReaderView> merged(std::vector<ReaderView> all) {
 
 }  // namespace
 
-void ReaderBook::start(Instant now, std::vector<std::uint32_t> marks) {
+void ReaderBook::start(Instant now, std::vector<std::uint32_t> marks, Duration return_time) {
     for (const std::uint32_t each : marks) keep_mark(now, each);
     earlier_marks_ = std::move(marks);
-    returned_at_ = now + kReturnTime;
+    returned_at_ = now + return_time;
 }
 
 bool ReaderBook::awaits_readers(Instant now, const std::string& name) const {
@@ -179,7 +179,8 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
     if (!is_listing && awaits_readers(now, name))
         all.push_back({ReaderKind::daemon, "", ReaderState::behind, "it has just started"});
     const auto add = [&](ReaderKind kind, const std::string& who, const Progress& progress,
-                         bool is_connected) {
+                         const control::AttachedReader* connected) {
+        const bool is_connected = connected != nullptr;
         ReaderView& view = all.emplace_back(ReaderView{kind, who});
         const bool is_missing = kind == ReaderKind::renderer && !is_connected;
         if (is_missing) view.reason = "it is not connected";
@@ -191,6 +192,8 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
         } else if (can_confirm(kind) && progress.index >= open.index) {
             view.state = progress.refusal.empty() ? ReaderState::confirmed : ReaderState::refused;
             view.reason = progress.refusal;
+        } else if (is_connected && !connected->why_behind.empty()) {
+            view.reason = connected->why_behind;
         } else if (is_connected && can_confirm(kind)) {
             view.reason = kind == ReaderKind::renderer ? "it has not reloaded; see its log"
                                                        : "it does not read its connection";
@@ -203,11 +206,11 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
         if (!is_reading(attached.reader, name)) continue;
         const auto list = attached.lists.find(name);
         add(attached.reader.kind, attached.reader.who,
-            list == attached.lists.end() ? Progress() : list->second, true);
+            list == attached.lists.end() ? Progress() : list->second, &attached.reader);
     }
     for (const auto& [key, passing] : passing_) {
         const auto& [read, kind, who] = key;
-        if (read == name || read == "*") add(kind, who, {passing.index}, false);
+        if (read == name || read == "*") add(kind, who, {passing.index}, nullptr);
     }
     return merged(std::move(all));
 }

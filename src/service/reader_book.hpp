@@ -31,6 +31,9 @@ public:
     static constexpr Duration kPassingLife = std::chrono::minutes(5);
     /// After a start of the daemon. Renderers and libraries try to connect at least every second.
     static constexpr Duration kReturnTime = std::chrono::seconds(3);
+    /// The same with xDS. gRPC tries again after 1 s, and then after pauses that grow by 60 %, with
+    /// 20 % of jitter. So this covers a daemon that was away for 10 s.
+    static constexpr Duration kGrpcReturnTime = std::chrono::seconds(10);
 
     /// Ask this reader to confirm a list.
     struct Demand {
@@ -48,8 +51,8 @@ public:
     explicit ReaderBook(const Catalogue& catalogue) : catalogue_(catalogue) {}
 
     /// `marks`: those of before the daemon started. Until this call nobody can be confirmed, and
-    /// for kReturnTime after it nobody who reads one of these.
-    void start(Instant now, std::vector<std::uint32_t> marks);
+    /// for `return_time` after it nobody who reads one of these.
+    void start(Instant now, std::vector<std::uint32_t> marks, Duration return_time = kReturnTime);
     Number attach(Instant now, control::AttachedReader reader);
     void detach(Instant now, Number reader);
     /// See control::ServiceReaders.

@@ -169,6 +169,12 @@ TEST_F(ReaderBookTest, after_a_start_the_earlier_readers_have_time_to_return) {
     EXPECT_TRUE(rows().empty());
 }
 
+TEST_F(ReaderBookTest, clients_of_grpc_have_more_time_to_return) {
+    book.start(now, {read_mark("web")}, ReaderBook::kGrpcReturnTime);
+    inquire();
+    EXPECT_EQ(run_until_answered(), ReaderBook::kGrpcReturnTime);
+}
+
 TEST_F(ReaderBookTest, a_name_is_published_while_it_has_a_reader_and_some_minutes_more) {
     const auto session = book.attach(now, {ReaderKind::session, "app", {"web"}});
     book.note(now, {.kind = ReaderKind::dns, .name = "db"});
