@@ -79,7 +79,7 @@ grapevine_module(containers UNOPTIMIZED LINKS gv_control Boost::json)
 grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS
                  PkgConfig::YAML)
 grapevine_module(daemon FUZZED UNOPTIMIZED LINKS gv_overlay gv_api gv_client gv_runtime gv_sql
-                 gv_dns gv_status gv_sim PkgConfig::TOMLPLUSPLUS)
+                 gv_dns gv_xds gv_status gv_sim PkgConfig::TOMLPLUSPLUS)
 # For the programs only, so that no C++ waits for npm.
 target_link_libraries(gv_daemon INTERFACE
   $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:gv_page>)
@@ -98,6 +98,8 @@ grapevine_module(gossiperl FUZZED LABELS simulated LINKS gv_wire gv_client)
 grapevine_module(client FUZZED LINKS gv_control gv_wire gv_crypto)
 grapevine_module(storage FUZZED LINKS gv_wire)
 grapevine_module(sql FUZZED LINKS gv_control PkgConfig::SQLITE)
+grapevine_module(xds FUZZED DECODER LINKS gv_dns)
+target_include_directories(gv_xds SYSTEM PUBLIC ${PROTOZERO_HEADERS})
 grapevine_module(dns FUZZED DECODER LINKS gv_control)
 grapevine_module(status FUZZED UNOPTIMIZED LINKS gv_service)
 grapevine_module(service FUZZED DECODER LINKS gv_control gv_crypto gv_storage)

@@ -14,7 +14,7 @@ import sys
 
 # Folder -> folders whose headers it may include. Itself is always allowed.
 CORE = {"base", "wire", "crypto", "protocol", "gossiperl", "discovery", "storage", "control"}
-OUTSIDE = {"client", "service", "status", "dns", "api", "sql"}
+OUTSIDE = {"client", "service", "status", "dns", "xds", "api", "sql"}
 LAYERS = {
     "base": set(),
     "wire": {"base"},
@@ -41,6 +41,8 @@ LAYERS = {
     # control: the rules for instances, and the conditions that it reports. A client too.
     "containers": {"base", "control"},
     "dns": {"base", "control"},
+    # dns: a target of gRPC is a name of DNS, and means the same instances.
+    "xds": {"base", "control", "dns"},
     # client: an event stream over HTTP is a client session; the session rules live there once.
     "api": {"base", "control", "client"},
     "runtime": {"base"},

@@ -29,6 +29,7 @@ TITLES = {
     "daemon": "The daemon",
     "runtime": "Sockets, HTTP and the store",
     "dns": "DNS",
+    "xds": "xDS",
     "render": "Templates and handlers",
     "containers": "Containers",
     "cli": "The command line",
