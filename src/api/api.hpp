@@ -60,6 +60,8 @@ struct Options {
         std::vector<std::string> domains;
     };
     std::function<Dns()> dns = [] { return Dns(); };
+    /// The same for xDS.
+    std::function<std::string()> xds = [] { return std::string(); };
 };
 
 /// The HTTP API, version 1. It answers each request through its exchange, at once or when `control`

@@ -28,6 +28,7 @@
 #include "daemon/named_files.hpp"
 #include "daemon/page_assets.hpp"
 #include "daemon/token_store.hpp"
+#include "daemon/xds_listener.hpp"
 #include "runtime/files/files.hpp"
 #include "runtime/http/http_server.hpp"
 #include "runtime/log.hpp"
@@ -192,6 +193,7 @@ private:
             return dns_ ? api::Options::Dns{to_string(dns_->bound()), dns_->domains()}
                         : api::Options::Dns();
         };
+        options.xds = [this] { return xds_ ? to_string(xds_->bound()) : std::string(); };
         api_ = std::make_unique<api::Api>(host_, *tokens_, options);
         adapter_ = std::make_unique<HttpAdapter>(loop_, *api_, page_assets());
         if (config_.gossiperl.is_rest_on) {
@@ -204,22 +206,31 @@ private:
             }
         }
 
-        // Both HTTP servers share the limit of open files.
-        const std::size_t servers = config_.consul.bind.empty() ? 1 : 2;
-        const std::size_t connections =
-            connections_within_limits(servers * config_.http.connections_max) / servers;
-        GV_TRY_VOID(open_server(connections));
-        return open_listeners(connections);
+        // Both HTTP servers and xDS share the limit of open files, in proportion.
+        const std::size_t http = config_.http.connections_max;
+        const std::size_t xds = config_.xds.bind.empty() ? 0 : config_.xds.connections_max;
+        const std::size_t wanted = (config_.consul.bind.empty() ? http : 2 * http) + xds;
+        const std::uint64_t possible = connections_within_limits(wanted);
+        const auto share_of = [&](std::size_t part) { return to_size(possible * part / wanted); };
+        GV_TRY_VOID(open_server(share_of(http)));
+        return open_listeners(share_of(http), share_of(xds));
     }
 
-    Outcome<void> open_listeners(std::size_t connections) {
+    Outcome<void> open_listeners(std::size_t connections, std::size_t xds_connections) {
         if (!config_.consul.bind.empty()) {
             consul_ = GV_TRY(ConsulListener::open(loop_, host_, *tokens_, config_, connections));
         }
         if (!config_.dns.bind.empty()) dns_ = GV_TRY(DnsListener::open(loop_, host_, config_.dns));
+        if (!config_.xds.bind.empty()) {
+            xds_ = GV_TRY(XdsListener::open(loop_, host_, config_, xds_connections));
+            host_.watch_also([this](std::vector<control::Condition>& found) {
+                if (xds_) xds_->add_conditions(found);
+            });
+        }
         host_.count_also([this](Host::Counters& counters) {
             if (consul_) consul_->add_counters(counters);
             if (dns_) dns_->add_counters(counters);
+            if (xds_) xds_->add_counters(counters);
         });
         return {};
     }
@@ -296,6 +307,7 @@ private:
             run["dns"] = to_string(dns_->bound());
             run["dns_domains"] = boost::json::value_from(dns_->domains());
         }
+        if (xds_) run["xds"] = to_string(xds_->bound());
         run["overlays"] = std::move(overlays);
         const std::string text = boost::json::serialize(run) + "\n";
         return runtime::write_file_atomic(std::filesystem::path(config_.state_folder) / "run.json",
@@ -427,6 +439,7 @@ private:
         if (old_rest_) old_rest_->stop_accepting();
         if (consul_) consul_->stop();
         dns_.reset();
+        xds_.reset();
         // Must precede closing the connections that applications hold: their end is now no sign of
         // a failure.
         host_.announce_restart();
@@ -455,6 +468,7 @@ private:
     std::optional<runtime::Timer> run_file_timer_;
     std::unique_ptr<ConsulListener> consul_;
     std::unique_ptr<DnsListener> dns_;
+    std::unique_ptr<XdsListener> xds_;
     std::optional<runtime::Timer> ready_timer_;
     std::optional<runtime::Timer> stop_timer_;
     std::optional<runtime::Timer> watchdog_timer_;

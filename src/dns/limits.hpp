@@ -6,10 +6,10 @@
 // limit:".
 namespace grapevine {
 
-/// Addresses in `dns.bind`.
+/// Addresses in `dns.bind`, and in `xds.bind`.
 /// At the limit: refused.
 inline constexpr std::size_t kDnsBindsMax = 4;
-/// Networks in `dns.networks`.
+/// Networks in `dns.networks`, and in `xds.networks`.
 /// At the limit: refused.
 inline constexpr std::size_t kDnsNetworksMax = 64;
 /// Bytes of `dns.domain`. The rest of a name's 253 is for a member and an overlay.

@@ -176,15 +176,18 @@ void handle_ready(Service& service, const CallPointer& call) {
 struct DaemonInfo {
     control::InfoView view;
     Options::Dns dns;
+    std::string xds;
 };
 void add_fields(AnswerFields& to, const DaemonInfo& info) {
     api::add_fields(to, info.view);
     to.add_optional("dns_address", info.dns.address, {"The first address of the DNS server."});
     to.add("dns_domains", info.dns.domains, {"Empty if DNS is off."});
+    to.add_optional("xds_address", info.xds, {"The first address of the xDS server."});
 }
 
 void handle_info(Service& service, const CallPointer& call) {
-    call->reply(encode(DaemonInfo{service.control().info(), service.options().dns()}));
+    call->reply(encode(
+        DaemonInfo{service.control().info(), service.options().dns(), service.options().xds()}));
 }
 
 void handle_reload(Service& service, const CallPointer& call) {

@@ -179,6 +179,8 @@ std::vector<control::Condition> Host::find_conditions() const {
     };
     add_if_ambiguous("dns", config_.dns);
     add_if_ambiguous("consul", config_.consul);
+    add_if_ambiguous("xds", config_.xds);
+    if (add_conditions_) add_conditions_(found);
     seed_commands_.add_conditions(found);
     for (const auto& [name, entry] : overlays_) {
         if (entry.new_identity && loop_.now() < entry.new_identity->second)

@@ -58,6 +58,10 @@ public:
     using Counters = std::vector<std::pair<std::string, std::uint64_t>>;
     /// `add` appends the counters of other parts of the daemon to the metrics.
     void count_also(std::function<void(Counters&)> add) { add_counters_ = std::move(add); }
+    /// The same for conditions.
+    void watch_also(std::function<void(std::vector<control::Condition>&)> add) {
+        add_conditions_ = std::move(add);
+    }
 
     /// Starts the overlays of the configuration and those defined over the API, and calls `done`
     /// when each has started or failed. The refusals name the overlay.
@@ -210,6 +214,7 @@ private:
     std::optional<std::set<std::string>> services_selected_for_;
     Definitions definitions_;
     std::function<void(Counters&)> add_counters_;
+    std::function<void(std::vector<control::Condition>&)> add_conditions_;
     ConditionBook conditions_;
     // What the overlays use stands before them, so that it ends after them.
     Sampler sampler_;

@@ -125,14 +125,16 @@ Outcome<void> OverlayLauncher::prepare(const std::string& name) {
     if (is_gossiperl(entry.spec)) return {};
     if (entry.aggregates == nullptr) entry.aggregates = host_.sql.make_aggregates(name, entry.log);
     if (entry.services == nullptr) {
-        entry.services = GV_TRY(
-            ServiceKeeper::open({host_.loop, host_.control, host_.store, host_.prober,
-                                 [&config = host_.config] {
-                                     return std::chrono::seconds(std::max<std::int64_t>(
-                                         config.reader_delay_seconds, config.dns.ttl_seconds));
-                                 },
-                                 [&config = host_.config] { return config.check_networks; }},
-                                name, entry.log));
+        entry.services = GV_TRY(ServiceKeeper::open(
+            {host_.loop, host_.control, host_.store, host_.prober,
+             [&config = host_.config] {
+                 return std::chrono::seconds(
+                     std::max<std::int64_t>(config.reader_delay_seconds, config.dns.ttl_seconds));
+             },
+             [&config = host_.config] { return config.check_networks; },
+             host_.config.xds.bind.empty() ? service::ReaderBook::kReturnTime
+                                           : service::ReaderBook::kGrpcReturnTime},
+            name, entry.log));
         set_service_files(name);
     }
     return {};

@@ -37,6 +37,7 @@ public:
         Prober& prober;
         std::function<Duration()> reader_delay;
         std::function<std::vector<std::string>()> check_networks;
+        Duration reader_return_time = service::ReaderBook::kReturnTime;
     };
 
     /// Reads what is stored. Refused if the disk cannot be read.
@@ -187,8 +188,8 @@ private:
     mutable std::uint64_t zones_index_ = 0;  ///< Of the hosts, when `zones_` was made.
     std::uint64_t checks_ = 0;
     std::uint64_t checks_failed_ = 0;
-    ReaderDesk desk_{
-        {host_.loop, host_.control, overlay_, registry_, host_.reader_delay, [this] { drain(); }}};
+    ReaderDesk desk_{{host_.loop, host_.control, overlay_, registry_, host_.reader_delay,
+                      [this] { drain(); }, host_.reader_return_time}};
     StatusDesk status_;
     runtime::Timer timer_{host_.loop, [this] { drain(); }};
     Lifetime lifetime_;

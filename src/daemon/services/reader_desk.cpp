@@ -166,7 +166,7 @@ void ReaderDesk::advance_soon() {
 void ReaderDesk::advance() {
     const Instant now = context_.loop.now();
     if (context_.registry.follower().is_loaded() && !std::exchange(has_started_, true))
-        book_.start(now, context_.registry.catalogue().own_reads());
+        book_.start(now, context_.registry.catalogue().own_reads(), context_.return_time);
     book_.advance(now);
     if (has_started_ && std::exchange(published_version_, book_.version()) != book_.version()) {
         context_.registry.set_reads(book_.marks());

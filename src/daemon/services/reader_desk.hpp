@@ -29,6 +29,7 @@ public:
         std::function<Duration()> delay;  ///< For readers that cannot confirm.
         /// Makes the driver of the registry end an input, which includes `advance`.
         std::function<void()> drain;
+        Duration return_time;  ///< See service::ReaderBook::start.
     };
 
     explicit ReaderDesk(Context context) : context_(std::move(context)) {}

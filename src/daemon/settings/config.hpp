@@ -77,6 +77,16 @@ struct DnsConfig {
     bool is_only_passing = false;
 };
 
+/// The port of Consul's xDS, like those of its API and its DNS.
+inline constexpr std::string_view kUsualXdsAddress = "127.0.0.1:8502";
+
+struct XdsConfig {
+    std::vector<std::string> bind;  ///< These three as in DnsConfig.
+    std::string overlay;
+    std::vector<std::string> networks;
+    std::uint32_t connections_max = 0;
+};
+
 struct LogConfig {
     std::string level;   ///< debug, info, warn, error, off
     std::string format;  ///< text, json
@@ -96,6 +106,7 @@ struct Config {
     HttpConfig http;
     ConsulConfig consul;
     DnsConfig dns;
+    XdsConfig xds;
     LogConfig log;
     GossiperlConfig gossiperl;
     std::string services_folder;  ///< See service_files.hpp; its files are not read here.

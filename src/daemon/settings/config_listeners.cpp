@@ -31,18 +31,23 @@ Outcome<void> check_consul_address(Config& config, const std::string& address) {
     return {};
 }
 
-Outcome<void> check_dns_address(Config& config, const std::string& address) {
+/// For the tables `dns` and `xds`, whose clients have no tokens.
+Outcome<void> check_tokenless_address(Config& config, std::string_view table,
+                                      const std::vector<std::string>& networks,
+                                      const std::string& address) {
     GV_TRY_VOID(check_address(address));
     const Endpoint endpoint = *Endpoint::parse(address);
+    const bool is_dns = table == "dns";
     if (endpoint.is_unspecified()) {
-        return refuse(
-            Refusal::Code::invalid,
-            fmt::format("{} is a wildcard, and DNS listens on named addresses only", address),
-            "list the addresses of this host, such as 127.0.0.1:8600");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("{} is a wildcard, and {} listens on named addresses only",
+                                  address, is_dns ? "DNS" : "xDS"),
+                      fmt::format("list the addresses of this host, such as {}",
+                                  is_dns ? "127.0.0.1:8600" : kUsualXdsAddress));
     }
-    if (endpoint.is_loopback() || !config.dns.networks.empty()) return {};
+    if (endpoint.is_loopback() || !networks.empty()) return {};
     config.warnings.push_back(fmt::format(
-        "dns.bind {} refuses other hosts; name their networks in dns.networks", address));
+        "{0}.bind {1} refuses other hosts; name their networks in {0}.networks", table, address));
     return {};
 }
 
@@ -94,11 +99,17 @@ std::vector<Refusal> check_listeners(Config& config) {
         note("consul.bind", check_consul_address(config, address));
     note("consul.overlay", check_served_overlay(config, consul.bind, consul.overlay));
     const DnsConfig& dns = config.dns;
-    for (const auto& address : dns.bind) note("dns.bind", check_dns_address(config, address));
+    for (const auto& address : dns.bind)
+        note("dns.bind", check_tokenless_address(config, "dns", dns.networks, address));
     note("dns.overlay", check_served_overlay(config, dns.bind, dns.overlay));
     note("dns.domain", check_domain(dns.domain));
     if (!dns.second_domain.empty()) note("dns.second_domain", check_domain(dns.second_domain));
     for (const auto& network : dns.networks) note("dns.networks", check_network(network));
+    const XdsConfig& xds = config.xds;
+    for (const auto& address : xds.bind)
+        note("xds.bind", check_tokenless_address(config, "xds", xds.networks, address));
+    note("xds.overlay", check_served_overlay(config, xds.bind, xds.overlay));
+    for (const auto& network : xds.networks) note("xds.networks", check_network(network));
     for (const auto& network : config.check_networks)
         note("check_networks", check_network(network));
     return refusals;

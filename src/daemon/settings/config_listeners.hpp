@@ -6,8 +6,8 @@
 
 namespace grapevine::daemon {
 
-/// Checks `http.origins` and the tables `consul` and `dns`, and adds to `config.warnings`. The
-/// field of each refusal is its key.
+/// Checks `http.origins` and the tables `consul`, `dns` and `xds`, and adds to `config.warnings`.
+/// The field of each refusal is its key.
 std::vector<Refusal> check_listeners(Config& config);
 
 }  // namespace grapevine::daemon

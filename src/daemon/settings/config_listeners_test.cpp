@@ -35,7 +35,8 @@ TEST(ListenerKeys, invalid_values_are_refused_with_their_key) {
          {"consul.bind = '8500'", "consul.overlay = 'A B'", "consul.anonymous = 'all'",
           "dns.bind = '[::]:53'", "dns.domain = ''", "dns.second_domain = '.consul'",
           "dns.networks = ['10.0.0.1']", "dns.ttl = '2h'", "dns.addresses_max = 4001",
-          "dns.only_passing = 'maybe'"}) {
+          "dns.only_passing = 'maybe'", "xds.bind = '0.0.0.0:8502'", "xds.overlay = 'A B'",
+          "xds.networks = ['10.0.0.1']", "xds.connections_max = 20001"}) {
         EXPECT_EQ(refused_key(line), line.substr(0, line.find(' ')));
     }
     const std::string two =
@@ -58,6 +59,8 @@ TEST(ListenerKeys, lists_and_domains_have_limits) {
         expect("consul.bind", list(kHttpBindsMax, "'127.0.0.1:0',"));
         expect("dns.bind", list(kDnsBindsMax, "'127.0.0.1:0',"));
         expect("dns.networks", list(kDnsNetworksMax, "'::/0',"));
+        expect("xds.bind", list(kDnsBindsMax, "'127.0.0.1:0',"));
+        expect("xds.networks", list(kDnsNetworksMax, "'::/0',"));
         expect("dns.domain",
                "'" + std::string(kDnsDomainBytesMax + above, 'a').replace(50, 1, ".") + "'");
     }
