@@ -86,8 +86,8 @@ INSTANTIATE_TEST_SUITE_P(
                 "--help\n"},
         Mistake{{"help", "nothing-like-it"},
                 "error: 'grapevine nothing-like-it' is not a command\n  cure: known are: service, "
-                "containers, "
-                "dns, render, agent, reload, info, token, overlay, invite, join, leave, rejoin, "
+                "containers, dns, xds, render, agent, reload, info, token, overlay, invite, join, "
+                "leave, rejoin, "
                 "members, forget, owners, status, dismiss, history, ui, top, rtt, reachability, "
                 "sql, aggregate, estimate, summary, "
                 "publish, subscribe, trace, query, state, record, keys, operator, config, wipe, "

@@ -7,8 +7,10 @@
 #include <unistd.h>
 
 #include "cli/commands/service.hpp"
+#include "cli/commands/xds.hpp"
 #include "cli/daemon_command.hpp"
 #include "control/services.hpp"
+#include "daemon/settings/config.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/process/process.hpp"
 #include "runtime/process/process_watch.hpp"
@@ -255,13 +257,21 @@ struct ServiceRun : OverlayCommand {
         const PassedSignals signals;
         Registration registration(connection, console, options.id->empty() ? *name : *options.id,
                                   body, [this] { is_drained_ = true; });
-        if (!GV_TRY(registration.begin())) {
+        const bool has_daemon = GV_TRY(registration.begin());
+        if (!has_daemon) {
             console.err
                 << "the daemon does not answer yet: the service is registered when it does\n"
                 << std::flush;
         }
-        auto spawned =
-            attempt(runtime::ChildProcess::spawn({.arguments = *program, .is_guarded = true}));
+        runtime::ProcessOptions process{.arguments = *program, .is_guarded = true};
+        if (console.variable(kXdsVariable).empty() && console.variable(kXdsFileVariable).empty()) {
+            // The variable cannot be set later, so the usual address stands in for an unknown one.
+            const std::string usual(daemon::kUsualXdsAddress);
+            const std::string address = has_daemon ? ask_xds_address().value_or(usual) : usual;
+            if (!address.empty())
+                process.environment.emplace_back(kXdsVariable, xds_bootstrap(address, *name));
+        }
+        auto spawned = attempt(runtime::ChildProcess::spawn(std::move(process)));
         registration.start();
         if (!spawned && !report(registration, spawned.error().message)) deregister(registration);
         auto child = GV_TRY(std::move(spawned));
@@ -275,6 +285,11 @@ struct ServiceRun : OverlayCommand {
     }
 
 private:
+    Attempt<std::string> ask_xds_address() {
+        GV_TRY_VOID(prefer_socket(remote));
+        return xds_address_of(remote);
+    }
+
     bool report(const Registration& registration, const std::string& crash) {
         const Connection named = registration.in_its_overlay(connection);
         Remote asked(named, console);
@@ -366,7 +381,8 @@ void add_service_run(Commands& family) {
 The service is listed while the program runs, and unavailable everywhere within half a second after
 a crash, which 'grapevine status' then shows. On SIGTERM it is taken out of all lists first; a unit
 of systemd needs KillMode=mixed for that. If a program with this name runs on another port, this one
-gets the id NAME-PORT. The exit code is that of the program.)");
+gets the id NAME-PORT. The exit code is that of the program. If the daemon serves xDS, the program
+gets GRPC_XDS_BOOTSTRAP_CONFIG, unless that or GRPC_XDS_BOOTSTRAP is set.)");
 }
 
 }  // namespace grapevine::cli
