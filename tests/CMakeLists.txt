@@ -70,7 +70,7 @@ if(TARGET grapevine)
       "GRAPEVINE_BINARY=${CMAKE_BINARY_DIR}/grapevine;PYTHONDONTWRITEBYTECODE=1"
       SKIP_RETURN_CODE 77)
     # The longest begin first.
-    if(name MATCHES "^test_(clients|gossiperl|lifecycle|render|small_machines)$")
+    if(name MATCHES "^test_(clients|gossiperl|lifecycle|render|small_machines|xds)$")
       set_tests_properties(system/${name} PROPERTIES COST 100)
     endif()
   endforeach()

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # build.sh [python] [go] [java] [spring] [ansible] [programs]: fetches and builds Consul's clients
 # into build/clients, for tests/system/test_clients.py and tests/consul. The files beside this
-# script name their versions. Uses no network if they are there.
+# script name their versions. Uses no network if they are there. [grpc-python] [grpc-go] [grpc-java]
+# [grpc-node] are the clients of gRPC, for tests/system/test_xds.py.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 out=$PWD/../../build/clients
@@ -27,15 +28,18 @@ build_python() { fetch_with_pip python; }
 
 build_ansible() { fetch_with_pip ansible; }
 
-build_go() {
-    [[ -z $(gofmt -l go) ]] || {
-        echo "error: not formatted: run gofmt -w tests/clients/go" >&2
+# build_with_go FOLDER [PACKAGE...]
+build_with_go() {
+    [[ -z $(gofmt -l "$1") ]] || {
+        echo "error: not formatted: run gofmt -w tests/clients/$1" >&2
         exit 1
     }
     export CGO_ENABLED=0
-    go -C go build -p "${JOBS:-2}" -o "$out/" . github.com/hashicorp/consul-template
-    go -C go vet -p "${JOBS:-2}" .
+    go -C "$1" build -p "${JOBS:-2}" -o "$out/" . "${@:2}"
+    go -C "$1" vet -p "${JOBS:-2}" .
 }
+
+build_go() { build_with_go go github.com/hashicorp/consul-template; }
 
 build_java() { fetch_with_maven java; }
 
@@ -55,6 +59,24 @@ build_programs() {
     micromamba create --quiet --yes --prefix "$out/programs" --override-channels \
         --channel conda-forge --file programs/versions.txt
     cp programs/versions.txt "$out/programs"
+}
+
+build_grpc-python() { fetch_with_pip grpc-python; }
+
+build_grpc-go() { build_with_go grpc-go; }
+
+build_grpc-java() {
+    fetch_with_maven grpc-java
+    javac -proc:none -Xlint:all,-classfile -Werror -cp "$out/grpc-java/*" -d "$out/grpc-java" \
+        grpc-java/Call.java
+}
+
+build_grpc-node() {
+    cmp -s grpc-node/package-lock.json "$out/grpc-node/installed.json" && return
+    mkdir -p "$out/grpc-node"
+    cp grpc-node/package{,-lock}.json "$out/grpc-node"
+    npm --prefix "$out/grpc-node" ci --ignore-scripts --no-audit --no-fund --loglevel=error
+    cp grpc-node/package-lock.json "$out/grpc-node/installed.json"
 }
 
 for part in "$@"; do "build_$part"; done

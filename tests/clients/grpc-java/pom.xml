@@ -1,0 +1,14 @@
+<!-- Only fetches the client: tests/clients/build.sh compiles Call.java. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>example.grapevine</groupId>
+  <artifactId>grpc-client-test</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-xds</artifactId>
+      <version>1.85.1</version>
+    </dependency>
+  </dependencies>
+</project>
