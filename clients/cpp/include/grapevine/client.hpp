@@ -1,0 +1,124 @@
+/// The client of the Grapevine gossip daemon. Threads can share all of its objects.
+#pragma once
+
+#include <grapevine/values.hpp>
+#include <iterator>
+#include <memory>
+
+namespace grapevine {
+namespace detail {
+struct Resource;
+}
+
+/// Ends a wait early: a duration, a std::stop_token, or both. By default there is no limit.
+struct WaitLimit {
+    WaitLimit(std::stop_token token = {}) : stop(std::move(token)) {}
+    template <typename Rep, typename Period>
+    WaitLimit(std::chrono::duration<Rep, Period> time, std::stop_token token = {})
+        : timeout(time), stop(std::move(token)) {}
+
+    std::chrono::duration<double> timeout = Duration::max();
+    std::stop_token stop;
+};
+
+/// Owns a client or a part of one, and closes it when it is destroyed or replaced.
+class Handle {
+public:
+    explicit Handle(std::shared_ptr<detail::Resource> owned) : resource_(std::move(owned)) {}
+    Handle(Handle&&) noexcept = default;
+    Handle& operator=(Handle&& other) noexcept;
+    ~Handle() { close(); }
+    /// Ends the waits of other threads. Waits for running callbacks, unless a callback calls it.
+    void close() noexcept;
+    bool is_closed() const noexcept;
+
+protected:
+    std::shared_ptr<detail::Resource> resource_;
+};
+
+/// An input range of items, which ends when it is closed.
+struct [[nodiscard]] Subscription : Handle {
+    /// Takes an item only when it is looked at, so the cursor never passes an unseen one.
+    struct Iterator {
+        using value_type = Item;
+        using difference_type = std::ptrdiff_t;
+        Item& operator*() const { return fetch().value(); }
+        bool operator==(std::default_sentinel_t) const { return !fetch(); }
+        Iterator& operator++() { return fetch().reset(), *this; }
+        void operator++(int) { ++*this; }
+        std::optional<Item>& fetch() const { return item ? item : item = source->next(); }
+
+        Subscription* source = nullptr;
+        mutable std::optional<Item> item{};
+    };
+
+    Iterator begin() { return {this}; }
+    std::default_sentinel_t end() const { return {}; }
+    /// Returns nothing at the limit, or when it is closed.
+    std::optional<Item> next(const WaitLimit& limit = {});
+    /// The position after the last item that you have taken. Store it to continue there.
+    std::string cursor() const;
+};
+
+/// A listed instance. If it is closed while an exception unwinds the stack, it counts as crashed.
+struct [[nodiscard]] Registration : Handle {
+    void report(Health status, const std::string& output = "");
+    /// True when an operator asks the instance to end, or deregisters it; false at the limit.
+    bool wait_for_drain(const WaitLimit& limit = {}) const;
+    /// Leaves all lists, then waits until the readers have the new list: at most two minutes.
+    DrainResult drain(Duration timeout = std::chrono::seconds(30));
+    /// Leaves all lists, then waits for a fixed time.
+    void drain_for(Duration wait);
+};
+
+/// A copy of the chosen instances of a service. Pickers return nothing if it is empty.
+struct [[nodiscard]] Lookup : Handle {
+    std::vector<Instance> instances() const;
+    std::optional<Instance> random() const;
+    std::optional<Instance> nearest() const;
+    /// Picks the same as `grapevine owners KEY --service NAME`, in every language.
+    std::optional<Instance> owner(const std::string& key) const;
+    /// True when it has this many instances; false at the limit.
+    bool wait(std::size_t count = 1, const WaitLimit& limit = {}) const;
+    /// The first list, then each newer one. Returns nothing at the limit, or when it is closed.
+    std::optional<std::vector<Instance>> next_change(const WaitLimit& limit = {});
+};
+
+struct [[nodiscard]] Handler : Handle {};
+
+/// Uses one overlay of the daemon of this host. Closing it closes all that it has returned.
+struct Client : Handle {
+    /// Throws std::invalid_argument for wrong options. The daemon need not run yet.
+    explicit Client(Options options = {});
+    /// Waits until the daemon has all registrations and subscriptions of this client.
+    void ready();
+    /// Calls any route, with JSON text both ways. A path without a leading / is below the overlay.
+    std::string request(const std::string& method, const std::string& path,
+                        const std::string& body = "");
+    /// Returns the id of the event. Subscribers get the events with the ids in `after` first.
+    std::string publish(const std::string& topic, std::string_view payload,
+                        const Strings& after = {});
+    Subscription subscribe(const Filter& filter = {});
+    Registration register_service(const Service& service);
+    Lookup lookup(const std::string& name, const Strings& tags = {});
+    /// Runs `answer` for each query in a new thread, for up to 64 queries at a time.
+    Handler serve(const std::string& name, std::function<std::string(const Query&)> answer);
+    /// Asks the members that match all of `where`, such as "dc=fra".
+    QueryResult ask(const std::string& name, std::string_view payload = "",
+                    const Strings& where = {}, Duration timeout = std::chrono::seconds(2));
+
+    std::vector<Member> members();
+    /// The record of the member with this name or id; by default, of this member.
+    StringMap record(const std::string& member = "");
+    void set_record(const std::string& key, const std::string& value);
+    void erase_record(const std::string& key);
+
+    std::optional<Entry> get(const std::string& key);
+    Entry put(const std::string& key, std::string_view value, std::optional<Duration> ttl = {});
+    Entry add(const std::string& key, std::int64_t amount);
+    Entry change_set(const std::string& key, const Strings& add, const Strings& remove = {});
+    void erase(const std::string& key);
+    std::vector<Entry> entries(const std::string& prefix = "");
+};
+
+}  // namespace grapevine
