@@ -1,0 +1,157 @@
+use crate::http::{call, escape, Http};
+use crate::values::{base64, record, Entry, Member};
+use crate::{builders::ceil_ms, session::Session, Error, Options, Result};
+use serde::{de::DeserializeOwned, Deserialize, Serialize};
+use serde_json::{json, Value};
+use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
+
+/// Uses one overlay of the daemon of this host. Its clones share the connections. These end with
+/// the last clone, subscription, registration, lookup or handler.
+#[derive(Clone)]
+pub struct Client(Arc<Owner>);
+
+struct Owner(Arc<Session>);
+
+impl Drop for Owner {
+    fn drop(&mut self) {
+        self.0.close();
+    }
+}
+
+impl fmt::Debug for Client {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        out.write_str("Client")
+    }
+}
+
+impl Client {
+    /// Fails only for wrong options: the daemon need not run yet.
+    pub fn new(options: Options) -> Result<Self> {
+        let session = Session::new(Arc::new(Http::new(options.complete()?)));
+        Ok(Self(Arc::new(Owner(Arc::new(session)))))
+    }
+
+    /// Deregisters its instances, ends all else that it and its clones have made, and wakes all
+    /// calls that wait.
+    pub fn close(&self) {
+        self.session().close();
+    }
+
+    /// Waits until the daemon has all registrations and subscriptions of this client.
+    pub fn ready(&self) -> Result<()> {
+        self.session().ready()
+    }
+
+    /// Calls any route, with JSON both ways; `()` is no body. A path without a leading `/` is below
+    /// the overlay.
+    pub fn request<T>(&self, method: &str, path: &str, body: impl Serialize) -> Result<T>
+    where
+        T: DeserializeOwned,
+    {
+        let call = call(method, path, serde_json::to_value(body)?);
+        Ok(T::deserialize(self.session().http.request(&call)?)?)
+    }
+
+    /// Returns the id of the event. It waits while a member cannot keep up.
+    pub fn publish(&self, topic: &str, payload: impl AsRef<[u8]>) -> Result<String> {
+        self.publish_after(topic, payload, &[])
+    }
+
+    /// Subscribers get the events with these ids first.
+    pub fn publish_after(
+        &self,
+        topic: &str,
+        data: impl AsRef<[u8]>,
+        ids: &[&str],
+    ) -> Result<String> {
+        if self.session().status.lock().has_waiting_parts {
+            self.ready()?; // An earlier subscription must get this event.
+        }
+        let body = json!({"topic": topic, "payload_base64": base64(data), "after": ids});
+        Ok(String::deserialize(&self.request::<Value>("POST", "events", body)?["id"])?)
+    }
+
+    /// Also the dead.
+    pub fn members(&self) -> Result<Vec<Member>> {
+        Ok(Vec::deserialize(&self.request::<Value>("GET", "members", ())?["members"])?)
+    }
+
+    /// The record of the member with this name or id, or else of this one.
+    pub fn record(&self, member: Option<&str>) -> Result<BTreeMap<String, String>> {
+        let path =
+            member.map_or("record".into(), |name| format!("members/{}/record", escape(name)));
+        let items = record(&self.request::<Value>("GET", &path, ())?["items"])?;
+        Ok(items.into_iter().filter_map(|(key, value)| Some((key, value?))).collect())
+    }
+
+    pub fn set_record(&self, key: &str, value: &str) -> Result<()> {
+        let path = format!("record/{}", escape(key));
+        self.request::<Value>("PUT", &path, json!({ "value": value })).map(drop)
+    }
+
+    pub fn delete_record(&self, key: &str) -> Result<()> {
+        self.if_present::<Value>("DELETE", "record", key).map(drop)
+    }
+
+    /// A key of the shared map.
+    pub fn get(&self, key: &str) -> Result<Option<Entry>> {
+        self.if_present("GET", "state", key)
+    }
+
+    /// Sets a value, which expires after `ttl`.
+    pub fn put(&self, key: &str, value: impl AsRef<[u8]>, ttl: Option<Duration>) -> Result<Entry> {
+        let mut body = json!({ "value_base64": base64(value) });
+        if let Some(ttl) = ttl {
+            body["ttl_ms"] = json!(ceil_ms(ttl));
+        }
+        self.change(key, body)
+    }
+
+    /// Changes a counter.
+    pub fn add(&self, key: &str, amount: i64) -> Result<Entry> {
+        let operation = if amount < 0 { "subtract" } else { "add" };
+        self.change(key, json!({ operation: amount.unsigned_abs() }))
+    }
+
+    pub fn change_set(&self, key: &str, add: &[&str], remove: &[&str]) -> Result<Entry> {
+        self.change(key, json!({"elements_add": add, "elements_remove": remove}))
+    }
+
+    pub fn delete(&self, key: &str) -> Result<()> {
+        self.if_present::<Value>("DELETE", "state", key).map(drop)
+    }
+
+    /// All keys of the shared map that begin with `prefix`, sorted.
+    pub fn entries(&self, prefix: &str) -> Result<Vec<Entry>> {
+        let (mut found, mut after) = (Vec::new(), String::new());
+        loop {
+            let path = format!("state?limit=1000&prefix={}&after={after}", escape(prefix));
+            let page: Value = self.request("GET", &path, ())?;
+            found.extend(Vec::<Entry>::deserialize(&page["entries"])?);
+            after = escape(page["next"].as_str().unwrap_or_default());
+            if after.is_empty() {
+                return Ok(found);
+            }
+        }
+    }
+
+    pub(crate) fn session(&self) -> &Arc<Session> {
+        &self.0 .0
+    }
+
+    fn change(&self, key: &str, body: Value) -> Result<Entry> {
+        self.request("PUT", &format!("state/{}", escape(key)), body)
+    }
+
+    fn if_present<T: DeserializeOwned>(
+        &self,
+        verb: &str,
+        at: &str,
+        key: &str,
+    ) -> Result<Option<T>> {
+        match self.request(verb, &format!("{at}/{}", escape(key)), ()) {
+            Err(Error::Refused(no)) if no.status == 404 && no.field == "key" => Ok(None),
+            other => other.map(Some),
+        }
+    }
+}

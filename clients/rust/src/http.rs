@@ -1,0 +1,216 @@
+//! Requests to the daemon, and the rules for repeating them.
+
+use crate::connection::{connect, Connection, Fallible};
+use crate::error::{unavailable, Error, Refusal, Result};
+use crate::monitor::Monitor;
+use crate::options::{is_word, Endpoint, Options};
+use serde_json::Value;
+use std::io::{self, ErrorKind, Read};
+use std::net::{Shutdown, TcpStream};
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+const IDLE_CONNECTIONS_MAX: usize = 8;
+
+pub struct Http {
+    pub timeout: Duration,
+    options: Options,
+    pool: Monitor<Pool>,
+}
+
+#[derive(Default)]
+struct Pool {
+    is_closed: bool,
+    overlay: Option<String>,
+    endpoint: Option<Arc<Endpoint>>,
+    idle: Vec<Connection>,
+    sockets: Vec<Weak<TcpStream>>, // Also those in use, so that `close` can interrupt them.
+}
+
+pub struct Call<'a> {
+    method: &'a str,
+    path: &'a str,
+    body: Option<String>,
+    pub extra_time: Duration,
+}
+
+pub fn call<'a>(method: &'a str, path: &'a str, body: Value) -> Call<'a> {
+    let body = (!body.is_null()).then(|| body.to_string());
+    Call { method, path, body, extra_time: Duration::ZERO }
+}
+
+pub fn escape(text: &str) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
+    let one = |byte| if is_plain(byte) { char::from(byte).into() } else { format!("%{byte:02X}") };
+    text.bytes().map(one).collect()
+}
+
+pub fn pause_after(failures: u32) -> Duration {
+    Duration::from_millis((20 << failures.min(5)).min(500))
+}
+
+pub fn cut(socket: &Weak<TcpStream>) {
+    // It fails only if the connection has ended already.
+    socket.upgrade().map(|socket| socket.shutdown(Shutdown::Both));
+}
+
+fn set_timeout(socket: &TcpStream, timeout: Duration) -> io::Result<()> {
+    socket.set_read_timeout(Some(timeout)).and(socket.set_write_timeout(Some(timeout)))
+}
+
+impl Http {
+    pub fn new(options: Options) -> Self {
+        let timeout = options.timeout.unwrap_or(Duration::from_secs(30));
+        let pool = Monitor::new(Pool { overlay: options.overlay.clone(), ..Pool::default() });
+        Self { timeout: timeout.max(Duration::from_millis(1)), options, pool }
+    }
+
+    /// Repeats the request until the timeout, while that cannot repeat its effect.
+    pub fn request(&self, call: &Call) -> Result<Value> {
+        let (begun, mut has_new_token, mut failures) = (Instant::now(), false, 0);
+        loop {
+            let (result, mut pause) = (self.once(call), pause_after(failures));
+            match &result {
+                Err(Error::Unavailable { was_sent, .. }) if !was_sent || call.method == "GET" => {}
+                Err(Error::Refused(no)) if matches!(no.status, 429 | 503) => {
+                    pause = pause.max(no.retry_after)
+                }
+                Err(Error::Refused(no)) if no.status == 401 && !has_new_token => {
+                    has_new_token = true
+                }
+                _ => return result,
+            }
+            if self.timeout.saturating_sub(begun.elapsed()) < pause {
+                return result;
+            }
+            self.sleep(pause)?;
+            failures += 1;
+        }
+    }
+
+    pub fn once(&self, call: &Call) -> Result<Value> {
+        let result = self.open(call).and_then(|connection| self.finish(call, connection));
+        if let Err(Error::Unavailable { .. } | Error::Refused(Refusal { status: 401, .. })) = result
+        {
+            self.reset();
+        }
+        result
+    }
+
+    /// Returns the connection before the body of the answer.
+    pub fn open(&self, call: &Call) -> Result<Connection> {
+        if !is_word(call.method) || !is_word(call.path) {
+            return Err(Error::Invalid("a method or a path must be ASCII without spaces".into()));
+        }
+        let (path, mut connection) = (self.absolute(call.path)?, self.take()?);
+        let timeout = self.timeout.saturating_add(call.extra_time);
+        set_timeout(&connection.socket, timeout).map_err(unavailable)?;
+        let sent = connection.send(call.method, &path, &call.body);
+        let status = sent.map_err(|error| no_answer(call, &*error))?;
+        if status < 300 {
+            return Ok(connection);
+        }
+        let retry_after =
+            Duration::from_secs(connection.header("retry-after").parse().unwrap_or(0));
+        let plain = Refusal { detail: format!("HTTP {status}"), ..Refusal::default() };
+        let problem = self.finish(call, connection).and_then(|it| Ok(serde_json::from_value(it)?));
+        Err(Error::Refused(Refusal { status, retry_after, ..problem.unwrap_or(plain) }))
+    }
+
+    /// Fails at once when the client is closed.
+    pub fn sleep(&self, pause: Duration) -> Result<()> {
+        (!self.pool.wait(pause, |pool| pool.is_closed).is_closed).then_some(()).ok_or(Error::Closed)
+    }
+
+    pub fn check_open(&self) -> Result<()> {
+        (!self.pool.lock().is_closed).then_some(()).ok_or(Error::Closed)
+    }
+
+    /// The next request looks for the daemon and the token again.
+    pub fn reset(&self) {
+        self.pool.update(|pool| (pool.endpoint, pool.idle) = (None, Vec::new()));
+    }
+
+    pub fn close(&self) {
+        self.pool.lock().is_closed = true;
+        self.reset();
+        self.pool.lock().sockets.iter().for_each(cut);
+    }
+
+    fn finish(&self, call: &Call, mut connection: Connection) -> Result<Value> {
+        let mut content = Vec::new();
+        connection.read_to_end(&mut content).map_err(|error| no_answer(call, &error))?;
+        let answer = match connection.header("content-type").contains("json") {
+            _ if content.is_empty() => Value::Null,
+            true => serde_json::from_slice(&content).map_err(|error| no_answer(call, &error))?,
+            false => String::from_utf8_lossy(&content).into(),
+        };
+        let mut pool = self.pool.lock();
+        if matches!(&pool.endpoint, Some(current) if Arc::ptr_eq(current, &connection.endpoint))
+            && pool.idle.len() < IDLE_CONNECTIONS_MAX
+            && connection.header("connection") != "close"
+        {
+            pool.idle.push(connection);
+        }
+        Ok(answer)
+    }
+
+    fn take(&self) -> Result<Connection> {
+        self.check_open()?;
+        let mut pool = self.pool.lock();
+        if let Some(idle) = std::iter::from_fn(|| pool.idle.pop()).find(Connection::is_usable) {
+            return Ok(idle);
+        }
+        let to = pool.endpoint.take().map_or_else(|| self.options.find().map(Arc::new), Ok)?;
+        pool.endpoint = Some(to.clone());
+        drop(pool);
+        let failed = |error| unavailable(format!("cannot reach the daemon at {}: {error}", to.url));
+        self.connect(to.clone()).map_err(failed)
+    }
+
+    fn connect(&self, to: Arc<Endpoint>) -> Fallible<Connection> {
+        let socket = Arc::new(connect(&to.url, self.timeout)?);
+        set_timeout(&socket, self.timeout)?;
+        self.pool.lock().sockets.retain(|each| each.strong_count() > 0);
+        self.pool.lock().sockets.push(Arc::downgrade(&socket));
+        self.check_open()?;
+        Connection::new(to, socket, self.options.ca.as_deref())
+    }
+
+    fn absolute(&self, path: &str) -> Result<String> {
+        if path.starts_with('/') {
+            return Ok(path.into());
+        }
+        let known = self.pool.lock().overlay.clone();
+        Ok(format!("/v1/overlays/{}/{path}", escape(&known.map_or_else(|| self.overlay(), Ok)?)))
+    }
+
+    fn overlay(&self) -> Result<String> {
+        let list = match self.once(&call("GET", "/v1/overlays", Value::Null)) {
+            // The caller's own request was not sent.
+            Err(Error::Unavailable { reason, .. }) => return Err(unavailable(reason)),
+            other => other?,
+        };
+        let overlays = list["overlays"].as_array().into_iter().flatten();
+        match overlays.filter_map(|each| each["name"].as_str()).collect::<Vec<_>>()[..] {
+            [] => Err(unavailable("the daemon has no overlay; create or join one")),
+            [only] => Ok(self.pool.lock().overlay.insert(only.into()).clone()),
+            ref names => Err(Error::Refused(Refusal {
+                status: 400,
+                detail: format!("the daemon has the overlays {}", names.join(", ")),
+                cure: "name one in the option overlay, or in GRAPEVINE_OVERLAY".into(),
+                field: "overlay".into(),
+                retry_after: Duration::ZERO,
+            })),
+        }
+    }
+}
+
+pub fn no_answer(call: &Call, error: &(dyn std::error::Error + 'static)) -> Error {
+    let why = match error.downcast_ref().map(io::Error::kind) {
+        Some(ErrorKind::WouldBlock) => "the daemon is silent".into(),
+        Some(ErrorKind::UnexpectedEof) => "the connection to the daemon was lost".into(),
+        _ => error.to_string(),
+    };
+    Error::Unavailable { reason: format!("{} {}: {why}", call.method, call.path), was_sent: true }
+}

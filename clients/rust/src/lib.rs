@@ -1,0 +1,30 @@
+//! The client of the Grapevine gossip daemon, for Unix. Begin with [`Client::new`].
+//!
+//! Calls block, and threads can share all types. Failures in the background go to the `log` crate.
+//! The feature `tls` adds `https://`. The feature `stream` makes a [`Subscription`] a `Stream`.
+#![forbid(unsafe_code)]
+
+mod builders;
+mod client;
+mod connection;
+mod error;
+mod http;
+mod lookup;
+mod monitor;
+mod options;
+mod queries;
+mod registration;
+mod session;
+mod subscription;
+pub mod testing;
+mod values;
+
+pub use builders::{Check, Filter, Service};
+pub use client::Client;
+pub use error::{Error, Refusal, Result};
+pub use lookup::Lookup;
+pub use options::Options;
+pub use queries::{Answer, Handler, Query, QueryResult, Reply};
+pub use registration::{DrainResult, Health, Reader, Registration};
+pub use subscription::Subscription;
+pub use values::{Entry, Event, Instance, Item, Member};

@@ -1,0 +1,41 @@
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::{task::Waker, time::Duration};
+
+/// Ignores poison, because a `drop` that a panic runs must not panic again.
+pub fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Guards a state, and lets threads and one task wait for changes of it.
+#[derive(Default)]
+pub struct Monitor<T: ?Sized> {
+    changed: Condvar,
+    pub waker: Mutex<Option<Waker>>,
+    state: Mutex<T>,
+}
+
+impl<T: ?Sized> Monitor<T> {
+    pub fn lock(&self) -> MutexGuard<'_, T> {
+        lock(&self.state)
+    }
+
+    pub fn update<R>(&self, change: impl FnOnce(&mut T) -> R) -> R {
+        let result = change(&mut self.lock());
+        self.changed.notify_all();
+        let waker = lock(&self.waker).take();
+        waker.into_iter().for_each(Waker::wake);
+        result
+    }
+}
+
+impl<T> Monitor<T> {
+    pub fn new(state: T) -> Self {
+        Self { changed: Condvar::new(), waker: Mutex::default(), state: Mutex::new(state) }
+    }
+
+    /// Also returns after the timeout.
+    pub fn wait(&self, timeout: Duration, is_done: impl Fn(&T) -> bool) -> MutexGuard<'_, T> {
+        let result = self.changed.wait_timeout_while(self.lock(), timeout, |state| !is_done(state));
+        result.unwrap_or_else(PoisonError::into_inner).0
+    }
+}

@@ -1,0 +1,144 @@
+use crate::session::{spawn, until_closed, Handle, Kind};
+use crate::{Client, Filter, Item, Result};
+use serde::Deserialize;
+use serde_json::{json, Value};
+use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, Instant};
+
+const DELIVERED: [&str; 8] =
+    ["event", "gap", "missed", "state_reload", "member", "record", "state", "service"];
+
+/// Delivers items in order, until it is dropped or closed.
+#[derive(Debug)]
+#[must_use = "dropping it ends the subscription"]
+pub struct Subscription(Handle<Queue>);
+
+#[derive(Default)]
+struct Queue {
+    filter: Value,
+    /// Each with its cursor, and whether that is whole. The daemon limits their size.
+    unread: VecDeque<(Option<Item>, String, bool)>,
+    position: BTreeMap<String, String>, // The entries of the cursor, by their keys.
+}
+
+impl Queue {
+    fn pass(&mut self, cursor: &str) {
+        for entry in cursor.split_terminator(',') {
+            self.position.insert(entry.split(':').next().unwrap_or(entry).into(), entry.into());
+        }
+    }
+
+    fn cursor(&self) -> String {
+        self.position.values().cloned().collect::<Vec<_>>().join(",")
+    }
+
+    fn pop(&mut self) -> Option<Item> {
+        let (item, cursor, is_whole) = self.unread.pop_front()?;
+        if is_whole {
+            self.position.clear();
+        }
+        self.pass(&cursor);
+        item
+    }
+}
+
+impl Kind for Queue {
+    fn body(&self) -> Option<Value> {
+        let mut body = self.unread.is_empty().then(|| self.filter.clone())?;
+        if !self.position.is_empty() {
+            body["cursor"] = json!(self.cursor());
+            body.as_object_mut()?.remove("from");
+        }
+        Some(body)
+    }
+
+    fn accepted(&mut self, answer: &Value) {
+        if self.position.is_empty() {
+            self.pass(answer["cursor"].as_str().unwrap_or_default());
+        }
+    }
+
+    fn take(&mut self, wire: &Value) -> Result<()> {
+        let [kind, cursor] = ["type", "cursor"].map(|key| wire[key].as_str().unwrap_or_default());
+        let item = DELIVERED.contains(&kind).then(|| Item::deserialize(wire)).transpose()?;
+        self.unread.push_back((item, cursor.into(), matches!(kind, "position" | "paused")));
+        Ok(())
+    }
+}
+
+impl Client {
+    /// Follows what the filter names.
+    pub fn subscribe(&self, Filter(mut filter): Filter) -> Result<Subscription> {
+        let is_named = |key: &str| filter[key] == true || !filter[key][0].is_null();
+        let has_others = ["members", "records", "state", "services"].into_iter().any(is_named);
+        filter["events"] = json!(is_named("topics") || !has_others);
+        let cursor = filter.as_object_mut().and_then(|all| all.remove("cursor"));
+        let mut queue = Queue { filter, ..Queue::default() };
+        queue.pass(cursor.as_ref().and_then(Value::as_str).unwrap_or_default());
+        Handle::add(self, "subscriptions", queue).map(Subscription)
+    }
+}
+
+impl Subscription {
+    /// Waits for each item. It ends when the subscription is closed, or after the first error.
+    pub fn iter(&self) -> impl Iterator<Item = Result<Item>> + '_ {
+        until_closed(|| self.recv_timeout(Duration::MAX)).filter_map(Result::transpose)
+    }
+
+    /// The next item, or `None` after the timeout.
+    pub fn recv_timeout(&self, timeout: Duration) -> Result<Option<Item>> {
+        let begun = Instant::now();
+        loop {
+            let left = timeout.saturating_sub(begun.elapsed());
+            let mut part = self.0.wait(left, |part| !part.kind.unread.is_empty())?;
+            if part.kind.unread.is_empty() {
+                return Ok(None);
+            }
+            if part.kind.unread.len() == 1 && !part.is_attached {
+                // Another thread asks for more, so that this call keeps its timeout. That thread
+                // needs our lock, and so finds the queue empty. The part keeps a refusal.
+                let (session, name) = (self.0.client.session().clone(), self.0.name);
+                spawn(move || session.attach(name).unwrap_or_else(|no| log::error!("{no}")))?;
+            }
+            if let Some(item) = part.kind.pop() {
+                return Ok(Some(item));
+            }
+        }
+    }
+
+    /// The position after the last item that you have received. Store it to continue there.
+    pub fn cursor(&self) -> String {
+        self.0.part.lock().kind.cursor()
+    }
+
+    /// Ends it, and wakes those who wait for an item.
+    pub fn close(&self) {
+        self.0.close();
+    }
+}
+
+#[cfg(feature = "stream")]
+mod stream {
+    use crate::{monitor::lock, Error, Item, Result, Subscription};
+    use std::task::{Context, Poll};
+
+    impl futures_core::Stream for Subscription {
+        type Item = Result<Item>;
+
+        fn poll_next(
+            self: std::pin::Pin<&mut Self>,
+            task: &mut Context,
+        ) -> Poll<Option<Self::Item>> {
+            *lock(&self.0.part.waker) = Some(task.waker().clone());
+            match self.recv_timeout(std::time::Duration::ZERO) {
+                Ok(None) => Poll::Pending,
+                Err(Error::Closed) => Poll::Ready(None),
+                Ok(Some(item)) => Poll::Ready(Some(Ok(item))),
+                Err(error) => {
+                    self.0.part.lock().error = Some(Error::Closed);
+                    Poll::Ready(Some(Err(error)))
+                }
+            }
+        }
+    }
+}
