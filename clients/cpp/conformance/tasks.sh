@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# For clients/conformance/tool.sh. CXXFLAGS=-fsanitize=thread builds everything with a sanitizer.
+# For clients/conformance/tool.sh. It reads CXXFLAGS, such as "-fsanitize=thread -Wno-tsan".
 
 sources() { find include src examples conformance -name '*.[ch]pp'; }
 
