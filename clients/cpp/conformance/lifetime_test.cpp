@@ -50,21 +50,26 @@ void close_ends_waits_and_leaves_nothing(const TestGroup& group) {
     std::stop_source stop;
     stop.request_stop();
     expect(!items.next(1ms) && !items.next(stop.get_token()) && !items.is_closed());
-    std::atomic<bool> has_begun = false, has_ended = false;
-    const auto handler = client.serve("slow", [&](const Query& query) {
-        has_begun = true;
+    std::atomic<int> running = 0;
+    const auto hold = [&](const Query& query) {
+        ++running;
         until([&] { return query.stop.stop_requested(); });
-        has_ended = true;
+        --running;
         return "";
-    });
+    };
+    // The handler of another client keeps the query open, so only close() can end the request.
+    Client other = group.client(0);
+    const auto own_handler = client.serve("own", hold), other_handler = other.serve("other", hold);
+    other.ask("own", "", {}, 10ms);
     std::jthread reader(
         [&] { expect(!items.next(std::chrono::hours::max()) && items.is_closed()); });
-    std::jthread asker([&] { expect(throws<Closed>([&] { client.ask("slow", "", {}, 30s); })); });
-    until([&] { return has_begun.load(); });
+    std::jthread asker([&] { expect(throws<Closed>([&] { client.ask("other", "", {}, 30s); })); });
+    until([&] { return running == 2; });
     client.close();
-    expect(has_ended);
+    expect(running == 1);
     reader.join();
     asker.join();
+    other.close();
     expect(count_in("/proc/self/fd") == descriptors);
     until([&] { return count_in("/proc/self/task") <= threads; });
 }
