@@ -25,16 +25,19 @@ bool is_pipe(const std::filesystem::path& path) {
     return type_of_file(path) == std::filesystem::file_type::fifo;
 }
 
-Outcome<void> check_certificate(const std::string& certificate, const std::string& key) {
-    if (certificate.empty() || is_pipe(certificate) || is_pipe(key)) return {};
-    return runtime::check_tls_files(certificate, key);
+Outcome<void> check_certificate(const std::string& certificate, const std::string& key,
+                                const std::string& authorities = "") {
+    if (certificate.empty() || is_pipe(certificate) || is_pipe(key) || is_pipe(authorities))
+        return {};
+    return runtime::check_tls_files(certificate, key, authorities);
 }
 
 Outcome<void> check_old_settings(const GossiperlConfig& config) {
     if (!config.is_rest_on || is_pipe(config.settings_file)) return {};
     const auto settings = GV_TRY(read_configured_settings(config.settings_file));
     if (!settings || !settings->rest_tls) return {};
-    return check_certificate(settings->rest_tls->certificate_file, settings->rest_tls->key_file);
+    return check_certificate(settings->rest_tls->certificate_file, settings->rest_tls->key_file,
+                             settings->rest_tls->authorities_file);
 }
 
 /// The start makes the folder and its missing parents.

@@ -33,8 +33,11 @@ Outcome<std::unique_ptr<OldRest>> OldRest::open(runtime::Loop& loop, control::Co
     auto found = GV_TRY(read_configured_settings(config.settings_file));
     if (!found) {
         runtime::log::warn("gossiperl",
-                           "{} does not exist: the old REST API has no logins, and answers 412",
-                           kDefaultSettingsJson);
+                           "neither {} nor {} has settings: the old REST API has no logins, and "
+                           "answers 412; name the file with --gossiperl-settings",
+                           kDefaultSettingsJson, kOldPackageFolder);
+    } else {
+        runtime::log::info("gossiperl", "the settings are those of {}", found->file);
     }
     rest->settings_ = std::move(found).value_or(SettingsJson{});
     for (const std::string& warning : rest->settings_.warnings) {
@@ -57,7 +60,8 @@ Outcome<std::unique_ptr<OldRest>> OldRest::open(runtime::Loop& loop, control::Co
     options.body_bytes_max = kOldRequestBodyBytesMax;
     if (rest->settings_.rest_tls) {
         options.tls = runtime::HttpTls{rest->settings_.rest_tls->certificate_file,
-                                       rest->settings_.rest_tls->key_file};
+                                       rest->settings_.rest_tls->key_file,
+                                       rest->settings_.rest_tls->authorities_file};
     }
     rest->server_.emplace(GV_TRY(runtime::HttpServer::listen(
         loop, options,

@@ -54,7 +54,7 @@ struct HttpConfig {
 /// Serves scripts and clients of gossiperl.
 struct GossiperlConfig {
     bool is_rest_on = false;    ///< The old REST API, as settings.json configures it.
-    std::string settings_file;  ///< Empty: /etc/gossiperl/settings.json if it exists.
+    std::string settings_file;  ///< Empty: where the original looks for it.
     std::string rest_bind;      ///< "ip:port"; empty: the one in settings.json.
 };
 

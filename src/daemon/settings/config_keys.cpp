@@ -230,7 +230,8 @@ const OwnKey kDaemonKeys[] = {
         {.default_text = "off", .own_flag = "--gossiperl", .alone = "on"}),
     own("gossiperl.settings", at<&Config::gossiperl, &GossiperlConfig::settings_file>,
         KeyType::path, {}, "The settings.json to read.",
-        {.default_words = "/etc/gossiperl/settings.json, if it exists"}),
+        {.default_words =
+             "/etc/gossiperl/settings.json, else that of the package in /opt/gossiperl"}),
     own("gossiperl.rest_bind", at<&Config::gossiperl, &GossiperlConfig::rest_bind>,
         KeyType::address, {}, "The address of the old REST API.",
         {.default_words = "rest_ip and rest_port of settings.json, else 0.0.0.0:8080"}),

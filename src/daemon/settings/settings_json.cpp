@@ -4,9 +4,11 @@
 #include <array>
 #include <boost/json/value.hpp>
 #include <concepts>
+#include <cstring>
 #include <filesystem>
 #include <fmt/core.h>
 #include <initializer_list>
+#include <utility>
 
 #include "api/json/json_value.hpp"
 #include "base/bytes.hpp"
@@ -134,14 +136,27 @@ Outcome<void> read_bind(const Section& top, SettingsJson& settings) {
     return {};
 }
 
-Outcome<void> read_tls(const Section& top, SettingsJson& settings) {
+/// Also true if we may not look, so that reading it reports that.
+bool may_exist(const std::filesystem::path& path) {
+    std::error_code in_the_type;
+    return std::filesystem::status(path, in_the_type).type() !=
+           std::filesystem::file_type::not_found;
+}
+
+Outcome<void> read_tls(const Section& top, const std::filesystem::path& priv,
+                       SettingsJson& settings) {
     const auto section = GV_TRY(top.section("rest_ssl"));
     if (!section) return {};
     const auto folder = std::filesystem::path(settings.file).parent_path();
     const auto path_at = [&](std::string_view key) -> Outcome<std::string> {
         const std::string written = GV_TRY(section->read_needed(key));
         const auto expanded = runtime::expand_path(written, folder);
-        if (expanded) return (folder / expanded->path).lexically_normal().string();
+        if (expanded) {
+            const auto beside = folder / expanded->path;
+            const bool is_in_priv = !priv.empty() && may_exist(priv / written) &&
+                                    (settings.file == kDefaultSettingsJson || !may_exist(beside));
+            return (is_in_priv ? priv / written : beside).lexically_normal().string();
+        }
         return refuse(Refusal::Code::invalid,
                       fmt::format("{}: {}: {}", settings.file, section->place_of(key),
                                   expanded.error().message),
@@ -149,13 +164,16 @@ Outcome<void> read_tls(const Section& top, SettingsJson& settings) {
     };
     std::string certificate = GV_TRY(path_at("certfile"));
     std::string key = GV_TRY(path_at("keyfile"));
-    settings.rest_tls = {std::move(certificate), std::move(key)};
-    const bool has_chain = section->has("cacertfile");
+    std::string authorities;
+    if (section->has("cacertfile")) authorities = GV_TRY(path_at("cacertfile"));
     section->warn_of_unknown(settings.warnings);
-    if (has_chain) {
+    // Earlier releases started without it.
+    if (!authorities.empty() && !may_exist(authorities)) {
         settings.warnings.push_back(
-            settings.file + ": rest_ssl.cacertfile is not read; append the chain to certfile");
+            fmt::format("{}: rest_ssl.cacertfile: {} does not exist, so no chain is sent",
+                        settings.file, std::exchange(authorities, {})));
     }
+    settings.rest_tls = {std::move(certificate), std::move(key), std::move(authorities)};
     return {};
 }
 
@@ -279,13 +297,14 @@ Outcome<json::value> parse(std::string_view text, const std::string& file) {
 
 }  // namespace
 
-Outcome<SettingsJson> read_settings_text(std::string_view text, const std::string& file) {
+Outcome<SettingsJson> read_settings_text(std::string_view text, const std::string& file,
+                                         const std::string& priv) {
     const json::value value = GV_TRY(parse(text, file));
     SettingsJson settings;
     settings.file = file;
     const Section top(settings.file, "", value.get_object());
     GV_TRY_VOID(read_bind(top, settings));
-    GV_TRY_VOID(read_tls(top, settings));
+    GV_TRY_VOID(read_tls(top, priv, settings));
     settings.credentials.rest_user = GV_TRY(read_login(top, "rest_user", settings.warnings));
     settings.credentials.superuser = GV_TRY(read_login(top, "superuser", settings.warnings));
     GV_TRY_VOID(read_statistics(top, settings));
@@ -293,19 +312,37 @@ Outcome<SettingsJson> read_settings_text(std::string_view text, const std::strin
     return settings;
 }
 
-Outcome<std::optional<SettingsJson>> read_settings(const std::vector<std::string>& files) {
+Outcome<std::optional<SettingsJson>> read_settings(const std::vector<std::string>& files,
+                                                   const std::string& priv) {
     for (const std::string& file : files) {
         const auto content = runtime::read_text_file(file, kSettingsJsonBytesMax);
         if (!content && content.error().code == Refusal::Code::not_found) continue;
         if (!content) return std::unexpected(content.error());
-        return GV_TRY(read_settings_text(*content, file));
+        return GV_TRY(read_settings_text(*content, file, priv));
     }
     return std::nullopt;
 }
 
+std::string find_priv_folder(std::string_view package) {
+    std::string highest;
+    std::error_code absent;  // Then the daemon reports that it has found no settings.
+    std::filesystem::directory_iterator at(std::filesystem::path(package) / "lib", absent);
+    for (; at != std::filesystem::directory_iterator(); at.increment(absent)) {
+        const std::string priv = at->path() / "priv";
+        if (!at->path().filename().string().starts_with("gossiperl-") || !may_exist(priv)) continue;
+        if (::strverscmp(priv.c_str(), highest.c_str()) > 0) highest = priv;
+    }
+    return highest;
+}
+
 Outcome<std::optional<SettingsJson>> read_configured_settings(const std::string& named) {
-    if (named.empty()) return read_settings({std::string(kDefaultSettingsJson)});
-    auto settings = GV_TRY(read_settings({named}));
+    const std::string priv = find_priv_folder(kOldPackageFolder);
+    if (named.empty()) {
+        std::vector<std::string> files = {std::string(kDefaultSettingsJson)};
+        if (!priv.empty()) files.push_back(priv + "/settings.json");
+        return read_settings(files, priv);
+    }
+    auto settings = GV_TRY(read_settings({named}, priv));
     if (settings) return settings;
     return refuse(Refusal::Code::not_found, named + " does not exist",
                   "name the settings.json of the original, or leave it out", "gossiperl.settings");

@@ -39,6 +39,7 @@ struct SettingsJson {
     struct Tls {
         std::string certificate_file;
         std::string key_file;
+        std::string authorities_file;  ///< Empty: none.
     };
 
     std::string file;
@@ -50,12 +51,14 @@ struct SettingsJson {
     std::vector<std::string> warnings;
 };
 
-/// Reads the text of a settings.json. `file` names it, and the paths in it count from its folder.
+/// Reads the text of a settings.json. `file` names it. The original counts relative paths from the
+/// folder `priv` of its package, wherever the file is. So does this, for the default file; other
+/// files count from their own folder. A path that exists in only one of the two is taken there.
 ///
 ///     rest_ip              "0.0.0.0"      an IP literal
 ///     rest_port            8080
 ///     rest_num_acceptors                  accepted, without effect
-///     rest_ssl             plain HTTP     {certfile, keyfile, cacertfile}; the last has no effect
+///     rest_ssl             plain HTTP     {certfile, keyfile, cacertfile}
 ///     superuser, rest_user nobody         {username, password}
 ///     statictics_backend   off            or statistics_backend: {enabled, engine, options}
 ///
@@ -68,17 +71,22 @@ struct SettingsJson {
 /// continued without TLS, passwords or statistics. The refusal contains the place but never the
 /// value. Unknown keys are warnings.
 [[nodiscard]] Outcome<SettingsJson> read_settings_text(std::string_view text,
-                                                       const std::string& file);
+                                                       const std::string& file,
+                                                       const std::string& priv = "");
 
 /// Reads the first of these files that exists; nothing if none exists. Refuses a file that cannot
 /// be read, or is larger than `kSettingsJsonBytesMax`.
 [[nodiscard]] Outcome<std::optional<SettingsJson>> read_settings(
-    const std::vector<std::string>& files);
+    const std::vector<std::string>& files, const std::string& priv = "");
 
 inline constexpr std::string_view kDefaultSettingsJson = "/etc/gossiperl/settings.json";
+inline constexpr std::string_view kOldPackageFolder = "/opt/gossiperl";
+
+/// "PACKAGE/lib/gossiperl-VERSION/priv" of the highest version; empty if there is none.
+[[nodiscard]] std::string find_priv_folder(std::string_view package);
 
 /// Reads the file of `gossiperl.settings`, which must exist. If that is empty, it reads the default
-/// file, which need not exist.
+/// file or else that of the original's package, which need not exist.
 [[nodiscard]] Outcome<std::optional<SettingsJson>> read_configured_settings(
     const std::string& named);
 

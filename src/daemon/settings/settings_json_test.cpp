@@ -1,5 +1,6 @@
 #include "daemon/settings/settings_json.hpp"
 
+#include <filesystem>
 #include <gtest/gtest.h>
 
 #include "daemon/limits.hpp"
@@ -60,7 +61,7 @@ TEST(SettingsJson, everything_that_is_said_arrives) {
     EXPECT_EQ(settings->influx->password, "p");
     EXPECT_TRUE(settings->influx->is_https);
     EXPECT_EQ(settings->influx->timeout, std::chrono::milliseconds(250));
-    EXPECT_EQ(settings->warnings.size(), 2U);  // The acceptors and the CA.
+    EXPECT_EQ(settings->warnings.size(), 2U);  // The acceptors, and the CA that is missing.
 }
 
 TEST(SettingsJson, keys_may_stand_in_any_order) {
@@ -233,6 +234,28 @@ TEST(SettingsJson, the_first_file_that_exists_is_read) {
     EXPECT_EQ((*read_settings({first, second}))->file, first);
     ASSERT_TRUE(runtime::write_file_atomic(first, as_bytes("{")));
     EXPECT_FALSE(read_settings({first, second}));
+}
+
+TEST(SettingsJson, relative_paths_are_found_in_the_newest_package) {
+    const auto folder = runtime::TemporaryDirectory::make("settings");
+    const std::string package = folder->path().string();
+    EXPECT_EQ(find_priv_folder(package), "");
+    for (const char* name : {"gossiperl-1.3.6", "gossiperl-1.3.10", "other-2"}) {
+        std::filesystem::create_directories(folder->path() / "lib" / name / "priv");
+    }
+    const std::string priv = find_priv_folder(package);
+    ASSERT_EQ(priv, package + "/lib/gossiperl-1.3.10/priv");
+    for (const std::string& file : {priv + "/c.pem", priv + "/ca.pem", package + "/c.pem"}) {
+        ASSERT_TRUE(runtime::write_file_atomic(file, as_bytes("x")));
+    }
+    constexpr std::string_view kText =
+        R"({"rest_ssl": {"cacertfile": "ca.pem", "certfile": "c.pem", "keyfile": "k.pem"}})";
+    const auto usual = read_settings_text(kText, "/etc/gossiperl/settings.json", priv)->rest_tls;
+    EXPECT_EQ(usual->certificate_file, priv + "/c.pem");
+    EXPECT_EQ(usual->key_file, "/etc/gossiperl/k.pem");
+    const auto copied = read_settings_text(kText, package + "/settings.json", priv)->rest_tls;
+    EXPECT_EQ(copied->certificate_file, package + "/c.pem");
+    EXPECT_EQ(copied->authorities_file, priv + "/ca.pem");
 }
 
 TEST(SettingsJson, a_file_above_the_limit_is_refused) {

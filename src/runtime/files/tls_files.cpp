@@ -13,8 +13,9 @@ Outcome<void> check_pem_file(const std::filesystem::path& file) {
 }
 
 Outcome<void> check_tls_files(const std::filesystem::path& certificate,
-                              const std::filesystem::path& key) {
-    const auto loaded = make_server_tls({certificate, key});
+                              const std::filesystem::path& key,
+                              const std::filesystem::path& authorities) {
+    const auto loaded = make_server_tls({certificate, key, authorities});
     if (loaded) return {};
     GV_TRY_VOID(check_pem_file(certificate));
     GV_TRY_VOID(check_pem_file(key));

@@ -10,8 +10,9 @@ namespace grapevine::runtime {
 /// only says "no start line" for the latter.
 Outcome<void> check_pem_file(const std::filesystem::path& file);
 
-/// Loads both files as an HTTP server does, and starts nothing.
+/// Loads the files as an HTTP server does, and starts nothing.
 Outcome<void> check_tls_files(const std::filesystem::path& certificate,
-                              const std::filesystem::path& key);
+                              const std::filesystem::path& key,
+                              const std::filesystem::path& authorities = {});
 
 }  // namespace grapevine::runtime

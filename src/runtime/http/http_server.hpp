@@ -94,6 +94,8 @@ public:
 struct HttpTls {
     std::filesystem::path certificate_file;  ///< PEM, the chain from the leaf up.
     std::filesystem::path key_file;          ///< PEM, without a passphrase.
+    /// PEM; empty: none. If `certificate_file` has only the leaf, its chain is taken from here.
+    std::filesystem::path authorities_file{};
 };
 
 /// A Unix socket that the processes of its owner can use, and of root.

@@ -167,6 +167,11 @@ Outcome<TlsContext> make_server_tls(const HttpTls& files) {
     GV_TRY_VOID(check_file(failure,
                            fmt::format("the key {} with the certificate {}", key, certificate),
                            "give the PEM file of the key that the certificate was made for"));
+    if (files.authorities_file.empty()) return context;
+    const std::string authorities = files.authorities_file.string();
+    context->load_verify_file(authorities, failure);
+    GV_TRY_VOID(check_file(failure, fmt::format("the authorities in {}", authorities),
+                           "give a readable PEM file of certificates"));
     return context;
 }
 
