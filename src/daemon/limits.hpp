@@ -23,6 +23,9 @@ inline constexpr std::size_t kPublishBytesWaitingMax = 8 * 1024 * 1024;
 /// A member name of ours in an overlay of the old protocol: with it every digestAck still fits what
 /// a local client can read.
 inline constexpr std::size_t kOldNameBytesMax = 256;
+/// Bytes of the name of an overlay that is created over the old REST API: those of an Erlang atom.
+/// At the limit: refused.
+inline constexpr std::size_t kOldOverlayNameBytesMax = 255;
 /// Bytes that an application may put into one message: the largest datagram, less Base64 (3 bytes
 /// become 4), envelope, IV and padding.
 inline constexpr std::size_t kOldPayloadBytesMax = 48'000;

@@ -61,7 +61,8 @@ struct OverlayRemove : NamedOverlayCommand {
     using NamedOverlayCommand::NamedOverlayCommand;
 
     Attempt<void> run() override {
-        GV_TRY_VOID(check_name());
+        // Scripts of gossiperl may have created it.
+        GV_TRY_VOID(attempt(daemon::check_old_overlay_name(*name), ExitCode::usage));
         return remote.remove(path());
     }
 };

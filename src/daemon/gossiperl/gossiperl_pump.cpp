@@ -63,13 +63,13 @@ control::MemberEvent kind_of(client::MemberEvent event) {
 
 /// What an application may send: the protocol's own types are for daemons and clients alone.
 Outcome<void> check_message(const std::string& topic, const Bytes& payload) {
-    if (topic.empty() || topic.size() > kTopicBytesMax ||
+    if (topic.empty() || topic.size() > kOldTextBytesMax ||
         wire::gossiperl::is_internal_type(topic)) {
-        return refuse(
-            Refusal::Code::invalid,
-            fmt::format("'{}' cannot be the type of a message", printable(topic)),
-            fmt::format("use 1 to {} bytes, and none of the protocol's own types", kTopicBytesMax),
-            "topic");
+        return refuse(Refusal::Code::invalid,
+                      fmt::format("'{}' cannot be the type of a message", printable(topic)),
+                      fmt::format("use 1 to {} bytes, and none of the protocol's own types",
+                                  kOldTextBytesMax),
+                      "topic");
     }
     if (payload.size() > kOldPayloadBytesMax) {
         return refuse(

@@ -5,8 +5,10 @@
 #include <fmt/core.h>
 #include <limits>
 
+#include "api/limits.hpp"
 #include "base/error.hpp"
 #include "base/limits.hpp"
+#include "base/text/encoding.hpp"
 #include "client/gossiperl/uuid.hpp"
 #include "daemon/limits.hpp"
 #include "daemon/pump/interfaces.hpp"
@@ -80,8 +82,8 @@ std::vector<Refusal> check_gossiperl_settings(const Settings& settings) {
         for (const std::string& ip : ips) rules.require_ip("racks", ip);
         seeds += ips.size();
     }
-    rules.require(seeds <= kSeedsMax, "racks",
-                  fmt::format("{} seeds, more than {}", seeds, kSeedsMax),
+    rules.require(seeds <= kOldSeedsMax, "racks",
+                  fmt::format("{} seeds, more than {}", seeds, kOldSeedsMax),
                   "name a few: one that answers introduces all others");
     rules.require(settings.racks.contains(settings.rack_name), "rack_name",
                   fmt::format("there is no rack '{}'", printable(settings.rack_name)),
@@ -182,8 +184,10 @@ Outcome<Settings> completed(const std::string& overlay, Settings settings) {
     if (!settings.member_name) {
         std::array<std::uint8_t, 16> bits{};
         runtime::os_random(bits);
-        settings.member_name = fmt::format("{}{}:{}@{}", overlay, *settings.ip, settings.port,
-                                           client::uuid_text(bits));
+        const std::string end =
+            fmt::format("{}:{}@{}", *settings.ip, settings.port, client::uuid_text(bits));
+        const std::string begin = overlay.substr(0, kOldNameBytesMax - end.size());
+        settings.member_name = begin.substr(0, utf8_prefix_bytes(begin)) + end;
     }
     return settings;
 }

@@ -11,9 +11,11 @@
 #include "base/error.hpp"
 #include "base/limits.hpp"
 #include "base/text.hpp"
+#include "base/text/encoding.hpp"
 #include "client/topic_pattern.hpp"
 #include "control/choice/policy.hpp"
 #include "crypto/key_ring.hpp"
+#include "daemon/limits.hpp"
 #include "daemon/pump/group_sockets.hpp"
 #include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/config_values.hpp"
@@ -226,7 +228,13 @@ Outcome<void> check_overlay_name(std::string_view name) {
 }
 
 Outcome<void> check_old_overlay_name(std::string_view name) {
-    return check_name(name, kOverlayNameBytesMax, Case::either, "the overlay's name", "name");
+    const bool is_text = is_plain_name(name) && utf8_prefix_bytes(name) == name.size();
+    if (is_text && name.size() <= kOldOverlayNameBytesMax) return {};
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("'{}' cannot be the name of an overlay", printable(name)),
+                  fmt::format("use 1 to {} bytes of UTF-8 without control characters",
+                              kOldOverlayNameBytesMax),
+                  "name");
 }
 
 Outcome<void> check_member_name(std::string_view name) {

@@ -31,7 +31,7 @@ Outcome<std::array<std::uint8_t, 32>> parse_operator(std::string_view text);
 /// 1 to 64 of a-z, 0-9, '.', '_' and '-', beginning with a letter or digit.
 Outcome<void> check_overlay_name(std::string_view name);
 
-/// The same with A-Z: the original accepted any name, and scripts use such names.
+/// Of an overlay of the old REST API. The original accepted any name, and scripts use odd ones.
 Outcome<void> check_old_overlay_name(std::string_view name);
 
 /// 1 to 64 of A-Z, a-z, 0-9, '.', '_' and '-', beginning with a letter or digit.
