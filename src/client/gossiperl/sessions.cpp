@@ -23,6 +23,9 @@ constexpr std::string_view kAckSecret = "local";
 /// As long as all our ids.
 constexpr const char* kSomeUuid = "00000000-0000-4000-8000-000000000000";
 
+/// The age of a heartbeat that makes a client connect again: well above the 5 s that it tolerates.
+constexpr std::int64_t kStaleSeconds = 60;
+
 std::int64_t unix_seconds(WallTime wall) {
     return wall.unix_ms / 1000;
 }
@@ -36,6 +39,7 @@ bool is_readable_by_clients(const Letter& letter) {
 Sessions::Sessions(SessionSettings settings, const std::vector<SavedSession>& saved, Instant now,
                    std::uint64_t seed)
     : settings_(std::move(settings)),
+      started_at_(now),
       liveness_(settings_.times),
       redelivery_(settings_.redelivery),
       random_(seed) {
@@ -48,6 +52,7 @@ void Sessions::restore(const SavedSession& saved, Instant now) {
     Session& session = sessions_[saved.name];
     session.secret = saved.secret;
     session.address = saved.address;
+    session.is_heard = false;
     add_types(saved.name, session, saved.event_types);
     (void)liveness_.heard(now, saved.name, now);
 }
@@ -70,19 +75,23 @@ void Sessions::take(const Arrival& arrival, const Digest& digest) {
     if (digest.name.empty() || digest.name == settings_.own_name || !is_port) {
         return count(counters_.refused_field);
     }
-    Letter ack = in_envelope(digest_ack(arrival, digest));
+    const auto found = sessions_.find(digest.name);
+    const bool is_known = found != sessions_.end();
+    const bool is_new = !is_known || found->second.secret != digest.secret;
+    Letter ack = in_envelope(digest_ack(arrival, digest, is_new));
     if (!is_readable_by_clients(ack)) return count(counters_.refused_limit);
     Endpoint address = arrival.from;
     address.port = static_cast<std::uint16_t>(digest.port);
-    const auto found = sessions_.find(digest.name);
-    const bool is_new = found == sessions_.end();
+    if (is_new && is_known && found->second.is_heard) return count(counters_.refused_secret);
     if (is_new && !can_attach(digest.name, digest.secret)) return count(counters_.refused_limit);
-    if (!is_new && found->second.secret != digest.secret) return count(counters_.refused_secret);
     ++counters_.digests;
     // Before anything that may wait for a disk, because the client has a timeout.
     send(address, std::move(ack));
-    Session& session = is_new ? sessions_[digest.name] : found->second;
+    if (is_new && is_known) report(arrival.wall, liveness_.remove(digest.name));
+    Session& session = sessions_[digest.name];
     if (is_new) session.secret = digest.secret;
+    if (!session.is_heard) session.has_foreign_types = session.address != address;
+    session.is_heard = true;
     if (session.address != address) {
         session.address = address;
         redelivery_.move(digest.name, address);
@@ -101,6 +110,10 @@ void Sessions::take(const Arrival& arrival, const DigestSubscribe& subscribe) {
     const auto found = find_proven(subscribe.name, subscribe.secret);
     if (found == sessions_.end()) return;
     Session& session = found->second;
+    if (std::exchange(session.has_foreign_types, false)) {
+        remove_types(subscribe.name, session);
+        persist(subscribe.name, session);
+    }
     const std::size_t types_before = session.event_types.size();
     if (!add_types(subscribe.name, session, subscribe.event_types)) {
         return count(counters_.refused_limit);
@@ -159,6 +172,13 @@ void Sessions::deliver(Instant now, const Letter& letter) {
     if (seen_.insert(letter.id)) deliver_except(now, letter, std::nullopt);
 }
 
+void Sessions::deliver_to(Instant now, const std::string& name, const Letter& letter) {
+    const Endpoint& address = sessions_.at(name).address;
+    ++counters_.delivered;
+    redelivery_.start(now, name, address, letter);
+    send(address, letter);
+}
+
 void Sessions::advance(Instant now, WallTime wall) {
     assert(outbox_.is_empty());
     report(wall, liveness_.advance(now));
@@ -190,7 +210,8 @@ Sessions::ByName::iterator Sessions::find_proven(std::string_view name, std::str
 }
 
 bool Sessions::can_attach(std::string_view name, std::string_view secret) const {
-    if (sessions_.size() >= kLocalClientsMax || secret.size() > kOldTextBytesMax) return false;
+    const bool has_room = sessions_.size() < kLocalClientsMax || sessions_.contains(name);
+    if (!has_room || secret.size() > kOldTextBytesMax) return false;
     // Other clients must be able to read events about it: this is the longest one.
     const DigestEvent event{std::string(to_string(MemberEvent::unreachable)), std::string(name), 0};
     return is_readable_by_clients({kSomeUuid, event});
@@ -215,15 +236,19 @@ bool Sessions::add_types(const std::string& name, Session& session,
     return true;
 }
 
-void Sessions::forget(const std::string& name) {
-    const auto found = sessions_.find(name);
-    assert(found != sessions_.end());
-    for (const std::string& type : found->second.event_types) {
+void Sessions::remove_types(const std::string& name, Session& session) {
+    for (const std::string& type : std::exchange(session.event_types, {})) {
         const auto subscribers = subscribers_.find(type);
         subscribers->second.erase(name);
         if (subscribers->second.empty()) subscribers_.erase(subscribers);
     }
     redelivery_.stop_all(name);
+}
+
+void Sessions::forget(const std::string& name) {
+    const auto found = sessions_.find(name);
+    assert(found != sessions_.end());
+    remove_types(name, found->second);
     sessions_.erase(found);
     outbox_.push(Persist{name, std::nullopt});
 }
@@ -236,8 +261,9 @@ void Sessions::persist(const std::string& name, const Session& session) {
 // -- Messages to clients
 // ---------------------------------------------------------------------------------
 
-DigestAck Sessions::digest_ack(const Arrival& arrival, const Digest& digest) const {
-    const std::int64_t heartbeat = unix_seconds(arrival.wall);
+DigestAck Sessions::digest_ack(const Arrival& arrival, const Digest& digest, bool is_new) const {
+    const bool is_stale = is_new && arrival.now < started_at_ + settings_.handover;
+    const std::int64_t heartbeat = unix_seconds(arrival.wall) - (is_stale ? kStaleSeconds : 0);
     // The address at which this client sees us. Only ourselves, because each entry needs room in
     // the datagram.
     const DigestMember ourselves{settings_.own_name,
@@ -275,11 +301,7 @@ void Sessions::deliver_except(Instant now, const Letter& letter,
     const auto subscribers = subscribers_.find(application->type);
     if (subscribers == subscribers_.end()) return;
     for (const std::string& subscriber : subscribers->second) {
-        const Endpoint& address = sessions_.find(subscriber)->second.address;
-        if (publisher == address) continue;
-        ++counters_.delivered;
-        redelivery_.start(now, subscriber, address, letter);
-        send(address, letter);
+        if (publisher != sessions_.at(subscriber).address) deliver_to(now, subscriber, letter);
     }
 }
 
@@ -309,6 +331,11 @@ std::vector<Sessions::Client> Sessions::clients() const {
             {name, session.address, life->reachability, life->last_heard, session.event_types});
     }
     return result;
+}
+
+bool Sessions::is_subscribed(const std::string& name, std::string_view event_type) const {
+    const auto subscribers = subscribers_.find(event_type);
+    return subscribers != subscribers_.end() && subscribers->second.contains(name);
 }
 
 std::vector<std::string> Sessions::event_types() const {

@@ -22,6 +22,11 @@
 
 namespace grapevine::client {
 
+/// How long a daemon that has started expects the clients of its predecessor. They send a digest
+/// every 2 s and need two more to subscribe again; the rest is for a busy host. Other daemons keep
+/// the subscriptions of the predecessor for the same time by default.
+inline constexpr Duration kHandover = std::chrono::seconds(20);
+
 struct SessionSettings {
     /// The member name of the daemon in this overlay; no client may have it. With more than about
     /// 290 bytes no digestAck fits the buffer of all clients, so no client can attach.
@@ -33,6 +38,8 @@ struct SessionSettings {
     bool is_local_delivery = false;
     /// The port that clients send to, as in every digestAck. No client library uses it.
     std::uint16_t own_port = 0;
+    /// For this time after the start, an unknown client is made to subscribe again.
+    Duration handover{};
 };
 
 /// The data of a client that survives a restart of the daemon.
@@ -63,6 +70,15 @@ struct SavedSession {
 /// is dropped, only clients with that secret may use the name. Invalid input gets no answer and is
 /// counted, as the old protocol requires. The secrets protect applications only from errors of each
 /// other: all of them have the key of the overlay.
+///
+/// A restored session is only a memory until its client is heard. So a digest with another secret
+/// replaces it. A digest from another port is of a new process, whose first subscription replaces
+/// the restored types.
+///
+/// A client library subscribes when it connects, and considers itself connected while the heartbeat
+/// of the last digestAck is younger than 5 s. It does not notice that another daemon has taken the
+/// place of its own sooner. So during `handover` the first answer to an unknown client has an old
+/// heartbeat. Later every client has noticed the silence by itself.
 ///
 /// Deviation: the stored address follows the digests of the client. In the original it never
 /// changes, so a client that restarts on another port gets nothing until it is dropped.
@@ -135,6 +151,9 @@ public:
     /// type, until the client acknowledges it. Does nothing if its id was delivered or published
     /// here before.
     void deliver(Instant now, const wire::gossiperl::Letter& letter);
+    /// Sends a message to one client, even if its id was delivered before. The client is
+    /// subscribed to its type.
+    void deliver_to(Instant now, const std::string& name, const wire::gossiperl::Letter& letter);
     void advance(Instant now, WallTime wall);
     /// Attached clients keep their times until their next message or change, and waiting messages
     /// keep their rules. A client with our new name gets no answers, and is dropped later.
@@ -159,6 +178,7 @@ public:
     [[nodiscard]] bool wants(std::string_view event_type) const {
         return subscribers_.contains(event_type);
     }
+    [[nodiscard]] bool is_subscribed(const std::string& name, std::string_view event_type) const;
     /// All types with a subscriber, in order.
     [[nodiscard]] std::vector<std::string> event_types() const;
     [[nodiscard]] const SessionSettings& settings() const { return settings_; }
@@ -172,6 +192,8 @@ private:
         std::string secret;
         Endpoint address;
         std::vector<std::string> event_types;
+        bool is_heard = true;            ///< False: restored, and silent since.
+        bool has_foreign_types = false;  ///< Restored ones, of another process.
     };
     using ByName = std::map<std::string, Session, std::less<>>;
     /// The time and the sender of a letter.
@@ -199,11 +221,13 @@ private:
     void restore(const SavedSession& saved, Instant now);
     bool add_types(const std::string& name, Session& session,
                    const std::vector<std::string>& types);
+    void remove_types(const std::string& name, Session& session);
     void forget(const std::string& name);
     void persist(const std::string& name, const Session& session);
 
-    [[nodiscard]] wire::gossiperl::DigestAck digest_ack(
-        const Arrival& arrival, const wire::gossiperl::Digest& digest) const;
+    [[nodiscard]] wire::gossiperl::DigestAck digest_ack(const Arrival& arrival,
+                                                        const wire::gossiperl::Digest& digest,
+                                                        bool is_new) const;
     void report(WallTime wall, const std::vector<Liveness::Change>& changes);
     void tell(WallTime wall, MemberEvent event, std::string_view name);
     void deliver_except(Instant now, const wire::gossiperl::Letter& letter,
@@ -212,6 +236,7 @@ private:
     [[nodiscard]] wire::gossiperl::Letter in_envelope(wire::gossiperl::Message message);
 
     SessionSettings settings_;
+    Instant started_at_;
     ByName sessions_;
     std::map<std::string, std::set<std::string>, std::less<>> subscribers_;  ///< By type; no empty.
     Liveness liveness_;

@@ -383,8 +383,44 @@ TEST(Sessions, restored_clients_have_as_long_as_any_other) {
     EXPECT_FALSE(port.out.persists[0].session);
 }
 
-TEST(Sessions, restored_clients_are_known_by_their_secret) {
+TEST(Sessions, another_secret_replaces_a_restored_client_that_is_silent) {
+    Port port(test_settings(), {{"a", "s-a", loopback(5001), {"order"}}});
+    port.deliver(message("m1"));
+    port.receive(loopback(5001), Digest{"a", 5001, 0, "d", "other"});
+    EXPECT_EQ(port.sent<DigestAck>(5001).size(), 1U);
+    EXPECT_EQ(port.out.changes, (Changes{{out, "a"}, {in, "a"}}));
+    EXPECT_EQ(port.out.persists.back().session, (SavedSession{"a", "other", loopback(5001), {}}));
+    EXPECT_FALSE(port.sessions.wants("order"));
+    EXPECT_EQ(port.sessions.redelivery().pending(), 0U);
+}
+
+TEST(Sessions, a_new_process_replaces_the_restored_types_with_its_first_subscription) {
+    Port port(test_settings(),
+              {{"a", "s-a", loopback(5001), {"x"}}, {"b", "s-b", loopback(5002), {"kept"}}});
+    port.attach("a", 5009).subscribe("a", 5009, {"y"}).subscribe("a", 5009, {"z"});
+    port.attach("b", 5002).subscribe("b", 5002, {"more"});
+    EXPECT_EQ(port.sessions.event_types(), (Texts{"kept", "more", "y", "z"}));
+}
+
+TEST(Sessions, during_the_handover_an_unknown_client_gets_one_old_heartbeat) {
+    SessionSettings settings = test_settings();
+    settings.handover = 2s;
+    Port port(settings, {{"restored", "s-restored", loopback(5001), {}}});
+    const auto age_of_answer = [&](const std::string& name) {
+        const DigestAck ack = port.attach(name, 5001).sent<DigestAck>(5001).at(0);
+        return wall_at(port.now).unix_ms / 1000 - ack.heartbeat;
+    };
+    port.run_until(at(2s) - 1ns);
+    EXPECT_EQ(age_of_answer("restored"), 0);
+    EXPECT_EQ(age_of_answer("a"), 60);
+    EXPECT_EQ(age_of_answer("a"), 0);
+    port.run_until(at(2s));
+    EXPECT_EQ(age_of_answer("b"), 0);
+}
+
+TEST(Sessions, a_restored_client_that_was_heard_is_known_by_its_secret) {
     Port port(test_settings(), {{"a", "s-a", loopback(5001), {}}});
+    port.attach("a", 5001);
     port.receive(loopback(5001), Digest{"a", 5001, 0, "d", "other"});
     EXPECT_TRUE(port.out.is_empty());
 }

@@ -1,11 +1,13 @@
 #include "daemon/gossiperl/saved_sessions.hpp"
 
 #include <boost/json.hpp>
+#include <unistd.h>
 
 #include "base/bytes.hpp"
 #include "base/endpoint.hpp"
 #include "base/limits.hpp"
 #include "client/limits.hpp"
+#include "runtime/process/process_watch.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -21,6 +23,11 @@ std::optional<std::string> decoded(const json::value* value) {
     const auto bytes = from_base64url(value->as_string());
     if (!bytes || bytes->size() > kOldTextBytesMax) return std::nullopt;
     return std::string(as_text(*bytes));
+}
+
+const std::string& boot_of_host() {
+    static const std::string boot = runtime::identify_process(::getpid()).boot;
+    return boot;
 }
 
 std::optional<client::SavedSession> parse_session(const storage::Entry& entry) {
@@ -42,6 +49,10 @@ std::optional<client::SavedSession> parse_session(const storage::Entry& entry) {
     session.name = std::move(*name);
     session.secret = std::move(*secret);
     session.address = *endpoint;
+    // A reboot has ended the client, and the next one at its port may want other types. Earlier
+    // releases did not store the boot.
+    const std::optional<std::string> boot = decoded(object.if_contains("boot"));
+    if (boot && *boot != boot_of_host()) return session;
     for (const json::value& type : types->as_array()) {
         auto text = decoded(&type);
         if (!text) return std::nullopt;
@@ -67,6 +78,7 @@ storage::Batch save_session(const std::string& overlay, const std::string& clien
             {"secret", coded(session->secret)},
             {"address", to_string(session->address)},
             {"event_types", std::move(types)},
+            {"boot", coded(boot_of_host())},
         });
         const ByteView bytes = as_bytes(text);
         write.value.emplace(bytes.begin(), bytes.end());

@@ -23,6 +23,7 @@ struct LoadedSessions {
     std::vector<client::SavedSession> sessions;
     std::uint32_t damaged_entries = 0;  ///< Left out.
 };
+/// Sessions of an earlier boot of the host are loaded without their types.
 LoadedSessions load_sessions(const std::vector<storage::Entry>& entries);
 
 }  // namespace grapevine::daemon

@@ -151,7 +151,10 @@ class Client(Station):
         heartbeat = letter.fields.get("heartbeat")
         # A datagram can wait for any time, but it is not older than its cause.
         caused = self._digests.get(letter.fields.get("reply_id"), self._created)
-        if heartbeat is not None and not int(caused) - 1 <= heartbeat <= int(heard.at) + 1:
+        # An old heartbeat in the first answer makes a client library subscribe again.
+        is_first_answer = letter.type == "digestAck" and self.count("digestAck") == 1
+        earliest = 0 if is_first_answer else int(caused) - 1
+        if heartbeat is not None and not earliest <= heartbeat <= int(heard.at) + 1:
             self._blame(f"{letter.type} says {heartbeat}, and it is {heard.at:.1f}")
         self._check_reply(heard, letter)
 
@@ -172,6 +175,32 @@ class Client(Station):
 
     def _blame(self, *sentences):
         self.violations += sentences
+
+
+class LibraryClient(Client):
+    """Keeps its connection as the libraries for Ruby, JavaScript, the JVM and .NET do: it sends
+    its subscriptions when it connects, and is disconnected if, before a digest, the heartbeat of
+    the last answer is older than 5 s."""
+
+    def __init__(self, daemon, symmetric_key, name, event_types, secret=None):
+        super().__init__(daemon, symmetric_key, name, secret, keepalive=2)
+        self.event_types = event_types
+        self.is_connected = False
+        self._heartbeat = 0
+
+    def digest(self, port=None, heartbeat=None):
+        if time.time() - self._heartbeat > 5:
+            self.is_connected = False
+        return super().digest(port, heartbeat)
+
+    def handle(self, heard):
+        super().handle(heard)
+        if heard.type != "digestAck":
+            return
+        self._heartbeat = heard.letter["heartbeat"]
+        if not self.is_connected:
+            self.is_connected = True
+            self._ask("digestSubscribe", self.event_types)
 
 
 def main():
