@@ -22,6 +22,7 @@
 #include "crypto/hash.hpp"
 #include "daemon/consul_listener.hpp"
 #include "daemon/dns_listener.hpp"
+#include "daemon/gossiperl/name_suffix.hpp"
 #include "daemon/gossiperl/old_rest.hpp"
 #include "daemon/host/host.hpp"
 #include "daemon/http_adapter.hpp"
@@ -487,6 +488,14 @@ void handle_early_signals() {
     ::signal(SIGHUP, SIG_IGN);
 }
 
+Outcome<runtime::Store> open_store(const std::filesystem::path& folder) {
+    std::error_code unknown;  // `open` reports it.
+    const bool is_new = !std::filesystem::exists(folder / "state.db", unknown);
+    runtime::Store store = GV_TRY(runtime::Store::open(folder.string()));
+    if (is_new) GV_TRY_VOID(make_name_suffix(store));
+    return store;
+}
+
 }  // namespace
 
 int run_agent(const Config& config) {
@@ -503,7 +512,7 @@ int run_agent(const Config& config) {
     auto manager = runtime::ServiceManager::from_environment();
     StartPatience patience(config, manager);
     for (;;) {
-        auto store = runtime::Store::open(config.state_folder);
+        auto store = open_store(config.state_folder);
         const Outcome<int> ended = store ? Agent(config, std::move(*store), manager, patience).run()
                                          : std::unexpected(store.error());
         if (ended) return *ended;
