@@ -35,6 +35,8 @@ public:
     Workers& operator=(const Workers&) = delete;
 
     [[nodiscard]] runtime::Loop& next() { return loops_[next_++ % loops_.size()]; }
+    /// For overlays that must share a thread.
+    [[nodiscard]] runtime::Loop& first() { return loops_.front(); }
     /// Calls `then` on `home` when each thread has run a task, so not while one of them hangs.
     /// `home` must outlive the workers.
     void when_all_respond(runtime::Loop& home, const std::function<void()>& then) {

@@ -60,9 +60,29 @@ void Node::publish(Instant now, WallTime /*wall*/, Letter letter) {
     if (type_of(letter) == nullptr) return count(counters_.refused_type);
     ++counters_.published;
     if (!seen_.insert(letter.id)) return count(counters_.dropped_duplicate);
-    forward(now, letter);
-    sessions_.deliver(now, letter);
+    if (bridged_types_) {
+        outbox_.push(HandedOver{std::move(letter), false});
+        return;
+    }
+    spread(now, std::move(letter), Reach::both);
     drain_sessions(now);
+}
+
+void Node::take_bridged(Instant now, Letter letter, Reach reach) {
+    if (has_left_) return;
+    if (type_of(letter) == nullptr) return count(counters_.refused_type);
+    // An original may send it back. An event of another host also comes as a message, and the
+    // sessions pass on the first of the two.
+    if (reach != Reach::clients) seen_.insert(letter.id);
+    spread(now, std::move(letter), reach);
+    drain_sessions(now);
+}
+
+/// The caller drains the sessions.
+void Node::spread(Instant now, Letter letter, Reach reach) {
+    if (reach != Reach::daemons) sessions_.deliver(now, letter);
+    if (reach == Reach::clients) return;
+    forward(now, letter);
     outbox_.push(MessageSeen{std::move(letter), {}});
 }
 
@@ -97,6 +117,7 @@ void Node::take_message(Instant now, const Endpoint& from, Letter letter) {
     std::string origin = sender != nullptr ? *sender : to_string(from);
     sessions_.deliver(now, letter);
     drain_sessions(now);
+    handover_.hold(Handover::Side::clients, letter);
     outbox_.push(MessageSeen{std::move(letter), std::move(origin)});
 }
 
@@ -108,6 +129,7 @@ void Node::forward(Instant now, const Letter& letter) {
     for (const std::string& name : subscriptions_.subscribers(*type)) {
         const RemoteMembers::Member* member = members_.find(name);
         if (member == nullptr) continue;
+        catch_up_daemon(now, name, *type);
         const Endpoint to = config_.group.value_or(member->address);
         // One datagram to the group reaches all of them. Each of them acknowledges separately.
         if (!config_.group || !is_told) {
@@ -118,6 +140,23 @@ void Node::forward(Instant now, const Letter& letter) {
         redelivery_.start(now, name, to, letter);
     }
     if (config_.group && is_told) own_ids_.insert(letter.id);
+    // A later copy to the group would reach the others twice, and originals deliver each copy.
+    if (!config_.group) handover_.hold(Handover::Side::daemons, letter);
+}
+
+/// Sends a daemon the messages that were published during the handover, before we knew that it has
+/// a subscriber.
+void Node::catch_up_daemon(Instant now, const std::string& name, const std::string& type) {
+    const RemoteMembers::Member* member = handover_.is_on() ? members_.find(name) : nullptr;
+    if (member == nullptr) return;
+    // By address, because a daemon that was replaced meanwhile has another name and the same
+    // clients.
+    const std::string address = to_string(member->address);
+    for (const Letter& letter : handover_.catch_up(Handover::Side::daemons, address, type)) {
+        ++counters_.forwarded;
+        send_remote(member->address, letter);
+        redelivery_.start(now, name, member->address, letter);
+    }
 }
 
 void Node::redeliver(Instant now) {

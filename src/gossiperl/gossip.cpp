@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <numeric>
 #include <set>
+#include <utility>
 
 #include "base/mutant.hpp"
 #include "client/gossiperl/uuid.hpp"
@@ -56,6 +57,7 @@ void Node::gossip(Instant now, WallTime wall) {
         send_digest(*config_.group, wall, id);
         return;
     }
+    announce_types(wall, id);
     std::set<std::string> told;
     const auto tell = [&](const std::string& name) {
         const RemoteMembers::Member* member = members_.find(name);
@@ -74,6 +76,16 @@ void Node::gossip(Instant now, WallTime wall) {
     }
     for (const std::string& name : subscriptions_.ageing(now, kOldAsksPerRoundMax)) {
         if (tell(name)) ++counters_.asked;
+    }
+}
+
+/// Tells all members what clients have subscribed to during the handover. Gossip alone may not
+/// reach each of them before the subscriptions of our predecessor are stale there.
+void Node::announce_types(WallTime wall, const std::string& id) {
+    if (members_.size() == 0 || !std::exchange(has_unannounced_types_, false)) return;
+    for (const auto& [name, member] : members_.all()) {
+        send_digest(member.address, wall, id);
+        send_subscriptions(member.address, name, wall, id);
     }
 }
 
@@ -101,11 +113,16 @@ void Node::answer(Instant now, WallTime wall, const Endpoint& to, const Digest& 
                                          .heartbeat = wall.unix_ms / 1000,
                                          .reply_id = digest.id,
                                          .membership = membership_list(now, wall)}});
-    std::vector<DigestSubscription> subscriptions = subscription_list(wall, digest.name);
+    send_subscriptions(to, digest.name, wall, digest.id);
+}
+
+void Node::send_subscriptions(const Endpoint& to, std::string_view receiver, WallTime wall,
+                              const std::string& reply_id) {
+    std::vector<DigestSubscription> subscriptions = subscription_list(wall, receiver);
     if (subscriptions.empty()) return;
     send_remote(to, {new_id(), DigestSubscriptions{.name = config_.member_name,
                                                    .heartbeat = wall.unix_ms / 1000,
-                                                   .reply_id = digest.id,
+                                                   .reply_id = reply_id,
                                                    .subscriptions = std::move(subscriptions)}});
 }
 
@@ -171,14 +188,14 @@ std::vector<DigestSubscription> Node::subscription_list(WallTime wall, std::stri
     return list;
 }
 
-/// The types of local clients that others may know, each once.
+/// The types of local clients that others may know, each once; also of those behind the bridge.
 const std::vector<std::string>& Node::own_types() {
     if (own_types_) return *own_types_;
-    std::vector<std::string> types;
-    std::ranges::copy_if(sessions_.event_types(), std::back_inserter(types),
-                         [](const std::string& type) {
-                             return !is_member_event(type) || GV_MUTANT(old_ask_for_events);
-                         });
+    std::vector<std::string> types = sessions_.event_types();
+    if (bridged_types_) types.insert(types.end(), bridged_types_->begin(), bridged_types_->end());
+    std::ranges::sort(types);
+    types.erase(std::ranges::unique(types).begin(), types.end());
+    if (!GV_MUTANT(old_ask_for_events)) std::erase_if(types, is_member_event);
     own_types_ = std::move(types);
     return *own_types_;
 }

@@ -32,5 +32,8 @@ inline constexpr std::size_t kOldDepartedMax = kOldMembersMax;
 /// Ids of our own messages by which their return from the group is recognised; the oldest is
 /// forgotten. They return within milliseconds.
 inline constexpr std::size_t kOldOwnIdsMax = 4096;
+/// Bytes of the messages that a daemon keeps after its start, for subscribers that it does not know
+/// yet. Further ones reach only those that it knows.
+inline constexpr std::size_t kOldHeldBytesMax = std::size_t{16} * 1024 * 1024;
 
 }  // namespace grapevine

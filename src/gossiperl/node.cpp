@@ -22,7 +22,8 @@ client::SessionSettings session_settings(const NodeConfig& config) {
             .times = config.times,
             .redelivery = config.redelivery,
             .is_local_delivery = config.is_local_delivery,
-            .own_port = config.bind.port};
+            .own_port = config.bind.port,
+            .handover = config.handover};
 }
 
 }  // namespace
@@ -42,7 +43,13 @@ Node::Node(NodeConfig config, const std::vector<client::SavedSession>& saved, In
       subscriptions_(config_.drop_stale_subscriptions_after),
       redelivery_(config_.redelivery),
       own_ids_(kOldOwnIdsMax),
-      next_round_at_(now) {}
+      handover_(now, config_.handover),
+      next_round_at_(now) {
+    // They miss nothing.
+    for (const client::SavedSession& session : saved) {
+        catch_up_client(now, session.name, session.event_types);
+    }
+}
 
 Node::~Node() = default;
 
@@ -57,24 +64,33 @@ void Node::receive(Instant now, WallTime wall, Via via, const Endpoint& from, Le
     }
     const bool is_client_socket = config_.group.has_value() && via == Via::clients;
     if (is_client_socket || is_client_address(from)) {
-        receive_local(now, wall, from, std::move(letter));
+        receive_local(now, wall, from, letter);
     } else {
         receive_remote(now, wall, from, std::move(letter));
     }
 }
 
-void Node::receive_local(Instant now, WallTime wall, const Endpoint& from, Letter letter) {
+void Node::receive_local(Instant now, WallTime wall, const Endpoint& from, const Letter& letter) {
     // A name belongs to one member, local or remote. Sessions knows only the local ones.
     if (const auto* digest = std::get_if<Digest>(&letter.message);
         digest != nullptr && members_.find(digest->name) != nullptr) {
         return count(counters_.refused_name);
     }
-    sessions_.receive(now, wall, from, std::move(letter));
+    sessions_.receive(now, wall, from, letter);
+    if (const auto* subscribe = std::get_if<wire::gossiperl::DigestSubscribe>(&letter.message)) {
+        catch_up_client(now, subscribe->name, subscribe->event_types);
+    }
     drain_sessions(now);
+}
+
+void Node::set_bridge(std::optional<std::vector<std::string>> types) {
+    bridged_types_ = std::move(types);
+    own_types_.reset();
 }
 
 void Node::advance(Instant now, WallTime wall) {
     if (has_left_) return;
+    handover_.advance(now);
     sessions_.advance(now, wall);
     drain_sessions(now);
     tell_changes(now, wall, members_.advance(now));
@@ -130,8 +146,11 @@ void Node::drain_sessions(Instant now) {
                     if (!seen_.insert(published.letter.id)) {
                         return count(counters_.dropped_duplicate);
                     }
-                    forward(now, published.letter);
-                    outbox_.push(MessageSeen{std::move(published.letter), {}});
+                    if (bridged_types_) {
+                        outbox_.push(HandedOver{std::move(published.letter), true});
+                    } else {
+                        spread(now, std::move(published.letter), Reach::daemons);
+                    }
                 },
                 [&](client::Sessions::Changed& changed) {
                     outbox_.push(MemberChanged{changed.event, std::move(changed.name), true});
@@ -141,6 +160,19 @@ void Node::drain_sessions(Instant now) {
                 },
             },
             *action);
+    }
+}
+
+/// Sends a client the messages that came during the handover, before it had subscribed.
+void Node::catch_up_client(Instant now, const std::string& name,
+                           const std::vector<std::string>& types) {
+    if (!handover_.is_on()) return;
+    for (const std::string& type : types) {
+        if (!sessions_.is_subscribed(name, type)) continue;
+        has_unannounced_types_ = true;
+        for (const Letter& letter : handover_.catch_up(Handover::Side::clients, name, type)) {
+            sessions_.deliver_to(now, name, letter);
+        }
     }
 }
 
@@ -167,7 +199,7 @@ std::optional<Node::Action> Node::poll() {
 Instant Node::deadline() const {
     if (has_left_) return kNever;
     return std::min({sessions_.deadline(), members_.deadline(), subscriptions_.deadline(),
-                     redelivery_.deadline(), next_round_at_});
+                     redelivery_.deadline(), handover_.deadline(), next_round_at_});
 }
 
 // -- Questions --

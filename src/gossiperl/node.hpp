@@ -16,6 +16,7 @@
 #include "client/gossiperl/redelivery.hpp"
 #include "client/gossiperl/seen_ids.hpp"
 #include "client/gossiperl/sessions.hpp"
+#include "gossiperl/handover.hpp"
 #include "gossiperl/limits.hpp"
 #include "gossiperl/remote_members.hpp"
 #include "gossiperl/source_limiter.hpp"
@@ -40,6 +41,8 @@ struct NodeConfig {
     /// Notify the peers when leaving. Off by default: an original daemon that has us among its
     /// seeds would crash (see docs/guide/gossiperl.md).
     bool is_exit_announced = false;
+    /// For this time after the start, see `Handover` and `client::Sessions`.
+    Duration handover{};
 };
 
 /// One overlay of the old protocol on one host: remote daemons, local clients, subscriptions, and
@@ -99,7 +102,15 @@ public:
         std::string name;
         std::optional<client::SavedSession> session;
     };
-    using Action = std::variant<Send, MemberChanged, MessageSeen, Persist>;
+    /// With a bridge: a message of this host, which no other daemon has got. The owner publishes
+    /// it in the native overlay, from where it returns to `take_bridged`.
+    struct HandedOver {
+        wire::gossiperl::Letter letter;
+        bool is_of_client = false;  ///< And not of `publish`.
+    };
+    using Action = std::variant<Send, MemberChanged, MessageSeen, Persist, HandedOver>;
+    /// Who gets a message of the bridge: local clients, other daemons, or both.
+    enum class Reach : std::uint8_t { clients, daemons, both };
 
     Node(NodeConfig config, const std::vector<client::SavedSession>& saved, Instant now,
          std::uint64_t seed);
@@ -115,6 +126,11 @@ public:
     /// Sends a letter once to this address, without acknowledgement; in a multicast overlay to the
     /// group unless the address is loopback.
     void send_to(Instant now, const Endpoint& to, wire::gossiperl::Letter letter);
+    /// Whether there is a bridge to a native overlay (overlay/gossiperl/bridge.hpp), and the types
+    /// of the clients behind it. Other daemons send us those too. It has no outputs.
+    void set_bridge(std::optional<std::vector<std::string>> types);
+    /// A message of an application, from the bridge.
+    void take_bridged(Instant now, wire::gossiperl::Letter letter, Reach reach);
     void advance(Instant now, WallTime wall);
     /// Everything except `bind` and `member_name` may change. Existing members keep their old times
     /// until their next change.
@@ -185,8 +201,10 @@ private:
     static void count(std::uint64_t& counter) { ++counter; }
 
     // -- Local clients (node.cpp) --
-    void receive_local(Instant now, WallTime wall, const Endpoint& from, Letter letter);
+    void receive_local(Instant now, WallTime wall, const Endpoint& from, const Letter& letter);
     void drain_sessions(Instant now);
+    void catch_up_client(Instant now, const std::string& name,
+                         const std::vector<std::string>& types);
     void tell_changes(Instant now, WallTime wall, const RemoteMembers::Changes& changes);
 
     // -- Other daemons (receiving.cpp) --
@@ -213,10 +231,13 @@ private:
 
     // -- Gossip (gossip.cpp) --
     void gossip(Instant now, WallTime wall);
+    void announce_types(WallTime wall, const std::string& id);
     void ask_seed(WallTime wall, const std::string& id);
     void send_digest(const Endpoint& to, WallTime wall, const std::string& id);
     void answer(Instant now, WallTime wall, const Endpoint& to,
                 const wire::gossiperl::Digest& digest);
+    void send_subscriptions(const Endpoint& to, std::string_view receiver, WallTime wall,
+                            const std::string& reply_id);
     [[nodiscard]] std::vector<wire::gossiperl::DigestMember> membership_list(Instant now,
                                                                              WallTime wall);
     [[nodiscard]] std::vector<wire::gossiperl::DigestSubscription> subscription_list(
@@ -225,7 +246,9 @@ private:
 
     // -- Messages of applications (forwarding.cpp) --
     void take_message(Instant now, const Endpoint& from, Letter letter);
+    void spread(Instant now, Letter letter, Reach reach);
     void forward(Instant now, const Letter& letter);
+    void catch_up_daemon(Instant now, const std::string& name, const std::string& type);
     void redeliver(Instant now);
     void expire_subscriptions(Instant now);
     void send_remote(const Endpoint& to, Letter letter);
@@ -240,6 +263,9 @@ private:
     client::SeenIds seen_;
     client::SeenIds own_ids_;
     SourceLimiter limiter_;
+    Handover handover_;
+    bool has_unannounced_types_ = false;  ///< A client has subscribed during the handover.
+    std::optional<std::vector<std::string>> bridged_types_;
     std::deque<std::string> answerable_;  ///< Ids of our latest digests.
     Instant next_round_at_;
     std::size_t members_told_ = 0;        ///< The start of the next membership list.

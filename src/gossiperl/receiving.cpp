@@ -204,6 +204,9 @@ void Node::take(Instant now, const DigestSubscriptions& list, const DigestSubscr
         subscriptions_.offer(now, {entry.event_type, entry.member_name, entry.origin},
                              {entry.heartbeat, now - age}, is_own_word);
     if (verdict == Subscriptions::Verdict::refused_limit) ++counters_.refused_subscriptions_max;
+    if (verdict == Subscriptions::Verdict::added || verdict == Subscriptions::Verdict::refreshed) {
+        catch_up_daemon(now, entry.member_name, entry.event_type);
+    }
 }
 
 void Node::take(Instant now, WallTime wall, const DigestExit& exit) {

@@ -4,6 +4,7 @@
 
 #include "base/limits.hpp"
 #include "base/overloaded.hpp"
+#include "daemon/gossiperl/gossiperl_pump.hpp"
 #include "daemon/gossiperl/saved_sessions.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -17,8 +18,12 @@ ClientDoor::ClientDoor(runtime::Loop& loop, std::string overlay, Sinks sinks)
     : loop_(loop), overlay_(std::move(overlay)), sinks_(std::move(sinks)), timer_(loop, [this] {
           port_->advance(loop_.now(), runtime::wall_now());
           drain();
-          sinks_.heard();
+          tell_types();
       }) {}
+
+ClientDoor::~ClientDoor() {
+    sinks_.bridges->remove(*this);
+}
 
 Outcome<std::unique_ptr<ClientDoor>> ClientDoor::open(runtime::Loop& loop, std::string overlay,
                                                       std::uint16_t port,
@@ -38,9 +43,11 @@ Outcome<std::unique_ptr<ClientDoor>> ClientDoor::open(runtime::Loop& loop, std::
     runtime::os_random(start.iv_secret);
     start.seed = runtime::os_random_seed();
     settings.sessions.own_port = door->bound().port;
+    settings.sessions.handover = client::kHandover;
     door->port_ =
         std::make_unique<ClientPort>(std::move(settings), self, std::move(start), loop.now());
     door->drain();
+    door->sinks_.bridges->add(door->overlay_, *door);
     return door;
 }
 
@@ -55,7 +62,7 @@ Outcome<void> ClientDoor::bind(const Endpoint& endpoint) {
                  port_->receive(loop_.now(), runtime::wall_now(), datagram.from, datagram.bytes);
                  drain();
              }
-             sinks_.heard();
+             tell_types();
          },
          // Clients are judged by their silence alone.
          {}});
@@ -69,9 +76,29 @@ void ClientDoor::member_changed(const protocol::MemberChange& change) {
     drain();
 }
 
-void ClientDoor::event(const protocol::Event& event, ClientPort::Publisher publisher) {
-    port_->event(loop_.now(), event, publisher);
+void ClientDoor::event(const protocol::Event& event, const overlay::EventOrigin& origin) {
+    GossiperlPump* const old = sinks_.bridges->old_end(overlay_);
+    overlay::pass_event(loop_.now(), event, origin, *port_,
+                        old == nullptr ? nullptr : &old->machine());
     drain();
+    if (old != nullptr) old->drain();
+}
+
+void ClientDoor::deliver(const wire::gossiperl::Letter& letter) {
+    port_->deliver(loop_.now(), letter);
+    drain();
+}
+
+void ClientDoor::publish(const gossiperl::Node::HandedOver& handed) {
+    using Source = overlay::EventOrigin::Source;
+    const auto& message = std::get<wire::gossiperl::Application>(handed.letter.message);
+    sinks_.publish({handed.is_of_client ? Source::old_client : Source::api, message.type},
+                   *message.payload);
+}
+
+void ClientDoor::tell_types() {
+    sinks_.heard();
+    if (GossiperlPump* const old = sinks_.bridges->old_end(overlay_)) old->set_bridge(this);
 }
 
 void ClientDoor::drain() {
@@ -96,7 +123,8 @@ void ClientDoor::drain() {
     timer_.arm(port_->deadline());
     // Publishing returns the event to us as an input, so publish only after draining.
     for (ClientPort::Publish& publish : published) {
-        sinks_.publish(std::move(publish.topic), std::move(publish.payload));
+        sinks_.publish({overlay::EventOrigin::Source::native_client, std::move(publish.type)},
+                       std::move(publish.payload));
     }
 }
 

@@ -1,12 +1,14 @@
 #include "daemon/gossiperl/gossiperl_pump.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <fmt/core.h>
 #include <utility>
 
 #include "base/checksum.hpp"
 #include "base/limits.hpp"
 #include "base/overloaded.hpp"
+#include "daemon/gossiperl/client_door.hpp"
 #include "daemon/gossiperl/gossiperl_views.hpp"
 #include "daemon/gossiperl/saved_sessions.hpp"
 #include "daemon/limits.hpp"
@@ -82,10 +84,12 @@ Outcome<void> check_message(const std::string& topic, const Bytes& payload) {
 
 }  // namespace
 
-GossiperlPump::GossiperlPump(runtime::Loop& loop, std::string name, Sinks sinks)
+GossiperlPump::GossiperlPump(runtime::Loop& loop, std::string name, Sinks sinks,
+                             std::shared_ptr<Bridges> bridges)
     : loop_(loop),
       name_(std::move(name)),
       sinks_(std::move(sinks)),
+      bridges_(std::move(bridges)),
       timer_(loop,
              [this] {
                  overlay_->advance(loop_.now(), runtime::wall_now());
@@ -93,17 +97,21 @@ GossiperlPump::GossiperlPump(runtime::Loop& loop, std::string name, Sinks sinks)
              }),
       rejoin_timer_(loop, [this] { rejoin(); }) {}
 
-GossiperlPump::~GossiperlPump() = default;
+GossiperlPump::~GossiperlPump() {
+    bridges_->remove(*this);
+}
 
 // -- Beginning --
 
 Outcome<std::unique_ptr<OverlayPump>> GossiperlPump::open(
     runtime::Loop& loop, const std::string& name, control::gossiperl::Settings settings,
-    std::vector<client::SavedSession> sessions, Sinks sinks) {
-    std::unique_ptr<GossiperlPump> pump(new GossiperlPump(loop, name, std::move(sinks)));
+    std::vector<client::SavedSession> sessions, Sinks sinks, std::shared_ptr<Bridges> bridges) {
+    std::unique_ptr<GossiperlPump> pump(
+        new GossiperlPump(loop, name, std::move(sinks), std::move(bridges)));
     pump->settings_ = GV_TRY(completed(name, std::move(settings)));
     GV_TRY_VOID(pump->open_sockets());
     pump->begin(std::move(sessions));
+    pump->bridges_->add(name, *pump);
     runtime::log::warn("overlay",
                        "'{}' uses the gossiperl protocol: datagrams are encrypted but not "
                        "authenticated, recorded ones can be replayed, and every holder of the key "
@@ -234,6 +242,11 @@ void GossiperlPump::change(const control::OverlaySpec&, const control::OverlaySp
     drain();
 }
 
+void GossiperlPump::set_bridge(const ClientDoor* door) {
+    if (door == nullptr) return overlay_->set_bridge(std::nullopt);
+    overlay_->set_bridge(door->port().sessions().event_types());
+}
+
 void GossiperlPump::leave(std::function<void()> done) {
     overlay_->leave(loop_.now(), runtime::wall_now());
     drain();
@@ -243,6 +256,8 @@ void GossiperlPump::leave(std::function<void()> done) {
 // -- Outputs --
 
 void GossiperlPump::drain() {
+    ClientDoor* const door = bridges_->native_end(name_);
+    std::vector<Node::HandedOver> handed_over;
     while (auto action = overlay_->poll()) {
         std::visit(Overloaded{
                        [&](overlay::GossiperlOverlay::Transmit& transmit) {
@@ -252,7 +267,11 @@ void GossiperlPump::drain() {
                            socket.queue({transmit.to, std::move(transmit.bytes)});
                        },
                        [&](Node::MemberChanged& changed) { note(changed); },
-                       [&](Node::MessageSeen& seen) { note(seen); },
+                       [&](Node::MessageSeen& seen) {
+                           note(seen);
+                           if (door != nullptr && !seen.from.empty()) door->deliver(seen.letter);
+                       },
+                       [&](Node::HandedOver& handed) { handed_over.push_back(std::move(handed)); },
                        [&](Node::Persist& write) {
                            sinks_.persist(save_session(name_, write.name, write.session),
                                           [name = name_](const Outcome<void>& written) {
@@ -268,6 +287,9 @@ void GossiperlPump::drain() {
     if (client_socket_) client_socket_->flush();
     timer_.arm(overlay_->deadline());
     if (auto news = std::exchange(news_, {}); !news.empty()) sinks_.news(news);
+    // Publishing returns the message to us as an input, so publish only after draining.
+    assert(door != nullptr || handed_over.empty());
+    for (const Node::HandedOver& handed : handed_over) door->publish(handed);
 }
 
 void GossiperlPump::note(const Node::MemberChanged& changed) {

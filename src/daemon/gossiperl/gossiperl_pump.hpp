@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/gossiperl/bridges.hpp"
 #include "daemon/pump/overlay_pump.hpp"
 #include "overlay/gossiperl/gossiperl_overlay.hpp"
 #include "runtime/loop.hpp"
@@ -21,7 +22,8 @@ public:
     static Outcome<std::unique_ptr<OverlayPump>> open(runtime::Loop& loop, const std::string& name,
                                                       control::gossiperl::Settings settings,
                                                       std::vector<client::SavedSession> sessions,
-                                                      Sinks sinks);
+                                                      Sinks sinks,
+                                                      std::shared_ptr<Bridges> bridges);
     ~GossiperlPump() override;
 
     [[nodiscard]] control::GossiperlOverlay* gossiperl() override { return this; }
@@ -39,10 +41,18 @@ public:
     [[nodiscard]] std::vector<control::gossiperl::SubscriptionView> subscriptions() const override;
     Outcome<void> send_digest(control::gossiperl::Digest digest) override;
 
+    // -- For the other end of a bridge --
+    /// Null: there is none. Call it again when the types of its clients may have changed.
+    void set_bridge(const ClientDoor* door);
+    [[nodiscard]] overlay::GossiperlOverlay& machine() { return *overlay_; }
+    /// Performs the actions of the machine, after each of its inputs.
+    void drain();
+
 private:
     using Via = gossiperl::Node::Via;
 
-    GossiperlPump(runtime::Loop& loop, std::string name, Sinks sinks);
+    GossiperlPump(runtime::Loop& loop, std::string name, Sinks sinks,
+                  std::shared_ptr<Bridges> bridges);
     Outcome<control::PublishReceipt> publish_now(control::Publish wanted);
     Outcome<runtime::UdpSocket> bind(const runtime::UdpOptions& options, Via via);
     Outcome<void> open_sockets();
@@ -50,7 +60,6 @@ private:
     [[nodiscard]] overlay::GossiperlOverlay::Settings overlay_settings() const;
     void on_received(Via via, std::span<const runtime::Received> datagrams);
     void rejoin();
-    void drain();
     void note(const gossiperl::Node::MemberChanged& changed);
     void note(const gossiperl::Node::MessageSeen& seen);
     [[nodiscard]] std::int64_t heartbeat_of(Instant last_heard) const;
@@ -58,6 +67,7 @@ private:
     runtime::Loop& loop_;
     std::string name_;
     Sinks sinks_;
+    std::shared_ptr<Bridges> bridges_;
     control::gossiperl::Settings settings_;
     std::optional<runtime::UdpSocket> socket_;
     std::optional<runtime::UdpSocket> client_socket_;  ///< Of a multicast overlay.

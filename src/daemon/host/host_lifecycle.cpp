@@ -144,6 +144,7 @@ void Host::start(std::function<void(std::vector<Refusal>)> done) {
 
     read_services();
     seed_commands_.configure(config_);
+    launcher_.set_bridges();
 
     const auto refusals = std::make_shared<std::vector<Refusal>>();
     const auto all_started = std::make_shared<Barrier>(overlays_.size() + 1);
@@ -429,6 +430,7 @@ void Host::reload(control::Reply<control::ReloadView> reply) {
         config_ = *std::move(next.config);
         read_services();
         seed_commands_.configure(config_);
+        launcher_.set_bridges();
         follow_overlays([this, view = next.view, finish, done](const auto& refusals) mutable {
             for (const auto& [name, refusal] : refusals) {
                 Refusal& problem = view.problems.emplace_back(refusal);

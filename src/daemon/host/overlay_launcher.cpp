@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "daemon/gossiperl/gossiperl_pump.hpp"
+#include "daemon/gossiperl/name_suffix.hpp"
 #include "daemon/gossiperl/saved_sessions.hpp"
 #include "daemon/pump/pump.hpp"
 #include "daemon/services/saved_services.hpp"
@@ -35,6 +36,7 @@ Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string
     LoadedSessions loaded = load_sessions(GV_TRY(store.list(sessions_bucket_of(name))));
     report(loaded.damaged_entries, "sessions of clients");
     stored.sessions = std::move(loaded.sessions);
+    stored.name_suffix = GV_TRY(read_name_suffix(store));
     return stored;
 }
 
@@ -121,6 +123,8 @@ Outcome<void> OverlayLauncher::prepare(const std::string& name) {
         entry.log->on_want(lifetime_.guard([this, name] { tell_interest(name); }));
     }
     if (entry.desk == nullptr) entry.desk = host_.queries.make_desk(name);
+    // Each of these can become an end of a bridge.
+    if (is_gossiperl(entry.spec) || entry.spec.client_key) entry.worker = &host_.workers.first();
     if (entry.worker == nullptr) entry.worker = &host_.workers.next();
     if (is_gossiperl(entry.spec)) return {};
     if (entry.aggregates == nullptr) entry.aggregates = host_.sql.make_aggregates(name, entry.log);
@@ -181,9 +185,9 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
     settings.groups = *groups;
     std::optional<OldClients> clients;
     if (entry.spec.client_key) {
-        clients =
-            OldClients{*entry.spec.client_key, client_port_of(entry.spec),
-                       entry.spec.is_local_delivery.value_or(false), std::move(stored.sessions)};
+        clients = OldClients{*entry.spec.client_key, client_port_of(entry.spec),
+                             entry.spec.is_local_delivery.value_or(false),
+                             std::move(stored.sessions), bridges_};
     }
     launch(
         name,
@@ -199,11 +203,16 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
 
 void OverlayLauncher::open_gossiperl(const std::string& name, Stored stored, Shown reply) {
     const HostedOverlay& entry = overlays_.at(name);
+    control::gossiperl::Settings settings = *entry.spec.gossiperl;
+    if (entry.origin == OverlayOrigin::file && !settings.member_name) {
+        settings.member_name = *entry.spec.member_name + stored.name_suffix;
+    }
     launch(
         name,
-        [worker = entry.worker, name, settings = *entry.spec.gossiperl,
+        [worker = entry.worker, name, settings, bridges = bridges_,
          sessions = std::move(stored.sessions)](OverlayPump::Sinks sinks) {
-            return GossiperlPump::open(*worker, name, settings, sessions, std::move(sinks));
+            return GossiperlPump::open(*worker, name, settings, sessions, std::move(sinks),
+                                       bridges);
         },
         std::move(reply));
 }
@@ -408,6 +417,13 @@ void OverlayLauncher::take_news(const std::string& name) {
         [company, aggregates](const Outcome<std::vector<control::MemberView>>& members) {
             if (members) company->note({0, {}, control::LogItem::Members{.members = *members}});
             if (aggregates) aggregates->refresh();
+        });
+}
+
+void OverlayLauncher::set_bridges() {
+    host_.workers.first().post_yielding(
+        [bridges = bridges_, pairs = host_.config.replaced_overlays] {
+            bridges->set_pairs(pairs);
         });
 }
 

@@ -10,6 +10,7 @@
 #include "base/lifetime.hpp"
 #include "client/gossiperl/sessions.hpp"
 #include "control/control.hpp"
+#include "daemon/gossiperl/bridges.hpp"
 #include "daemon/gossiperl/influx_writer.hpp"
 #include "daemon/host/condition_book.hpp"
 #include "daemon/host/default_overlay.hpp"
@@ -41,6 +42,7 @@ public:
         storage::OverlayImage image;
         storage::StateImage state;
         std::vector<client::SavedSession> sessions;
+        std::string name_suffix;  ///< See name_suffix.hpp.
     };
     /// All of these outlive the launcher.
     struct Context {
@@ -80,6 +82,8 @@ public:
     /// Closes the overlay with a farewell, and erases it from the disk and from the table.
     void remove(const std::string& name, const control::Reply<void>& reply);
 
+    /// Connects the overlays that the configuration names in `replaces`, and no others.
+    void set_bridges();
     /// Gives a running overlay the addresses that its settings stand for now.
     void relocate(const std::string& name);
     /// Starts the samples that the overlay's settings name; none if it does not run.
@@ -123,6 +127,7 @@ private:
     std::function<void(const std::string&)> on_moved_;
     DefaultOverlay default_overlay_{host_.store, overlays_};
     std::shared_ptr<InfluxWriter> influx_;
+    std::shared_ptr<Bridges> bridges_ = std::make_shared<Bridges>();
     SlowThread disk_{host_.loop.clock()};  ///< Reads and erases what is stored of whole overlays.
     std::shared_ptr<WayBack> way_back_ = std::make_shared<WayBack>();
     std::uint64_t next_ticket_ = 1;  ///< See `HostedOverlay::locating`.

@@ -35,7 +35,6 @@ Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publish wan
     options.is_traced = wanted.is_traced;
     for (const control::EventId& id : wanted.after) options.after.push_back(GV_TRY(key_of(id)));
     const std::uint32_t channel = overlay_.node().channels().channel_of(wanted.topic);
-    is_publishing_for_others_ = true;
     const Instant now = pump_.loop.now();
     const bool is_burst = now < published_at_ + kBurstGap && channel == 0 &&
                           wanted.payload.size() <= kFragmentBytesMax / 2;
@@ -44,7 +43,6 @@ Outcome<control::PublishReceipt> EventRequests::publish_now(control::Publish wan
         overlay_.node(now)->publish(now, runtime::wall_now(), std::move(wanted.topic),
                                     std::move(wanted.payload), std::move(options));
     pump_.drain();
-    is_publishing_for_others_ = false;
     published_at_ = pump_.loop.now();
     if (!event) return std::unexpected(event.error());
     const auto& membership = overlay_.node().membership();
@@ -61,8 +59,9 @@ void EventRequests::set_interest(std::vector<std::string> patterns) {
 void EventRequests::tell_interest() {
     std::vector<std::string> patterns = reader_topics_;
     if (clients_) {
-        const auto types = clients_->port().sessions().event_types();
-        patterns.insert(patterns.end(), types.begin(), types.end());
+        for (const std::string& type : clients_->port().sessions().event_types()) {
+            patterns.push_back(overlay::topic_of_type(type));
+        }
     }
     std::ranges::sort(patterns);
     patterns.erase(std::ranges::unique(patterns).begin(), patterns.end());
@@ -117,15 +116,41 @@ Instant EventRequests::publish_at(Instant now) {
 
 bool EventRequests::is_refill(const protocol::Event& event) const {
     constexpr Duration kRefillMax = std::chrono::seconds(10);
-    return pump_.loop.now() < started_at_ + kRefillMax && event.published_at < started_wall_;
+    // The clients had them from the old overlay, however late we join. Twice the default retention.
+    constexpr Duration kBridgedRefillMax = std::chrono::minutes(10);
+    return event.published_at < started_wall_ &&
+           pump_.loop.now() <
+               started_at_ + (clients_->is_bridged() ? kBridgedRefillMax : kRefillMax);
+}
+
+void EventRequests::publish_for_client(overlay::EventOrigin origin, Bytes payload) {
+    const Instant now = pump_.loop.now();
+    std::string topic = overlay::topic_of_type(*origin.type);
+    const std::uint32_t channel = overlay_.node().channels().channel_of(topic);
+    const auto sequence =
+        overlay_.node(now)->publish(now, runtime::wall_now(), std::move(topic), std::move(payload));
+    if (sequence) {
+        origins_.insert_or_assign({channel, *sequence}, std::move(origin));
+    } else {
+        // The client has its acknowledgement already: the old protocol gives it at once.
+        runtime::log::warn("overlay", "'{}': a client's message was not published: {}",
+                           overlay_.settings().name, describe(sequence.error()));
+    }
+    pump_.drain();
 }
 
 void EventRequests::tell_clients(const protocol::Event& event) {
-    if (!clients_ || is_refill(event)) return;
-    const bool is_ours = event.stream.publisher == overlay_.node().membership().self();
-    clients_->event(event, is_ours && !is_publishing_for_others_
-                               ? overlay::ClientPort::Publisher::client_here
-                               : overlay::ClientPort::Publisher::anybody);
+    using Source = overlay::EventOrigin::Source;
+    if (!clients_) return;
+    if (event.stream.publisher != overlay_.node().membership().self()) {
+        if (!is_refill(event)) clients_->event(event, {Source::other_host, std::nullopt});
+        return;
+    }
+    // Others may return what we published before a restart.
+    if (event.stream.epoch != overlay_.node().epoch()) return;
+    const auto origin = origins_.extract({event.stream.channel, event.sequence});
+    clients_->event(event,
+                    origin ? origin.mapped() : overlay::EventOrigin{Source::api, std::nullopt});
 }
 
 Outcome<void> EventRequests::open_clients(OldClients clients) {
@@ -135,17 +160,10 @@ Outcome<void> EventRequests::open_clients(OldClients clients) {
     settings.sessions.is_local_delivery = clients.is_local_delivery;
     ClientDoor::Sinks sinks;
     sinks.persist = [this](const storage::Batch& batch) { pump_.writes.write(batch); };
-    sinks.publish = [this](std::string topic, Bytes payload) {
-        const Instant now = pump_.loop.now();
-        const auto published = overlay_.node(now)->publish(now, runtime::wall_now(),
-                                                           std::move(topic), std::move(payload));
-        if (!published) {
-            // The client has its acknowledgement already: the old protocol gives it at once.
-            runtime::log::warn("overlay", "'{}': a client's message was not published: {}",
-                               overlay_.settings().name, describe(published.error()));
-        }
-        pump_.drain();
+    sinks.publish = [this](overlay::EventOrigin origin, Bytes payload) {
+        publish_for_client(std::move(origin), std::move(payload));
     };
+    sinks.bridges = std::move(clients.bridges);
     sinks.heard = [this] { tell_interest(); };
     clients_ = GV_TRY(ClientDoor::open(pump_.loop, overlay_.settings().name, clients.port,
                                        std::move(settings), overlay_.node().membership().self(),

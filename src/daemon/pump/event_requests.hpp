@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -20,6 +21,7 @@ struct OldClients {
     std::uint16_t port = 0;  ///< On loopback.
     bool is_local_delivery = false;
     std::vector<client::SavedSession> saved;  ///< Of an earlier start.
+    std::shared_ptr<Bridges> bridges;
 };
 
 /// Publishes the events of this host in a native overlay, and passes delivered events to the log
@@ -52,6 +54,7 @@ private:
         const overlay::Overlay::EventDelivered& delivered);
     /// Sent again by peers after our start, though old clients may have had it before.
     [[nodiscard]] bool is_refill(const protocol::Event& event) const;
+    void publish_for_client(overlay::EventOrigin origin, Bytes payload);
     void tell_clients(const protocol::Event& event);
     void tell_interest();
 
@@ -65,7 +68,9 @@ private:
     std::vector<std::string> reader_topics_;
     std::vector<std::string> told_interest_;
     std::vector<control::LogItem::Event> spare_events_;
-    bool is_publishing_for_others_ = false;  ///< And not for one of `clients_`.
+    /// Of the events that came through `clients_`, until they are delivered here: by channel and
+    /// sequence. That is at once, unless an earlier event of ours waits for a dependency.
+    std::map<std::pair<std::uint32_t, EventSequence>, overlay::EventOrigin> origins_;
     PublishQueue publishes_;
 };
 

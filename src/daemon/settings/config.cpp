@@ -384,6 +384,7 @@ private:
             refuse(place_of(key), key, refusal);
         }
         check_seeds_command(spec, prefix + ".seeds_command");
+        check_replaces(spec, prefix + ".replaces");
         const bool has_seeds = !is_gossiperl(spec) &&
                                (!spec.seeds->empty() || config_.seeds_commands.contains(spec.name));
         if (has_seeds && !spec.keys) {
@@ -420,6 +421,30 @@ private:
                    {.message = "has blanks in its only word, and no shell splits it",
                     .cure = R"(write each argument by itself, or begin with "sh", "-c")"});
         } else if (const auto checked = check_key_value(seeds_command_key().key, words); !checked) {
+            refuse(place_of(key), key, checked.error());
+        }
+    }
+
+    void check_replaces(const control::OverlaySpec& spec, const std::string& key) {
+        const auto& pairs = config_.replaced_overlays;
+        const auto pair = pairs.find(spec.name);
+        if (pair == pairs.end()) return;
+        const auto is_same = [&](const auto& other) { return other.second == pair->second; };
+        const auto old =
+            std::ranges::find(config_.overlays, pair->second, &control::OverlaySpec::name);
+        if (!spec.client_key || is_gossiperl(spec)) {
+            refuse(place_of(key), key,
+                   {.message = "is for a native overlay that serves old clients",
+                    .cure = "write it there, beside client_key"});
+        } else if (old != config_.overlays.end() && !is_gossiperl(*old)) {
+            refuse(place_of(key), key,
+                   {.message = "names a native overlay",
+                    .cure = "name an overlay of the gossiperl protocol"});
+        } else if (std::ranges::any_of(pairs.begin(), pair, is_same)) {
+            refuse(place_of(key), key,
+                   {.message = "names an overlay that another one replaces",
+                    .cure = "keep one of the two"});
+        } else if (const auto checked = check_old_overlay_name(pair->second); !checked) {
             refuse(place_of(key), key, checked.error());
         }
     }

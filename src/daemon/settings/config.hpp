@@ -118,6 +118,8 @@ struct Config {
     std::vector<control::OverlaySpec> overlays;
     /// By overlay: a program and its arguments. None is empty.
     std::map<std::string, std::vector<std::string>> seeds_commands;
+    /// By native overlay: the overlay of the old protocol that it replaces, which need not exist.
+    std::map<std::string, std::string> replaced_overlays;
 
     std::optional<std::string> join_token;  ///< From --join; checked by `parse_invitation`.
 

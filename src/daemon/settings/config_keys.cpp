@@ -254,6 +254,16 @@ const OwnKey kSeedsCommandKey =
         "runs at the start, at a reload, while this member is alone, and every 10 minutes.",
         {.change = kAtReload, .where = Key::Where::only_in_file});
 
+Place replaced_overlay_of(Config& config, Spec* spec) {
+    return &config.replaced_overlays[spec->name];
+}
+
+const OwnKey kReplacesKey =
+    own("overlay.replaces", replaced_overlay_of, KeyType::text, {1, kOldOverlayNameBytesMax},
+        "The name of a gossiperl overlay of this daemon. While both overlays run, their clients "
+        "hear each other. It needs `client_key`.",
+        {.change = kAtReload, .where = Key::Where::only_in_file});
+
 // Of overlays of the old protocol; the names are its own, where it has some.
 const OwnKey kGossiperlKeys[] = {
     own("overlay.symmetric_key", old<&Old::symmetric_key>, KeyType::text, {1, kOldTextBytesMax},
@@ -323,6 +333,10 @@ const OwnKey& seeds_command_key() {
     return kSeedsCommandKey;
 }
 
+const OwnKey& replaces_key() {
+    return kReplacesKey;
+}
+
 std::span<const Key> config_keys() {
     static const std::vector<Key> all = [] {
         std::vector<Key> keys;
@@ -330,6 +344,7 @@ std::span<const Key> config_keys() {
         for (const Key& setting : control::overlay_settings()) {
             keys.push_back(setting);
             if (setting.name == "overlay.seeds") keys.push_back(kSeedsCommandKey.key);
+            if (setting.name == "overlay.client_port") keys.push_back(kReplacesKey.key);
         }
         for (const OwnKey& own : kGossiperlKeys) keys.push_back(own.key);
         return keys;
@@ -380,7 +395,8 @@ void set_key(const Key& key, Config& config, control::OverlaySpec* spec, KeyValu
         return control::set_value(key, *spec, std::move(value));
     }
     for (const std::span<const OwnKey> keys :
-         {daemon_keys(), gossiperl_keys(), std::span(&kSeedsCommandKey, 1)}) {
+         {daemon_keys(), gossiperl_keys(), std::span(&kSeedsCommandKey, 1),
+          std::span(&kReplacesKey, 1)}) {
         for (const OwnKey& own : keys) {
             if (own.key.name == key.name) own.set(config, spec, value);
         }

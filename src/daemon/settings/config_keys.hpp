@@ -44,6 +44,7 @@ std::span<const Key> config_keys();
 std::span<const OwnKey> daemon_keys();
 std::span<const OwnKey> gossiperl_keys();
 const OwnKey& seeds_command_key();
+const OwnKey& replaces_key();
 
 /// Null if there is no key with this name.
 const Key* find_key(std::string_view name);

@@ -96,6 +96,8 @@ std::string describe_overlay(Config& config, control::OverlaySpec spec) {
         text += describe_keys(std::exchange(spec.keys, std::nullopt));
         if (config.seeds_commands.contains(spec.name))
             text += describe_value(seeds_command_key().key, config.seeds_commands.at(spec.name));
+        if (config.replaced_overlays.contains(spec.name))
+            text += describe_value(replaces_key().key, config.replaced_overlays.at(spec.name));
         spec.protocol.reset();
         spec.detector = detector_of(spec);
         spec.dissemination = dissemination_of(spec);

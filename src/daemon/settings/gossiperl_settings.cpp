@@ -222,6 +222,7 @@ gossiperl::NodeConfig node_config_of(const Settings& settings, const Endpoint& b
                          static_cast<std::uint32_t>(settings.redelivery_retry_max)};
     config.is_local_delivery = settings.is_local_delivery;
     config.is_exit_announced = settings.is_exit_announced;
+    config.handover = client::kHandover;
     return config;
 }
 

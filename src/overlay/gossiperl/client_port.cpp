@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <fmt/core.h>
 #include <string_view>
 #include <utility>
 
@@ -25,11 +26,23 @@ using wire::gossiperl::Letter;
 
 namespace {
 
-bool is_topic(std::string_view text) {
-    return !text.empty() && text.size() <= kTopicBytesMax && is_plain(text);
-}
+constexpr std::string_view kHashedTypePrefix = "gossiperl.";
 
 }  // namespace
+
+std::string topic_of_type(const std::string& type) {
+    if (type.size() <= kTopicBytesMax && is_plain_name(type)) return type;
+    return std::string(kHashedTypePrefix) + to_hex(crypto::sha256(as_bytes(type)));
+}
+
+std::optional<std::string> wanted_type(const client::Sessions& sessions, const std::string& topic) {
+    if (sessions.wants(topic)) return topic;
+    if (!topic.starts_with(kHashedTypePrefix)) return std::nullopt;
+    for (std::string& type : sessions.event_types()) {
+        if (topic_of_type(type) == topic) return std::move(type);
+    }
+    return std::nullopt;
+}
 
 std::string envelope_id(const protocol::Event& event) {
     Bytes what;
@@ -37,6 +50,8 @@ std::string envelope_id(const protocol::Event& event) {
     writer.integer(event.stream.publisher.value());
     writer.integer(std::uint64_t{event.stream.epoch.value()});
     writer.integer(event.sequence.value());
+    // Each channel counts its own events.
+    if (event.stream.channel != 0) writer.integer(event.stream.channel);
     const crypto::Digest digest = crypto::sha256(what);
     std::array<std::uint8_t, 16> bits{};
     std::copy_n(digest.begin(), bits.size(), bits.begin());
@@ -55,9 +70,6 @@ void ClientPort::receive(Instant now, WallTime wall, const Endpoint& from, ByteV
     if (!from.is_loopback()) return drop_input(counters_.dropped_source);
     Result<Letter> letter = envelopes_.open(datagram);
     if (!letter) return;
-    const auto* application = std::get_if<Application>(&letter->message);
-    if (application != nullptr && !is_topic(application->type))
-        return drop_input(counters_.refused_topic);
     sessions_.receive(now, wall, from, std::move(*letter));
     drain();
 }
@@ -88,24 +100,30 @@ void ClientPort::member_changed(Instant now, WallTime wall, const protocol::Memb
     if (found != known_.end() && (!is_here || found->second.name != name)) {
         const Known gone = std::move(found->second);
         known_.erase(found);
+        shown_.erase(gone.shown);
         tell_end(now, wall, gone, status == Status::dead);
     }
     if (!is_here) return;
-    const auto [where, is_new] = known_.try_emplace(member, Known{name});
-    if (is_new) tell(now, wall, MemberEvent::in, name);
+    const auto [where, is_new] = known_.try_emplace(member, Known{name, name});
     Known& known = where->second;
+    if (is_new) {
+        const bool is_taken = name == sessions_.settings().own_name || shown_.contains(name);
+        if (is_taken) known.shown = fmt::format("{}@{:016x}", name, member.value());
+        shown_.insert(known.shown);
+        tell(now, wall, MemberEvent::in, known.shown);
+    }
     const bool was_suspect = std::exchange(known.is_suspect, status == Status::suspect);
-    if (known.is_suspect && !was_suspect) tell(now, wall, MemberEvent::quarantine, name);
-    if (!known.is_suspect && was_suspect) tell(now, wall, MemberEvent::rejoin, name);
+    if (known.is_suspect && !was_suspect) tell(now, wall, MemberEvent::quarantine, known.shown);
+    if (!known.is_suspect && was_suspect) tell(now, wall, MemberEvent::rejoin, known.shown);
 }
 
 void ClientPort::tell_end(Instant now, WallTime wall, const Known& known, bool is_dead) {
     if (is_dead) {
-        if (!known.is_suspect) tell(now, wall, MemberEvent::quarantine, known.name);
-        tell(now, wall, MemberEvent::unreachable, known.name);
-        tell(now, wall, MemberEvent::drop, known.name);
+        if (!known.is_suspect) tell(now, wall, MemberEvent::quarantine, known.shown);
+        tell(now, wall, MemberEvent::unreachable, known.shown);
+        tell(now, wall, MemberEvent::drop, known.shown);
     }
-    tell(now, wall, MemberEvent::out, known.name);
+    tell(now, wall, MemberEvent::out, known.shown);
 }
 
 void ClientPort::tell(Instant now, WallTime wall, MemberEvent event, const std::string& name) {
@@ -115,17 +133,31 @@ void ClientPort::tell(Instant now, WallTime wall, MemberEvent event, const std::
 
 void ClientPort::event(Instant now, const protocol::Event& event, Publisher publisher) {
     assert(outbox_.is_empty());
-    if (publisher == Publisher::client_here || !sessions_.wants(event.topic)) return;
-    if (wire::gossiperl::is_internal_type(event.topic)) return drop_input(counters_.unsaid_type);
-    // Check before encoding up to a megabyte in vain: Base64 only makes it longer.
-    if (event.payload->size() - event.dependency_bytes > kOldDatagramBytesMax)
-        return drop_input(counters_.unsaid_size);
-    const Letter letter =
-        wire::gossiperl::make_application(envelope_id(event), event.topic, *content_of(event));
-    if (client::datagram_bytes(letter) > kOldDatagramBytesMax)
-        return drop_input(counters_.unsaid_size);
+    if (publisher == Publisher::client_here) return;
+    const std::optional<std::string> type = wanted_type(sessions_, event.topic);
+    if (!type) return;
+    if (const auto letter = letter_of(event, *type)) deliver(now, *letter);
+}
+
+void ClientPort::deliver(Instant now, const Letter& letter) {
+    assert(outbox_.is_empty());
     sessions_.deliver(now, letter);
     drain();
+}
+
+std::optional<Letter> ClientPort::letter_of(const protocol::Event& event, const std::string& type) {
+    if (wire::gossiperl::is_internal_type(type)) {
+        ++counters_.unsaid_type;
+        return std::nullopt;
+    }
+    // Check before encoding up to a megabyte in vain: Base64 only makes it longer.
+    if (event.payload->size() - event.dependency_bytes <= kOldDatagramBytesMax) {
+        Letter letter =
+            wire::gossiperl::make_application(envelope_id(event), type, *content_of(event));
+        if (client::datagram_bytes(letter) <= kOldDatagramBytesMax) return letter;
+    }
+    ++counters_.unsaid_size;
+    return std::nullopt;
 }
 
 // -- Outputs --------------------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -42,13 +43,12 @@ namespace grapevine::overlay {
 ///
 /// A member that returns after death comes in again, as in the old protocol after a drop. A
 /// member that changes its name goes out with the old name and comes in with the new one. Names
-/// need not be unique in a native overlay: two members with the same name look like one member
-/// that comes twice.
+/// need not be unique in a native overlay, but must be for old clients: a member whose name is
+/// taken is called "NAME@ID".
 ///
-/// Two things are not passed on. If a client publishes under an invalid topic (control
-/// characters, above `kTopicBytesMax`), it gets no acknowledgement. And an event does not reach
-/// clients if its topic is a message of the old protocol ("digest") or if its payload does not
-/// fit into a datagram (above about 48 kB). All are counted.
+/// A type that cannot be a topic travels under another one, see `topic_of_type`. An event does not
+/// reach clients if its topic is a message of the old protocol ("digest") or if its payload does
+/// not fit into a datagram (above about 48 kB). Both are counted.
 ///
 /// A machine (protocol/machine.hpp). Memory: that of `Sessions`, and a name for each member.
 class ClientPort {
@@ -71,7 +71,7 @@ public:
     };
     /// A client published this, and we have acknowledged it. Once per envelope id.
     struct Publish {
-        std::string topic;
+        std::string type;
         Bytes payload;
     };
     using ClientChanged = client::Sessions::Changed;
@@ -80,7 +80,6 @@ public:
 
     struct Counters {
         std::uint64_t dropped_source = 0;  ///< Not from loopback: neither opened nor decoded.
-        std::uint64_t refused_topic = 0;   ///< Published by a client under an invalid topic.
         std::uint64_t unsaid_type = 0;     ///< Events named like a message of the old protocol.
         std::uint64_t unsaid_size = 0;     ///< Events that fit no datagram.
     };
@@ -99,12 +98,18 @@ public:
     /// An event of the overlay. Unless a client published it, it is sent to the clients that
     /// subscribed to exactly its topic, until they acknowledge.
     void event(Instant now, const protocol::Event& event, Publisher publisher);
+    /// A message that came by the bridge. Clients get each id once.
+    void deliver(Instant now, const wire::gossiperl::Letter& letter);
     void advance(Instant now, WallTime wall);
     void change(Settings settings);
 
     // -- Outputs --
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
     [[nodiscard]] Instant deadline() const { return sessions_.deadline(); }
+
+    /// The event as a message of this type; nothing, and counted, if it cannot be one.
+    [[nodiscard]] std::optional<wire::gossiperl::Letter> letter_of(const protocol::Event& event,
+                                                                   const std::string& type);
 
     [[nodiscard]] const client::Sessions& sessions() const { return sessions_; }
     [[nodiscard]] const OldEnvelopes& envelopes() const { return envelopes_; }
@@ -116,6 +121,7 @@ private:
     /// A member that was reported to clients.
     struct Known {
         std::string name;
+        std::string shown;  ///< What clients call it.
         bool is_suspect = false;
     };
 
@@ -128,6 +134,7 @@ private:
     OldEnvelopes envelopes_;
     client::Sessions sessions_;
     std::map<MemberId, Known> known_;
+    std::set<std::string> shown_;  ///< Of all in `known_`.
     Outbox<Action> outbox_;
     Counters counters_;
 };
@@ -135,5 +142,11 @@ private:
 /// The id under which every daemon hands this event to its old clients: the first bytes of a
 /// SHA-256 hash, formatted as a UUID.
 std::string envelope_id(const protocol::Event& event);
+
+/// The topic of the events of this type: the type itself if that is possible. For one that is
+/// empty, has control characters or is above `kTopicBytesMax`, "gossiperl." and its SHA-256 hash.
+std::string topic_of_type(const std::string& type);
+/// The type with this topic, if one of these clients has subscribed to it.
+std::optional<std::string> wanted_type(const client::Sessions& sessions, const std::string& topic);
 
 }  // namespace grapevine::overlay

@@ -242,7 +242,7 @@ TEST(ClientPort, what_a_client_publishes_is_an_event_of_its_type_and_bytes) {
     const Bytes payload{0, 1, 2, 0xff};
     bench.say(5001, make_application("m1", "orderPlaced", payload));
     ASSERT_EQ(bench.published.size(), 1U);
-    EXPECT_EQ(bench.published[0].topic, "orderPlaced");
+    EXPECT_EQ(bench.published[0].type, "orderPlaced");
     EXPECT_EQ(bench.published[0].payload, payload);
     EXPECT_EQ(bench.heard(5001), Texts{"digestForwardedAck"});
 }
@@ -258,16 +258,18 @@ TEST(ClientPort, copies_are_acknowledged_and_published_once) {
     EXPECT_EQ(published, 1U);
 }
 
-TEST(ClientPort, a_type_that_is_no_topic_is_met_with_silence) {
-    Bench bench;
-    bench.say(5001, make_application("m1", std::string(kTopicBytesMax + 1, 'x'), Bytes{0}));
-    EXPECT_TRUE(bench.letters.empty());
-    bench.say(5001, make_application("m2", "two\nlines", Bytes{0}));
-    EXPECT_TRUE(bench.letters.empty());
-    EXPECT_TRUE(bench.published.empty());
-    EXPECT_EQ(bench.port.counters().refused_topic, 2U);
-    bench.say(5001, make_application("m3", std::string(kTopicBytesMax, 'x'), Bytes{0}));
-    EXPECT_EQ(bench.published.size(), 1U);
+TEST(ClientPort, a_type_that_is_no_topic_travels_under_its_hash) {
+    const std::string longest(kTopicBytesMax, 'x');
+    EXPECT_EQ(topic_of_type(longest), longest);
+    for (const std::string& type : {longest + "x", std::string("two\nlines")}) {
+        Bench bench;
+        bench.attach("b", 5002).subscribe("b", 5002, {type + "y", type});
+        bench.say(5001, make_application("m1", type, Bytes{0}));
+        EXPECT_EQ(bench.heard(5001), Texts{"digestForwardedAck"});
+        const std::string topic = topic_of_type(bench.published.at(0).type);
+        EXPECT_EQ(topic.size(), 74U);
+        EXPECT_EQ(bench.tell(event(topic)).heard(5002), Texts{type});
+    }
 }
 
 TEST(ClientPort, what_clients_here_published_is_not_delivered_here) {
@@ -336,7 +338,7 @@ TEST(ClientPort, an_event_has_the_same_id_on_every_host) {
     EXPECT_EQ(ids[0].size(), 36U);
 }
 
-TEST(ClientPort, publisher_epoch_and_sequence_make_the_id) {
+TEST(ClientPort, publisher_epoch_channel_and_sequence_make_the_id) {
     protocol::Event one = event("t");
     std::set<std::string> ids{envelope_id(one)};
     one.sequence = EventSequence{2};
@@ -345,7 +347,9 @@ TEST(ClientPort, publisher_epoch_and_sequence_make_the_id) {
     ids.insert(envelope_id(one));
     one.stream.publisher = MemberId{3};
     ids.insert(envelope_id(one));
-    EXPECT_EQ(ids.size(), 4U);
+    one.stream.channel = 5;
+    ids.insert(envelope_id(one));
+    EXPECT_EQ(ids.size(), 5U);
 }
 
 TEST(ClientPort, an_event_called_like_a_message_of_the_protocol_reaches_no_client) {
@@ -446,6 +450,17 @@ TEST(ClientPort, a_new_name_is_another_member) {
     bench.tell(change(Kind::joined, Status::alive, "old"));
     EXPECT_EQ(bench.tell(change(Kind::updated, Status::alive, "new")).heard(5001),
               (Texts{"member_out old", "member_in new"}));
+}
+
+TEST(ClientPort, a_member_whose_name_is_taken_is_told_with_its_id) {
+    Bench bench = with_watcher();
+    bench.tell(change(Kind::joined, Status::alive));
+    EXPECT_EQ(bench.tell(change(Kind::joined, Status::alive, "other", MemberId{3})).heard(5001),
+              Texts{"member_in other@0000000000000003"});
+    EXPECT_EQ(bench.tell(change(Kind::joined, Status::alive, "daemon", MemberId{4})).heard(5001),
+              Texts{"member_in daemon@0000000000000004"});
+    EXPECT_EQ(bench.tell(change(Kind::forgotten, Status::alive, "other", MemberId{3})).heard(5001),
+              Texts{"member_out other@0000000000000003"});
 }
 
 TEST(ClientPort, of_ourselves_nothing_is_told) {

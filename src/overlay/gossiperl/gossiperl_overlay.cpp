@@ -52,6 +52,12 @@ void GossiperlOverlay::send_to(Instant now, const Endpoint& to, std::string type
     node_.send_to(now, to, letter_of(std::move(type), std::move(payload)));
 }
 
+void GossiperlOverlay::take_bridged(Instant now, wire::gossiperl::Letter letter,
+                                    Node::Reach reach) {
+    now_ = now;
+    node_.take_bridged(now, std::move(letter), reach);
+}
+
 void GossiperlOverlay::advance(Instant now, WallTime wall) {
     now_ = now;
     node_.advance(now, wall);

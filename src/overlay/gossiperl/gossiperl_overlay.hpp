@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -39,8 +40,9 @@ public:
         Endpoint to;
         Bytes bytes;
     };
-    using Action = std::variant<Transmit, gossiperl::Node::MemberChanged,
-                                gossiperl::Node::MessageSeen, gossiperl::Node::Persist>;
+    using Action =
+        std::variant<Transmit, gossiperl::Node::MemberChanged, gossiperl::Node::MessageSeen,
+                     gossiperl::Node::Persist, gossiperl::Node::HandedOver>;
 
     GossiperlOverlay(Settings settings, Start start, Instant now);
 
@@ -50,6 +52,11 @@ public:
     std::string publish(Instant now, WallTime wall, std::string type, Bytes payload);
     /// Once, unacknowledged, to this address.
     void send_to(Instant now, const Endpoint& to, std::string type, Bytes payload);
+    /// As those of `gossiperl::Node`.
+    void set_bridge(std::optional<std::vector<std::string>> types) {
+        node_.set_bridge(std::move(types));
+    }
+    void take_bridged(Instant now, wire::gossiperl::Letter letter, gossiperl::Node::Reach reach);
     void advance(Instant now, WallTime wall);
     /// A new key is valid at once, and the old one becomes invalid: peers and clients must switch
     /// together.

@@ -248,6 +248,7 @@ void GossiperlWorld::drain(HostIndex index) {
                                    fmt::format("{} at {}", message.letter.id, name_of(index)));
                        },
                        [](const Node::Persist&) {},
+                       [](const Node::HandedOver&) {},  // These daemons have no bridge.
                    },
                    *action);
     }
