@@ -5,14 +5,16 @@ import json
 import pathlib
 import signal
 import socket
+import sqlite3
 import subprocess
 import sys
+import urllib.parse
 
 CONFORMANCE = pathlib.Path(__file__).resolve().parent.parent / "conformance" / "gossiperl"
 sys.path.insert(0, str(CONFORMANCE))
 
 from client import Client                                                       # noqa: E402
-from daemons import PATIENCE                                                    # noqa: E402
+from daemons import FAILED, PATIENCE, run                                       # noqa: E402
 from harness import KEY, Agent, Follower, check, free_port, main, tell, wait_until  # noqa: E402
 from protocol import STRING                                                     # noqa: E402
 from station import Address                                                     # noqa: E402
@@ -179,6 +181,103 @@ def test_subscriptions_survive_the_death_of_the_daemon():
         agent.stop()
 
 
+def change_store(agent, statement, *values):
+    """Stops the agent, changes its store, and starts it again."""
+    agent.stop()
+    store = sqlite3.connect(agent.state / "state.db")
+    with store:
+        check(store.execute(statement, values).rowcount == 1, "one entry of the store is changed")
+    store.close()
+    agent.start()
+
+
+def test_after_a_reboot_a_client_has_no_types_of_its_predecessor():
+    with Agent(*old_overlay(free_port()), overlay="old") as agent:
+        with Client(Address(*agent.bound()), SYMMETRIC, "app") as client:
+            check(client.attach() and client.subscribe("before"), "a client subscribes")
+            client.fall_silent()
+            await_earlier_writes(agent)
+            change_store(agent, "UPDATE entries SET value = CAST(json_replace(CAST(value AS TEXT), "
+                         "'$.boot', 'b3RoZXI') AS BLOB) WHERE bucket = 'clients/old'")
+            check(client.attach() and client.subscribe("after"), "the next has its port and secret")
+            agent.publish("before", "x")
+            agent.publish("after", "x")
+            wait_until(lambda: client.messages("after"), PATIENCE, "it gets its own type")
+            check(not client.messages("before"), "and no other")
+
+
+def test_hosts_with_one_host_name_have_different_member_names():
+    def unnamed(host, port):
+        return Agent("--overlay", "old", "--protocol", "gossiperl", "--bind", f"{host}:{port}",
+                     "--symmetric-key", SYMMETRIC, "--seed", "127.0.0.2", overlay="old")
+
+    port = free_port(host="127.0.0.2")
+    with unnamed("127.0.0.2", port) as a, unnamed("127.0.0.3", port) as b:
+        names = [agent.view()["member_name"] for agent in (a, b)]
+        check(names[0] != names[1], "the names differ", names)
+        wait_until(lambda: a.sees(*names) and b.sees(*names), PATIENCE, "they see each other")
+        a.stop()
+        check(a.start().view()["member_name"] == names[0], "a restart keeps the name")
+        change_store(a, "DELETE FROM entries WHERE bucket = 'name-suffix'")
+        check(a.view()["member_name"] == socket.gethostname(),
+              "with the state folder of an earlier release it is the host name")
+
+
+def test_a_reload_makes_and_ends_a_bridge():
+    old_port, native_port = free_port(), free_port()
+    old = (f'workers = 2\n[overlay.old]\nprotocol = "gossiperl"\nbind = "127.0.0.1:{old_port}"\n'
+           f'symmetric_key = "{SYMMETRIC}"\nlocal_delivery = "on"\n')
+    native = (f'[overlay.demo]\nbind = "127.0.0.1:0"\nclient_key = "{SYMMETRIC}"\n'
+              f'client_port = {native_port}\nsubscriber_topics = ["news"]\n')
+    agent = Agent()
+
+    def configure(text):
+        (agent.folder / "grapevine.toml").write_text(text)
+        return agent
+
+    def reload(text):
+        code, _, errors = configure(text).run("reload")
+        check(code == 0, "the configuration is reloaded", errors)
+
+    def texts(client, kind):
+        return [letter.fields[0][2].decode() for letter in client.messages(kind)]
+
+    def say(client, kind, text):
+        check(client.is_acknowledged(client.publish(kind, [(1, STRING, text)])), f"{text} is said")
+
+    long = "t" * 1024
+    with configure(old + native), \
+            Client(Address("127.0.0.1", old_port), SYMMETRIC, "stayed") as stayed, \
+            Client(Address("127.0.0.1", native_port), SYMMETRIC, "moved") as moved:
+        check(stayed.attach() and stayed.subscribe("news", long), "one client is at the old port")
+        check(moved.attach() and moved.subscribe("order", long), "one is at the native port")
+        say(stayed, "order", "before")
+        reload(f'{old}{native}replaces = "old"\n')
+        wait_until(lambda: "hear each other" in agent.log(), PATIENCE, "the log names the bridge")
+        follower = Follower(agent, "topic=order")
+        say(stayed, "order", "forth")
+        say(stayed, long, "long")
+        say(moved, "news", "back")
+        wait_until(lambda: texts(stayed, "news") and texts(moved, long), PATIENCE, "both hear")
+        wait_until(follower.events, PATIENCE, "so does a subscriber of the API")
+        follower.close()
+        reload(old + native)
+        say(stayed, "order", "after")
+        say(moved, "news", "after")
+        check(stayed.attach() and moved.attach(), "later answers have arrived")
+        check((texts(moved, "order"), texts(stayed, "news")) == (["forth"], ["back"]),
+              "only while the bridge exists, and once")
+        check(not texts(stayed, long), "no message returns to its publisher")
+
+    for cause, text in (
+            ("serves old clients", f'{old}[overlay.demo]\nreplaces = "old"'),
+            ("names a native overlay", f'{native}replaces = "demo"'),
+            ("another one replaces", f'{native}replaces = "old"\n[overlay.other]\n'
+                                     'client_key = "k"\nreplaces = "old"')):
+        code, _, errors = run("agent", "--check", "--config", "/dev/stdin", stdin=text)
+        check(code == FAILED and cause in errors, f"refused: {cause}", code, errors)
+
+
 def test_an_ipv6_overlay_serves_clients_of_both_families():
     port = free_port()
     arguments = old_overlay(port)
@@ -291,6 +390,37 @@ def test_scripts_written_for_the_original():
         head, _ = curl(f"{url}/overlays/ov", "-X", "DELETE", "-H", f"X-Session-Token: {token}")
         check("404 Not Found" in head.splitlines()[0], "and gone")
         check(agent.process.poll() is None, "the daemon lives")
+
+
+def test_what_the_original_accepts_is_accepted():
+    with scripted_agent() as agent:
+        def post(path, body, *login):
+            head, answer = curl(f"https://{agent.run_file['gossiperl_rest']}/{path}", "-H",
+                                "Expect:", "-d", json.dumps(body), *login)
+            return int(head.split()[1]), answer
+
+        def add(name, seeds=1):
+            rack = [f"127.1.{number // 250}.{number % 250 + 1}" for number in range(seeds)]
+            return post(f"overlays/{urllib.parse.quote(name, safe='')}",
+                        {"ip": "127.0.0.1", "port": free_port(), "symmetric_key": "k",
+                         "racks": {"default": rack}}, "-u", "gossiperl_username:gossiperl_password")
+
+        for name in ("a b", "a:b", "_a", 'a/"b\\', "é" * 127 + "x"):
+            status, answer = add(name)
+            check(status == 201 and name in json.loads(answer)["overlays"], f"the name {name[:8]}",
+                  answer)
+        check(r'overlay="a/\"b\\"' in agent.ask("GET", "/metrics").text, "metrics escape it")
+        for words in (("members", "--overlay", "a b"), ("overlay", "remove", 'a/"b\\')):
+            code, _, errors = agent.run(*words)
+            check(code == 0, f"grapevine {words[0]} takes such a name", errors)
+        statuses = [add(name)[0] for name in ("x" * 256, "a\tb")]
+        check(statuses == [409, 404], "a longer one, or one with a tab, is refused", statuses)
+        check(add("more", 1025)[0] == 409, "1,025 seeds are refused")
+        status, answer = add("many", 1024)
+        check(status == 201, "1,024 are accepted", answer)
+        session = ("-H", f"X-Session-Token: {json.loads(answer)['token']}")
+        statuses = [post("digest/many", {"t" * size: []}, *session)[0] for size in (1024, 1025)]
+        check(statuses == [202, 400], "a type has up to 1,024 bytes", statuses)
 
 
 def test_overlays_of_scripts_are_made_again_after_a_restart():

@@ -259,9 +259,12 @@ private:
             if (is_lan_implied_ && spec.name == kLanOverlay && !spec.keys && !is_gossiperl(spec)) {
                 spec.keys = {std::string(kOpenKey)};
             }
+            const bool is_named = spec.member_name || places_.contains("name");
             set_defaults(spec, config_.name);
             if (is_gossiperl(spec)) {
                 complete_gossiperl(spec);
+                // The start completes it: see name_suffix.hpp.
+                if (!is_named && spec.gossiperl) spec.gossiperl->member_name.reset();
                 continue;
             }
             control::Labels& own = *spec.labels;

@@ -87,6 +87,7 @@ std::string describe_overlay(Config& config, control::OverlaySpec spec) {
     if (is_gossiperl(spec)) {
         const bool has_group = spec.gossiperl->multicast.has_value();
         spec.multicast = has_group ? std::optional(spec.gossiperl->multicast->ip) : std::nullopt;
+        spec.member_name = spec.gossiperl->member_name;
         spec.is_local_delivery = spec.gossiperl->is_local_delivery;
         for (const OwnKey& own : gossiperl_keys()) {
             if (own.key.name == "overlay.multicast_ttl" && !has_group) continue;
