@@ -116,6 +116,8 @@ NEEDS = {"docs/guide/maelstrom.md": "grapevine-maelstrom",
 ELSEWHERE_FROM = {
     # They need Java: tests/pipeline.
     "docs/tutorial/pipeline.md": "## 4. ZooKeeper", "docs/guide/pipeline.md": "## Run it",
+    # It needs the original daemon and traffic: test_migration.py.
+    "docs/guide/gossiperl.md": "## Before you begin",
     # It needs systemd: tests/packaging/test_deploys.py.
     "docs/tutorial/first-service.md": "## 1. Install the package",
 }
@@ -195,15 +197,19 @@ def why_not_this(page: str) -> str:
     return ""
 
 
-def main() -> int:
-    if not pathlib.Path(BINARY).is_file():
-        sys.exit(f"no program {BINARY}: build it, or name it in GRAPEVINE_BINARY")
+def become_root() -> None:
+    """Runs this program again in a user namespace, if it must and this kernel lets us."""
     if os.geteuid() != 0 and IN_USER_NAMESPACE not in os.environ:
-        # In a user namespace we are root, if this kernel lets us.
         os.environ[IN_USER_NAMESPACE] = "1"
         own = ["unshare", "--user", "--map-root-user"]
         if subprocess.run([*own, "true"], capture_output=True, check=False).returncode == 0:
             os.execvp(own[0], [*own, sys.executable, *sys.argv])
+
+
+def main() -> int:
+    if not pathlib.Path(BINARY).is_file():
+        sys.exit(f"no program {BINARY}: build it, or name it in GRAPEVINE_BINARY")
+    become_root()
     if reason := why_not():
         print(f"SKIPPED: it takes root, or user namespaces, to make hosts: {reason}")
         return SKIPPED
