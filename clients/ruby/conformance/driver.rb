@@ -1,0 +1,147 @@
+# frozen_string_literal: true
+
+# Obeys the lines of the conformance suite.
+
+require 'grapevine'
+require 'grapevine/testing'
+
+# Each public method is a verb.
+class Driver
+  include Grapevine
+
+  def initialize = @parts = {}
+
+  def connect(**given) = @client = Client.new(**given.transform_keys(ca: :ca_file))
+  def disconnect = @client&.close
+  def ready = @client.ready
+  def group_kill(index:) = @group.kill(index)
+  def group_close = @group.close
+  def spawn(command:) = Process.spawn(*command, close_others: false)
+  def request(method:, path:, body: nil) = @client.request(method, path, body)
+  def publish(topic:, payload:, **given) = @client.publish(topic, payload, **given)
+  def members = @client.members.map { |member| "#{member.name} #{member.status}" }.sort
+  def record(member: nil) = @client.record(member)
+  def set_record(key:, value:) = @client.set_record(key, value)
+  def delete_record(key:) = @client.delete_record(key)
+  def get(key:) = describe(@client.get(key))
+  def put(key:, payload:, **given) = describe(@client.put(key, payload, **given))
+  def add(key:, amount:) = describe(@client.add(key, amount))
+  def change_set(key:, **given) = describe(@client.change_set(key, **given))
+  def delete(key:) = @client.delete(key)
+  def entries(prefix:) = @client.entries(prefix).size
+  def subscribe(part:, topics: [], **given) = @parts[part] = @client.subscribe(*topics, **given)
+  def register(part:, name:, **given) = @parts[part] = @client.register(name, **given)
+  def lookup(part:, name:, **given) = @parts[part] = @client.lookup(name, **given)
+  def next(part:) = describe(@parts[part].first)
+  def cursor(part:) = @parts[part].cursor
+  def report(part:, status:, output: '') = @parts[part].report(status, output)
+  def wait_for_drain(part:) = @parts[part].wait_for_drain
+  def close(part:) = @parts[part].close
+  def drain(part:, wait:) = @parts[part].drain(wait)
+  def wait(part:, count:) = @parts[part].wait(count)
+  def instances(part:) = @parts[part].instances.map { describe(_1) }.sort
+  def random(part:) = Array.new(500) { describe(@parts[part].random) }.uniq.sort
+  def nearest(part:) = Array.new(500) { describe(@parts[part].nearest) }.uniq.sort
+  def endpoints(part:) = @parts[part].instances.map { "#{_1.id} #{_1.endpoint} #{_1.url}" }.sort
+  def owners(part:, count:) = Array.new(count) { |key| @parts[part].owner("é#{key}").id }
+
+  def group_start(size:)
+    @group = TestGroup.new(size)
+    @client = @group.client
+    @group.states.first
+  end
+
+  def end(how:)
+    case how
+    when 'return' then throw :return
+    when 'signal' then Process.kill('TERM', Process.pid) && sleep
+    when 'throw' then raise 'asked to fail'
+    else exit 1
+    end
+  end
+
+  def ask(name:, payload:, **given)
+    result = @client.ask(name, payload, **given)
+    answers = result.answers.map { |answer| "#{answer.member}: #{latin(answer.payload)}" }
+    (answers + result.missing.keys.map { |member| "#{member} is missing" }).sort
+  end
+
+  def serve(part:, name:)
+    @parts[part] = @client.serve(name) do |query|
+      raise 'asked to fail' if query.text == 'fail'
+
+      "#{query.sender} asks ".b + query.payload
+    end
+  end
+
+  def tally(part:, first:, last:, size:)
+    kinds = []
+    items = @parts[part].each
+    while first <= last
+      case (item = items.next)
+      in Event if item.text == first.to_s.rjust(size, '0') then first += 1
+      in Gap[first: ^first] then first = item.last + 1
+      in Missed then nil
+      else return kinds << "wrong at #{first}"
+      end
+      kind = item.class.name.split('::').last.downcase
+      kinds << kind unless kinds.last == kind
+    end
+    kinds
+  end
+
+  def drain_readers(part:, **given)
+    result = @parts[part].drain(**given)
+    { is_confirmed: result.confirmed?,
+      readers: result.readers.map { "#{_1.host} #{_1.kind} #{_1.count} #{_1.state}" }.sort,
+      behind: result.behind.map(&:host).uniq.sort }
+  end
+
+  private
+
+  def latin(bytes) = bytes.encode('UTF-8', 'ISO-8859-1')
+
+  def describe(value)
+    case value
+    in nil then 'none'
+    in Event[topic:, payload:] then "event #{topic} #{latin(payload)}"
+    in Gap[first:, last:] then "gap #{first} #{last}"
+    in Missed[reason:] then "missed #{reason}"
+    in MemberChange[kind:, member:] then "member #{kind} #{member.name}"
+    in RecordChange[changes:]
+      "record #{changes.sort.map { |key, text| "#{key}=#{text || 'none'}" }.join(',')}"
+    in KeyChange[key:, entry:] then "key #{key} #{describe(entry)}"
+    in ServiceChange[kind:, instance:] then "service #{kind} #{describe(instance)}"
+    in Instance[id:, host:, port:] then "#{id}@#{host}:#{port}"
+    in Entry[type: 'set', elements:] then elements.join(',')
+    in Entry[type: 'counter', count:] then count.to_s
+    in Entry then latin(value.value)
+    end
+  end
+end
+
+def in_seconds(given)
+  given.to_h do |key, value|
+    key.end_with?('_ms') ? [key[...-3].to_sym, Rational(value, 1000)] : [key, value]
+  end
+end
+
+def answer(driver, line)
+  given = in_seconds(JSON.parse(line, symbolize_names: true))
+  given[:checks] &&= given[:checks].map { |check| in_seconds(check) }
+  given[:payload] &&= given[:payload].encode('ISO-8859-1').b * (given.delete(:repeat) || 1)
+  driver.public_send(given.delete(:do), **given)
+rescue Grapevine::Refused => e
+  "error: refused #{e.status} #{e.field}".strip
+rescue Grapevine::Unavailable => e
+  e.sent? ? 'error: unknown outcome' : 'error: unavailable'
+rescue Grapevine::Closed
+  'error: closed'
+rescue ArgumentError => e
+  warn e.full_message
+  'error: invalid'
+end
+
+$stdout.sync = true
+driver = Driver.new
+catch(:return) { $stdin.binmode.each_line { |line| puts JSON.generate(answer(driver, line)) } }

@@ -1,0 +1,221 @@
+# frozen_string_literal: true
+
+# What the scenarios cannot ask of every language: forks, threads, interrupts and secrets.
+
+require 'minitest/autorun'
+require 'timeout'
+require 'grapevine/testing'
+
+# Uses one real daemon for all tests.
+class LibraryTest < Minitest::Test
+  DEADLINE_SECONDS = 40
+  GROUP = Grapevine::TestGroup.new
+  Minitest.after_run { GROUP.close }
+
+  # Collects what a client logs.
+  class Log < Queue
+    alias warn push
+  end
+
+  def setup
+    @log = Log.new
+    @client = GROUP.client(logger: @log)
+    @other = GROUP.client
+  end
+
+  def teardown = [@client, @other].each(&:close)
+  def run = Timeout.timeout(2 * DEADLINE_SECONDS) { super }
+
+  # Forks at once. The child works after the block, and the test fails if the work does.
+  def with_child(work)
+    IO.pipe do |reader, writer|
+      child = fork do
+        Timeout.timeout(DEADLINE_SECONDS) { reader.read(1) && work.call }
+        exit!(0)
+      rescue Minitest::Assertion, StandardError => e
+        warn e.full_message
+      ensure
+        exit!(1)
+      end
+      yield if block_given?
+    ensure
+      writer.write('!')
+      assert_predicate Process.wait2(child).last, :success?
+    end
+  end
+
+  def in_child(&work) = with_child(work)
+  def eventually = (sleep 0.01 until yield)
+  def ports(name) = @other.request(:get, "services/#{name}")['instances'].map { _1['port'] }
+
+  def sockets
+    Dir['/proc/self/fd/*'].select { File.socket?(_1) }.map { File.readlink(_1) }
+  end
+
+  def test_a_child_keeps_no_connection_of_its_parent
+    before = sockets
+    @client.register('kept', port: 1)
+    refute_empty sockets - before
+    in_child { assert_empty sockets - before }
+    assert_equal [1], ports('kept')
+    assert_empty @log
+  end
+
+  def test_each_process_gets_the_answers_to_its_own_requests
+    %w[a b].each { |key| @client.put(key, '') }
+    reading = Thread.new { Array.new(300) { @client.get('a').key }.uniq }
+    in_child { 100.times { assert_equal 'b', @client.get('b').key } }
+    assert_equal ['a'], reading.value
+  end
+
+  def test_a_lookup_in_a_child_is_current_at_its_first_read_and_follows_changes
+    lookup = @client.lookup('db')
+    work = lambda do
+      assert_equal [1], lookup.instances.map(&:port)
+      @other.register('db', port: 2)
+      assert lookup.wait(2)
+    end
+    with_child(work) { @other.register('db', port: 1) && lookup.wait }
+  end
+
+  def test_parent_and_child_both_get_the_later_events
+    news = @client.subscribe('news')
+    %w[read unread].each { |text| @other.publish('news', text) }
+    assert_equal 'read', news.pop.text
+    read = -> { assert_equal %w[unread later], news.first(2).map(&:text) }
+    with_child(read) { @other.publish('news', 'later') && read.call }
+  end
+
+  def test_a_child_cannot_change_the_instance_or_answer_the_queries_of_its_parent
+    registration = @client.register('web', port: 1)
+    handler = @client.serve('who') { 'parent' }
+    work = lambda do
+      assert_raises(Grapevine::Closed) { registration.report(:critical) }
+      assert_raises(Grapevine::Closed) { registration.drain }
+      assert_empty @client.ready.ask('who', timeout: 0.2).answers
+      [registration, @client].each(&:close)
+    end
+    with_child(work) { handler.close }
+    assert_equal [1], ports('web')
+  end
+
+  def test_the_exit_of_a_child_deregisters_only_its_own_instances
+    @client.register('exit', port: 1)
+    Process.wait(fork { @client.register('exit', port: 2) })
+    eventually { ports('exit') == [1] }
+    assert_equal 0, @other.request(:get, 'status/services/exit')['crashed']
+  end
+
+  def test_an_instance_ends_with_its_process_while_a_child_lives
+    IO.pipe do |reader, writer|
+      in_child do
+        writer.close
+        @client.register('orphan', port: 1)
+        fork { @client.register('orphan', port: 2) && reader.read.then { exit!(0) } }
+      end
+      eventually { ports('orphan') == [2] }
+    end
+  end
+
+  def test_a_fork_beside_a_busy_thread_leaves_no_lock_held
+    change = -> { @client.register('busy', id: "p#{Process.pid}") { @client.members } }
+    is_over = false
+    busy = Thread.new { change.call until is_over }
+    10.times { with_child(change) }
+    is_over = true
+    busy.join
+  end
+
+  def test_close_ends_all_waits_and_leaves_no_thread_or_socket
+    before = [Thread.list, sockets]
+    subscription = @client.subscribe('silent')
+    lookup = @client.lookup('nothing')
+    waiting = [Thread.new { subscription.to_a }, Thread.new { lookup.each_change.to_a }]
+    @client.close
+    assert_empty waiting.each(&:join).first.value
+    eventually { (Thread.list - before.first).empty? }
+    assert_empty sockets - before.last
+  end
+
+  def test_close_ends_a_request_that_gets_no_answer
+    TCPServer.open('127.0.0.1', 0) do |server|
+      client = Grapevine::Client.new(url: "http://127.0.0.1:#{server.addr[1]}", timeout: 600)
+      asking = Thread.new { assert_raises(Grapevine::Closed) { client.members } }
+      connection = server.accept
+      client.close
+      asking.join
+      connection.close
+    end
+  end
+
+  def test_a_handler_can_close_its_client
+    @client.serve('stop') { @client.close }
+    @other.ask('stop', timeout: 0.2)
+    assert_match(/the client is closed/, @log.pop)
+  end
+
+  def test_a_handler_refuses_the_65th_query_at_a_time
+    gate = Queue.new
+    @client.serve('slow') { gate.pop }
+    @other.ask('slow', timeout: 0.01) while @log.empty?
+    assert_match(/64 are running/, @log.pop)
+    eventually { gate.num_waiting == 64 }
+    gate.close
+  end
+
+  def test_an_interrupted_request_does_not_leave_its_answer_to_the_next
+    gate = Queue.new
+    @client.serve('late') { gate.pop }
+    assert_raises(Timeout::Error) { Timeout.timeout(0.1) { @client.ask('late', timeout: 30) } }
+    gate.close
+    assert_equal ['d0'], @client.members.map(&:name)
+  end
+
+  def test_an_exception_in_the_block_of_an_instance_is_a_crash
+    assert_raises(KeyError) { @client.register('fails') { {}.fetch(:key) } }
+    eventually { @other.request(:get, 'status/services/fails')['crashed'] == 1 }
+  end
+
+  def test_a_block_gets_items_until_it_breaks
+    @client.publish('block', "\xFF")
+    assert_equal "\uFFFD", @client.subscribe('block', from_oldest: true) { |item| break item.text }
+    assert_nil @client.subscribe('block').pop(timeout: 0.01)
+  end
+
+  def test_wrong_arguments_fail_before_they_are_sent
+    assert_raises(ArgumentError) { @client.register('web', tags: ["\xFF"]) }
+    assert_raises(ArgumentError) { @client.request(:get, "members\r\nx: y") }
+    assert_raises(ArgumentError) { Grapevine::Client.new(state: 'none', token: "a\nb") }
+  end
+
+  def test_inspect_shows_no_token
+    refute_includes Grapevine::Client.new(state: 'none', token: 'gv_secret').inspect, 'gv_secret'
+  end
+
+  def test_a_trusted_certificate_must_have_the_name_of_the_host
+    Dir.mktmpdir do |folder|
+      system(*%w[openssl req -x509 -newkey ed25519 -nodes -keyout key -out pem -subj /CN=other],
+             chdir: folder, err: File::NULL, exception: true)
+      context = OpenSSL::SSL::SSLContext.new
+      context.add_certificate(OpenSSL::X509::Certificate.new(File.read("#{folder}/pem")),
+                              OpenSSL::PKey.read(File.read("#{folder}/key")))
+      TCPServer.open('127.0.0.1', 0) do |server|
+        accepting = Thread.new { OpenSSL::SSL::SSLServer.new(server, context).accept }
+        client = Grapevine::Client.new(url: "https://127.0.0.1:#{server.addr[1]}",
+                                       ca_file: "#{folder}/pem")
+        asking = Thread.new { assert_raises(Grapevine::Closed) { client.members } }
+        assert_empty read_to_end(accepting.value)
+        client.close
+        asking.join
+      end
+    end
+  end
+
+  def read_to_end(connection)
+    connection.readpartial(1)
+  rescue EOFError, OpenSSL::SSL::SSLError, Errno::ECONNRESET
+    ''
+  ensure
+    connection.close
+  end
+end

@@ -1,0 +1,153 @@
+# frozen_string_literal: true
+
+module Grapevine
+  # Sends requests to the daemon, and has the rules for repeating them.
+  class Http
+    include Support::Opaque
+
+    IDLE_CONNECTIONS_MAX = 8
+
+    attr_reader :timeout
+
+    def initialize(timeout: 30, logger: nil, **options)
+      raise ArgumentError, 'the timeout must be above 0 seconds' unless timeout.positive?
+
+      @timeout = timeout
+      @logger = logger
+      @discovery = Discovery.new(**options)
+      @overlay = @discovery.overlay
+      start_afresh
+    end
+
+    # Forgets all connections without touching them.
+    def start_afresh
+      @mutex = Mutex.new
+      @closing = ConditionVariable.new
+      @idle = []
+      @busy = []
+    end
+
+    # Repeats the request until the timeout, while that cannot repeat its effect.
+    def request(method, path, body = nil, extra_time: 0)
+      deadline = Support.now + timeout
+      has_new_token = false
+      (0..).each do |failures|
+        return once(method, path, body, extra_time:)
+      rescue Unavailable, Refused => e
+        status = e.status if e.is_a?(Refused)
+        reset if status.nil? || status == 401
+        raise unless repeatable?(e, method) || (status == 401 && !has_new_token)
+
+        has_new_token ||= status == 401
+        seconds = [Support.pause_after(failures), status == 429 ? e.retry_after : 0].max
+        raise if Support.now + seconds > deadline
+
+        pause(seconds)
+      end
+    end
+
+    def once(method, path, body = nil, extra_time: 0)
+      exchange(method, path, body, extra_time:) { |connection| content_of(connection) }
+    end
+
+    # Yields the connection after the head of a good answer. The block must read the body.
+    def exchange(method, path, body = nil, extra_time: 0)
+      content = body.nil? ? '' : Support.json(body)
+      path = "/v1/overlays/#{Support.escape(overlay)}/#{path}" unless path.start_with?('/')
+      connection = check_out
+      connection.deadline = Support.now + timeout + extra_time
+      connection.open(@discovery) unless connection.open?
+      sent = true
+      status = connection.request(method, path, content)
+      result = status < 300 ? yield(connection) : refusal_of(status, connection)
+      is_complete = true
+      status < 300 ? result : raise(result)
+    rescue *Connection::ERRORS, JSON::ParserError => e
+      check_open unless sent
+      raise Unavailable.new("no answer from the daemon: #{e.message[0, 200]}", sent: sent == true)
+    ensure
+      check_in(connection, is_complete) if connection
+    end
+
+    # Makes the next request look for the daemon and the token again.
+    def reset
+      @mutex.synchronize do
+        @endpoint = nil
+        @idle.pop.close until @idle.empty?
+      end
+    end
+
+    # Also ends the requests of other threads.
+    def close
+      @mutex.synchronize do
+        @closed = true
+        @busy.each(&:cut)
+        @closing.broadcast
+      end
+      reset
+    end
+
+    def closed? = @closed
+    def check_open = closed? && raise(Closed, 'the client is closed')
+    def pause(seconds) = @mutex.synchronize { Support.wait(@closing, @mutex, seconds) { @closed } }
+
+    def log(message)
+      @logger ? @logger.warn("grapevine: #{message}") : warn("grapevine: #{message}")
+    rescue StandardError => e
+      warn("grapevine: #{message} (the logger has raised #{e.class})") if @logger
+    end
+
+    private
+
+    def repeatable?(error, method)
+      return [429, 503].include?(error.status) if error.is_a?(Refused)
+
+      method == 'GET' || !error.sent?
+    end
+
+    def check_out
+      @mutex.synchronize do
+        check_open
+        @idle.pop.close until @idle.empty? || @idle.last.reusable?
+        (@idle.pop || Connection.new(@endpoint ||= @discovery.find)).tap { |taken| @busy << taken }
+      end
+    end
+
+    # After an interrupt, such as that of Timeout, the rest of the answer may still arrive.
+    def check_in(connection, is_complete)
+      @mutex.synchronize do
+        @busy.delete(connection)
+        is_wanted = connection.endpoint.equal?(@endpoint) && @idle.size < IDLE_CONNECTIONS_MAX
+        is_complete && is_wanted ? @idle << connection : connection.close
+      end
+    end
+
+    def content_of(connection)
+      content = String.new
+      connection.read_body { |bytes| content << bytes }
+      return if content.empty?
+
+      is_json = connection.headers['content-type']&.match?(%r{[/+]json})
+      is_json ? JSON.parse(content, max_nesting: false) : Support.text(content)
+    end
+
+    def refusal_of(status, connection)
+      problem = Hash.try_convert(content_of(connection)) || {}
+      Refused.new(status, problem, connection.headers['retry-after'].to_i)
+    end
+
+    def overlay = @overlay ||= only_overlay
+
+    def only_overlay
+      names = once('GET', '/v1/overlays')['overlays'].map { |overlay| overlay['name'] }
+      raise Unavailable, 'the daemon has no overlay; create or join one' if names.empty?
+      return names.first if names.one?
+
+      raise Refused.new(400, { 'detail' => "the daemon has the overlays #{names.join(', ')}",
+                               'cure' => 'name one in the option overlay, or in GRAPEVINE_OVERLAY',
+                               'field' => 'overlay' })
+    rescue Unavailable => e
+      raise Unavailable, e.message # The caller's own request was not sent.
+    end
+  end
+end

@@ -1,0 +1,72 @@
+# frozen_string_literal: true
+
+module Grapevine
+  # Encodings, times and threads, for the other files.
+  module Support
+    # Makes `inspect` omit the instance variables, which can hold tokens and payloads.
+    module Opaque
+      def inspect = to_s
+    end
+
+    module_function
+
+    def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+    def milliseconds(seconds) = (seconds * 1000).ceil
+    def pause_after(failures) = failures > 4 ? 0.5 : 0.02 * (2**failures)
+    def escape(text) = URI.encode_www_form_component(text.to_s.b).gsub('+', '%20')
+    def base64(bytes) = [bytes].pack('m0')
+    def text(bytes) = bytes.dup.force_encoding(Encoding::UTF_8).scrub
+    def bytes_at(data, key) = data["#{key}_base64"]&.unpack1('m') || data[key]&.b
+
+    def record(items)
+      items.to_h { |item| [item['key'], bytes_at(item, 'value')&.then { |bytes| text(bytes) }] }
+    end
+
+    def json(value)
+      JSON.generate(value)
+    rescue JSON::JSONError, EncodingError => e
+      raise ArgumentError, "an argument cannot be sent as JSON (#{e.class}); give text as UTF-8"
+    end
+
+    # Needs the mutex. Returns the first true result of the block, or nil after the timeout.
+    def wait(condition, mutex, timeout)
+      deadline = timeout && (now + timeout)
+      until (result = yield)
+        left = deadline && (deadline - now)
+        return if left && left <= 0
+
+        condition.wait(mutex, left)
+      end
+      result
+    end
+
+    # A thread inherits blocked interrupts, and would then prevent the end of the process.
+    def thread(name, &work)
+      Thread.new do
+        Thread.current.name = name
+        Thread.current.thread_variable_set(:fork_safe, true) # Otherwise Puma warns of it.
+        Thread.handle_interrupt(Object => :immediate) { work.call }
+      end
+    end
+
+    # With a block: yields the resource, and closes it with the exception that has ended the block.
+    def scoped(resource)
+      block_given? ? yield(resource) : resource
+    rescue Exception => e # rubocop:disable Lint/RescueException
+      raise
+    ensure
+      resource.close(e) if block_given?
+    end
+
+    # Nil for a clean stop. All hosts see it, so it omits the message, which can hold secrets.
+    def failure_of(error)
+      case error
+      when nil, SignalException then nil
+      when SystemExit
+        # Handlers of SIGINT and SIGTERM often exit with the code that a shell would report.
+        "ended with code #{error.status}" unless [0, 130, 143].include?(error.status)
+      else "raised #{error.class}"
+      end
+    end
+  end
+end
