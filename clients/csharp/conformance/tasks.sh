@@ -1,0 +1,99 @@
+# shellcheck shell=bash
+# For clients/conformance/tool.sh. The programs run on Mono; with GRAPEVINE_CLIENTS=all on .NET.
+
+SDK=$TOOLS/dotnet-8.0.408
+export DOTNET_ROOT=$SDK/lib/dotnet DOTNET_CLI_HOME=$OUTSIDE NUGET_PACKAGES=$OUTSIDE/.packages
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=1
+export DOTNET_GENERATE_ASPNET_CERTIFICATE=false DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
+export MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false TreatWarningsAsErrors=true
+
+has_dotnet() { [[ ${GRAPEVINE_CLIENTS:-} == all ]]; }
+
+dotnet() {
+    [[ -x $DOTNET_ROOT/dotnet ]] || micromamba create --quiet --yes --prefix "$SDK" \
+        --channel conda-forge dotnet-sdk=8.0.408 dotnet-aspnetcore=8.0.15
+    "$DOTNET_ROOT/dotnet" "$@"
+}
+
+compile() { mcs -langversion:7.2 -warnaserror -warn:4 -codepage:utf8 "$@"; }
+
+# Mono's facade of .NET Standard 2.0 forwards to the API of .NET Framework 4.7.1.
+compile_library() {
+    local api=/usr/lib/mono/4.7.1-api
+    compile -nostdlib -noconfig "-lib:$api" "-r:$api/Facades/netstandard.dll" \
+        "-r:$api/mscorlib.dll,$api/System.dll,$api/System.Core.dll" \
+        -target:library -optimize "$@" "$LIBRARY"/src/*.cs
+}
+
+# Copies the library to $OUTSIDE, and makes the folder `feed` there the only source of packages.
+leave_checkout() {
+    cd "$OUTSIDE" || exit
+    cp -r "$LIBRARY" library
+    mkdir feed
+    echo '<configuration><packageSources><clear /><add key="feed" value="feed" />
+        </packageSources></configuration>' >nuget.config
+}
+
+task_missing() { if has_dotnet; then absent micromamba; else absent mcs mono nuget; fi; }
+
+task_format() { dotnet format whitespace --folder; }
+
+task_lint() {
+    if grep -rnE --include='*.cs' '.{101}' src examples conformance; then return 1; fi
+    compile_library "-out:$OUTSIDE/lint.dll" "-doc:$OUTSIDE/lint.xml" -nowarn:1591
+    has_dotnet || return 0
+    leave_checkout
+    dotnet format whitespace library --folder --verify-no-changes
+    dotnet format library --verify-no-changes
+}
+
+install_for_mono() {
+    local name
+    compile_library -out:Grapevine.Client.dll
+    echo '<package><metadata><id>Grapevine.Client</id><version>0.3.0</version>
+        <authors>test</authors><description>For Mono</description></metadata>
+        <files><file src="Grapevine.Client.dll" target="lib/net471" /></files>
+        </package>' >mono.nuspec
+    export HOME=$OUTSIDE XDG_CONFIG_HOME=$OUTSIDE XDG_DATA_HOME=$OUTSIDE
+    nuget pack mono.nuspec -OutputDirectory feed -NonInteractive
+    nuget install Grapevine.Client -Source "$PWD/feed" -OutputDirectory got -NoCache -NonInteractive
+    cp got/Grapevine.Client.0.3.0/lib/net471/Grapevine.Client.dll "$OUT/bin"
+    readme_block csharp 3 >server-csharp.cs
+    for name; do
+        compile "-r:$OUT/bin/Grapevine.Client.dll" -r:Mono.Posix "-out:$OUT/bin/$name.exe" "$name.cs"
+        program "$name" mono "$OUT/bin/$name.exe"
+    done
+    program server-csharp mono "$OUT/bin/server-csharp.exe" 127.0.0.1 0
+}
+
+# The analyzers run in each of these builds.
+install_for_dotnet() {
+    local name sdk
+    dotnet pack library --output feed
+    readme_block csharp 2 >server-csharp.cs
+    for name; do
+        sdk=Microsoft.NET.Sdk
+        if [[ $name == server-csharp ]]; then sdk+=.Web; fi
+        mkdir "$name"
+        mv "$name.cs" "$name"
+        echo "<Project Sdk='$sdk'><PropertyGroup><TargetFramework>net8.0</TargetFramework>
+            <OutputType>Exe</OutputType><UseAppHost>false</UseAppHost>
+            <ImplicitUsings>enable</ImplicitUsings></PropertyGroup></Project>" >"$name/$name.csproj"
+        (cd "$name" && dotnet add package Grapevine.Client --source "$OUTSIDE/feed")
+        dotnet build "$name" --no-restore --output "$OUT/bin"
+        program "$name" env DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 DOTNET_EnableDiagnostics=0 \
+            ASPNETCORE_URLS=http://127.0.0.1:0 "ASPNETCORE_CONTENTROOT=$OUT" \
+            "$DOTNET_ROOT/dotnet" "$OUT/bin/$name.dll"
+    done
+}
+
+task_install() {
+    local names=(driver-csharp readme-csharp server-csharp own-test chat)
+    leave_checkout
+    mkdir -p "$OUT/bin"
+    cp library/conformance/Driver.cs driver-csharp.cs
+    cp library/conformance/LibraryTest.cs own-test.cs
+    cp library/examples/Chat.cs chat.cs
+    readme_block csharp 1 >readme-csharp.cs
+    if has_dotnet; then install_for_dotnet "${names[@]}"; else install_for_mono "${names[@]}"; fi
+}

@@ -1,0 +1,147 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Text;
+using System.Threading;
+using System.Threading.Tasks;
+using static System.Uri;
+
+namespace Grapevine {
+  /// <summary>Uses one overlay of the daemon of this host. Threads can share it.</summary>
+  public sealed class GrapevineClient : IDisposable {
+    private readonly Session session;
+
+    /// <summary>Fails only for wrong options: the daemon need not run yet.</summary>
+    public GrapevineClient(ClientOptions options = null) {
+      session = new Session { Http = new Http(options ?? new ClientOptions()), Report = Report };
+    }
+
+    /// <summary>Failures in the background. Without a handler they go to Console.Error.</summary>
+    public event EventHandler<Exception> Failed;
+
+    /// <summary>Deregisters its instances, and ends all else that it has opened. With the
+    /// exception that has ended the application's work, they count as crashed.</summary>
+    public Task CloseAsync(Exception cause = null) => Task.Run(() => session.Close(cause));
+    public void Dispose() => CloseAsync().GetAwaiter().GetResult();
+
+    /// <summary>Waits until the daemon has all registrations and subscriptions.</summary>
+    public Task ReadyAsync(CancellationToken token = default) =>
+      Task.Run(() => session.Ready(token), token);
+
+    /// <summary>Calls any route. A path without a leading / is below the overlay.</summary>
+    public Task<Json> RequestAsync(string method, string path, object body = null,
+      CancellationToken token = default) =>
+      Discovery.IsWord(method) && Discovery.IsWord(path)
+        ? Send(method.ToUpperInvariant(), path, body, answer => answer, token)
+        : throw new ArgumentException("the path has wrong characters; escape them with %");
+
+    /// <summary>Returns the event's id. Subscribers get the events in after first.</summary>
+    public async Task<string> PublishAsync(string topic, byte[] payload,
+      IEnumerable<string> after = null, CancellationToken token = default) {
+      // An earlier subscription must get this event.
+      if (session.HasWaitingParts) await ReadyAsync(token).ConfigureAwait(false);
+      var body = new { topic, payload_base64 = payload, after };
+      return await Send("POST", "events", body, it => it["id"].Text, token).ConfigureAwait(false);
+    }
+
+    public Task<string> PublishAsync(string topic, string text, CancellationToken token = default)
+      => PublishAsync(topic, Encoding.UTF8.GetBytes(text), null, token);
+
+    public Task<Subscription> SubscribeAsync(Filter filter, CancellationToken token = default) =>
+      session.Add(new Subscription(filter), token);
+
+    public Task<Registration> RegisterAsync(Service service, CancellationToken token = default) =>
+      session.Add(new Registration(service), token);
+
+    /// <summary>Keeps a copy of the available instances that have all these tags.</summary>
+    public Task<Lookup> LookupAsync(string name, IEnumerable<string> tags = null,
+      CancellationToken token = default) => Task.Run(async () => {
+        var lookup = await session.Add(new Lookup { Wanted = Named(name, tags) }, token);
+        Func<bool> isDone = () => lookup.HasFirstItem || lookup.Error != null || session.Id == null;
+        try { await lookup.Watch.Until(isDone, token, session.Http.TimeoutMs); }
+        catch (OperationCanceledException) { await lookup.CloseAsync(); throw; }
+        return lookup;
+      });
+
+    /// <summary>Answers queries. The token of answer ends when the sender stops waiting.</summary>
+    public Task<Part> ServeAsync(string name, Func<Message, CancellationToken, Task<byte[]>> answer,
+      CancellationToken token = default) =>
+      session.Add<Part>(new Handler { Wanted = Named(name, null), Answer = answer }, token);
+
+    /// <summary>Asks the members that match where, such as "dc=fra". Default: 2 seconds.</summary>
+    public Task<QueryResult> AskAsync(string name, byte[] payload, IEnumerable<string> where = null,
+      TimeSpan? timeout = null, CancellationToken token = default) {
+      var ms = Support.Ms(timeout) ?? 2000;
+      var body = new { name, payload_base64 = payload, filter = where, timeout_ms = ms };
+      return Send("POST", "queries", body, it => new QueryResult { Data = it }, token, ms);
+    }
+
+    public Task<Member[]> GetMembersAsync(CancellationToken token = default) =>
+      Send("GET", "members", null, it => it["members"].Map(Member.Of), token);
+
+    /// <summary>The record of the member with this name or id, or of this one.</summary>
+    public Task<IReadOnlyDictionary<string, string>> GetRecordAsync(
+      string member = null, CancellationToken token = default) =>
+      Send("GET", member == null ? "record" : $"members/{EscapeDataString(member)}/record", null,
+        it => it["items"].ToRecord(), token);
+
+    public Task SetRecordAsync(string key, string value, CancellationToken token = default) =>
+      OnKey("PUT", "record/", key, new { value }, token);
+
+    public Task DeleteRecordAsync(string key, CancellationToken token = default) =>
+      OnKey("DELETE", "record/", key, null, token);
+
+    /// <summary>A key of the shared map, or null.</summary>
+    public Task<Entry> GetAsync(string key, CancellationToken token = default) =>
+      OnKey("GET", "state/", key, null, token);
+
+    public Task<Entry> PutAsync(string key, byte[] value, TimeSpan? ttl = null,
+      CancellationToken token = default) =>
+      OnKey("PUT", "state/", key, new { value_base64 = value, ttl_ms = Support.Ms(ttl) }, token);
+
+    public Task<Entry> AddAsync(string key, long amount, CancellationToken token = default) =>
+      OnKey("PUT", "state/", key,
+        amount < 0 ? new { subtract = -amount } : (object)new { add = amount }, token);
+
+    public Task<Entry> ChangeSetAsync(string key, IEnumerable<string> add,
+      IEnumerable<string> remove = null, CancellationToken token = default) =>
+      OnKey("PUT", "state/", key, new { elements_add = add, elements_remove = remove }, token);
+
+    public Task DeleteAsync(string key, CancellationToken token = default) =>
+      OnKey("DELETE", "state/", key, null, token);
+
+    /// <summary>All keys of the shared map that begin with the prefix, sorted.</summary>
+    public async Task<IReadOnlyList<Entry>> GetEntriesAsync(
+      string prefix = "", CancellationToken token = default) {
+      var (found, after) = (new List<Entry>(), "");
+      var path = $"state?limit=1000&prefix={EscapeDataString(prefix)}&after=";
+      do {
+        var page = await RequestAsync("GET", path + after, null, token).ConfigureAwait(false);
+        found.AddRange(page["entries"].Map(Entry.Of));
+        after = EscapeDataString(page["next"].Text ?? "");
+      } while (after != "");
+      return found;
+    }
+
+    private static Dictionary<string, object> Named(string name, IEnumerable<string> tags) =>
+      new Dictionary<string, object> { { "name", name }, { "tags", tags?.ToArray() } };
+
+    private Task<T> Send<T>(string method, string path, object body, Func<Json, T> read,
+      CancellationToken token, long extraMs = 0) =>
+      Task.Run(async () => read(await session.Http.Request(method, path, body, token, extraMs)));
+
+    private async Task<Entry> OnKey(
+      string method, string map, string key, object body, CancellationToken token) {
+      var sent = Send(method, map + EscapeDataString(key), body, Entry.Of, token);
+      try { return await sent.ConfigureAwait(false); }
+      catch (RefusedException no) when (no.Status == 404 && no.Field == "key") { return null; }
+    }
+
+    // On the thread pool, so that a handler can block or close the client.
+    private void Report(Exception error) => Task.Run(() => {
+      if (Failed == null) Console.Error.WriteLine($"grapevine: {error.Message}");
+      try { Failed?.Invoke(this, error); }
+      catch (Exception thrown) { Console.Error.WriteLine($"grapevine: Failed threw {thrown}"); }
+    });
+  }
+}

@@ -1,0 +1,82 @@
+using System;
+using System.Text;
+using System.Threading;
+using System.Threading.Tasks;
+
+// Public calls enter the internal classes through Task.Run. So the awaits there never return to
+// the application's context, and an application that blocks on a task cannot deadlock.
+namespace Grapevine {
+  /// <summary>The base of the errors that come from the daemon or its absence.</summary>
+  public abstract class GrapevineException : Exception {
+    internal GrapevineException(string message, Exception cause) : base(message, cause) { }
+  }
+
+  /// <summary>The daemon has refused a request, which has changed nothing.</summary>
+  public sealed class RefusedException : GrapevineException {
+    internal RefusedException(int status, Json why, string retryAfter) : base(null, null) {
+      (Status, Cure, Field) = (status, why["cure"].Text, why["field"].Text);
+      Detail = why["detail"].Text ?? $"HTTP {status}";
+      RetryAfterMs = ushort.TryParse(retryAfter, out var seconds) ? seconds * 1000 : 0;
+    }
+
+    public int Status { get; }
+    public string Detail { get; }
+    public string Cure { get; }
+    public string Field { get; }
+    public override string Message => string.IsNullOrEmpty(Cure) ? Detail : $"{Detail}; {Cure}";
+    internal int RetryAfterMs { get; }
+  }
+
+  /// <summary>No daemon has answered. If WasSent, the request may have had its effect.</summary>
+  public sealed class UnavailableException : GrapevineException {
+    internal UnavailableException(string reason, Exception cause = null)
+      : base(cause == null ? reason : $"{reason}: {cause.Message}", cause) { }
+
+    public bool WasSent { get; internal set; }
+  }
+
+  internal static class Support {
+    public static string Utf8(byte[] data) => data == null ? null : Encoding.UTF8.GetString(data);
+    public static long? Ms(TimeSpan? time) => (time?.Ticks + 9999) / 10000;
+    public static int PauseMs(int failures) => failures > 4 ? 500 : 20 << failures;
+    public static int StatusOf(Exception error) => (error as RefusedException)?.Status ?? 0;
+    public static bool HasStatus(Exception error, params int[] all) =>
+      Array.IndexOf(all, StatusOf(error)) >= 0;
+    public static Exception Closed() => new ObjectDisposedException(null, "it is closed");
+  }
+
+  /// <summary>The lock of some state, which also lets tasks wait for changes of it.</summary>
+  internal sealed class Watch {
+    private TaskCompletionSource<bool> changed;
+
+    public void Update(Action change) {
+      lock (this) {
+        change();
+        changed?.SetResult(true);
+        changed = null;
+      }
+    }
+
+    /// <summary>Returns false after the timeout.</summary>
+    public async Task<bool> Until(Func<bool> isDone, CancellationToken token, long ms = -1) {
+      using (var limit = CancellationTokenSource.CreateLinkedTokenSource(token)) {
+        limit.CancelAfter(TimeSpan.FromMilliseconds(ms));
+        var over = Task.Delay(Timeout.Infinite, limit.Token);
+        for (Task next; (next = NextChange(isDone)) != null;) {
+          if (await Task.WhenAny(next, over) == next) continue;
+          token.ThrowIfCancellationRequested();
+          return false;
+        }
+        return true;
+      }
+    }
+
+    private Task<bool> NextChange(Func<bool> isDone) {
+      var options = TaskCreationOptions.RunContinuationsAsynchronously;
+      lock (this) {
+        if (isDone()) return null;
+        return (changed = changed ?? new TaskCompletionSource<bool>(options)).Task;
+      }
+    }
+  }
+}
