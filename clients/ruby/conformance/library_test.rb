@@ -49,7 +49,11 @@ class LibraryTest < Minitest::Test
   def ports(name) = @other.request(:get, "services/#{name}")['instances'].map { _1['port'] }
 
   def sockets
-    Dir['/proc/self/fd/*'].select { File.socket?(_1) }.map { File.readlink(_1) }
+    Dir['/proc/self/fd/*'].filter_map do |path|
+      File.readlink(path)[/\Asocket:.*/]
+    rescue Errno::ENOENT
+      nil # It was closed meanwhile.
+    end
   end
 
   def test_a_child_keeps_no_connection_of_its_parent
