@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # For clients/conformance/tool.sh. The programs run on Mono; with GRAPEVINE_CLIENTS=all on .NET.
 
+API=/usr/lib/mono/4.7.1-api
 SDK=$TOOLS/dotnet-8.0.408
 export DOTNET_ROOT=$SDK/lib/dotnet DOTNET_CLI_HOME=$OUTSIDE NUGET_PACKAGES=$OUTSIDE/.packages
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=1
@@ -19,9 +20,8 @@ compile() { mcs -langversion:7.2 -warnaserror -warn:4 -codepage:utf8 "$@"; }
 
 # Mono's facade of .NET Standard 2.0 forwards to the API of .NET Framework 4.7.1.
 compile_library() {
-    local api=/usr/lib/mono/4.7.1-api
-    compile -nostdlib -noconfig "-lib:$api" "-r:$api/Facades/netstandard.dll" \
-        "-r:$api/mscorlib.dll,$api/System.dll,$api/System.Core.dll" \
+    compile -nostdlib -noconfig "-lib:$API" "-r:$API/Facades/netstandard.dll" \
+        "-r:$API/mscorlib.dll,$API/System.dll,$API/System.Core.dll" \
         -target:library -optimize "$@" "$LIBRARY"/src/*.cs
 }
 
@@ -34,7 +34,11 @@ leave_checkout() {
         </packageSources></configuration>' >nuget.config
 }
 
-task_missing() { if has_dotnet; then absent micromamba; else absent mcs mono nuget; fi; }
+task_missing() {
+    absent mcs mono nuget openssl
+    [[ -d $API ]] || echo mono-devel
+    if has_dotnet; then absent micromamba; fi
+}
 
 task_format() { dotnet format whitespace --folder; }
 
@@ -60,7 +64,8 @@ install_for_mono() {
     cp got/Grapevine.Client.0.3.0/lib/net471/Grapevine.Client.dll "$OUT/bin"
     readme_block csharp 3 >server-csharp.cs
     for name; do
-        compile "-r:$OUT/bin/Grapevine.Client.dll" -r:Mono.Posix "-out:$OUT/bin/$name.exe" "$name.cs"
+        compile "-r:$OUT/bin/Grapevine.Client.dll" -r:Mono.Posix \
+            "-out:$OUT/bin/$name.exe" "$name.cs"
         program "$name" mono "$OUT/bin/$name.exe"
     done
     program server-csharp mono "$OUT/bin/server-csharp.exe" 127.0.0.1 0
