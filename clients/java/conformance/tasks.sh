@@ -39,5 +39,6 @@ task_install() {
     program driver-java java -cp "$OUT/*:$OUT/classes" Driver
     program readme-java java -cp "$OUT/*:$OUT/classes" Hello
     program server-java java "$QUICK" -Dhost=127.0.0.1 -Dport=0 -cp "$OUT/*:$OUT/classes" Server
+    program own-test java "$QUICK" -cp "$OUT/*:$OUT/classes" LibraryTest
     program chat java -cp "$OUT/*:$OUT/classes" Chat
 }

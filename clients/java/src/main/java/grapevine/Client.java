@@ -28,7 +28,7 @@ public final class Client implements AutoCloseable {
     session = new Session(http);
   }
 
-  /** Deregisters its instances, and ends its subscriptions, lookups and handlers. */
+  /** Deregisters its instances, and ends its subscriptions, lookups, handlers and threads. */
   @Override
   public void close() {
     session.close();

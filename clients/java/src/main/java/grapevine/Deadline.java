@@ -8,21 +8,28 @@ import java.util.concurrent.TimeUnit;
 
 /** Closes a connection when a time is over, because reads of it have no timeout. */
 final class Deadline {
-  private static final ScheduledThreadPoolExecutor TIMER =
-      new ScheduledThreadPoolExecutor(1, Session::thread);
-
-  static {
-    TIMER.setRemoveOnCancelPolicy(true);
-  }
+  private volatile Thread thread; // Null before the first use.
+  private final ScheduledThreadPoolExecutor timers =
+      new ScheduledThreadPoolExecutor(1, work -> thread = Session.thread(work));
 
   interface Io<T> {
     T run() throws IOException;
   }
 
-  private Deadline() {}
+  Deadline() {
+    timers.setRemoveOnCancelPolicy(true);
+    timers.setKeepAliveTime(1, TimeUnit.MINUTES);
+    timers.allowCoreThreadTimeOut(true);
+  }
 
-  static <T> T within(Duration time, Closeable connection, Io<T> work) throws IOException {
-    var timer = TIMER.schedule(() -> close(connection), time.toMillis(), TimeUnit.MILLISECONDS);
+  /** Ends the thread. Requests that are under way keep it, and their timeouts, until they end. */
+  void release() {
+    timers.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
+    if (timers.getQueue().isEmpty()) Session.join(thread);
+  }
+
+  <T> T within(Duration time, Closeable connection, Io<T> work) throws IOException {
+    var timer = timers.schedule(() -> close(connection), time.toMillis(), TimeUnit.MILLISECONDS);
     try {
       return work.run();
     } catch (IOException failure) {

@@ -13,23 +13,23 @@ import java.util.HashMap;
 /** Requests to the daemon, and the rules for repeating them. */
 final class Http {
   final Duration timeout;
+  final Deadline deadline = new Deadline();
   volatile boolean isClosed;
   private final Discovery discovery;
-  private final TcpTransport tcp;
-  private final UnixTransport unix = new UnixTransport();
+  private final Transport transport;
   private volatile Discovery.Endpoint endpoint;
   private volatile String overlay;
 
   Http(Options options) {
     timeout = options.timeout;
     discovery = new Discovery(options);
-    tcp = new TcpTransport(discovery.setting("CA"));
+    transport = new Transport(discovery.setting("CA"), deadline);
     overlay = discovery.setting("OVERLAY");
   }
 
   /** Repeats the request until the timeout, while that cannot repeat its effect. */
   Json request(String method, String path, Object body, Duration extraTime) {
-    long deadline = System.nanoTime() + timeout.toNanos();
+    long end = System.nanoTime() + timeout.toNanos();
     boolean hasNewToken = false;
     for (int failures = 0; ; failures++) {
       long pause = pauseMs(failures);
@@ -50,7 +50,7 @@ final class Http {
         reset();
         if (unavailable.wasSent && !method.equals("GET")) throw unavailable;
       }
-      if (deadline - System.nanoTime() < pause * 1_000_000) throw failure;
+      if (end - System.nanoTime() < pause * 1_000_000) throw failure;
       sleep(pause);
     }
   }
@@ -76,20 +76,20 @@ final class Http {
     byte[] content = body == null ? new byte[0] : new Json(body).toString().getBytes(UTF_8);
     var request =
         new Transport.Request(method, to.url(), path, headers, content, timeout.plus(extraTime));
-    try {
-      var response = (to.url().startsWith("unix:") ? unix : tcp).send(request);
-      if (response.status() >= 300) throw refusal(response);
-      return response;
-    } catch (InterruptedException interruption) {
-      throw GrapevineException.interrupted(interruption);
-    }
+    var response = transport.send(request);
+    if (response.status() >= 300) throw refusal(response);
+    return response;
   }
 
   /** The next request looks for the daemon and the token again. */
   void reset() {
     endpoint = null;
-    unix.closeIdle();
-    if (isClosed) tcp.release();
+    transport.closeIdle();
+  }
+
+  void release() {
+    transport.close();
+    deadline.release();
   }
 
   private Refused refusal(Transport.Response response) throws IOException {
@@ -107,7 +107,7 @@ final class Http {
 
   private Json content(Transport.Response response) throws IOException {
     try (var body = response.body()) {
-      String text = new String(Deadline.within(timeout, body, body::readAllBytes), UTF_8);
+      String text = new String(deadline.within(timeout, body, body::readAllBytes), UTF_8);
       if (text.isEmpty()) return new Json(null);
       boolean isJson = response.header().apply("content-type").contains("json");
       return isJson ? Json.parse(text) : new Json(text);

@@ -15,12 +15,14 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /** The one stream of a client. A thread reads it, and restores its parts after each failure. */
 final class Session {
   private static final Duration SILENCE_MAX = Duration.ofSeconds(45); // Three heartbeats.
   private static final int LINE_BYTES_MAX = 64 << 20;
+  private static final long JOIN_MS_MAX = 5000; // Nothing can interrupt the lookup of a host name.
   final Http http;
   final AtomicLong partCount = new AtomicLong();
   volatile String id = ""; // Empty while there is no stream.
@@ -103,12 +105,16 @@ final class Session {
     return !id.isEmpty();
   }
 
-  synchronized void close() {
-    parts.values().forEach(this::remove);
-    if (exitHook != null) exitHook.cancel();
-    http.isClosed = true;
-    drop(new Closed());
-    http.reset();
+  void close() {
+    synchronized (this) {
+      parts.values().forEach(this::remove);
+      if (exitHook != null) exitHook.cancel();
+      http.isClosed = true;
+      drop(new Closed());
+      if (reader != null) reader.interrupt(); // It may be pausing, or opening a stream.
+    }
+    join(reader);
+    http.release();
   }
 
   private Json change(String method, String path, Object body) {
@@ -122,7 +128,7 @@ final class Session {
   }
 
   private void start() {
-    if (reader == null) {
+    if (reader == null && !http.isClosed) {
       reader = thread(this::run);
       reader.start();
     }
@@ -154,7 +160,7 @@ final class Session {
                 ? new Unavailable("the stream ended", reason, false)
                 : reason);
       }
-      Http.sleep(Http.pauseMs(failures));
+      if (!http.isClosed) LockSupport.parkNanos(Http.pauseMs(failures) * 1_000_000);
     }
   }
 
@@ -163,7 +169,7 @@ final class Session {
     byte[] piece = new byte[64 << 10];
     var line = new ByteArrayOutputStream();
     while (line.size() <= LINE_BYTES_MAX) {
-      int count = Deadline.within(SILENCE_MAX, input, () -> input.read(piece));
+      int count = http.deadline.within(SILENCE_MAX, input, () -> input.read(piece));
       if (count < 0) break;
       // One character for each byte: String has the fastest search.
       String letters = new String(piece, 0, count, ISO_8859_1);
@@ -233,6 +239,15 @@ final class Session {
     var thread = new Thread(work, "grapevine");
     thread.setDaemon(true);
     return thread;
+  }
+
+  /** Waits for the end of a thread, which may be null. */
+  static void join(Thread thread) {
+    try {
+      if (thread != null && thread != Thread.currentThread()) thread.join(JOIN_MS_MAX);
+    } catch (InterruptedException interruption) {
+      Thread.currentThread().interrupt(); // The thread ends all the same.
+    }
   }
 
   static void warn(String message) {

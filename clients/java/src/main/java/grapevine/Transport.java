@@ -1,14 +1,37 @@
 package grapevine;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import grapevine.GrapevineException.Unavailable;
+import java.io.ByteArrayInputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ArrayBlockingQueue;
 import java.util.function.UnaryOperator;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
 
-/** Sends one request. Throws {@link Unavailable} if it was certainly not sent. */
-interface Transport {
+/**
+ * Sends requests with HTTP/1.1. The client in java.net.http cannot reach a Unix socket, and in Java
+ * 17 only the garbage collector can end its threads.
+ */
+final class Transport {
+  private final Queue<Connection> idle = new ArrayBlockingQueue<>(8);
+  private final String ca;
+  private final Deadline deadline;
+  private SSLContext trust; // Made at its first use, because that takes long.
+  private volatile boolean isClosed;
+
   record Request(
       String method,
       String url,
@@ -20,5 +43,112 @@ interface Transport {
   /** A header is "" if it is missing. Closing the body ends a read of another thread. */
   record Response(int status, UnaryOperator<String> header, InputStream body) {}
 
-  Response send(Request request) throws IOException, InterruptedException;
+  Transport(String ca, Deadline deadline) {
+    this.ca = ca;
+    this.deadline = deadline;
+  }
+
+  /** Throws {@link Unavailable} if the request was certainly not sent. */
+  Response send(Request request) throws IOException {
+    boolean isUnix = request.url().startsWith("unix:");
+    URI target = URI.create((isUnix ? "http://localhost" : request.url()) + request.path());
+    byte[] head = head(request, URI.create(target.toASCIIString()));
+    Connection connection = take(request, target);
+    try {
+      return deadline.within(
+          request.timeout(),
+          connection,
+          () -> {
+            connection.write(head, request.body());
+            return receive(connection, request.method());
+          });
+    } catch (IOException | RuntimeException failure) {
+      connection.close();
+      throw failure;
+    }
+  }
+
+  void closeIdle() {
+    for (Connection each; (each = idle.poll()) != null; ) Deadline.close(each);
+  }
+
+  /** Requests that are under way continue, and then close their connections. */
+  void close() {
+    isClosed = true;
+    closeIdle();
+  }
+
+  private static byte[] head(Request request, URI target) {
+    if (target.getHost() == null) {
+      throw new IllegalArgumentException("the URL of the daemon has no valid host name");
+    }
+    if (!request.method().matches("[A-Za-z]+")) {
+      throw new IllegalArgumentException("'" + request.method() + "' is no method of HTTP");
+    }
+    var head = new StringBuilder(request.method() + " " + target.getRawPath());
+    if (target.getRawQuery() != null) head.append("?" + target.getRawQuery());
+    head.append(" HTTP/1.1\r\nhost: " + target.getHost());
+    if (target.getPort() >= 0) head.append(":" + target.getPort());
+    for (var header : request.headers().entrySet()) {
+      if (header.getValue().chars().anyMatch(Character::isISOControl)) {
+        throw new IllegalArgumentException("the " + header.getKey() + " has a control character");
+      }
+      head.append("\r\n" + header.getKey() + ": " + header.getValue());
+    }
+    return (head + "\r\ncontent-length: " + request.body().length + "\r\n\r\n").getBytes(UTF_8);
+  }
+
+  private Connection take(Request request, URI target) {
+    for (Connection each; (each = idle.poll()) != null; Deadline.close(each)) {
+      if (each.isUsableFor(request.url())) return each;
+    }
+    SSLContext tls = target.getScheme().equals("https") ? trust() : null;
+    try {
+      var connection = new Connection(request.url());
+      return deadline.within(request.timeout(), connection, () -> connection.connect(target, tls));
+    } catch (IOException failure) {
+      throw new Unavailable("cannot reach the daemon at " + request.url(), failure, false);
+    }
+  }
+
+  private Response receive(Connection connection, String method) throws IOException {
+    var headers = connection.readHead();
+    UnaryOperator<String> header = name -> headers.getOrDefault(name, "");
+    int status = Connection.number(header.apply(":status"), 10);
+    boolean isEmpty = status == 204 || status == 304 || method.equals("HEAD");
+    boolean isChunked = header.apply("transfer-encoding").equals("chunked");
+    if (!isEmpty && (isChunked || !headers.containsKey("content-length"))) {
+      return new Response(status, header, connection.body(isChunked));
+    }
+    int length = isEmpty ? 0 : Connection.number(header.apply("content-length"), 10);
+    byte[] body = connection.body(false).readNBytes(length);
+    if (body.length < length) throw new EOFException("the answer is cut");
+    if (header.apply("connection").equals("close") || !idle.offer(connection)) connection.close();
+    if (isClosed) closeIdle();
+    return new Response(status, header, new ByteArrayInputStream(body));
+  }
+
+  private synchronized SSLContext trust() {
+    try {
+      if (trust == null) trust = ca.isEmpty() ? SSLContext.getDefault() : readTrust();
+      return trust;
+    } catch (IOException | GeneralSecurityException failure) {
+      throw new Unavailable("cannot read the certificates in " + ca, failure, false);
+    }
+  }
+
+  private SSLContext readTrust() throws IOException, GeneralSecurityException {
+    var store = KeyStore.getInstance(KeyStore.getDefaultType());
+    store.load(null);
+    try (var file = Files.newInputStream(Path.of(ca))) {
+      for (var each : CertificateFactory.getInstance("X.509").generateCertificates(file)) {
+        store.setCertificateEntry("ca" + store.size(), each);
+      }
+    }
+    var managers = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+    managers.init(store);
+    var context = SSLContext.getInstance("TLS");
+    context.init(null, managers.getTrustManagers(), null);
+    return context;
+  }
 }

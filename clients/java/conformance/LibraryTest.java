@@ -1,0 +1,159 @@
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
+import grapevine.Client;
+import grapevine.GrapevineException.Unavailable;
+import grapevine.Json;
+import grapevine.Options;
+import grapevine.Service;
+import grapevine.testing.Group;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyStore;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.FutureTask;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+
+/** What the scenarios cannot see: threads, and the library's own HTTP. */
+public final class LibraryTest {
+  private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+  private static final Duration LONG = Duration.ofSeconds(40);
+
+  public static void main(String[] arguments) throws Exception {
+    try (var group = new Group(1)) {
+      Path state = group.state(0);
+      String address = Json.parse(Files.readString(state.resolve("run.json"))).text("http");
+      closeEndsAllThreads(new Options().url("http://" + address).tokenFile(state.resolve("token")));
+      closeEndsAllThreads(new Options().state(state));
+      closeEndsAnUnansweredStream();
+      answersThatAreNoHttpAreFailures();
+      tlsChecksTheHostName(state);
+    }
+  }
+
+  private static void closeEndsAllThreads(Options options) {
+    var before = Thread.getAllStackTraces().keySet();
+    var client = new Client(options);
+    var events = client.subscribe("t");
+    client.register(new Service("web"));
+    client.publish("t", "x");
+    events.next(LONG).orElseThrow();
+    client.close();
+    expectNoThreadsBut(before);
+  }
+
+  private static void closeEndsAnUnansweredStream() throws Exception {
+    var before = Thread.getAllStackTraces().keySet();
+    try (var server = new ServerSocket(0, 1, LOOPBACK)) {
+      var client = new Client(optionsFor(server).timeout(Duration.ofHours(1)));
+      var waiter = new Thread(new FutureTask<>(client::ready, null));
+      waiter.start();
+      try (var connection = server.accept()) {
+        connection.getInputStream().read();
+        client.close();
+        waiter.join();
+        expectNoThreadsBut(before);
+      }
+    }
+  }
+
+  private static void answersThatAreNoHttpAreFailures() throws Exception {
+    String ok = "HTTP/1.1 200 OK\r\n";
+    String chunked = ok + "Transfer-Encoding: chunked\r\n\r\n";
+    expect("abc", answerTo(chunked + "2;x=y\r\nab\r\n1\r\nc\r\n0\r\n\r\n"));
+    expect("abc", answerTo(ok + "\r\nabc"));
+    for (String wrong :
+        List.of(
+            "SSH-2.0\r\n\r\n",
+            ok + "Content-Length: 4\r\n\r\nabc",
+            ok + "Content-Length: many\r\n\r\n",
+            ok + "a: b\r\n".repeat(11_000) + "\r\n",
+            chunked + "4\r\nabc",
+            chunked + "3\r\nabc\r\n",
+            chunked + "-1\r\n")) {
+      expect("unknown outcome", answerTo(wrong));
+    }
+  }
+
+  private static String answerTo(String response) throws Exception {
+    try (var server = new ServerSocket(0, 1, LOOPBACK);
+        var client = new Client(optionsFor(server))) {
+      var answer = new FutureTask<>(() -> outcome(() -> client.request("POST", "/", null).text()));
+      new Thread(answer).start();
+      try (var connection = server.accept()) {
+        connection.getOutputStream().write(response.getBytes());
+        connection.shutdownOutput();
+        return answer.get();
+      }
+    }
+  }
+
+  private static void tlsChecksTheHostName(Path folder) throws Exception {
+    String script =
+        "openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out ca.pem -subj /CN=test"
+            + " -addext subjectAltName=IP:127.0.0.1 && openssl pkcs12 -export -in ca.pem"
+            + " -inkey key.pem -out keys.p12 -passout pass:test";
+    expect(0, new ProcessBuilder("sh", "-c", script).directory(folder.toFile()).start().waitFor());
+    char[] password = "test".toCharArray();
+    var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+    keys.init(KeyStore.getInstance(folder.resolve("keys.p12").toFile(), password), password);
+    var context = SSLContext.getInstance("TLS");
+    context.init(keys.getKeyManagers(), null, null);
+    var server = HttpsServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    server.setHttpsConfigurator(new HttpsConfigurator(context));
+    server.createContext(
+        "/",
+        exchange -> {
+          try (exchange) {
+            exchange.sendResponseHeaders(200, 0);
+            exchange.getResponseBody().write(exchange.getRequestURI().toString().getBytes());
+          }
+        });
+    server.start();
+    try {
+      String rest = ":" + server.getAddress().getPort() + "/prefix";
+      var options = new Options().ca(folder.resolve("ca.pem")).timeout(LONG);
+      expect("/prefix/v1/info", info(options.url("https://127.0.0.1" + rest)));
+      options.timeout(Duration.ofSeconds(1));
+      expect("not sent", info(options.url("https://localhost" + rest)));
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  private static String info(Options options) throws Exception {
+    try (var client = new Client(options)) {
+      return outcome(() -> client.request("GET", "/v1/info", null).text());
+    }
+  }
+
+  private static String outcome(Callable<String> request) throws Exception {
+    try {
+      return request.call();
+    } catch (Unavailable failure) {
+      return failure.wasSent ? "unknown outcome" : "not sent";
+    }
+  }
+
+  private static Options optionsFor(ServerSocket server) throws IOException {
+    server.setSoTimeout((int) LONG.toMillis());
+    return new Options().url("http://127.0.0.1:" + server.getLocalPort()).overlay("test");
+  }
+
+  private static void expectNoThreadsBut(Set<Thread> before) {
+    var threads = Thread.getAllStackTraces().keySet().stream();
+    var added = threads.filter(each -> each.isAlive() && !before.contains(each));
+    expect(List.of(), added.map(Thread::getName).toList());
+  }
+
+  private static void expect(Object expected, Object found) {
+    if (!expected.equals(found)) throw new AssertionError("expected " + expected + ": " + found);
+  }
+}
