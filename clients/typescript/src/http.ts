@@ -1,6 +1,7 @@
 // Requests to the daemon, and the rules for repeating them.
+import { browserPlatform } from "./browser.js";
 import { Closed, Refused, toError, Unavailable } from "./errors.js";
-import { checkUrl, type Endpoint, type Incoming, loadPlatform, type Platform } from "./platform.js";
+import { checkUrl, type Endpoint, type Incoming, type Platform } from "./platform.js";
 import type { Options } from "./values.js";
 import { pauseMs, sleep } from "./waiting.js";
 
@@ -109,6 +110,12 @@ export class Http {
     const cure = "name one in the option overlay, or in GRAPEVINE_OVERLAY";
     throw new Refused(400, `the daemon has the overlays ${names.join(", ")}`, cure, "overlay");
   }
+}
+
+async function loadPlatform(options: Options): Promise<Platform> {
+  // Node's fetch cannot use a Unix socket.
+  const isNode = typeof process !== "undefined" && process.versions?.node;
+  return isNode ? (await import("./node.js")).nodePlatform(options) : browserPlatform(options);
 }
 
 function headersWith(token?: string): Record<string, string> {
