@@ -23,21 +23,28 @@ task_format() { formatter --replace; }
 
 task_lint() {
     formatter --dry-run --set-exit-if-changed
-    find . -name '*.java' -exec \
+    # The driver and the examples are in no module.
+    find . -name '*.java' ! -name module-info.java -exec \
         javac "-J$QUICK" -Werror -Xlint:all -Xdoclint:all,-missing -d "$OUTSIDE" {} +
 }
 
 task_install() {
     cp -r . "$OUTSIDE"
     cd "$OUTSIDE" || exit
+    local installed=$TOOLS/m2/example/grapevine/grapevine-client/0.3.0/grapevine-client-0.3.0
+    rm -f "$installed"*
     maven install
+    jar "-J$QUICK" --list --file "$installed-sources.jar" | grep -x grapevine/Client.java
     cp examples/Chat.java conformance
     readme_block java 1 >conformance/Hello.java
     readme_block java 2 >conformance/Server.java
     maven --file conformance "$PLUGINS:maven-compiler-plugin:3.13.0:compile"
-    cp -r target/*.jar conformance/target/classes "$OUT"
+    cp -r conformance/target/classes "$OUT"
+    # Under this name, a jar that does not name its module would be the module "library".
+    cp "$installed.jar" "$OUT/library.jar"
     program driver-java java -cp "$OUT/*:$OUT/classes" Driver
-    program readme-java java -cp "$OUT/*:$OUT/classes" Hello
+    program readme-java java -p "$OUT/library.jar" --add-modules grapevine.client \
+        -cp "$OUT/classes" Hello
     program server-java java "$QUICK" -Dhost=127.0.0.1 -Dport=0 -cp "$OUT/*:$OUT/classes" Server
     program own-test java "$QUICK" -cp "$OUT/*:$OUT/classes" LibraryTest
     program chat java -cp "$OUT/*:$OUT/classes" Chat

@@ -1,0 +1,5 @@
+/** Client of the Grapevine gossip daemon. */
+module grapevine.client {
+  exports grapevine;
+  exports grapevine.testing;
+}
