@@ -1,3 +1,4 @@
+import { Closable } from "./closable.js";
 import { Refused } from "./errors.js";
 import { Http } from "./http.js";
 import { Handler } from "./queries.js";
@@ -5,6 +6,7 @@ import { Lookup, Registration } from "./services.js";
 import { Session } from "./session.js";
 import { Subscription } from "./subscription.js";
 import type {
+  Abortable,
   Data,
   Entry,
   Filter,
@@ -20,11 +22,12 @@ import type { WireEntry, WirePayload, WireValue } from "./wire.js";
 const escape = encodeURIComponent;
 
 /** One overlay of a daemon, which need not run yet. */
-export class Client {
+export class Client extends Closable {
   readonly #http: Http;
   readonly #session: Session;
 
   constructor(options: Options = {}) {
+    super();
     const warn = (error: Error) => console.warn(`grapevine: ${error.message}`);
     this.#http = new Http(options);
     this.#session = new Session(this.#http, options.onError ?? warn);
@@ -36,89 +39,108 @@ export class Client {
   }
 
   /** Waits until the daemon has all registrations and subscriptions of this client. */
-  ready(): Promise<void> {
-    return this.#session.ready();
+  ready(options?: Abortable): Promise<void> {
+    return this.#session.ready(options?.signal);
   }
 
   /** Any route, with JSON both ways. A path without a leading / is below the overlay. */
-  request<T = unknown>(method: string, path: string, body?: unknown): Promise<T> {
-    return this.#http.request(method, path, body);
+  request<T = unknown>(
+    method: string,
+    path: string,
+    body?: unknown,
+    options?: Abortable,
+  ): Promise<T> {
+    return this.#http.request(method, path, body, { signal: options?.signal });
   }
 
   /** Returns the id of the event. Waits while a member cannot keep up. */
-  async publish(topic: string, payload: Data = "", after: string[] = []): Promise<string> {
+  async publish(
+    topic: string,
+    payload: Data = "",
+    after: string[] = [],
+    options?: Abortable,
+  ): Promise<string> {
     // An earlier subscription must get this event.
-    if (this.#session.hasWaitingParts) await this.ready();
+    if (this.#session.hasWaitingParts) await this.ready(options);
     const body = { topic, payload_base64: toBase64(payload), after };
-    return (await this.request<{ id: string }>("POST", "events", body)).id;
+    return (await this.request<{ id: string }>("POST", "events", body, options)).id;
   }
 
   /** Follows a pattern of topics, or all that a filter names. */
-  subscribe(what: string | Filter = {}): Promise<Subscription> {
+  subscribe(what: string | Filter = {}, options?: Abortable): Promise<Subscription> {
     const filter = typeof what === "string" ? { topics: [what] } : what;
-    return this.#session.add(new Subscription(this.#session, filter));
+    return this.#session.add(new Subscription(this.#session, filter), options?.signal);
   }
 
   /** Lists an instance while this process runs. */
-  register(service: Service): Promise<Registration> {
-    return this.#session.add(new Registration(this.#session, service));
+  register(service: Service, options?: Abortable): Promise<Registration> {
+    return this.#session.add(new Registration(this.#session, service), options?.signal);
   }
 
   /** Keeps a copy of the available instances that have all these tags. */
-  async lookup(name: string, tags: string[] = []): Promise<Lookup> {
-    const lookup = await this.#session.add(new Lookup(this.#session, "lookups", { name, tags }));
-    if (this.#session.id) await lookup.until(() => lookup.version, this.#http.timeoutMs);
+  async lookup(name: string, tags: string[] = [], { signal }: Abortable = {}): Promise<Lookup> {
+    const lookup = new Lookup(this.#session, "lookups", { name, tags });
+    await this.#session.add(lookup, signal);
+    if (!this.#session.id) return lookup;
+    await lookup
+      .until(() => lookup.version, this.#http.timeoutMs, signal)
+      .catch((error) => lookup.abandon(error));
     return lookup;
   }
 
-  async members(): Promise<Member[]> {
-    return (await this.request<{ members: Member[] }>("GET", "members")).members;
+  async members(options?: Abortable): Promise<Member[]> {
+    return (await this.#get<{ members: Member[] }>("members", options)).members;
   }
 
   /** The record of the member with this name or id, or of this one. */
-  async record(member?: string): Promise<Record<string, string>> {
+  async record(member?: string, options?: Abortable): Promise<Record<string, string>> {
     const path = member ? `members/${escape(member)}/record` : "record";
-    return readRecord((await this.request<{ items: WireValue[] }>("GET", path)).items, "");
+    return readRecord((await this.#get<{ items: WireValue[] }>(path, options)).items, "");
   }
 
-  async setRecord(key: string, value: string): Promise<void> {
-    await this.request("PUT", `record/${escape(key)}`, { value });
+  async setRecord(key: string, value: string, options?: Abortable): Promise<void> {
+    await this.request("PUT", `record/${escape(key)}`, { value }, options);
   }
 
-  async deleteRecord(key: string): Promise<void> {
-    await this.request("DELETE", `record/${escape(key)}`).catch(allowMissingKey);
+  async deleteRecord(key: string, options?: Abortable): Promise<void> {
+    await this.#delete(`record/${escape(key)}`, options);
   }
 
   /** A key of the shared map. */
-  get(key: string): Promise<Entry | undefined> {
-    return this.request<WireEntry>("GET", `state/${escape(key)}`).then(readEntry, allowMissingKey);
+  get(key: string, options?: Abortable): Promise<Entry | undefined> {
+    return this.#get<WireEntry>(`state/${escape(key)}`, options).then(readEntry, allowMissingKey);
   }
 
   /** With `ttlMs` the value expires. */
-  put(key: string, value: Data, ttlMs?: number): Promise<Entry> {
-    return this.#change(key, { value_base64: toBase64(value), ttl_ms: ttlMs });
+  put(key: string, value: Data, ttlMs?: number, options?: Abortable): Promise<Entry> {
+    return this.#change(key, { value_base64: toBase64(value), ttl_ms: ttlMs }, options);
   }
 
   /** Changes a counter. */
-  add(key: string, amount = 1): Promise<Entry> {
-    return this.#change(key, amount < 0 ? { subtract: -amount } : { add: amount });
+  add(key: string, amount = 1, options?: Abortable): Promise<Entry> {
+    return this.#change(key, amount < 0 ? { subtract: -amount } : { add: amount }, options);
   }
 
-  changeSet(key: string, add: string[], remove: string[] = []): Promise<Entry> {
-    return this.#change(key, { elements_add: add, elements_remove: remove });
+  changeSet(
+    key: string,
+    add: string[],
+    remove: string[] = [],
+    options?: Abortable,
+  ): Promise<Entry> {
+    return this.#change(key, { elements_add: add, elements_remove: remove }, options);
   }
 
-  async delete(key: string): Promise<void> {
-    await this.request("DELETE", `state/${escape(key)}`).catch(allowMissingKey);
+  async delete(key: string, options?: Abortable): Promise<void> {
+    await this.#delete(`state/${escape(key)}`, options);
   }
 
   /** All keys of the shared map that begin with `prefix`, sorted. */
-  async entries(prefix = ""): Promise<Entry[]> {
+  async entries(prefix = "", options?: Abortable): Promise<Entry[]> {
     const found: Entry[] = [];
     let page: { entries: WireEntry[]; next: string | null } = { entries: [], next: "" };
     while (page.next !== null) {
       const query = `limit=1000&prefix=${escape(prefix)}&after=${escape(page.next)}`;
-      page = await this.request("GET", `state?${query}`);
+      page = await this.#get(`state?${query}`, options);
       found.push(...page.entries.map(readEntry));
     }
     return found;
@@ -128,13 +150,13 @@ export class Client {
   async ask(
     name: string,
     payload: Data = "",
-    { where, timeoutMs = 2000 }: { where?: string[]; timeoutMs?: number } = {},
+    { where, timeoutMs = 2000, signal }: { where?: string[]; timeoutMs?: number } & Abortable = {},
   ): Promise<QueryResult> {
     const body = { name, payload_base64: toBase64(payload), filter: where, timeout_ms: timeoutMs };
     const { answers, missing } = await this.#http.request<{
       answers: (WirePayload & { member: { name: string } })[];
       missing: { name: string; reason: string }[];
-    }>("POST", "queries", body, timeoutMs);
+    }>("POST", "queries", body, { extraMs: timeoutMs, signal });
     return {
       answers: answers.map((each) => ({ member: each.member.name, ...readPayload(each) })),
       missing: Object.fromEntries(missing.map((each) => [each.name, each.reason])),
@@ -142,12 +164,24 @@ export class Client {
   }
 
   /** Answers the queries of this name. */
-  serve(name: string, answer: (query: Query) => Data | Promise<Data>): Promise<Handler> {
-    return this.#session.add(new Handler(this.#session, name, answer));
+  serve(
+    name: string,
+    answer: (query: Query) => Data | Promise<Data>,
+    options?: Abortable,
+  ): Promise<Handler> {
+    return this.#session.add(new Handler(this.#session, name, answer), options?.signal);
   }
 
-  async #change(key: string, body: object): Promise<Entry> {
-    return readEntry(await this.request<WireEntry>("PUT", `state/${escape(key)}`, body));
+  #get<T>(path: string, options?: Abortable): Promise<T> {
+    return this.request("GET", path, undefined, options);
+  }
+
+  #delete(path: string, options?: Abortable): Promise<unknown> {
+    return this.request("DELETE", path, undefined, options).catch(allowMissingKey);
+  }
+
+  async #change(key: string, body: object, options?: Abortable): Promise<Entry> {
+    return readEntry(await this.request<WireEntry>("PUT", `state/${escape(key)}`, body, options));
   }
 }
 

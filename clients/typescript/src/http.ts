@@ -3,7 +3,10 @@ import { browserPlatform } from "./browser.js";
 import { Closed, Refused, toError, Unavailable } from "./errors.js";
 import { checkUrl, type Endpoint, type Incoming, type Platform } from "./platform.js";
 import type { Options } from "./values.js";
-import { pauseMs, sleep } from "./waiting.js";
+import { abortable, pauseMs, sleep } from "./waiting.js";
+
+/** `extraMs` is the time that the daemon may take on purpose. */
+type Limits = { extraMs?: number; signal?: AbortSignal };
 
 export class Http {
   readonly timeoutMs: number;
@@ -20,13 +23,14 @@ export class Http {
   }
 
   /** Repeats the request until the timeout, while that cannot repeat its effect. */
-  async request<T>(method: string, path: string, body?: unknown, extraMs = 0): Promise<T> {
+  async request<T>(method: string, path: string, body?: unknown, limits: Limits = {}): Promise<T> {
     const deadline = performance.now() + this.timeoutMs;
     let hasNewToken = false;
     for (let failures = 0; ; failures++) {
       try {
-        return await this.requestOnce<T>(method, path, body, extraMs);
+        return await this.requestOnce<T>(method, path, body, limits);
       } catch (error) {
+        limits.signal?.throwIfAborted();
         let pause = pauseMs(failures);
         if (error instanceof Unavailable) {
           this.reset();
@@ -40,16 +44,26 @@ export class Http {
           throw error;
         }
         if (performance.now() + pause > deadline) throw error;
-        await sleep(pause);
+        await sleep(pause, limits.signal);
       }
     }
   }
 
-  async requestOnce<T>(method: string, path: string, body?: unknown, extraMs = 0): Promise<T> {
+  async requestOnce<T>(
+    method: string,
+    path: string,
+    body?: unknown,
+    { extraMs = 0, signal }: Limits = {},
+  ): Promise<T> {
+    signal?.throwIfAborted();
     const abort = new AbortController();
     const timer = setTimeout(() => abort.abort(new Error("timed out")), this.timeoutMs + extraMs);
     try {
-      return (await contentOf(await this.open(method, path, body, abort.signal))) as T;
+      const answer = this.open(method, path, body, abort.signal).then(contentOf);
+      return (await abortable(answer, signal)) as T;
+    } catch (error) {
+      if (signal?.aborted) abort.abort(signal.reason);
+      throw error;
     } finally {
       clearTimeout(timer);
     }

@@ -1,7 +1,7 @@
 import { toError, Unavailable } from "./errors.js";
 import { Part, type Session } from "./session.js";
-import type { DrainResult, Health, Instance, Service } from "./values.js";
-import { sleep } from "./waiting.js";
+import type { Abortable, DrainResult, Health, Instance, Service } from "./values.js";
+import { abortable, sleep } from "./waiting.js";
 import { checkBody, encoder, readInstance, type WireItem } from "./wire.js";
 
 const CONFIRM_MS_MAX = 120_000; // The daemon refuses a longer wait.
@@ -27,19 +27,20 @@ export class Registration extends Part {
   }
 
   /** Sets its health until the next report. While it is critical it is in no list. */
-  async report(status: Health, output = ""): Promise<void> {
+  async report(status: Health, output = "", { signal }: Abortable = {}): Promise<void> {
+    signal?.throwIfAborted();
     if (!["passing", "warning", "critical"].includes(status)) {
       throw new TypeError(`'${status}' is no health; report passing, warning or critical`);
     }
     if (this.error) throw this.error;
     this.wanted = { ...this.wanted, status, output };
     this.attachedTo = "";
-    await this.session.attach(this);
+    await this.session.attach(this, signal);
   }
 
   /** True when an operator asks the instance to end, or deregisters it; false when it is closed. */
-  waitForDrain(): Promise<boolean> {
-    return this.until(() => this.#isAskedToEnd);
+  waitForDrain({ signal }: Abortable = {}): Promise<boolean> {
+    return this.until(() => this.#isAskedToEnd, undefined, signal);
   }
 
   /**
@@ -47,30 +48,37 @@ export class Registration extends Part {
    * `timeoutMs`, which is 30 seconds by default and two minutes at most. If the daemon cannot
    * confirm, it passes the reason to `onError` and waits one second.
    *
-   * With a number it waits so many milliseconds and asks nobody.
+   * With a number it waits so many milliseconds and asks nobody. An abort ends only the waiting:
+   * the instance still leaves the lists.
    */
-  async drain(wait: number | { timeoutMs?: number } = {}): Promise<DrainResult> {
+  async drain(
+    wait: number | ({ timeoutMs?: number } & Abortable) = {},
+    { signal }: Abortable = {},
+  ): Promise<DrainResult> {
+    if (typeof wait !== "number") signal ??= wait.signal;
     const sessionId = this.session.id;
-    await this.close();
-    if (typeof wait === "number") return unconfirmedAfter(wait);
+    await abortable(this.close(), signal);
+    if (typeof wait === "number") return unconfirmedAfter(wait, signal);
     try {
       // Without a stream, a daemon that has restarted may still list the instance.
       if (!sessionId || this.session.id !== sessionId) {
         throw new Unavailable("there is no connection to the daemon");
       }
-      return await this.#confirm(Math.ceil(Math.min(wait.timeoutMs ?? 30_000, CONFIRM_MS_MAX)));
+      const waitMs = Math.ceil(Math.min(wait.timeoutMs ?? 30_000, CONFIRM_MS_MAX));
+      return await this.#confirm(waitMs, signal);
     } catch (cause) {
+      signal?.throwIfAborted();
       const message = `the drain cannot be confirmed: ${toError(cause).message}`;
       this.session.onError(new Error(message, { cause }));
-      return unconfirmedAfter(UNCONFIRMED_MS);
+      return unconfirmedAfter(UNCONFIRMED_MS, signal);
     }
   }
 
-  async #confirm(waitMs: number): Promise<DrainResult> {
+  async #confirm(waitMs: number, signal?: AbortSignal): Promise<DrainResult> {
     const path = `services/${encodeURIComponent(this.#serviceName)}/confirm`;
     const { is_confirmed, readers } = await this.session.http.requestOnce<
       Omit<DrainResult, "behind">
-    >("POST", path, { drain: true, wait_ms: waitMs }, waitMs);
+    >("POST", path, { drain: true, wait_ms: waitMs }, { extraMs: waitMs, signal });
     const behind = readers.filter(({ state }) => state !== "confirmed" && state !== "assumed");
     return { is_confirmed, readers, behind };
   }
@@ -126,14 +134,18 @@ export class Lookup extends Part implements AsyncIterable<Instance[]> {
   }
 
   /** Waits for at least `count` instances. False after the timeout, or when it is closed. */
-  wait(count = 1, timeoutMs?: number): Promise<boolean> {
-    return this.until(() => this.instances.length >= count, timeoutMs);
+  wait(count = 1, timeoutMs?: number, { signal }: Abortable = {}): Promise<boolean> {
+    return this.until(() => this.instances.length >= count, timeoutMs, signal);
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<Instance[]> {
+    return this.changes();
   }
 
   /** The instances now, and after each change. */
-  async *[Symbol.asyncIterator](): AsyncIterator<Instance[]> {
+  async *changes({ signal }: Abortable = {}): AsyncGenerator<Instance[], void> {
     let seen = 0;
-    while (await this.until(() => this.version !== seen)) {
+    while (await this.until(() => this.version !== seen, undefined, signal)) {
       seen = this.version;
       yield this.instances;
     }
@@ -152,8 +164,8 @@ export class Lookup extends Part implements AsyncIterable<Instance[]> {
   }
 }
 
-async function unconfirmedAfter(ms: number): Promise<DrainResult> {
-  await sleep(ms);
+async function unconfirmedAfter(ms: number, signal?: AbortSignal): Promise<DrainResult> {
+  await sleep(ms, signal);
   return { is_confirmed: false, readers: [], behind: [] };
 }
 

@@ -1,14 +1,15 @@
 // The one stream of a client. It is opened again after each failure, with all its parts.
+import { Closable } from "./closable.js";
 import { Closed, Refused, toError, Unavailable } from "./errors.js";
 import { type Http, noAnswer } from "./http.js";
-import { Condition, pauseMs, sleep } from "./waiting.js";
+import { abortable, Condition, pauseMs, sleep } from "./waiting.js";
 import type { WireItem } from "./wire.js";
 
 const SILENCE_MS_MAX = 45_000; // Three heartbeats.
 const LINE_LENGTH_MAX = 64 << 20;
 
 /** What a session carries. */
-export abstract class Part {
+export abstract class Part extends Closable {
   /** @internal */
   readonly name: string;
   /** @internal The id of the session in which the daemon has it. */
@@ -23,11 +24,18 @@ export abstract class Part {
     readonly route: string,
     protected wanted: object,
   ) {
+    super();
     this.name = String(++session.partCount);
   }
 
   close(): Promise<void> {
     return this.session.remove(this);
+  }
+
+  /** @internal For a part that the application does not get, and so cannot close. */
+  abandon(error: unknown): never {
+    this.close().catch(this.session.onError);
+    throw error;
   }
 
   /** @internal Undefined: do not put it now. */
@@ -46,8 +54,8 @@ export abstract class Part {
   }
 
   /** @internal False after the timeout, or when it is closed. Throws a refusal. */
-  async until(isDone: () => unknown, timeoutMs?: number): Promise<boolean> {
-    const isInTime = await this.changed.until(() => this.error ?? isDone(), timeoutMs);
+  async until(isDone: () => unknown, timeoutMs?: number, signal?: AbortSignal): Promise<boolean> {
+    const isInTime = await this.changed.until(() => this.error ?? isDone(), timeoutMs, signal);
     if (this.error instanceof Refused) throw this.error;
     return isInTime && !this.error;
   }
@@ -72,27 +80,36 @@ export class Session {
     readonly onError: (error: Error) => void,
   ) {}
 
-  async add<T extends Part>(part: T): Promise<T> {
-    await this.#start();
-    await this.#inOrder(async () => {
+  async add<T extends Part>(part: T, signal?: AbortSignal): Promise<T> {
+    await this.#start(signal);
+    const added = this.#inOrder(async () => {
+      signal?.throwIfAborted();
       if (this.http.isClosed) throw new Closed("the client is closed");
       this.#parts.set(part.name, part);
       await this.#put(part);
       this.hasWaitingParts ||= !this.id;
     });
+    await abortable(added, signal).catch((error) => part.abandon(error));
     return part;
   }
 
-  async ready(): Promise<void> {
-    await this.#start();
-    await this.#changed.until(() => this.#isReady || this.http.isClosed, this.http.timeoutMs);
+  async ready(signal?: AbortSignal): Promise<void> {
+    await this.#start(signal);
+    await this.#changed.until(
+      () => this.#isReady || this.http.isClosed,
+      this.http.timeoutMs,
+      signal,
+    );
     if (this.http.isClosed) throw new Closed("the client is closed");
     if (!this.#isReady) throw new Unavailable(`not connected: ${this.#failure?.message}`);
   }
 
   /** Puts the part if the daemon lacks it. Throws a refusal, which ends the part. */
-  attach(part: Part): Promise<void> {
-    return this.#inOrder(() => this.#put(part));
+  attach(part: Part, signal?: AbortSignal): Promise<void> {
+    return abortable(
+      this.#inOrder(() => this.#put(part)),
+      signal,
+    );
   }
 
   remove(part: Part): Promise<void> {
@@ -150,9 +167,10 @@ export class Session {
     this.#parts.delete(part.name);
   }
 
-  async #start(): Promise<void> {
+  async #start(signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted();
     if (!this.#abort) void this.#run();
-    await this.#changed.until(() => this.#isReady || this.#failure);
+    await this.#changed.until(() => this.#isReady || this.#failure, undefined, signal);
     const failure = this.#failure;
     if (failure instanceof Refused && [400, 401, 403].includes(failure.status)) throw failure;
   }

@@ -1,5 +1,6 @@
 import { Part, type Session } from "./session.js";
-import type { Filter, Item } from "./values.js";
+import type { Abortable, Filter, Item } from "./values.js";
+import { abortable } from "./waiting.js";
 import { readItem, type WireItem } from "./wire.js";
 
 /** Items in order. Leaving a `for await` loop closes it. */
@@ -28,8 +29,10 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
     return [...this.#position.values()].join(",");
   }
 
-  async next(): Promise<IteratorResult<Item, undefined>> {
+  /** An abort loses no item, and leaves the subscription open. */
+  async next({ signal }: Abortable = {}): Promise<IteratorResult<Item, undefined>> {
     for (;;) {
+      signal?.throwIfAborted();
       const item = this.error ? undefined : this.#unread.shift();
       if (item) {
         if (item.type === "position" || item.type === "paused") this.#position.clear();
@@ -40,8 +43,18 @@ export class Subscription extends Part implements AsyncIterableIterator<Item> {
         if (value) return { done: false, value };
         continue;
       }
-      if (this.attachedTo !== this.session.id) await this.session.attach(this);
-      if (!(await this.until(() => this.#unread.length))) return { done: true, value: undefined };
+      if (this.attachedTo !== this.session.id) await this.session.attach(this, signal);
+      if (!(await this.until(() => this.#unread.length, undefined, signal)))
+        return { done: true, value: undefined };
+    }
+  }
+
+  /** For a `for await` loop that a signal can end. Any end of the loop closes the subscription. */
+  async *items(options: Abortable = {}): AsyncGenerator<Item, void> {
+    try {
+      for (let next; !(next = await this.next(options)).done; ) yield next.value;
+    } finally {
+      await abortable(this.close(), options.signal);
     }
   }
 

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { Client } from "./client.js";
+import { Closable } from "./closable.js";
 import { Unavailable } from "./errors.js";
 import { sleep } from "./waiting.js";
 
@@ -13,14 +14,16 @@ const GUARD = 'exec 3<&0 2>"$0"; (read -r _ <&3; kill -9 $$) & exec "$@"';
 const START_MS_MAX = 30_000;
 
 /** Daemons d0, d1, ... on loopback that know each other, in the overlay "test". */
-export class Group {
+export class Group extends Closable {
   /** The state folders, for `new Client({ state })`. */
   readonly states: string[] = [];
   readonly #root = mkdtempSync(`${tmpdir()}/gv`);
   readonly #kills: (() => Promise<unknown>)[] = [];
   readonly #clients: Client[] = [];
 
-  private constructor() {}
+  private constructor() {
+    super();
+  }
 
   /** The program is GRAPEVINE_BINARY, or `grapevine` on the path. */
   static async start(size = 1): Promise<Group> {

@@ -19,6 +19,11 @@ export interface Options {
   onError?: (error: Error) => void;
 }
 
+/** The signal ends one call, which rejects with its reason. A change may still have happened. */
+export interface Abortable {
+  signal?: AbortSignal;
+}
+
 /** What to follow. With nothing: all events. */
 export interface Filter {
   topics?: string[];

@@ -1,5 +1,16 @@
-export function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
+export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  await new Condition().until(() => false, ms, signal);
+}
+
+/** Rejects with the reason of the signal as soon as that aborts. The work itself continues. */
+export function abortable<T>(work: Promise<T>, signal?: AbortSignal): Promise<T> {
+  if (!signal) return work;
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason as Error);
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    work.finally(() => signal.removeEventListener("abort", abort)).then(resolve, reject);
+  });
 }
 
 /** The pause after so many failures in a row. */
@@ -15,17 +26,20 @@ export class Condition {
     for (const check of this.#waiting) check();
   }
 
-  /** False after `timeoutMs`. */
-  until(isDone: () => unknown, timeoutMs?: number): Promise<boolean> {
-    return new Promise((resolve) => {
+  /** False after `timeoutMs`. Rejects with the reason of the signal. */
+  until(isDone: () => unknown, timeoutMs?: number, signal?: AbortSignal): Promise<boolean> {
+    return new Promise((resolve, reject) => {
       const end = (result: boolean) => {
         clearTimeout(timer);
         this.#waiting.delete(check);
-        resolve(result);
+        signal?.removeEventListener("abort", check);
+        if (signal?.aborted) reject(signal.reason as Error);
+        else resolve(result);
       };
-      const check = () => isDone() && end(true);
+      const check = () => (signal?.aborted || isDone()) && end(true);
       const timer = timeoutMs === undefined ? undefined : setTimeout(end, timeoutMs, false);
       this.#waiting.add(check);
+      signal?.addEventListener("abort", check);
       check();
     });
   }
