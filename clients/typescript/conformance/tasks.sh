@@ -8,11 +8,50 @@ tools() {
     cp package-lock.json node_modules/.installed
 }
 
-task_missing() { absent node npm; }
+task_missing() { absent node npm git; }
 
 task_format() { tools && npx prettier --write --log-level warn src examples conformance; }
 
-task_lint() { tools && npm run lint; }
+task_lint() {
+    tools
+    npm run lint
+    # The package.json in the root of the repository must describe the same package.
+    node -e 'const { deepEqual } = require("node:assert/strict");
+        const [own, root] = [require("./package.json"), require("../../package.json")];
+        const lifted = JSON.parse(JSON.stringify(root).replaceAll("./clients/typescript/", "./"));
+        for (const key of ["name", "version", "engines", "types", "exports", "browser"])
+            deepEqual(lifted[key], own[key]);
+        deepEqual({ ...own.devDependencies, ...root.devDependencies }, own.devDependencies);'
+}
+
+# npm fetches the compiler for this, unless its cache has it.
+install_from_git() {
+    mkdir -p "$OUTSIDE/clone/clients/typescript"
+    tar -c --exclude node_modules --exclude dist . | tar -x -C "$OUTSIDE/clone/clients/typescript"
+    cp ../../{package.json,.gitignore} "$OUTSIDE/clone"
+    cd "$OUTSIDE/clone" || exit
+    git init --quiet
+    git add .
+    git -c user.name=test -c user.email=test@example.com commit --quiet --no-gpg-sign -m copy
+    mkdir "$OUT/from_git"
+    cd "$OUT/from_git" || exit
+    echo '{"type": "module"}' >package.json
+    npm_config_prefer_offline=true npm install "git+file://$OUTSIDE/clone"
+    compile_examples
+    program readme-typescript node "$PWD/hello.js"
+    program own-test node "$PWD/library_test.js"
+}
+
+compile_examples() {
+    readme_block ts 1 >hello.ts
+    readme_block ts 2 >server.ts
+    readme_block ts 3 >closing.ts
+    cp "$LIBRARY/conformance/library_test.ts" .
+    ln -s "$LIBRARY"/node_modules/{express,@types} node_modules
+    # Checks the declarations of the package too.
+    "$LIBRARY/node_modules/.bin/tsc" --strict --skipDefaultLibCheck --module nodenext \
+        --target es2022 ./*.ts
+}
 
 task_install() {
     tools
@@ -20,15 +59,14 @@ task_install() {
     cd "$OUTSIDE" || exit
     echo '{"type": "module"}' >package.json
     npm install --offline ./*.tgz
-    readme_block ts 1 >hello.ts
-    readme_block ts 2 >server.ts
-    ln -s "$LIBRARY"/node_modules/{express,@types} node_modules
-    # Checks the declarations of the package too.
-    "$LIBRARY/node_modules/.bin/tsc" --strict --skipDefaultLibCheck --module nodenext ./*.ts
+    compile_examples
     cp -r . "$LIBRARY"/dist/{conformance/driver,examples/chat}.js "$OUT"
     cp "$LIBRARY/conformance/page.html" "$OUT/node_modules/grapevine-client"
     program driver-typescript node "$OUT/driver.js"
     program readme-typescript node "$OUT/hello.js"
     program server-typescript env HOST=127.0.0.1 PORT=0 node "$OUT/server.js"
+    program own-test node "$OUT/library_test.js"
     program chat node "$OUT/chat.js"
+    cd "$LIBRARY" || exit
+    if [[ ${GRAPEVINE_CLIENTS:-} == all ]]; then install_from_git; fi
 }
