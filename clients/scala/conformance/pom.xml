@@ -1,0 +1,42 @@
+<!-- A project that uses the installed artifact, as an application would. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>example.grapevine</groupId>
+  <artifactId>conformance</artifactId>
+  <version>1</version>
+  <properties>
+    <maven.compiler.release>17</maven.compiler.release>
+    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+  </properties>
+  <dependencies>
+    <dependency>
+      <groupId>example.grapevine</groupId>
+      <artifactId>grapevine-scala_2.13</artifactId>
+      <version>0.3.0</version>
+    </dependency>
+    <!-- Pekko logs through SLF4J, which warns if it finds no logger. -->
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-jdk14</artifactId>
+      <version>2.0.17</version>
+    </dependency>
+  </dependencies>
+  <build>
+    <sourceDirectory>.</sourceDirectory>
+    <plugins>
+      <plugin>
+        <groupId>net.alchim31.maven</groupId>
+        <artifactId>scala-maven-plugin</artifactId>
+        <version>4.9.2</version>
+        <configuration>
+          <recompileMode>all</recompileMode>
+          <args>
+            <arg>-feature</arg>
+            <arg>-Xlint</arg>
+            <arg>-Werror</arg>
+          </args>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
+</project>

@@ -1,0 +1,8 @@
+package grapevine
+
+/** Grapevine with futures, options and Pekko's streams: a layer over the Java client. */
+package object scaladsl {
+  type Refused = GrapevineException.Refused
+  type Unavailable = GrapevineException.Unavailable
+  type Closed = GrapevineException.Closed
+}
