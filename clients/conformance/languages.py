@@ -88,7 +88,10 @@ def _task(language: str, task: str) -> str:
 def _digest(language: str) -> str:
     digest = hashlib.sha256((CLIENTS / "conformance/tool.sh").read_bytes())
     digest.update(os.environ.get("GRAPEVINE_CLIENTS", "").encode())
-    for folder, below, files in os.walk(CLIENTS / language):
+    if language == "typescript":
+        digest.update((CLIENTS.parent / "package.json").read_bytes())
+    parts = ("java", "scala") if language == "scala" else (language,)
+    for folder, below, files in (each for part in parts for each in os.walk(CLIENTS / part)):
         below[:] = sorted(set(below) - _GENERATED)
         for path in (Path(folder, name) for name in sorted(files)):
             digest.update(bytes(path) + path.read_bytes())

@@ -36,6 +36,9 @@ def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, s
             check_browser()
         elif name == "fork":
             subprocess.run([BUILT / "python/fork-test"], env=environment(), check=True)
+        elif name == "own":
+            for test in (path for each in languages for path in BUILT.glob(f"{each}/own-test")):
+                subprocess.run([test], env=environment(), check=True, timeout=300)
         else:
             demo = CLIENTS.parent / "examples/chat/demo.py"
             subprocess.run(
@@ -59,7 +62,7 @@ def table_of(columns: list[str], results: dict[str, dict[str, str]]) -> str:
 
 
 def main() -> int:
-    everything = [*SCENARIOS, "fork", "chat", "browser"]
+    everything = [*SCENARIOS, "fork", "own", "chat", "browser"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("languages", nargs="*", default=DEFAULT_LANGUAGES)
     parser.add_argument("--only", nargs="+", choices=everything, help="these, and no linters")
