@@ -75,6 +75,8 @@ grapevine_page()
 # The modules, highest first: these take longest to compile, and no core should be idle at the end.
 # tools/check_layers.py checks which module may include which.
 grapevine_module(cli UNOPTIMIZED LINKS gv_daemon gv_sim gv_render gv_containers)
+# Commands wait for the daemon or the user. This takes 500 kB off the program.
+target_compile_options(gv_cli PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Os>)
 grapevine_module(containers UNOPTIMIZED LINKS gv_control Boost::json)
 grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS
                  PkgConfig::YAML)
