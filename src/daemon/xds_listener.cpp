@@ -102,6 +102,12 @@ void XdsListener::add_counters(Host::Counters& counters) const {
 
 void XdsListener::add_conditions(std::vector<control::Condition>& found) const {
     server_.add_conditions(found);
+    if (sockets_->has_most_calls()) {
+        found.push_back({"xds_limit_reached", "streams", "error",
+                         "gRPC clients have opened the most streams, so further names fail",
+                         fmt::format("use at most {} names in one process, and {} in all together",
+                                     runtime::kGrpcCallsMax, runtime::kGrpcAllCallsMax)});
+    }
     if (!sockets_->is_full()) return;
     found.push_back({"xds_limit_reached", "connections", "error",
                      fmt::format("all {} connections of xDS are taken, so further clients fail",

@@ -199,6 +199,30 @@ def test_real_clients_follow_a_service():
         follow_a_service(language)
 
 
+MANY_NAMES = """import grpc, sys
+channels = [grpc.insecure_channel(f"xds:///{name}") for name in sys.argv[1:]]
+print(*(channel.unary_unary("/test.Web/Who")(b"", timeout=60, wait_for_ready=True).decode()
+        for channel in channels[1:]), flush=True)
+channels[0].unary_unary("/test.Web/Who")(b"", wait_for_ready=True)
+"""
+
+
+def test_one_process_uses_many_names_and_a_wrong_one_is_in_the_status():
+    """Python's channels share one connection to the daemon."""
+    with Overlay() as overlay:
+        home = overlay.add("home", "--xds-bind")
+        start_server(overlay, 7001)
+        names = [f"web{number}" for number in range(120)]
+        for name in names:
+            home.ask_overlay("PUT", f"/services/{name}", {"name": name, "port": 7001})
+        client = launch(overlay, *as_service(home, "shop"), sys.executable, "-c", MANY_NAMES,
+                        "wbe", *names, stdout=subprocess.PIPE)
+        answers = client.stdout.readline().split()
+        check(answers == ["7001"] * len(names), "each name is answered", answers)
+        check(until(lambda: "no such service is registered" in home.run("status")[1]),
+              "status shows the wrong name", home.run("status"))
+
+
 # -- A client that does only what the test says --
 
 PATH = b"/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources"

@@ -1,7 +1,6 @@
 #include "daemon/status/status_desk.hpp"
 
 #include <algorithm>
-#include <array>
 
 #include "base/json.hpp"
 #include "base/overloaded.hpp"
@@ -118,14 +117,16 @@ void StatusDesk::perform_all() {
 std::vector<control::Condition> conditions_of_overlay(const std::vector<control::Condition>& all,
                                                       const std::string& overlay) {
     // The subjects of these are no overlays.
-    constexpr std::array<std::string_view, 2> kOfTheDaemon = {"service_file_failing",
-                                                              "overlay_ambiguous"};
+    const auto is_of_the_daemon = [](const std::string& name) {
+        return name == "service_file_failing" || name == "overlay_ambiguous" ||
+               name.starts_with("xds_");
+    };
     std::vector<control::Condition> found;
     for (control::Condition condition : all) {
         if (condition.name == "service_failing" || condition.name == "host_in_maintenance")
             continue;
         std::string& subject = condition.subject;
-        if (!subject.empty() && std::ranges::count(kOfTheDaemon, condition.name) == 0) {
+        if (!subject.empty() && !is_of_the_daemon(condition.name)) {
             if (subject != overlay && !subject.starts_with(overlay + '/')) continue;
             subject.erase(0, overlay.size() + 1);
         }

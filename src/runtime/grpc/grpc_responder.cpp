@@ -25,7 +25,9 @@ GrpcResponder::GrpcResponder(std::string_view path, Events events) : events_(std
     own.on_data = [this](Stream stream, std::string_view bytes) { on_data(stream, bytes); };
     own.on_end = [this](Stream stream) { end(stream, GrpcStatus::ok, ""); };
     own.on_closed = [this](Stream stream) { forget(stream); };
-    session_ = Http2Session::open(Http2Session::Role::server, std::move(own)).value_or(nullptr);
+    // More streams than calls, so that a call above the limit is refused and does not wait.
+    session_ = Http2Session::open(Http2Session::Role::server, std::move(own), 2 * kGrpcCallsMax)
+                   .value_or(nullptr);
     is_broken_ = session_ == nullptr;
 }
 
@@ -33,9 +35,9 @@ void GrpcResponder::on_request(Stream stream) {
     Http2Session::Message answer{{{":status", "200"}, {"content-type", "application/grpc"}}};
     if (stream != with_our_path_) {
         answer.trailers = grpc_trailers(GrpcStatus::unimplemented, "no such method is served here");
-    } else if (calls_.size() >= kGrpcCallsMax) {
-        answer.trailers = grpc_trailers(GrpcStatus::resource_exhausted,
-                                        "too many calls on this connection; open another one");
+    } else if (calls_.size() >= kGrpcCallsMax || !events_.has_room()) {
+        answer.trailers =
+            grpc_trailers(GrpcStatus::resource_exhausted, "too many calls; use fewer names");
     }
     const bool is_accepted = answer.is_open = answer.trailers.empty();
     check(session_->respond(stream, std::move(answer)));

@@ -12,9 +12,9 @@
 
 namespace grapevine::runtime {
 
-/// Calls that are open on one connection of xDS. The clients of gRPC need one.
-/// At the limit: a further call ends with RESOURCE_EXHAUSTED.
-inline constexpr std::size_t kGrpcCallsMax = 4;
+/// Calls that are open on one connection of xDS. Python's client opens one for each name.
+/// At the limit: a further call ends with RESOURCE_EXHAUSTED, and a condition says so.
+inline constexpr std::uint32_t kGrpcCallsMax = 256;
 /// Bytes of a message from an xDS client. One with the most and the longest names has 66,000.
 /// At the limit: its call ends with RESOURCE_EXHAUSTED.
 inline constexpr std::size_t kGrpcMessageBytesMax = std::size_t{128} * 1024;
@@ -41,6 +41,8 @@ public:
         std::function<void(Stream)> on_close;
         /// A call was not opened, or was ended, because of its client.
         std::function<void()> on_refused = [] {};
+        /// Asked before `on_open`.
+        std::function<bool()> has_room = [] { return true; };
     };
 
     /// `path` outlives it.
@@ -57,7 +59,7 @@ public:
 
     /// Close the connection after the last output: it has ended, or the client has broken HTTP/2.
     [[nodiscard]] bool is_over() const { return is_broken_ || session_->is_over(); }
-    [[nodiscard]] bool has_calls() const { return !calls_.empty(); }
+    [[nodiscard]] std::size_t calls() const { return calls_.size(); }
     /// Of messages that have arrived in part, or that the client does not take.
     [[nodiscard]] std::size_t held_bytes() const;
 

@@ -44,6 +44,7 @@ struct GrpcServer::State {
     std::vector<std::shared_ptr<TcpListener>> listeners{};
     std::map<std::uint32_t, std::shared_ptr<Connection>> connections{};  ///< Oldest first.
     std::uint32_t last_number = 0;
+    std::size_t calls = 0;
     std::size_t held_bytes = 0;
     std::uint64_t refused = 0;
 };
@@ -57,12 +58,19 @@ struct GrpcServer::Connection : std::enable_shared_from_this<Connection> {
 
     GrpcResponder::Events events_of(const Endpoint& from) {
         using Stream = GrpcResponder::Stream;
-        return {[this, from](Stream stream) { server->options.on_open(call_of(stream), from); },
+        return {[this, from](Stream stream) {
+                    ++server->calls;
+                    server->options.on_open(call_of(stream), from);
+                },
                 [this](Stream stream, std::string_view message) {
                     server->options.on_message(call_of(stream), message);
                 },
-                [this](Stream stream) { server->options.on_close(call_of(stream)); },
-                [this] { ++server->refused; }};
+                [this](Stream stream) {
+                    --server->calls;
+                    server->options.on_close(call_of(stream));
+                },
+                [this] { ++server->refused; },
+                [this] { return server->calls < server->options.calls_max; }};
     }
     [[nodiscard]] Call call_of(GrpcResponder::Stream stream) const {
         return (Call{number} << kGrpcStreamBits) | static_cast<std::uint32_t>(stream);
@@ -149,7 +157,7 @@ std::shared_ptr<GrpcServer::Connection> GrpcServer::State::find(Call call) const
 
 GrpcServer::Connection* GrpcServer::State::find_idle() const {
     for (const auto& [number, connection] : connections) {
-        if (!connection->responder.has_calls()) return connection.get();
+        if (connection->responder.calls() == 0) return connection.get();
     }
     return nullptr;
 }
@@ -207,6 +215,13 @@ std::uint64_t GrpcServer::refused() const {
 
 bool GrpcServer::is_full() const {
     return connections() >= state_->options.connections_max && state_->find_idle() == nullptr;
+}
+
+bool GrpcServer::has_most_calls() const {
+    return state_->calls >= state_->options.calls_max ||
+           std::ranges::any_of(state_->connections, [](const auto& entry) {
+               return entry.second->responder.calls() >= kGrpcCallsMax;
+           });
 }
 
 }  // namespace grapevine::runtime

@@ -18,6 +18,9 @@ namespace grapevine::runtime {
 /// Bytes of all xDS clients together that wait to be sent, or for the rest of their message.
 /// At the limit: the connection that has the most is closed.
 inline constexpr std::size_t kGrpcHeldBytesMax = std::size_t{64} * 1024 * 1024;
+/// Calls of all xDS clients together. Most clients open one for each name.
+/// At the limit: a further call ends with RESOURCE_EXHAUSTED, and a condition says so.
+inline constexpr std::size_t kGrpcAllCallsMax = 32'768;
 
 /// Carries the calls of GrpcResponder over TCP, without TLS. On the loop's thread.
 ///
@@ -31,6 +34,7 @@ public:
         std::vector<Endpoint> bind{};
         std::string_view path{};  ///< Of the method. Static text.
         std::size_t connections_max = 0;
+        std::size_t calls_max = kGrpcAllCallsMax;
         std::size_t held_bytes_max = kGrpcHeldBytesMax;
         /// Connections of others are closed at once, so that they displace nobody.
         std::function<bool(const Endpoint& from)> may_connect{};
@@ -54,6 +58,8 @@ public:
     [[nodiscard]] std::uint64_t refused() const;
     /// A further connection would be closed.
     [[nodiscard]] bool is_full() const;
+    /// A further call would be refused, on one connection or on all.
+    [[nodiscard]] bool has_most_calls() const;
 
 private:
     struct State;

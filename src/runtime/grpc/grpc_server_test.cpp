@@ -85,6 +85,7 @@ struct GrpcServing : testing::Test {
             {.bind = {Endpoint::v4(127, 0, 0, 1, 0)},
              .path = "/echo",
              .connections_max = 2,
+             .calls_max = kGrpcCallsMax + 1,
              .held_bytes_max = kHeldBytes,
              .may_connect = [this](const Endpoint&) { return may_connect; },
              .on_open = [this](GrpcServer::Call call, const Endpoint&) { calls.insert(call); },
@@ -114,12 +115,26 @@ TEST_F(GrpcServing, a_call_that_breaks_a_rule_ends_with_a_status_and_the_others_
     EXPECT_EQ(status_of(one, one.call(std::string("\1\0\0\0\0", kGrpcPrefixBytes))), "12");
     EXPECT_EQ(status_of(one, one.call(grpc_body_of(std::string(kGrpcMessageBytesMax + 1, 'x')))),
               "8");
+    EXPECT_FALSE(server.has_most_calls());
     while (calls.size() < kGrpcCallsMax) open_call(one);
     EXPECT_EQ(status_of(one, one.call("")), "8");
+    EXPECT_TRUE(server.has_most_calls());
     EXPECT_EQ(server.refused(), 4U);
     EXPECT_TRUE(messages.empty());
     server.end(first, GrpcStatus::invalid_argument, "no");
     EXPECT_EQ(status_of(one, 1), "3");
+}
+
+TEST_F(GrpcServing, the_calls_of_all_connections_have_a_limit) {
+    Client other(loop, server.bound());
+    const GrpcServer::Call first = open_call(other);
+    open_call(other);
+    while (calls.size() < kGrpcCallsMax + 1) open_call(one);
+    EXPECT_EQ(status_of(other, other.call("")), "8");
+    EXPECT_TRUE(server.has_most_calls());
+    server.end(first, GrpcStatus::ok, "");
+    EXPECT_FALSE(server.has_most_calls());
+    open_call(other);
 }
 
 TEST_F(GrpcServing, only_a_connection_without_a_call_is_displaced) {
