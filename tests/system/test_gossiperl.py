@@ -133,6 +133,35 @@ def test_an_old_message_and_a_native_event_are_the_same_event():
             listener.stop()
 
 
+def test_an_old_client_gets_the_events_of_the_time_when_its_daemon_was_stopped():
+    port = free_port()
+    native = ("--overlay", "demo", "--bind", "127.0.0.1:0", "--key", KEY)
+    with Agent(*native, "--name", "a") as a, \
+            Agent(*native, "--name", "b", "--seed", "127.0.0.1:%d" % a.bound()[1],
+                  "--client-key", SYMMETRIC, "--client-port", port) as b, \
+            Client(Address("127.0.0.1", port), SYMMETRIC, "listener") as listener:
+        wait_until(lambda: a.sees("a", "b") and b.sees("a", "b"), PATIENCE, "both see each other")
+        check(listener.attach() and listener.subscribe("news"), "attached, subscribed")
+
+        def heard():
+            return [letter.payload.decode() for letter in listener.messages("news")]
+
+        def say(text):
+            a.publish("news", text)
+            wait_until(lambda: text in heard(), PATIENCE, f"{text} arrives")
+        say("before")
+        b.stop()
+        a.publish("news", "meanwhile")
+        b.start()
+        say("after")
+        check(heard() == ["before", "meanwhile", "after"], "each comes once", heard())
+        await_earlier_writes(b)
+        b.kill()
+        b.start()
+        say("after the crash")
+        check(len(heard()) == 4, "a crash repeats nothing", heard())
+
+
 def test_what_only_native_overlays_can_is_refused_with_the_cure():
     with Agent(*old_overlay(free_port()), overlay="old") as agent:
         for method, path, body in (
@@ -252,7 +281,10 @@ def test_a_reload_makes_and_ends_a_bridge():
         check(stayed.attach() and stayed.subscribe("news", long), "one client is at the old port")
         check(moved.attach() and moved.subscribe("order", long), "one is at the native port")
         say(stayed, "order", "before")
+        reload(f'{old}{native}replaces = "odl"\n')
+        wait_until(lambda: "bridge_missing" in agent.log(), PATIENCE, "a typo is a condition")
         reload(f'{old}{native}replaces = "old"\n')
+        wait_until(lambda: "bridge_missing (demo) has ended" in agent.log(), PATIENCE, "it ends")
         wait_until(lambda: "hear each other" in agent.log(), PATIENCE, "the log names the bridge")
         follower = Follower(agent, "topic=order")
         say(stayed, "order", "forth")

@@ -14,6 +14,9 @@ namespace {
 
 namespace json = boost::json;
 
+/// The keys of sessions are base64, which has no space.
+constexpr std::string_view kPassedKey = "passed events";
+
 std::string coded(std::string_view text) {
     return to_base64url(as_bytes(text));
 }
@@ -87,9 +90,23 @@ storage::Batch save_session(const std::string& overlay, const std::string& clien
     return {{std::move(write)}, storage::Durability::lazy};
 }
 
+storage::Batch save_passed(const std::string& overlay, const PassedEvents* passed) {
+    storage::Write write{sessions_bucket_of(overlay), std::string(kPassedKey), std::nullopt};
+    if (passed != nullptr) {
+        const std::string text = passed->to_text();
+        write.value.emplace(text.begin(), text.end());
+    }
+    return {{std::move(write)}, storage::Durability::lazy};
+}
+
 LoadedSessions load_sessions(const std::vector<storage::Entry>& entries) {
     LoadedSessions loaded;
     for (const storage::Entry& entry : entries) {
+        if (entry.key == kPassedKey) {
+            loaded.passed = PassedEvents::parse(as_text(entry.value));
+            if (!loaded.passed) ++loaded.damaged_entries;
+            continue;
+        }
         auto session = parse_session(entry);
         const bool is_room = loaded.sessions.size() < kLocalClientsMax;
         if (session && is_room) {

@@ -26,6 +26,15 @@ const OverlayPump& pump_of(const control::Overlay& overlay) {
     return static_cast<const OverlayPump&>(overlay);
 }
 
+control::Condition bridge_missing(const std::string& native, const std::string& old) {
+    return {
+        "bridge_missing", native, "warning",
+        fmt::format("it replaces the overlay \"{}\", which does not exist here, so their clients "
+                    "do not hear each other",
+                    old),
+        "correct the name in 'replaces', create that overlay, or delete 'replaces'"};
+}
+
 }  // namespace
 
 std::int64_t resident_bytes() {
@@ -180,6 +189,9 @@ std::vector<control::Condition> Host::find_conditions() const {
     add_if_ambiguous("dns", config_.dns);
     add_if_ambiguous("consul", config_.consul);
     add_if_ambiguous("xds", config_.xds);
+    for (const auto& [native, old] : config_.replaced_overlays) {
+        if (!overlays_.contains(old)) found.push_back(bridge_missing(native, old));
+    }
     if (add_conditions_) add_conditions_(found);
     seed_commands_.add_conditions(found);
     for (const auto& [name, entry] : overlays_) {

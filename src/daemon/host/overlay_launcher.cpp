@@ -36,6 +36,7 @@ Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string
     LoadedSessions loaded = load_sessions(GV_TRY(store.list(sessions_bucket_of(name))));
     report(loaded.damaged_entries, "sessions of clients");
     stored.sessions = std::move(loaded.sessions);
+    stored.passed = std::move(loaded.passed);
     stored.name_suffix = GV_TRY(read_name_suffix(store));
     return stored;
 }
@@ -185,9 +186,12 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
     settings.groups = *groups;
     std::optional<OldClients> clients;
     if (entry.spec.client_key) {
-        clients = OldClients{*entry.spec.client_key, client_port_of(entry.spec),
+        clients = OldClients{*entry.spec.client_key,
+                             client_port_of(entry.spec),
                              entry.spec.is_local_delivery.value_or(false),
-                             std::move(stored.sessions), bridges_};
+                             std::move(stored.sessions),
+                             std::move(stored.passed),
+                             bridges_};
     }
     launch(
         name,

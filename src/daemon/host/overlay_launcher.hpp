@@ -12,6 +12,7 @@
 #include "control/control.hpp"
 #include "daemon/gossiperl/bridges.hpp"
 #include "daemon/gossiperl/influx_writer.hpp"
+#include "daemon/gossiperl/passed_events.hpp"
 #include "daemon/host/condition_book.hpp"
 #include "daemon/host/default_overlay.hpp"
 #include "daemon/host/definitions.hpp"
@@ -42,6 +43,7 @@ public:
         storage::OverlayImage image;
         storage::StateImage state;
         std::vector<client::SavedSession> sessions;
+        std::optional<PassedEvents> passed;
         std::string name_suffix;  ///< See name_suffix.hpp.
     };
     /// All of these outlive the launcher.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/gossiperl/gossiperl_views.hpp"
+#include "daemon/gossiperl/saved_sessions.hpp"
 #include "daemon/pump/event_ids.hpp"
 #include "daemon/pump/views.hpp"
 #include "runtime/clock.hpp"
@@ -114,11 +115,12 @@ Instant EventRequests::publish_at(Instant now) {
     return overlay_.node(now)->publish_at(now);
 }
 
-bool EventRequests::is_refill(const protocol::Event& event) const {
+bool EventRequests::is_refill(const protocol::Event& event) {
     constexpr Duration kRefillMax = std::chrono::seconds(10);
     // The clients had them from the old overlay, however late we join. Twice the default retention.
     constexpr Duration kBridgedRefillMax = std::chrono::minutes(10);
-    return event.published_at < started_wall_ &&
+    if (!passed_ || !passed_->pass(event)) return true;
+    return passed_->is_unknown(event) &&
            pump_.loop.now() <
                started_at_ + (clients_->is_bridged() ? kBridgedRefillMax : kRefillMax);
 }
@@ -168,10 +170,18 @@ Outcome<void> EventRequests::open_clients(OldClients clients) {
     clients_ = GV_TRY(ClientDoor::open(pump_.loop, overlay_.settings().name, clients.port,
                                        std::move(settings), overlay_.node().membership().self(),
                                        std::move(clients.saved), std::move(sinks)));
+    // After a crash, what is stored would be out of date.
+    if (clients.passed) pump_.writes.write(save_passed(overlay_.settings().name, nullptr));
+    passed_ = std::move(clients.passed).value_or(PassedEvents(runtime::wall_now()));
     runtime::log::info("overlay", "'{}' serves old clients on {}", overlay_.settings().name,
                        to_string(clients_->bound()));
     tell_interest();
     return {};
+}
+
+void EventRequests::leave_clients() {
+    if (passed_) pump_.writes.write(save_passed(overlay_.settings().name, &*passed_));
+    passed_.reset();
 }
 
 void EventRequests::on_delivered(const overlay::Overlay::EventDelivered& delivered) {

@@ -9,6 +9,7 @@
 
 #include "control/overlay.hpp"
 #include "daemon/gossiperl/client_door.hpp"
+#include "daemon/gossiperl/passed_events.hpp"
 #include "daemon/pump/publish_queue.hpp"
 #include "daemon/pump/pump_context.hpp"
 #include "runtime/net/udp_socket.hpp"
@@ -21,6 +22,7 @@ struct OldClients {
     std::uint16_t port = 0;  ///< On loopback.
     bool is_local_delivery = false;
     std::vector<client::SavedSession> saved;  ///< Of an earlier start.
+    std::optional<PassedEvents> passed;       ///< Likewise, if that has ended cleanly.
     std::shared_ptr<Bridges> bridges;
 };
 
@@ -35,6 +37,8 @@ public:
     EventRequests(const PumpContext& pump, const runtime::UdpSocket& socket);
 
     Outcome<void> open_clients(OldClients clients);
+    /// From now on, the events of other hosts are left to the next start.
+    void leave_clients();
     void publish(control::Publish wanted, control::Reply<control::PublishReceipt> reply);
     /// What the readers of the log want, as patterns of topics.
     void set_interest(std::vector<std::string> patterns);
@@ -53,7 +57,7 @@ private:
     [[nodiscard]] control::LogItem::Event log_item_of(
         const overlay::Overlay::EventDelivered& delivered);
     /// Sent again by peers after our start, though old clients may have had it before.
-    [[nodiscard]] bool is_refill(const protocol::Event& event) const;
+    [[nodiscard]] bool is_refill(const protocol::Event& event);
     void publish_for_client(overlay::EventOrigin origin, Bytes payload);
     void tell_clients(const protocol::Event& event);
     void tell_interest();
@@ -63,8 +67,8 @@ private:
     const runtime::UdpSocket& socket_;
     Instant started_at_ = pump_.loop.now();
     Instant published_at_;  ///< When the last `publish_now` ended.
-    WallTime started_wall_ = runtime::wall_now();
     std::unique_ptr<ClientDoor> clients_;
+    std::optional<PassedEvents> passed_;  ///< From `open_clients` until `leave_clients`.
     std::vector<std::string> reader_topics_;
     std::vector<std::string> told_interest_;
     std::vector<control::LogItem::Event> spare_events_;

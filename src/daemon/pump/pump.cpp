@@ -202,6 +202,7 @@ void Pump::change(const control::OverlaySpec& before, const control::OverlaySpec
 }
 
 void Pump::leave(std::function<void()> done) {
+    parts_->events.leave_clients();
     overlay_->leave(loop_.now());
     drain();
     wait_for_farewell(loop_.now() + kFarewellMax, std::move(done));

@@ -438,7 +438,7 @@ private:
         if (!spec.client_key || is_gossiperl(spec)) {
             refuse(place_of(key), key,
                    {.message = "is for a native overlay that serves old clients",
-                    .cure = "write it there, beside client_key"});
+                    .cure = "add client_key to that overlay, and write it there"});
         } else if (old != config_.overlays.end() && !is_gossiperl(*old)) {
             refuse(place_of(key), key,
                    {.message = "names a native overlay",
