@@ -72,6 +72,8 @@ Container read_container(const boost::json::value& inspected) {
         .name = std::string(trim(string_at(inspected, "Name"), "/")),
         .state = read_state(state),
         .pid = number_at(state, "Pid"),
+        .exit_code = number_at(state, "ExitCode"),
+        .is_out_of_memory = truth_at(state, "OOMKilled"),
         .is_on_host_network = string_at(value_at(inspected, "HostConfig"), "NetworkMode") == "host",
         .ports = read_ports(inspected)};
     read.run = fmt::format("{} {}", read.pid, string_at(state, "StartedAt"));

@@ -12,6 +12,7 @@
 namespace grapevine::containers {
 
 using TextMap = std::map<std::string, std::string>;
+inline constexpr std::size_t kShortIdBytes = 12;  ///< As `docker ps` shows it.
 
 /// A port that a container exposes or publishes.
 struct Port {
@@ -37,6 +38,8 @@ struct Container {
     State state = State::ended;  ///< `starting`: its health check has no verdict yet.
     std::int64_t pid = 0;        ///< In the pid namespace of the engine.
     std::string run{};           ///< Differs after each start.
+    std::int64_t exit_code = 0;
+    bool is_out_of_memory = false;
     TextMap labels{};
     TextMap variables{};  ///< Only those that begin with SERVICE_.
     bool is_on_host_network = false;

@@ -6,10 +6,36 @@
 #include <utility>
 
 #include "base/json.hpp"
+#include "base/text.hpp"
 #include "containers/labels.hpp"
 #include "containers/limits.hpp"
 
 namespace grapevine::containers {
+
+void Inventory::Entry::note_exit(Instant now, std::int64_t code) {
+    // 130 and 143 stand for SIGINT and SIGTERM.
+    if (is_stopped || code == 0 || code == 130 || code == 143) return crash.reset();
+    crash = Crash{code, crash ? crash->first_at : now, now,
+                  crash && crash->code == code && crash->is_out_of_memory};
+}
+
+std::optional<Refusal> Inventory::Entry::judge_crash(Instant now, const Container& read) {
+    const bool is_running = read.state != State::ended;
+    if (std::exchange(was_running, is_running) && !is_running && read.exit_code != 0)
+        note_exit(now, read.exit_code);
+    if (!crash) return std::nullopt;
+    if (is_running && read.run != container.run) crash->calm_since = now;
+    crash->is_out_of_memory |= read.is_out_of_memory;
+    const Instant ends_at = crash->calm_since + (is_running ? kRecovery : kCrashMemory);
+    const Instant shown_at = crash->first_at + kPatience;
+    if (name.empty() || now >= ends_at) crash.reset();
+    if (!crash) return std::nullopt;
+    inspect_at = std::min(inspect_at, now < shown_at ? shown_at : ends_at);
+    if (now < shown_at) return std::nullopt;
+    return Refusal{.message = fmt::format("it has crashed with exit code {}{}", crash->code,
+                                          crash->is_out_of_memory ? ", out of memory" : ""),
+                   .cure = "read its log; this ends when it has run for a minute, or is removed"};
+}
 
 Inventory::Entry* Inventory::entry_of(const std::string& id) {
     if (id.empty()) return nullptr;
@@ -25,7 +51,7 @@ void Inventory::note_problem(Instant now, Refusal why) {
 }
 
 void Inventory::subscribed(Instant now) {
-    is_subscribed_ = true;
+    is_subscribed_ = is_first_list_ = true;
     list_at_ = now;
 }
 
@@ -37,10 +63,16 @@ void Inventory::lost(Instant now, Refusal why) {
 
 void Inventory::event(Instant now, std::string_view line) {
     const boost::json::value event = json_or_null(line);
+    const std::string action = string_at(event, "Action");
+    const boost::json::value& actor = value_at(event, "Actor");
     // Each run of a health check makes three events of this kind.
-    if (string_at(event, "Type") != "container" || string_at(event, "Action").starts_with("exec"))
-        return;
-    if (Entry* const entry = entry_of(string_at(value_at(event, "Actor"), "ID"))) {
+    if (string_at(event, "Type") != "container" || action.starts_with("exec")) return;
+    if (Entry* const entry = entry_of(string_at(actor, "ID"))) {
+        if (action == "stop" || action == "start") entry->is_stopped = action == "stop";
+        // After a quick restart, no inspection has the exit code.
+        const std::string code = string_at(value_at(actor, "Attributes"), "exitCode");
+        if (action == "die" || action == "stop")
+            entry->note_exit(now, parse_number<std::uint16_t>(code).value_or(0));
         entry->inspect_at = std::min(entry->inspect_at, now);
         entry->again_at = now + kSecondLook;
     }
@@ -54,7 +86,9 @@ void Inventory::listed(Instant now, const Outcome<boost::json::value>& answer) {
                                                   .cure = "name the socket of Docker or Podman"}
                                         : answer.error());
     }
-    list_at_ = std::min(list_at_, now + kListInterval);
+    // Engines answer before they have subscribed; a second list covers the time in between.
+    const Duration pause = std::exchange(is_first_list_, false) ? kRetryPause : kListInterval;
+    list_at_ = std::min(list_at_, now + pause);
     has_listed_ = has_changed_ = true;
     is_full_ = false;
     if (is_subscribed_) {
@@ -79,16 +113,34 @@ void Inventory::inspected(Instant now, const std::string& id,
     entry.is_inspecting = false;
     entry.is_new = false;
     std::optional<Refusal> failure;
+    const Instant failing_since = std::min(now, std::exchange(entry.failing_since, kNever));
     if (answer) {
         Container read = read_container(*answer);
+        if (const auto specs = instances_of(read, engine_);
+            specs || specs.error().code != Refusal::Code::not_found)
+            entry.name = read.name;
+        failure = entry.judge_crash(now, read);
+        // A renamed container keeps its ids, and so its drain. One that takes its name gets others.
+        for (const auto& [other, held] : entries_) {
+            if (other != id && held.container.name == read.name && held.has_instances())
+                read.name = id.substr(0, kShortIdBytes);
+        }
+        if (read.run == entry.container.run) read.name = entry.container.name;
         if (read.state == State::ended || read.run != entry.ended_run) entry.ended_run.clear();
         if (!entry.ended_run.empty()) read = {};
         update(id, entry, std::move(read));
     } else if (answer.error().code == Refusal::Code::not_found) {
         entry.ended_run.clear();
+        entry.crash.reset();
         update(id, entry, {});
     } else {
-        failure = answer.error();
+        entry.failing_since = failing_since;
+        failure = entry.failure;
+        if (now >= failing_since + kPatience) {
+            failure = {
+                .message = "the engine does not describe it: " + answer.error().message,
+                .cure = "try 'docker inspect' or 'podman inspect', and read the engine's log"};
+        }
         entry.inspect_at = std::min(entry.inspect_at, now + kRetryPause);
     }
     has_changed_ |= entry.failure != failure;
@@ -175,7 +227,7 @@ std::optional<Wanted> Inventory::take_wanted() {
             .cure = "stop some: further ones are not listed"};
     }
     for (const auto& [id, entry] : entries_) {
-        const std::string& name = entry.container.name.empty() ? id : entry.container.name;
+        const std::string& name = entry.name.empty() ? id : entry.name;
         if (entry.failure && !problem_) wanted.problems.emplace(name, *entry.failure);
         if (entry.instances) {
             for (const control::ServiceSpec& spec : *entry.instances)

@@ -33,8 +33,8 @@ struct Wanted {
 ///
 /// It subscribes to events and then lists the containers, again after each reconnect. Events and
 /// lists are only reasons to inspect a container; only the answer to that, or the end of its
-/// process, changes what is known. While the engine is away, containers with a watched process stay
-/// until it ends, and the others for `linger`.
+/// process, changes what is listed. While the engine is away, containers with a watched process
+/// stay until it ends, and the others for `linger`.
 ///
 /// Bounds: limits.hpp.
 class Inventory {
@@ -44,6 +44,11 @@ public:
     /// Podman sends the event of a health check before it stores the result.
     static constexpr Duration kSecondLook = std::chrono::milliseconds(500);
     static constexpr Duration kRetryPause = std::chrono::seconds(1);
+    /// A crash or a failing inspection is a problem only after this time: `rm -f` causes both.
+    static constexpr Duration kPatience = std::chrono::seconds(5);
+    /// How long a crash is a problem if the container runs again, and if it does not.
+    static constexpr Duration kRecovery = std::chrono::minutes(1);
+    static constexpr Duration kCrashMemory = std::chrono::hours(24);
 
     /// Open the stream of events. Answer with `subscribed` and `event`, and at last `lost`.
     struct Subscribe {};
@@ -80,10 +85,19 @@ public:
     [[nodiscard]] std::optional<Wanted> take_wanted();
 
 private:
+    struct Crash {
+        std::int64_t code = 0;
+        Instant first_at{};
+        Instant calm_since{};  ///< Its last end or start.
+        bool is_out_of_memory = false;
+    };
     struct Entry {
         Container container{};
         Outcome<std::vector<control::ServiceSpec>> instances{};
-        std::optional<Refusal> failure{};  ///< Of the last inspection.
+        std::string name{};  ///< Empty unless it has asked to be listed. It outlasts the end.
+        std::optional<Crash> crash{};
+        std::optional<Refusal> failure{};  ///< The crash, or why inspections fail.
+        Instant failing_since = kNever;
         /// Its process has ended, though the engine may still say that it runs.
         std::string ended_run{};
         Instant inspect_at = kNever;
@@ -91,7 +105,11 @@ private:
         bool is_inspecting = false;
         bool is_new = true;
         bool is_watched = false;
+        bool was_running = false;  ///< At the last inspection.
+        bool is_stopped = false;   ///< It was asked to end.
 
+        void note_exit(Instant now, std::int64_t code);
+        [[nodiscard]] std::optional<Refusal> judge_crash(Instant now, const Container& read);
         [[nodiscard]] bool has_instances() const { return instances && !instances->empty(); }
         [[nodiscard]] Instant due_at() const { return is_inspecting ? kNever : inspect_at; }
     };
@@ -113,6 +131,7 @@ private:
     bool is_subscribed_ = false;
     bool is_listing_ = false;
     bool has_listed_ = false;
+    bool is_first_list_ = false;  ///< Of this subscription.
     bool is_full_ = false;
     bool is_complete_ = false;
     bool has_changed_ = false;

@@ -22,9 +22,15 @@ struct Engine : testing::Test {
                          R"(", "State": {"Status": "running", "Pid": )" + std::to_string(pid) +
                          R"(}, "Config": {"Labels": {"grapevine.name": ")" + name + "\"}}}");
     }
-    void notify(const std::string& id, const std::string& action = "start") {
-        inventory.event(now, R"({"Type": "container", "Action": ")" + action +
-                                 R"(", "Actor": {"ID": ")" + id + "\"}}");
+    void end(const std::string& id, int code, bool is_out_of_memory = false) {
+        running[id].at("State") =
+            json::object{{"Status", "exited"}, {"ExitCode", code}, {"OOMKilled", is_out_of_memory}};
+        notify(id, "die", code);
+    }
+    void notify(const std::string& id, const std::string& action = "start", int code = 0) {
+        inventory.event(
+            now, R"({"Type": "container", "Action": ")" + action + R"(", "Actor": {"ID": ")" + id +
+                     R"(", "Attributes": {"exitCode": ")" + std::to_string(code) + "\"}}}");
         settle();
     }
     void go_away() {
@@ -47,8 +53,11 @@ struct Engine : testing::Test {
             if (watch->pid > 1) inventory.watching(watch->id);
         } else if (std::holds_alternative<Inventory::List>(action)) {
             json::array list;
-            for (const auto& [id, unused] : running)
-                list.push_back(json::object{{"Id", id}, {"State", "running"}});
+            for (const auto& [id, one] : running) {
+                const bool has_ended = string_at(value_at(one, "State"), "Status") == "exited";
+                list.push_back(
+                    json::object{{"Id", id}, {"State", has_ended ? "exited" : "running"}});
+            }
             inventory.listed(now, json::value(list));
         } else if (is_away) {
             inventory.lost(now, {.message = "away"});
@@ -66,13 +75,13 @@ struct Engine : testing::Test {
     }
     /// Wakes it only when it asks for that.
     void pass(Duration time) {
-        const Instant end = now + time;
-        while (inventory.deadline() <= end) {
+        const Instant until = now + time;
+        while (inventory.deadline() <= until) {
             now = std::max(now, inventory.deadline());
             settle();
             ASSERT_GT(inventory.deadline(), now);
         }
-        now = end;
+        now = until;
     }
     [[nodiscard]] std::string listed() const {
         std::string names;
@@ -115,10 +124,13 @@ TEST_F(Engine, a_state_that_is_stored_after_its_event_is_found) {
 TEST_F(Engine, changes_without_an_event_are_found_by_the_next_list) {
     start("a");
     settle();
+    start("c");  // Before the engine has really subscribed.
+    pass(Inventory::kRetryPause);
+    EXPECT_EQ(listed(), "ac");
     running.clear();
     start("b");
     pass(Inventory::kListInterval - 1ms);
-    EXPECT_EQ(listed(), "a");
+    EXPECT_EQ(listed(), "ac");
     pass(1ms);
     EXPECT_EQ(listed(), "b");
 }
@@ -165,13 +177,80 @@ TEST_F(Engine, a_bad_container_costs_only_itself) {
     settle();
     EXPECT_EQ(listed(), "c");
     EXPECT_EQ(wanted.problems.at("a").field, "grapevine.name");
-    EXPECT_EQ(wanted.problems.at("b").message, "broken");
+    pass(Inventory::kPatience - 1ms);
+    EXPECT_FALSE(wanted.problems.contains("b"));
+    pass(1ms);
+    EXPECT_EQ(wanted.problems.at("b").message, "the engine does not describe it: broken");
     EXPECT_TRUE(wanted.is_complete);
     broken = {"c"};
     running.erase("a");
-    pass(Inventory::kListInterval);
+    pass(Inventory::kListInterval + Inventory::kPatience);
     EXPECT_EQ(listed(), "bc");
     EXPECT_EQ(wanted.problems.size(), 1U);
+}
+
+TEST_F(Engine, a_crash_is_a_problem_until_the_container_is_removed_or_a_day_has_passed) {
+    for (const char* id : {"a", "b"}) start(id);
+    settle();
+    end("a", 3);
+    end("b", 137, true);
+    EXPECT_EQ(listed(), "");
+    pass(Inventory::kPatience);
+    EXPECT_EQ(wanted.problems.at("a").message, "it has crashed with exit code 3");
+    EXPECT_EQ(wanted.problems.at("b").message, "it has crashed with exit code 137, out of memory");
+    running.erase("b");
+    notify("b", "destroy");
+    pass(Inventory::kCrashMemory - Inventory::kPatience - 1ms);
+    EXPECT_EQ(wanted.problems.size(), 1U);
+    pass(1ms);
+    EXPECT_TRUE(wanted.problems.empty());
+}
+
+TEST_F(Engine, a_loop_of_crashes_is_a_problem_until_the_container_has_run_for_a_minute) {
+    start("a");
+    settle();
+    for (int pid = 10; pid < 100; ++pid) {
+        pass(1s);
+        start("a", pid);
+        notify("a", "die", 3);
+        EXPECT_EQ(wanted.problems.size(), pid < 15 ? 0U : 1U) << pid;
+    }
+    pass(Inventory::kRecovery - 1ms);
+    EXPECT_EQ(wanted.problems.size(), 1U);
+    pass(1ms);
+    EXPECT_TRUE(wanted.problems.empty());
+}
+
+TEST_F(Engine, other_ends_are_no_crashes) {
+    for (const char* id : {"0", "130", "143", "early", "late", "removed", "plain"}) start(id);
+    running["plain"].at("Config") = nullptr;
+    settle();
+    for (const int code : {0, 130, 143}) end(std::to_string(code), code);
+    notify("early", "stop");
+    for (const char* id : {"early", "late", "removed", "plain"}) end(id, 137);
+    notify("late", "stop");
+    pass(Inventory::kPatience - 1ms);
+    EXPECT_TRUE(wanted.problems.empty());
+    running.erase("removed");
+    pass(Inventory::kListInterval);
+    EXPECT_TRUE(wanted.problems.empty());
+}
+
+TEST_F(Engine, a_renamed_container_keeps_its_id_while_it_runs) {
+    start("a");
+    settle();
+    running["a"].at("Name") = "/old";
+    notify("a", "rename");
+    start("b");
+    running["b"].at("Name") = "/a";
+    notify("b");
+    pass(Inventory::kListInterval);
+    EXPECT_EQ(wanted.instances.at("a:0").container, "old");
+    EXPECT_EQ(wanted.instances.at("b:0").container, "a");
+    running["a"].at("State").at("Pid") = 8;
+    notify("a");
+    EXPECT_TRUE(wanted.instances.contains("old:0"));
+    EXPECT_TRUE(wanted.instances.contains("b:0"));
 }
 
 TEST_F(Engine, inspections_beyond_the_limit_wait) {

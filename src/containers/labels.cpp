@@ -19,7 +19,6 @@ using control::ServiceSpec;
 constexpr std::string_view kOwnPrefix = "grapevine.";
 constexpr std::string_view kRegistratorPrefix = "SERVICE_";
 constexpr std::string_view kMetaPrefix = "meta.";
-constexpr std::size_t kShortIdBytes = 12;  ///< As `docker ps` shows it.
 constexpr std::array<std::string_view, 11> kOwnKeys = {
     "name",  "port",    "tags",   "check",  "check.interval", "check.timeout",
     "needs", "network", "weight", "ignore", "meta.KEY"};
@@ -108,7 +107,9 @@ Outcome<Port> chosen_port(const Container& container, const Settings& settings) 
 Outcome<std::vector<Choice>> own_choices(const Container& container) {
     Settings settings;
     for (const auto& [label, value] : container.labels) {
-        if (!label.starts_with(kOwnPrefix)) continue;
+        if (!to_lower(label).starts_with(kOwnPrefix)) continue;
+        if (!label.starts_with(kOwnPrefix))
+            return bad_label({label}, "there is no such label", "write " + to_lower(label));
         const std::string key = label.substr(kOwnPrefix.size());
         const Setting& setting = settings[key] = {label, value};
         const bool is_meta = key.starts_with(kMetaPrefix) && key != kMetaPrefix;

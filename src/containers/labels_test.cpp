@@ -84,6 +84,9 @@ TEST(Labels, a_bad_label_is_named_with_a_cure) {
     for (const auto& [label, value] : bad)
         EXPECT_EQ(outline(web({{label, value}})), "bad " + label) << value;
     EXPECT_EQ(outline(shop({{"grapevine.port", "80"}})), "bad grapevine.port");
+    const auto upper = instances_of(shop({{"Grapevine.Name", "web"}}), "/engine");
+    ASSERT_FALSE(upper);
+    EXPECT_EQ(upper.error().cure, "write grapevine.name");
 }
 
 TEST(Labels, a_check_aims_only_at_its_container) {

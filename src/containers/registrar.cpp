@@ -14,7 +14,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr const char* kStateCheck = "container";
-constexpr const char* kLeaseCheck = "lease";
+constexpr const char* kLeaseCheck = "grapevine containers";  ///< People see it when it expires.
 /// The longest that the daemon takes. The state is reported again after half of it.
 constexpr std::int64_t kStateTtlMs = std::int64_t{24} * 3600 * 1000;
 

@@ -16,9 +16,9 @@ namespace grapevine::containers {
 /// without clock and sockets.
 ///
 /// Each instance gets two checks of the type ttl. `container` has the state of the container.
-/// `lease` is renewed in each round, at least three times in `linger`; when it expires, the daemon
-/// takes the instance out and then removes it. So instances survive a restart of this program, but
-/// not its end.
+/// The lease is renewed in each round, at least three times in `linger`; when it expires, the
+/// daemon takes the instance out and then removes it. So instances survive a restart of this
+/// program, but not its end.
 ///
 /// It changes only instances whose metadata names its engine, by a list that it has just read.
 /// Bounds: one entry for each instance that is wanted, or that the daemon has.

@@ -51,7 +51,10 @@ struct Daemon : testing::Test {
         if (request.path == "/local-services") return list();
         if (request.path == "/conditions") return conditions = request.body;
         const std::string check = string_at(request.body, "check");
-        done += (check.empty() ? request.method : check) + " " + id + ", ";
+        done += (check.empty()          ? request.method
+                 : check == "container" ? check
+                                        : "lease") +
+                " " + id + ", ";
         if (id == refused) return refuse(Refusal::Code::invalid, "too large", "shorten it");
         if (request.method == "PUT") instances.try_emplace(id);
         if (!instances.contains(id)) return refuse(Refusal::Code::not_found, "no such service");

@@ -280,6 +280,31 @@ def test_the_lists_follow_the_life_of_a_container() -> None:
         everywhere(hosts, "a killed one is gone")
 
 
+def test_crashes_are_problems_and_other_ends_are_not() -> None:
+    with three_hosts(1, *SLOW_DEATHS) as hosts:
+        host = hosts[0]
+        names = ("stopped", "removed", "killed")
+        # Podman does not always report a stop, so there the container has to obey SIGTERM.
+        trap = "trap 'exit 143' TERM; " * (ENGINE == "podman")
+        for name in names:
+            host.run(ENGINE, "run", "--detach", "--pull=never", f"--name={name}", *WEB, "busybox",
+                     "sh", "-c", trap + "httpd -f & wait")
+        everywhere(hosts, "three are listed", **dict.fromkeys(names, "passing"))
+        host.run(ENGINE, "stop", "-t", "3", "stopped")
+        host.run(ENGINE, "rm", "--force", *(["--time=0"] * (ENGINE == "podman")), "removed")
+        host.run(ENGINE, "kill", "killed")
+        host.run(ENGINE, "run", "--detach", "--pull=never", "--name=loop", "--restart=always", *WEB,
+                 "busybox", "sh", "-c", "busybox sleep 1; exit 3")
+        becomes("another host names the crashes", lambda: sorted(set(re.findall(
+            r"'(\w+)': it has crashed with exit code (\d+)",
+            " ".join(hosts[1].daemon.run("status")[1].split())))),
+            [("killed", "137"), ("loop", "3")])
+        named = set(re.findall(r"container_failing: container '(\w+)'", host.log("containers")))
+        check(named == {"killed", "loop"}, "the others never were a problem", named)
+        host.remove_containers()
+        becomes("they end with their containers", lambda: hosts[1].daemon.run("status")[0], 0)
+
+
 def test_each_kind_of_network_gives_an_address_that_works_or_a_cure() -> None:
     with three_hosts(1, *SLOW_DEATHS) as hosts:
         host = hosts[0]

@@ -13,7 +13,9 @@ import socketserver
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
+import urllib.parse
 
 from daemons import BINARY, FAILED, OK, UNREACHABLE, USAGE, end_with_parent, environment, run, until
 from harness import Follower
@@ -34,9 +36,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         status, answer = 200, engine.containers.get(path[2])
         if path[2] == "json":
             answer = [{**engine.recorded["listed"], "Id": key, "State": one["State"]["Status"]}
-                      for key, one in list(engine.containers.items())]
+                      for key, one in list(engine.containers.items()) if not engine.is_list_empty]
         elif answer is None:
-            status, answer = 404, {"message": "no such container"}
+            status, answer = engine.status_when_gone, {"message": "no such container"}
         body = json.dumps(answer).encode().ljust(engine.padded_bytes)
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
@@ -45,11 +47,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def stream(self, engine):
         events = queue.Queue()
+        since = urllib.parse.parse_qs(self.path.partition("?")[2]).get("since", ["0"])[0]
         engine.streams.append(events)
         self.send_response(200)
         self.send_header("Transfer-Encoding", "chunked")
         self.end_headers()
         while line := events.get():
+            if int(since) > time.time() - engine.seconds_behind:
+                continue
             for piece in (line[:9], line[9:]):
                 self.wfile.write(b"%x\r\n%s\r\n" % (len(piece), piece))
         self.close_connection = True
@@ -70,7 +75,8 @@ class Engine:
     def __init__(self, socket, recorded):
         self.socket, self.recorded = socket, recorded
         self.containers, self.streams, self.server = {}, [], None
-        self.padded_bytes = 0
+        self.padded_bytes, self.seconds_behind, self.status_when_gone = 0, 0, 404
+        self.is_list_empty = False
 
     def listen(self):
         self.server = Server(str(self.socket), Handler)
@@ -97,7 +103,14 @@ class Engine:
     def change(self, container, state):
         container["State"] = {**self.recorded["states"][state], "Pid": container["State"]["Pid"]}
         self.containers[container["Id"]] = container
-        event = copy.deepcopy(self.recorded["event"])
+        self.notify(container, "start")
+
+    def remove(self, container):
+        del self.containers[container["Id"]]
+        self.notify(container, "remove")
+
+    def notify(self, container, action):
+        event = {**copy.deepcopy(self.recorded["event"]), "Action": action}
         event["Actor"]["ID"] = container["Id"]
         for events in self.streams:
             events.put(json.dumps(event).encode() + b"\n")
@@ -158,6 +171,26 @@ class Containers(RenderTest):
             engine.change(container, "exited")
             self.becomes(self.listed, {})
 
+    def test_a_crash_is_a_problem_until_its_container_is_removed(self):
+        self.engine.status_when_gone = 500  # As Podman answers during a removal.
+        container = self.engine.add(self.service, self.labels)
+        self.follow()
+        self.becomes(self.listed, {self.service: "passing"})
+        self.engine.change(container, "exited")
+        self.becomes(self.listed, {})
+        said = f"container '{self.service}': it has crashed with exit code 137"
+        self.becomes(lambda: said in " ".join(self.two.run("status")[1].split()), True)
+        self.engine.remove(container)
+        self.becomes(self.problems, {})
+
+    def test_events_arrive_from_an_engine_whose_clock_is_behind(self):
+        self.engine.seconds_behind = 7200
+        self.engine.is_list_empty = True  # So only an event can tell.
+        self.follow()
+        self.becomes(lambda: len(self.engine.streams), 1)
+        self.engine.add("late", self.labels)
+        self.becomes(self.listed, {"late": "passing"})
+
     def test_a_restart_changes_only_what_has_changed(self):
         self.engine.add("stays", self.labels)
         ending = self.engine.add("ends", self.labels)
@@ -183,6 +216,9 @@ class Containers(RenderTest):
         self.engine.add("orphan", self.labels)
         program = self.follow("--linger", "1s")
         self.becomes(lambda: list(self.listed()), ["orphan"])
+        self.becomes(lambda: "grapevine containers" in [
+            view["check"]["name"]
+            for view in self.ask("GET", "/local-services/orphan:80").json.get("checks", [])], True)
         program.kill()
         self.becomes(self.listed, {})
 
@@ -232,7 +268,7 @@ class Containers(RenderTest):
         self.becomes(lambda: said in self.log(), True)
         self.assertIn("shorten its tags", self.problems()[f"demo/{large}"])
         for container in containers:
-            self.engine.change(container, "exited")
+            self.engine.remove(container)
         self.becomes(self.problems, {})
         self.assertEqual(self.ask("GET", f"/local-services/{taken}:80").json["service"]["name"],
                          "theirs")

@@ -42,7 +42,9 @@ Outcome<json::value> engine_answer(const Outcome<runtime::HttpResponse>& answer)
     json::value body = json_or_null(answer->body);
     if (answer->status == 200 && !body.is_null()) return body;
     const std::string message = string_at(body, "message");
-    return refuse(answer->status == 404 ? Refusal::Code::not_found : Refusal::Code::unavailable,
+    // Podman answers 500 for a container that it is removing.
+    const bool is_gone = answer->status == 404 || message.contains("no such container");
+    return refuse(is_gone ? Refusal::Code::not_found : Refusal::Code::unavailable,
                   fmt::format("the engine answered {}: {}", answer->status,
                               message.empty() ? "not the JSON of Docker's API" : message),
                   "look into its log, and check that --engine names its socket");
@@ -140,9 +142,7 @@ private:
     }
 
     void subscribe() {
-        // Engines answer before they have subscribed; `since` covers the time in between.
         std::string path = "/events";
-        add_query(path, "since", std::to_string(runtime::wall_now().unix_ms / 1000 - 1));
         add_query(path, "filters", R"({"type":["container"]})");
         runtime::HttpExchange exchange = engine_exchange(socket_, path);
         exchange.on_body = [this, is_open = false](std::string& text) mutable {
