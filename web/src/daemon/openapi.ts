@@ -45,6 +45,7 @@ export interface components {
             conditions: components["schemas"]["Condition"][];
             dns_address?: string;
             dns_domains: string[];
+            xds_address?: string;
         };
         ReloadProblem: {
             text: string;
@@ -56,7 +57,7 @@ export interface components {
             keys_needing_restart: string[];
         };
         ReportedCondition: {
-            name: "template_held" | "template_failing" | "handler_held" | "handler_failing" | "program_failing" | "turn_blocked" | "render_loop" | "render_waiting" | "render_file_failing" | "template_incomplete";
+            name: "template_held" | "template_failing" | "handler_held" | "handler_failing" | "program_failing" | "turn_blocked" | "render_loop" | "render_waiting" | "render_file_failing" | "template_incomplete" | "container_failing" | "container_engine_failing";
             subject: string;
             text: string;
             cure: string;
