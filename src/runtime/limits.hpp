@@ -74,9 +74,10 @@ inline constexpr std::size_t kHttpAnswerHeadBytesMax = std::size_t{300} * 1024;
 /// Bytes that a server sends for one gRPC check, with all frames of HTTP/2. Usual are 200.
 /// At the limit: the check fails.
 inline constexpr std::size_t kGrpcAnswerBytesMax = std::size_t{32} * 1024;
-/// Streams that a peer has open on one connection of HTTP/2, as RFC 9113 recommends.
+/// Streams that a peer has open on one connection of HTTP/2. It is above the limit of
+/// calls, so that a call too many is refused and does not wait.
 /// At the limit: further ones wait, or are refused.
-inline constexpr std::size_t kHttp2StreamsMax = 100;
+inline constexpr std::size_t kHttp2StreamsMax = 512;
 /// Redirects that one HTTP check of a client of Consul follows.
 /// At the limit: the check is critical.
 inline constexpr std::size_t kCheckRedirectsMax = 10;

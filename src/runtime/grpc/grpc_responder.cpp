@@ -25,9 +25,7 @@ GrpcResponder::GrpcResponder(std::string_view path, Events events) : events_(std
     own.on_data = [this](Stream stream, std::string_view bytes) { on_data(stream, bytes); };
     own.on_end = [this](Stream stream) { end(stream, GrpcStatus::ok, ""); };
     own.on_closed = [this](Stream stream) { forget(stream); };
-    // More streams than calls, so that a call above the limit is refused and does not wait.
-    session_ = Http2Session::open(Http2Session::Role::server, std::move(own), 2 * kGrpcCallsMax)
-                   .value_or(nullptr);
+    session_ = Http2Session::open(Http2Session::Role::server, std::move(own)).value_or(nullptr);
     is_broken_ = session_ == nullptr;
 }
 

@@ -98,8 +98,7 @@ struct Http2Session::Callbacks {
     }
 };
 
-Http2Session::Attempt<std::unique_ptr<Http2Session>> Http2Session::open(Role role, Events events,
-                                                                        std::uint32_t streams_max) {
+Http2Session::Attempt<std::unique_ptr<Http2Session>> Http2Session::open(Role role, Events events) {
     std::unique_ptr<Http2Session> made(new Http2Session(std::move(events)));
     nghttp2_session_callbacks* callbacks = nullptr;
     GV_TRY_VOID(http2_result(nghttp2_session_callbacks_new(&callbacks)));
@@ -114,7 +113,7 @@ Http2Session::Attempt<std::unique_ptr<Http2Session>> Http2Session::open(Role rol
     GV_TRY_VOID(http2_result(code));
     const std::array<nghttp2_settings_entry, 2> settings = {
         {{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
-         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, streams_max}}};
+         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kHttp2StreamsMax}}};
     GV_TRY_VOID(http2_result(nghttp2_submit_settings(made->session_, NGHTTP2_FLAG_NONE,
                                                      settings.data(), settings.size())));
     return made;

@@ -11,7 +11,6 @@
 #include <string_view>
 
 #include "runtime/http/http_types.hpp"
-#include "runtime/limits.hpp"
 
 struct nghttp2_session;
 
@@ -52,8 +51,7 @@ public:
         bool is_open = false;  ///< `append` continues the body, until `finish`.
     };
 
-    static Attempt<std::unique_ptr<Http2Session>> open(
-        Role role, Events events, std::uint32_t streams_max = kHttp2StreamsMax);
+    static Attempt<std::unique_ptr<Http2Session>> open(Role role, Events events);
     ~Http2Session();
     Http2Session(const Http2Session&) = delete;
     Http2Session(Http2Session&&) = delete;
