@@ -44,7 +44,7 @@ public:
     }
     /// Why the name leads to no service; empty if it does, or may in a moment.
     [[nodiscard]] const std::string& failure() const { return failure_; }
-    /// About instances that clients cannot use as they are registered; empty if there are none.
+    /// Names an instance that clients cannot use as it is registered; empty if all are usable.
     [[nodiscard]] const std::string& unfit() const { return unfit_; }
 
 private:

@@ -211,7 +211,7 @@ namespace Grapevine {
     }
   }
 
-  /// <summary>The chosen instances of a service. Pickers return null if there are none.</summary>
+  /// <summary>The chosen instances of a service. Without any, pickers return null.</summary>
   public sealed class Lookup : Part {
     private static readonly Random Dice = new Random();
     private Instance[] available = Array.Empty<Instance>(); // Also those that are avoided.

@@ -42,7 +42,7 @@ public:
     Outcome<void> send_digest(control::gossiperl::Digest digest) override;
 
     // -- For the other end of a bridge --
-    /// Null: there is none. Call it again when the types of its clients may have changed.
+    /// Null ends the bridge. Call it again when the types of its clients may have changed.
     void set_bridge(const ClientDoor* door);
     [[nodiscard]] overlay::GossiperlOverlay& machine() { return *overlay_; }
     /// Performs the actions of the machine, after each of its inputs.

@@ -13,7 +13,7 @@ namespace grapevine::daemon {
 
 /// For a store that was just created.
 Outcome<void> make_name_suffix(runtime::Store& store);
-/// Such as "-3fa85f64"; empty if there is none.
+/// Such as "-3fa85f64"; empty for a state folder of an earlier release.
 Outcome<std::string> read_name_suffix(StoreGate& store);
 
 }  // namespace grapevine::daemon

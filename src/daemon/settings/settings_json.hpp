@@ -82,7 +82,7 @@ struct SettingsJson {
 inline constexpr std::string_view kDefaultSettingsJson = "/etc/gossiperl/settings.json";
 inline constexpr std::string_view kOldPackageFolder = "/opt/gossiperl";
 
-/// "PACKAGE/lib/gossiperl-VERSION/priv" of the highest version; empty if there is none.
+/// "PACKAGE/lib/gossiperl-VERSION/priv" of the highest version; empty if it is not installed.
 [[nodiscard]] std::string find_priv_folder(std::string_view package);
 
 /// Reads the file of `gossiperl.settings`, which must exist. If that is empty, it reads the default
