@@ -21,6 +21,8 @@ from collections.abc import Iterator
 from typing import Any
 from unittest import mock
 
+import library_outlines
+
 # In Python and TypeScript, applications construct only these; the library constructs the others.
 CONSTRUCTED = ("Client", "Group")
 OPTIONAL = " may be left out"
@@ -28,7 +30,10 @@ OPTIONAL = " may be left out"
 
 def public_names(clients: pathlib.Path) -> dict[str, list[str]]:
     """By language, of a folder like `clients`."""
-    readers = {"python": _python, "typescript": _typescript, "go": _go, "java": _java}
+    readers = {"python": _python, "typescript": _typescript, "go": _go, "java": _java,
+               "cpp": library_outlines.cpp, "csharp": library_outlines.csharp,
+               "erlang": library_outlines.erlang, "ruby": library_outlines.ruby,
+               "rust": library_outlines.rust, "scala": library_outlines.scala}
     return {language: sorted(set(read(clients / language))) for language, read in readers.items()}
 
 

@@ -2,6 +2,7 @@
 
 import pathlib
 import shutil
+import signal
 import sqlite3
 import urllib.parse
 from typing import Any
@@ -58,7 +59,7 @@ WHOLE = ("labels", "metadata", "service")
 QUESTIONS: dict[str, tuple[str, ...]] = {
     "/v1/overlays": ("overlays", "name", "protocol", "state", "origin"),
     MAIN: ("name", "id", "member_name", "key_ids", "profile", "labels", "cipher",
-           "subscriber_topics", "detector", "dissemination"),
+           "subscriber_topics", "detector", "dissemination", "service_policy", "operators"),
     KEPT: ("name", "id", "key_ids"),
     f"{MAIN}/members": ("members", "id", "name", "labels"),
     f"{MAIN}/record": ("member", "items", "key", "value", "value_base64"),
@@ -70,10 +71,11 @@ QUESTIONS: dict[str, tuple[str, ...]] = {
     f"{MAIN}/summary": ("is_on", "statements", "name", "sql", "epoch"),
     f"{MAIN}/aggregates": ("aggregates", "name", "definition", "function", "key", "sql", "columns",
                            "rows", "state", "contributors"),
-    "/v1/tokens": ("tokens", "id", "name", "scopes", "overlays", "created_at_ms"),
+    "/v1/tokens": ("tokens", "id", "name", "scopes", "overlays", "services", "created_at_ms"),
     f"{MAIN}/local-services": LOCAL_SERVICES,
     f"{KEPT}/local-services": LOCAL_SERVICES,
-    **{f"{MAIN}/services/{name}": INSTANCES for name in ("web", "plain", "drained", "paused")},
+    **{f"{MAIN}/services/{name}": INSTANCES
+       for name in ("web", "plain", "drained", "paused", "outside", "large", "imported")},
     f"{KEPT}/services/plain": INSTANCES,
     f"{KEPT}/services/cache": INSTANCES,
 }
@@ -121,6 +123,7 @@ class Recorder:
         if code != 0:
             raise harness.Failed(err)
         self.expected["operator"] = public.strip()
+        self.check_whole_host()
         self.first.start()
         try:
             self.make_overlays(public.strip())
@@ -131,17 +134,31 @@ class Recorder:
             self.make_tokens()
             self.decide_for_all()
             self.end_company()
+            self.lose_host()
             self.attach_old_client()
         finally:
             for agent in (self.first, self.second):
                 if agent is not None:
                     harness.end(agent)
 
+    def check_whole_host(self) -> None:
+        """In `kept`, because it fails, and with it every instance of the host.
+
+        That overlay is alone at first, so the daemon also stores it as the one of Consul's API.
+        """
+        file = self.first.folder / "grapevine.toml"
+        file.write_text(CONFIGURATION.partition("[overlay.old]")[0].replace('overlay = "main"', ""))
+        with Agent(folder=self.first.folder, overlay="kept") as agent:
+            check = {"Name": "of the node", "TTL": "1h", "Notes": "for people"}
+            if consul_answers.answer(agent, "PUT agent/check/register", check)["status"] != 200:
+                raise harness.Failed("the check of the node was refused")
+        file.write_text(CONFIGURATION)
+
     def make_overlays(self, operator: str) -> None:
         self.call("POST", "/v1/overlays", {
             "name": "main", "bind": "127.0.0.1:0", "profile": "fast", "operators": [operator],
             "labels": {"region": "eu"}, "summary_path": "region", "retention_bytes": 8 << 20,
-            "subscriber_topics": ["metrics.>"]})
+            "subscriber_topics": ["metrics.>"], "service_policy": "near"})
         self.call("POST", "/v1/overlays", {"name": "gone", "bind": "127.0.0.1:0"})
         self.call("DELETE", "/v1/overlays/gone")
         token = self.call("POST", f"{MAIN}/invite")["token"]
@@ -204,6 +221,11 @@ class Recorder:
                 {"type": "ttl", "ttl_ms": 3_600_000, "remove_after_ms": 7_200_000}]},
             "held": {"checks": [{"type": "connection"}]},
             "drained": {"port": 8082},
+            "needed": {"port": 8083, "needs": 3, "policy": "near", "weight": 1000,
+                       "checks": [{"type": "grpc", "target": NOWHERE}]},
+            "outside": {"address": "192.0.2.8", "port": 443, "external": True},
+            "large": {"tags": ["t" * 4096, *(f"tag-{number}" for number in range(63))]},
+            "returning": {},
             "deregistered": {}}
         for name, service in services.items():
             self.call("PUT", f"{MAIN}/services/{name}", service)
@@ -213,6 +235,12 @@ class Recorder:
                   {"reason": "new disk", "drain_ms": 1000})
         self.call("PUT", f"{MAIN}/services/web-1/maintenance", {"reason": "for a moment"})
         self.call("DELETE", f"{MAIN}/services/web-1/maintenance")
+        self.call("PUT", f"{MAIN}/services/returning/maintenance", {"reason": "outlives it"})
+        self.call("DELETE", f"{MAIN}/services/returning")
+        self.expected["drain"] = {"service": "returning", "reason": "outlives it"}
+        daemons.run("service", "run", "crashed", "--id", "crashed", "--overlay", "main", "--url",
+                    f"unix:{self.first.state}/api.sock", "--", "sh", "-c", "sleep 1; exit 1")
+        self.call("GET", f"{MAIN}/local-services/crashed")
         self.call("PUT", f"{KEPT}/services/cache", {"port": 6379})
         self.call("PUT", f"{KEPT}/maintenance", {"reason": "the whole host"})
 
@@ -228,6 +256,7 @@ class Recorder:
                                       "Interval": "10s"}),
             ("agent/service/register", {"Name": "paused"}),
             ("agent/service/maintenance/paused?enable=true&reason=upgrade", None),
+            ("kv/flagged?flags=42", {}),
             ("kv/of/consul", {"any": "bytes"})]
         for path, body in requests:
             status = consul_answers.answer(self.first, f"PUT {path}", body)["status"]
@@ -241,7 +270,11 @@ class Recorder:
                                        ("deleted", ["admin"], ["*"])):
             tokens[name] = self.call("POST", "/v1/tokens", {"name": name, "scopes": scopes,
                                                             "overlays": overlays})
+        tokens["web"] = self.call("POST", "/v1/tokens", {
+            "name": "web", "scopes": ["read", "publish"], "services": ["web"]})
         self.call("DELETE", f"/v1/tokens/{tokens['deleted']['id']}")
+        self.call("POST", "/v1/logins/redeem",
+                  {"code": self.call("POST", "/v1/logins", {"scopes": ["read"]})["code"]})
         secrets = {name: token["token"] for name, token in tokens.items()}
         color, write = f"{MAIN}/state/color", {"value": "green"}
         self.expected["tokens"] = [
@@ -253,6 +286,7 @@ class Recorder:
                 ("reader", "GET", KEPT, None, 403),
                 ("publisher", "POST", f"{MAIN}/events", {"topic": "t", "payload": "p"}, 202),
                 ("publisher", "DELETE", MAIN, None, 403),
+                ("web", "PUT", f"{MAIN}/services/other", {"port": 80}, 403),
                 ("deleted", "GET", color, None, 401))]
 
     def decide_for_all(self) -> None:
@@ -272,6 +306,19 @@ class Recorder:
         self.second.stop()
         wait_until(lambda: self.first.status_of("second") == "left", 20, "the second has left")
         self.call("DELETE", f"{MAIN}/members/second")
+
+    def lose_host(self) -> None:
+        """A dead host with an instance. Daemons forget it in time, so it is not compared."""
+        (self.folder / "third").mkdir()
+        third = Agent("--name", "third", "--join", self.call("POST", f"{MAIN}/invite")["token"],
+                      "--bind", "127.0.0.1:0", folder=self.folder / "third", overlay="main").start()
+        try:
+            self.call("PUT", f"{MAIN}/services/lost", {"port": 8084}, third)
+            self.ok(self.first, "service", "wait", "lost")
+        finally:
+            third.stop(signal.SIGKILL)
+        wait_until(lambda: self.first.status_of("third") == "dead", 20, "the third is dead")
+        self.expected["history"] = self.call("GET", f"{MAIN}/history?kind=member")["entries"]
 
     def attach_old_client(self) -> None:
         host, port = self.first.bound("old")
@@ -326,6 +373,9 @@ def shown(agent: Agent) -> Json:
         for name in ("entries", "items"):
             if name in answer:
                 answer[name] = [entry for entry in answer[name] if is_of_user(entry["key"])]
+        if "services" in answer:  # A crash is forgotten after a day.
+            answer["services"] = [each for each in answer["services"]
+                                  if each["service"]["name"] != "crashed"]
         answers[path] = answer
     lease = agent.ask("GET", f"{MAIN}/state/lease").json
     return {

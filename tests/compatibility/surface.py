@@ -52,7 +52,9 @@ def wait_until_settled(agent: Agent) -> None:
     def are_services_listed(overlay: str) -> bool:
         local = agent.ask_overlay("GET", "/local-services", overlay=overlay).json["services"]
         listed = agent.ask_overlay("GET", "/services", overlay=overlay).json["services"]
-        return {each["service"]["name"] for each in local} <= {each["name"] for each in listed}
+        # Checks of the whole host are in no list.
+        names = {each["service"]["name"] for each in local} - {"_check"}
+        return names <= {each["name"] for each in listed}
     wait_until(lambda: are_services_listed("main") and are_services_listed("kept"), 20,
                "the services of this host are in the lists")
 

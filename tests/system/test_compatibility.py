@@ -120,6 +120,20 @@ class OfRelease:
         if not is_over:
             self.assertEqual(answer.json["value"], lease["value"])
 
+    def test_the_history_is_kept_for_its_seven_days(self):
+        history = self.agent.ask_overlay("GET", "/history?kind=member").json
+        kept = [entry for entry in self.expected.get("history", [])
+                if entry["at_ms"] >= history["now_ms"] - 7 * 24 * 3600 * 1000]
+        self.assertEqual(list(compare.value_differences(kept, history["entries"], "history")), [])
+        self.assertNotIn("damaged", self.agent.log())
+
+    def test_the_drain_of_a_deregistered_instance_lasts(self):
+        if drain := self.expected.get("drain"):
+            path = f"/services/{drain['service']}"
+            self.addCleanup(self.agent.ask_overlay, "DELETE", path)
+            answer = self.agent.ask_overlay("PUT", path, {})
+            self.assertEqual(answer.json.get("maintenance"), drain["reason"])
+
     def test_tokens_have_the_rights_they_had(self):
         for use in self.expected["tokens"]:
             answer = self.agent.ask(use["method"], use["path"], use["body"], token=use["token"])
@@ -186,7 +200,7 @@ class Comparison(unittest.TestCase):
 
     def test_there_is_something_to_compare_with(self):
         names = [release.name for release in RELEASES]
-        self.assertLessEqual({"eab10b4", "3e04c9e"}, set(names))
+        self.assertLessEqual({"eab10b4", "3e04c9e", "8ca5e595"}, set(names))
         for entry in CORRECTIONS:
             self.assertIn(entry["release"], names, "corrections.toml names no such release")
 
@@ -334,7 +348,7 @@ class Comparison(unittest.TestCase):
                 self.expect(compare.render_differences, render, path, value, text)
 
     def test_of_the_libraries(self):
-        """A copy of the sources gets one optional and one incompatible change in each language."""
+        """A copy of the sources gets an incompatible change in each language, and optional ones."""
         clients = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="gv-system-")))
         shutil.copytree(surface.ROOT / "clients", clients, dirs_exist_ok=True,
                         ignore=shutil.ignore_patterns("node_modules", "dist", "target", ".*",
@@ -348,7 +362,15 @@ class Comparison(unittest.TestCase):
                 ("go/grapevinetest/group.go", ") Kill(", ") kill("),
                 ("go/values.go", "type Gap struct {", "type Gap struct {\n\tMore int"),
                 ("java/src/main/java/grapevine/Health.java", "WARNING,", "MORE,"),
-                ("java/src/main/java/grapevine/Item.java", "long last", "long last, int more")):
+                ("java/src/main/java/grapevine/Item.java", "long last", "long last, int more"),
+                ("cpp/include/grapevine/client.hpp", "ready()", "ready(int more)"),
+                ("cpp/include/grapevine/client.hpp", "members()", "members(int more = 0)"),
+                ("csharp/src/Values.cs", "public long Last", "internal long Last"),
+                ("erlang/grapevine/src/grapevine.erl", "owner/2", "owner/3"),
+                ("ruby/lib/grapevine/values.rb", ":first, :last", ":first, :more"),
+                ("rust/src/error.rs", "pub cure", "pub(crate) cure"),
+                ("scala/src/main/scala/grapevine/scaladsl/Parts.scala", "def cursor",
+                 "private def cursor")):
             text = (clients / name).read_text()
             self.assertIn(old, text, name)
             (clients / name).write_text(text.replace(old, new))
@@ -357,7 +379,13 @@ class Comparison(unittest.TestCase):
             ["clients/python: grapevine.testing.Group.kill(index): this is gone",
              "clients/typescript: testing.Group.kill(_): this is gone",
              "clients/go: grapevinetest.Group.Kill(int): this is gone",
-             "clients/java: grapevine.Health.WARNING: this is gone"])
+             "clients/java: grapevine.Health.WARNING: this is gone",
+             "clients/cpp: Client::ready/0: this is gone",
+             "clients/csharp: Gap.Last: this is gone",
+             "clients/erlang: grapevine:owner/2: this is gone",
+             "clients/ruby: Gap.last: this is gone",
+             "clients/rust: Refusal::cure: this is gone",
+             "clients/scala: Subscription.cursor: this is gone"])
 
     def test_of_additions_nothing_is_reported(self):
         api = read(self.RELEASE, "openapi.json")

@@ -26,6 +26,8 @@ COMPATIBILITY = pathlib.Path(__file__).resolve().parent.parent / "compatibility"
 RELEASES = sorted(path.parent.name for path in COMPATIBILITY.glob("*/expected.json"))
 # Its members pass services on, but cannot register or list them.
 RELEASE_WITHOUT_SERVICES = "eab10b4"
+# It has services, but no policies, and its drains do not ask the readers.
+RELEASE_WITHOUT_READERS = "3e04c9e"
 EVENTS = 200
 
 
@@ -252,6 +254,19 @@ def test_old_and_new_members_understand_each_other(release):
                 check(member.counters()[counter] == 0, f"{name}: no {counter}")
 
 
+def check_older_daemons_are_spared(old, new):
+    older = [("old1", "assumed"), ("old2", "assumed")]
+    wait_until(lambda: older == [
+        (each["host"], each["state"]) for each in
+        json.loads(new.ok("service", "drain", "db", "--json"))["readers"]
+        if each["kind"] == "daemon"], 20, "a drain names the older daemons, and only them")
+    code, _, err = old.run("service", "drain", "db")
+    check(code == 0 and "after 10 s" in err, "an older daemon gets the time it expects", err)
+    answer = new.ask_overlay("POST", "/wipes", {"part": "state", "operator": "A" * 43})
+    check(answer.status == 409 and "old1" in answer.text,
+          "a wipe that would lose the services of an older daemon is refused", answer.text)
+
+
 @with_each_release
 def test_drains_and_programs_work_across_releases(release):
     if release.commit == RELEASE_WITHOUT_SERVICES:
@@ -261,16 +276,11 @@ def test_drains_and_programs_work_across_releases(release):
         for member in (old, new):
             member.ok("service", "register", "db", "--port", "80")
         wait_for_instances(members, "db", ["old1", "new1"])
-        older = [("old1", "assumed"), ("old2", "assumed")]
-        wait_until(lambda: older == [
-            (each["host"], each["state"]) for each in
-            json.loads(new.ok("service", "drain", "db", "--json"))["readers"]
-            if each["kind"] == "daemon"], 20, "a drain names the older daemons, and only them")
-        code, _, err = old.run("service", "drain", "db")
-        check(code == 0 and "after 10 s" in err, "an older daemon gets the time it expects", err)
-        answer = new.ask_overlay("POST", "/wipes", {"part": "state", "operator": "A" * 43})
-        check(answer.status == 409 and "old1" in answer.text,
-              "a wipe that would lose the services of an older daemon is refused", answer.text)
+        if release.commit == RELEASE_WITHOUT_READERS:
+            check_older_daemons_are_spared(old, new)
+        else:
+            for member in (old, new):
+                member.ok("service", "drain", "db")
         for member, program in ((old, BINARY), (new, release.program)):
             with subprocess.Popen(
                     [program, "service", "run", "web", "--port", "81", "--", "sleep", "600"],
@@ -287,7 +297,7 @@ def test_drains_and_programs_work_across_releases(release):
 
 @with_each_release
 def test_policies_and_external_services_leave_a_release_its_lists(release):
-    if release.commit == RELEASE_WITHOUT_SERVICES:
+    if release.commit != RELEASE_WITHOUT_READERS:
         return
     with mixture(release.program) as members:
         olds, news = ({name: members[name] for name in (f"{age}1", f"{age}2")}
