@@ -245,6 +245,13 @@ void Chronicle::end_absent(const Turn& turn) {
                 .name = name,
                 .text = instance_text(subject.service, name, host.name) + " was deregistered"});
     }
+    const auto is_removed = [&](const auto& entry) {
+        return entry.second.event == Event::removed &&
+               !std::ranges::binary_search(host.instances, std::string_view(entry.first).substr(1),
+                                           {}, &InstanceView::id);
+    };
+    if (std::ranges::count_if(turn.subjects, is_removed) > kRemovedKept)
+        std::erase_if(turn.subjects, is_removed);
 }
 
 // -- Recording --

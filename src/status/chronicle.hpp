@@ -28,6 +28,9 @@ public:
     static constexpr std::uint32_t kReconfigurationStreakMax = 40;
     static constexpr std::int64_t kCalmMs = 10LL * 60 * 1000;
     static constexpr std::int64_t kFoldMs = 60LL * 60 * 1000;
+    /// Deregistered instances of one host whose streaks are kept. Each comparison of the host reads
+    /// them, and a loop that registers new ids makes thousands before the next sweep.
+    static constexpr std::ptrdiff_t kRemovedKept = 512;
     /// After a partition, the entries of a host arrive up to this much later than its return.
     static constexpr std::int64_t kCatchUpMs = 5000;
 

@@ -1,10 +1,12 @@
 #include "status/history.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <fmt/core.h>
 #include <ranges>
 #include <utility>
 
+#include "base/checksum.hpp"
 #include "base/fields.hpp"
 #include "base/text.hpp"
 #include "control/limits.hpp"
@@ -15,6 +17,7 @@ namespace {
 
 constexpr std::uint8_t kHistoryFormat = 1;
 constexpr const char* kRunKey = "run";
+constexpr std::size_t kShareBytes = kHistoryBytesMax / History::kShares;
 
 }  // namespace
 
@@ -55,8 +58,7 @@ History::History(const std::string& overlay, const std::vector<storage::Entry>& 
         next_ = never_saved_ = *number + 1;
         if (const auto record = decode_beginning<HistoryRecord>(value)) {
             bytes_ += cost_of(
-                rows_.emplace_back(Row{*number, record->entry.at_ms, record->entry.last_at_ms,
-                                       Bytes(value.begin(), value.end())}));
+                rows_.emplace_back(make_row(*number, *record, Bytes(value.begin(), value.end()))));
         } else {
             ++damaged_;
             unsaved_.insert(*number);
@@ -67,10 +69,18 @@ History::History(const std::string& overlay, const std::vector<storage::Entry>& 
 
 // -- Changing --
 
+History::Row History::make_row(Number number, const HistoryRecord& record, Bytes value) {
+    return {.number = number,
+            .at_ms = record.entry.at_ms,
+            .last_at_ms = record.entry.last_at_ms,
+            .host = record.host,
+            .service = fnv1a(as_bytes(record.entry.service)),
+            .value = std::move(value)};
+}
+
 History::Number History::add(const HistoryRecord& record) {
     const Number number = next_++;
-    bytes_ += cost_of(rows_.emplace_back(
-        Row{number, record.entry.at_ms, record.entry.last_at_ms, encode_fields(record)}));
+    bytes_ += cost_of(rows_.emplace_back(make_row(number, record, encode_fields(record))));
     unsaved_.insert(number);
     make_room();
     return number;
@@ -79,7 +89,7 @@ History::Number History::add(const HistoryRecord& record) {
 void History::replace(Number number, const HistoryRecord& record) {
     Row& row = *std::ranges::lower_bound(rows_, number, {}, &Row::number);
     bytes_ -= cost_of(row);
-    row = {number, record.entry.at_ms, record.entry.last_at_ms, encode_fields(record)};
+    row = make_row(number, record, encode_fields(record));
     bytes_ += cost_of(row);
     unsaved_.insert(number);
     make_room();
@@ -87,24 +97,42 @@ void History::replace(Number number, const HistoryRecord& record) {
 
 void History::make_room() {
     while (bytes_ > kHistoryBytesMax) {
-        removed_until_ms_ = std::max(removed_until_ms_, rows_.front().at_ms);
-        remove_oldest();
+        std::map<Source, std::size_t> sizes;
+        for (const Row& row : rows_) sizes[row.source()] += cost_of(row);
+        std::erase_if(noisy_, [&](const Source& source) {
+            std::size_t sum = 0;
+            for (const auto& [part, size] : sizes) sum += source.includes(part) ? size : 0;
+            return sum <= kShareBytes;
+        });
+        const std::optional<Source> noisiest = find_noisiest(sizes, kShareBytes);
+        if (noisiest) noisy_.insert(*noisiest);
+        // Frees room for some hundred entries, because counting all rows is slow.
+        const std::size_t wanted_bytes = bytes_ - (kShareBytes / 2);
+        std::erase_if(rows_, [&](const Row& row) {
+            if (bytes_ <= wanted_bytes || (noisiest && !noisiest->includes(row.source())))
+                return false;
+            removed_until_ms_ = std::max(removed_until_ms_, row.at_ms);
+            release(row);
+            return true;
+        });
     }
 }
 
 void History::expire(std::int64_t now_ms) {
-    while (!rows_.empty() && rows_.front().last_at_ms < now_ms - kAgeMax.count()) remove_oldest();
+    while (!rows_.empty() && rows_.front().last_at_ms < now_ms - kAgeMax.count()) {
+        release(rows_.front());
+        rows_.pop_front();
+    }
+    if (bytes_ < kHistoryBytesMax - kShareBytes) noisy_.clear();
 }
 
-void History::remove_oldest() {
-    const Row& oldest = rows_.front();
-    if (oldest.number < never_saved_) {
-        unsaved_.insert(oldest.number);
+void History::release(const Row& row) {
+    if (row.number < never_saved_) {
+        unsaved_.insert(row.number);
     } else {
-        unsaved_.erase(oldest.number);
+        unsaved_.erase(row.number);
     }
-    bytes_ -= cost_of(oldest);
-    rows_.pop_front();
+    bytes_ -= cost_of(row);
 }
 
 // -- The disk --
@@ -131,8 +159,9 @@ void History::saved(bool is_written) {
     saving_.clear();
     // While the disk fails, the erasures of rows that never reached it would grow without an end.
     constexpr std::size_t kUnsavedMax = 2 * kHistoryBytesMax / kRowBytes;
-    while (unsaved_.size() > kUnsavedMax && !rows_.empty())
-        unsaved_.erase(std::prev(unsaved_.lower_bound(rows_.front().number)));
+    for (auto number = unsaved_.end(); unsaved_.size() > kUnsavedMax;) {
+        if (row_of(*--number) == nullptr) number = unsaved_.erase(number);
+    }
 }
 
 // -- Reading --
@@ -146,6 +175,20 @@ std::optional<HistoryRecord> History::find(Number number) const {
     const Row* const row = row_of(number);
     if (row == nullptr) return std::nullopt;
     return decode_beginning<HistoryRecord>(row->value).value();
+}
+
+std::set<std::string> History::crowding(std::int64_t now_ms, MemberId host) const {
+    std::set<std::string> services;
+    for (const Source& source : noisy_) {
+        std::size_t count = 0;
+        const auto last = std::ranges::find_if(rows_, [&](const Row& row) {
+            return row.host == host && source.includes(row.source()) &&
+                   std::abs(now_ms - row.at_ms) < kBusyTime.count() && ++count == kBusyEntriesMin;
+        });
+        if (last == rows_.end()) continue;
+        services.insert(source.service ? find(last->number).value().entry.service : "");
+    }
+    return services;
 }
 
 void History::visit(const std::function<void(Number, const HistoryRecord&)>& visit) const {

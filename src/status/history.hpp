@@ -12,6 +12,7 @@
 
 #include "base/ids.hpp"
 #include "control/status.hpp"
+#include "status/crowding.hpp"
 #include "storage/batch.hpp"
 
 namespace grapevine::status {
@@ -32,12 +33,21 @@ struct HistoryRecord {
 ///
 /// Values have a checksum and begin with the number of their format. Later releases may add fields
 /// at the end. Damaged entries are left out and erased.
+///
+/// When it is full, the noisiest source (crowding.hpp) loses its oldest entries. The oldest of all
+/// are removed only if no source has more than its share.
 class History {
 public:
     using Number = std::uint64_t;
     static constexpr std::chrono::milliseconds kAgeMax = std::chrono::days(7);
     /// What a row costs in SQLite or in memory apart from its value and the name of its bucket.
     static constexpr std::size_t kRowBytes = 96;
+    /// The share of a source is the room divided by this: some 600 entries.
+    static constexpr std::size_t kShares = 32;
+    /// A source is busy on a host with this many entries in this time. That rate fills the room in
+    /// three days.
+    static constexpr std::size_t kBusyEntriesMin = 10;
+    static constexpr std::chrono::milliseconds kBusyTime = std::chrono::minutes(2);
 
     /// How the daemon that wrote it last has ended.
     struct Run {
@@ -68,6 +78,9 @@ public:
     void visit(const std::function<void(Number, const HistoryRecord&)>& visit) const;
     [[nodiscard]] control::HistoryView read(std::int64_t now_ms,
                                             const control::HistoryQuestion& question) const;
+    /// The services that lose entries for lack of room, and are still busy on `host`. An empty name
+    /// stands for the host as a whole.
+    [[nodiscard]] std::set<std::string> crowding(std::int64_t now_ms, MemberId host) const;
     /// Nothing if it was never saved.
     [[nodiscard]] const std::optional<Run>& run() const { return run_; }
     [[nodiscard]] std::size_t size() const { return rows_.size(); }
@@ -79,15 +92,21 @@ private:
         Number number = 0;
         std::int64_t at_ms = 0;
         std::int64_t last_at_ms = 0;
+        MemberId host;
+        std::uint64_t service = 0;  ///< As in Source.
         Bytes value;
+
+        [[nodiscard]] Source source() const { return {host, service}; }
     };
 
+    [[nodiscard]] static Row make_row(Number number, const HistoryRecord& record, Bytes value);
     [[nodiscard]] std::size_t cost_of(const Row& row) const {
         return row.value.size() + bucket_.size() + kRowBytes;
     }
     [[nodiscard]] const Row* row_of(Number number) const;
     void make_room();
-    void remove_oldest();
+    /// Call it for each row that is removed.
+    void release(const Row& row);
 
     std::string bucket_;
     std::deque<Row> rows_;
@@ -95,6 +114,8 @@ private:
     std::size_t damaged_ = 0;
     Number next_ = 1;
     std::int64_t removed_until_ms_ = 0;
+    /// Sources that have lost entries, and still have more than their share.
+    std::set<Source> noisy_;
     std::optional<Run> run_;
     /// Rows that the disk lacks or still has. Those from `never_saved_` on were never written.
     std::set<Number> unsaved_;

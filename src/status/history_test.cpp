@@ -183,6 +183,79 @@ TEST_F(HistoryTest, beyond_the_limit_the_oldest_go_and_the_answer_says_since_whe
     EXPECT_EQ(history->read(now_ms, {}).complete_since_ms, began_ms + 1);
 }
 
+/// One failure of "web" on host 1, and then twice as many other entries as there is room for.
+struct CrowdedHistory : HistoryTest {
+    using Names = std::set<std::string>;
+    static constexpr std::uint64_t kEntries = 2000;
+
+    void flood(const std::function<std::pair<std::uint64_t, std::string>(std::uint64_t)>& source) {
+        set(InstanceState::failing);
+        for (std::uint64_t index = 0; index < kEntries; ++index) {
+            const auto [member, service] = source(index);
+            history->add({MemberId(member),
+                          "",
+                          {.at_ms = ++now_ms,
+                           .service = service,
+                           .text = std::string(2 * kHistoryBytesMax / kEntries, 'x'),
+                           .last_at_ms = now_ms}});
+            ASSERT_LE(history->bytes(), kHistoryBytesMax);
+            if (index % 100 == 0) save(/*is_written=*/index % 300 == 0);
+        }
+        save();
+        EXPECT_EQ(disk.size(), history->size() + 1);
+    }
+    [[nodiscard]] bool has_failure() const {
+        return !texts({.name = "a", .kinds = {"instance"}}).empty();
+    }
+};
+
+TEST_F(CrowdedHistory, a_loop_loses_its_own_entries_and_is_named_until_it_ends) {
+    flood([](std::uint64_t) { return std::pair(1U, "job"); });
+    EXPECT_TRUE(has_failure());
+    EXPECT_EQ(history->crowding(now_ms, MemberId(2)), Names());
+    now_ms += History::kBusyTime.count();
+    EXPECT_EQ(history->crowding(now_ms - 1000, host.id), Names{"job"});
+    EXPECT_EQ(history->crowding(now_ms, host.id), Names());
+}
+
+TEST_F(CrowdedHistory, a_loop_spares_its_own_service_on_other_hosts) {
+    flood([](std::uint64_t) { return std::pair(2U, "web"); });
+    EXPECT_TRUE(has_failure());
+}
+
+TEST_F(CrowdedHistory, a_loop_with_new_names_costs_only_its_host) {
+    flood([](std::uint64_t index) { return std::pair(2U, std::to_string(index)); });
+    EXPECT_TRUE(has_failure());
+    EXPECT_EQ(history->crowding(now_ms, MemberId(2)), Names{""});
+}
+
+TEST_F(CrowdedHistory, a_loop_on_all_hosts_costs_only_its_service) {
+    flood([](std::uint64_t index) { return std::pair(1 + index % 64, "job"); });
+    EXPECT_TRUE(has_failure());
+    EXPECT_EQ(history->crowding(now_ms, host.id), Names{"job"});
+}
+
+TEST_F(CrowdedHistory, several_loops_are_all_named) {
+    flood([](std::uint64_t index) { return std::pair(1U, std::to_string(index % 3)); });
+    EXPECT_TRUE(has_failure());
+    EXPECT_EQ(history->crowding(now_ms, host.id), (Names{"0", "1", "2"}));
+}
+
+TEST_F(CrowdedHistory, without_a_noisy_source_the_oldest_go_and_nothing_is_named) {
+    flood([](std::uint64_t index) { return std::pair(1 + index % 64, std::to_string(index)); });
+    EXPECT_FALSE(has_failure());
+    EXPECT_EQ(history->crowding(now_ms, host.id), Names());
+}
+
+TEST_F(HistoryTest, more_deregistered_instances_than_are_kept_are_each_recorded_once) {
+    for (std::ptrdiff_t index = 0; index <= Chronicle::kRemovedKept; ++index) {
+        host.instances.at(0).id = std::to_string(index);
+        look();
+    }
+    look();
+    EXPECT_EQ(std::ssize(*history), 2 * (Chronicle::kRemovedKept + 1));
+}
+
 TEST_F(HistoryTest, a_write_that_failed_is_repeated_and_a_damaged_entry_costs_only_itself) {
     set(InstanceState::failing);
     save(/*is_written=*/false);

@@ -1,9 +1,11 @@
 #include "status/watch.hpp"
 
 #include <algorithm>
+#include <fmt/core.h>
 #include <tuple>
 #include <utility>
 
+#include "base/containers/most_frequent.hpp"
 #include "control/limits.hpp"
 
 namespace grapevine::status {
@@ -122,6 +124,18 @@ void Watch::follow_dismissals(service::Moment moment) {
 
 // -- History --
 
+void Watch::add_conditions(Instant now, std::vector<control::Condition>& found) const {
+    for (const std::string& service : history_.crowding(ms_of(now), registry_.self())) {
+        const std::string subject = service.empty() ? overlay_ : overlay_ + '/' + service;
+        found.push_back(
+            {"history_crowded", subject, "warning",
+             fmt::format(
+                 "{} changes so often that the history is full, and loses its older entries",
+                 service.empty() ? "this host" : "the service '" + service + "'"),
+             "stop the loop that 'grapevine history' shows, or let the program keep its id"});
+    }
+}
+
 void Watch::begin(Instant now) {
     is_recording_ = true;
     const auto self = host_of(registry_.self());
@@ -186,8 +200,8 @@ void Watch::look_at(Instant now, MemberId id) {
 
 void Watch::add(Instant now, MemberId publisher, Chronicle::Reconfiguration reconfiguration) {
     if (!is_settled_) {
-        if (early_.size() < kProblemsMax)
-            early_.emplace_back(publisher, std::move(reconfiguration));
+        early_.emplace_back(publisher, std::move(reconfiguration));
+        trim_most_frequent(early_, kProblemsMax, [](const auto& each) { return each.first; });
         return;
     }
     const auto host = host_of(publisher);

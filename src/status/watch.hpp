@@ -70,6 +70,8 @@ public:
     /// Costs about a microsecond for each instance, if something has changed since the last call.
     [[nodiscard]] const control::StatusView& view(Instant now);
     [[nodiscard]] control::ServiceDiagnosis diagnose(const std::string& service) const;
+    /// Names what crowds the history from this host. The other hosts learn it as any condition.
+    void add_conditions(Instant now, std::vector<control::Condition>& found) const;
     [[nodiscard]] const History& history() const { return history_; }
 
 private:

@@ -48,6 +48,9 @@ public:
     /// The daemon ends.
     void close();
 
+    void add_conditions(std::vector<control::Condition>& found) const {
+        watch_.add_conditions(context_.loop.now(), found);
+    }
     [[nodiscard]] const status::History& stored() const { return watch_.history(); }
 
     // -- control::OverlayStatus --

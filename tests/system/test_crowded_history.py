@@ -1,0 +1,32 @@
+"""A program that fills the history loses its own entries, and all hosts name its host."""
+
+import json
+
+from daemons import NO_DEATHS, PATIENCE
+from harness import agents, all_see, check, cluster, main, wait_until
+
+
+def test_a_loop_on_one_host_spares_the_history_of_another() -> None:
+    with agents(cluster(2, *NO_DEATHS)) as hosts:
+        all_see(hosts)
+        (_, calm), (name, noisy) = hosts.items()
+
+        def has_payments() -> bool:
+            return "new disk" in calm.ask_overlay("GET", "/history?name=payments").text
+
+        calm.ask_overlay("PUT", "/services/payments", {"port": 80})
+        calm.ask_overlay("PUT", "/services/payments/maintenance", {"reason": "new disk"})
+        wait_until(has_payments, PATIENCE, "the drain is in the history")
+        # Announcements of renderers make the largest entries: these are 5 MB.
+        for number in range(2400):
+            noisy.publish(f"render.handler.job-{number}",
+                          json.dumps({"action": "a" * 1000, "cause": "c" * 1000}))
+        wait_until(lambda: "job-2399" in calm.ask_overlay("GET", "/history").text, PATIENCE,
+                   "the last announcement has arrived")
+        wait_until(lambda: f"history_crowded on {name}" in calm.run("status")[1], PATIENCE,
+                   "the other host names the source")
+        check(has_payments(), "the older entry of the other host is kept")
+
+
+if __name__ == "__main__":
+    main(globals())
