@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/core.h>
 
+#include "base/containers/most_frequent.hpp"
 #include "control/reported_conditions.hpp"
 
 namespace grapevine::service {
@@ -146,7 +147,7 @@ std::vector<control::Condition> NoteWriter::publishable() const {
     if (wanted.size() <= kBulletinConditionsMax) return wanted;
     const std::string more =
         fmt::format(" (and {} more on this host)", wanted.size() - kBulletinConditionsMax);
-    wanted.resize(kBulletinConditionsMax);
+    trim_most_frequent(wanted, kBulletinConditionsMax, &control::Condition::name);
     wanted.back().text =
         one_line(wanted.back().text, control::kConditionTextBytesMax - more.size()) + more;
     return wanted;

@@ -216,6 +216,15 @@ TEST_F(NoteWriterTest, one_condition_or_dismissal_beyond_the_limit_is_counted_or
     EXPECT_EQ(bulletin().dismissals.front().host, MemberId(2));
 }
 
+TEST_F(NoteWriterTest, many_conditions_of_one_name_do_not_hide_another) {
+    for (std::size_t index = 0; index < kBulletinConditionsMax; ++index)
+        conditions.push_back(condition("bad", std::to_string(index)));
+    conditions.push_back({"rare", "", "error", "text", ""});
+    pass(1s);
+    EXPECT_EQ(bulletin().conditions.size(), kBulletinConditionsMax);
+    EXPECT_EQ(bulletin().conditions.back().name, "rare");
+}
+
 // Every publication reaches every host, so the sum of all hosts is what each one receives.
 TEST_F(NoteWriterTest, a_thousand_hosts_that_get_a_condition_at_once_do_not_flood_the_overlay) {
     constexpr std::size_t kHosts = 1000;

@@ -97,7 +97,7 @@ def test_a_death_is_a_problem_until_it_is_dismissed_and_stays_in_the_history():
         one.start()
         _, out = says(one, "history victim --since 7d", "victim died", "-- this daemon did not run")
         check(out.index("victim died") < out.index("did not run"), "the oldest is first", out)
-        check("no history before" in one.run("history", "--since", "7d")[2],
+        check("no complete history before" in one.run("history", "--since", "7d")[2],
               "it says that the history is shorter than the question")
 
 

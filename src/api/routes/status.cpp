@@ -131,7 +131,7 @@ void add_fields(AnswerFields& to, const control::HistoryEntry& entry) {
 void add_fields(AnswerFields& to, const control::HistoryView& history) {
     to.name("History");
     to.add("now_ms", history.now_ms);
-    to.add("complete_since_ms", history.complete_since_ms, {"Older changes are not kept."});
+    to.add("complete_since_ms", history.complete_since_ms, {"Older changes may be missing."});
     to.add("is_cut", history.is_cut, {"The limit has left out older entries."});
     to.add("entries", history.entries, {"The newest first."});
 }

@@ -65,7 +65,8 @@ std::string history_remarks(const json::value& answer, std::optional<std::int64_
     std::string text = is_empty ? "no recorded change matches\n" : "";
     const std::int64_t kept_ms = number_at(answer, "complete_since_ms");
     if (since_ms ? *since_ms < kept_ms : is_empty) {
-        text += fmt::format("this daemon has no history before {}\n", format_date(kept_ms));
+        text +=
+            fmt::format("this daemon has no complete history before {}\n", format_date(kept_ms));
     }
     return text;
 }

@@ -179,7 +179,8 @@ TEST(History, entries_are_oldest_first_and_gaps_and_folds_are_marked) {
                           "{0}-- and started again at {6}\n",
                           indent, format_date(1000), format_date(2000), format_date(3000),
                           format_date(4000), format_date(5000), format_date(6000)));
-    EXPECT_EQ(ended.err, "this daemon has no history before " + format_date(1800001) + "\n");
+    EXPECT_EQ(ended.err,
+              "this daemon has no complete history before " + format_date(1800001) + "\n");
 }
 
 TEST(History, a_cut_is_reported) {

@@ -141,6 +141,7 @@ public:
 
     void add_conditions(std::vector<control::Condition>& found) const {
         registry_.add_conditions(host_.loop.now(), found);
+        status_.add_conditions(found);
     }
     void add_counters(std::vector<std::pair<std::string, std::uint64_t>>& counters) const;
     /// The rows of these tables.

@@ -150,7 +150,7 @@ export function HistoryCard({ store, subject }: { store: OverlayStore; subject?:
         </>
       )}
       {history !== null && history.complete_since_ms > to_ms - wanted.span_ms && (
-        <p class="quiet begin">The history of this daemon begins on {momentText(history.complete_since_ms)}.</p>
+        <p class="quiet begin">This history is complete since {momentText(history.complete_since_ms)}.</p>
       )}
     </section>
   );
