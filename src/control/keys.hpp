@@ -1,8 +1,11 @@
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "control/members.hpp"
@@ -39,6 +42,35 @@ struct WipeView {
     std::string part;
     std::uint64_t epoch = 0;
     std::int64_t before_ms = 0;  ///< Older data was removed; milliseconds since 1970.
+};
+
+/// The numbers are those of notices (FORMAT.md, 7.2).
+enum class DecisionKind : std::uint8_t { rotation = 1, settings = 2, wipe = 3, summary = 4 };
+inline constexpr std::array<std::string_view, 4> kDecisionKindNames = {"rotation", "settings",
+                                                                       "wipe", "summary"};
+inline std::string_view name_of_decision(DecisionKind kind) {
+    return kDecisionKindNames.at(static_cast<std::size_t>(kind) - 1);
+}
+inline std::optional<DecisionKind> parse_decision_kind(std::string_view name) {
+    const auto index = std::ranges::find(kDecisionKindNames, name) - kDecisionKindNames.begin();
+    if (index == std::ssize(kDecisionKindNames)) return std::nullopt;
+    return static_cast<DecisionKind>(index + 1);
+}
+
+/// The last decision about one subject.
+struct DecisionView {
+    DecisionKind kind = DecisionKind::rotation;
+    std::string name;  ///< Of the part that was wiped, or of the statement.
+    std::uint64_t epoch = 0;
+    std::string signer;           ///< A public key, as base64url.
+    bool needs_adoption = false;  ///< The signer may not decide this any more.
+};
+
+/// Signs a decision again.
+struct AdoptDecision {
+    DecisionKind kind = DecisionKind::rotation;
+    std::string name;
+    OperatorWord by;
 };
 
 /// Begins a rotation, or continues the current one.

@@ -4,6 +4,7 @@
 #include <cassert>
 
 #include "base/checksum.hpp"
+#include "crypto/hash.hpp"
 #include "overlay/peers/handshake.hpp"
 #include "wire/native/extensions.hpp"
 
@@ -92,8 +93,11 @@ void Overlay::persist_incarnation(Incarnation incarnation) {
 
 Rotation Overlay::restored_rotation(const Start& start) {
     node_.restore_notices(start.image.notices);
+    std::optional<crypto::Secret<32>> stand_in;
+    if (Rotation::state_of(node_, identity_.member()))
+        stand_in = crypto::Secret<32>(crypto::sha256(start.cookie_secret));
     return Rotation{settings_.keys, start.image.rotation,
-                    node_.notices().find(wire::NoticeKind::rotation)};
+                    node_.notices().find(wire::NoticeKind::rotation), stand_in};
 }
 
 wire::MemberRecord Overlay::first_record(const Start& start) const {

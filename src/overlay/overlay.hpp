@@ -220,6 +220,13 @@ public:
     /// operator. Refused (invalid, and as by `Notices::propose`) with nothing changed.
     Outcome<protocol::WipeOrder> wipe(Instant now, WallTime wall, const std::string& part,
                                       const crypto::Signer& signer);
+    /// Signs a held notice again, so that members accept it who do not know its author as an
+    /// operator. Drives an unfinished rotation, and returns settings that are on trial. Refused
+    /// (not_found, forbidden, conflict) with nothing changed.
+    Outcome<void> adopt_notice(Instant now, wire::NoticeKind kind, std::string_view name,
+                               const crypto::Signer& signer);
+    /// Whether its author may sign such a notice today.
+    [[nodiscard]] bool is_authorised(const wire::Notice& notice) const;
     /// Begins a roll-out, signed by an operator. Returns the number of its configuration epoch.
     /// Refused, with nothing changed, as by `Rollout::begin` and `Notices::propose`.
     Outcome<std::uint64_t> propose_settings(Instant now, const RolloutOrder& order,
@@ -377,6 +384,9 @@ private:
     [[nodiscard]] protocol::Notices::Verdict judge(const wire::Notice& notice) const;
     void take_notice(Instant now, const wire::Notice& notice);
     wire::Notice sign_notice(wire::Notice notice, const crypto::Signer& author) const;
+    Outcome<std::vector<wire::Notice>> sign_stages(RingPlan plan,
+                                                   const crypto::Signer& author) const;
+    wire::Notice sign_stages(RolloutPlan plan, const crypto::Signer& author) const;
     void look_at_rotation(Instant now);
     void follow_ring(Instant now);
     void look_at_rollout(Instant now);

@@ -34,7 +34,8 @@ using Summarise = std::function<std::optional<Bytes>(
 struct Settings {
     std::string name;
     crypto::Cipher cipher{};
-    /// The first key seals. The keys of a rotation replace these (rotation.hpp).
+    /// The first key seals. The keys of a rotation replace these (rotation.hpp); then there need
+    /// be none.
     std::vector<crypto::OverlayKey> keys;
     /// Who may sign notices. Empty: every member may sign notices of rotation, and no others.
     std::vector<crypto::PublicKey> operators;

@@ -43,7 +43,8 @@ std::uint64_t Notices::mark_of(const wire::Notice& notice) {
 
 void Notices::restore(const std::vector<wire::Notice>& notices) {
     for (const wire::Notice& notice : notices) {
-        if (judge_place(notice) != Fit::news || judge_(notice) != Verdict::good) continue;
+        const Fit fit = judge_place(notice);
+        if (fit == Fit::known || notices_.size() >= kNoticesMax) continue;
         hold(std::make_shared<const wire::Notice>(notice));
     }
 }
@@ -51,7 +52,12 @@ void Notices::restore(const std::vector<wire::Notice>& notices) {
 Notices::Fit Notices::judge_place(const wire::Notice& notice) const {
     const auto held = notices_.find({notice.kind, notice.name});
     const std::uint64_t epoch = held == notices_.end() ? 0 : held->second->epoch;
-    if (held != notices_.end() && rank_of(notice) <= rank_of(*held->second)) return Fit::known;
+    if (held != notices_.end() && rank_of(notice) <= rank_of(*held->second)) {
+        const wire::Notice& ours = *held->second;
+        const bool is_adopted = notice.epoch == epoch && notice.author != ours.author &&
+                                notice.body == ours.body && judge_(ours) == Verdict::stranger;
+        return is_adopted ? Fit::news : Fit::known;
+    }
     if (notice.epoch - epoch > kNoticeEpochLeadMax) return Fit::lead;
     if (held == notices_.end() && notices_.size() >= kNoticesMax) return Fit::full;
     return Fit::news;

@@ -68,7 +68,9 @@ std::optional<WipeOrder> wipe_of(const wire::Notice& notice);
 ///
 /// It holds and compares notices, and obeys none: the users of `Taken` do what a notice
 /// demands. It knows no keys: the `Judge` decides whether a signature is valid and whether its
-/// author may sign such a notice. It is asked only about news.
+/// author may sign such a notice. It is asked only about news, and about a held notice when its
+/// epoch and body arrive from another author: that one replaces it if the held author may not sign
+/// any more.
 ///
 /// Errors: a refused notice is dropped and counted, and nothing changes. Limits: kNoticesMax
 /// notices of about 900 bytes. Another subject is refused, so that a later wipe never replaces
@@ -103,8 +105,8 @@ public:
 
     explicit Notices(Judge judge);
 
-    /// The notices that were held before a restart. Call it before everything else. They are judged
-    /// again, because an operator may have been removed. Causes no action.
+    /// The notices that were held before a restart. Call it before everything else. They are not
+    /// judged again: a decision outlives the right of its author to sign. Causes no action.
     void restore(const std::vector<wire::Notice>& notices);
 
     /// A notice from another member; true if it was news.

@@ -139,12 +139,12 @@ TEST(Notices, a_comparison_brings_both_to_the_same) {
     }
 }
 
-TEST(Notices, what_is_restored_causes_no_action_and_is_judged) {
+TEST(Notices, what_is_restored_causes_no_action_and_outlives_its_author) {
     Notices notices([](const wire::Notice& restored) {
         return restored.epoch == 5 ? Verdict::stranger : Verdict::good;
     });
     notices.restore({*notice(3), *notice(5, "a", "of one who was struck off")});
-    EXPECT_EQ(notices.all().size(), 1U);
+    EXPECT_EQ(notices.all().size(), 2U);
     EXPECT_TRUE(drain(notices).empty());
 }
 

@@ -119,6 +119,8 @@ public:
     /// The host announces that it leaves. Its process ends two seconds later.
     void leave(HostIndex host);
     void snapshot(HostIndex host);
+    /// Each host gets them at its next start.
+    void set_operators(std::vector<crypto::PublicKey> keys) { config_.operators = std::move(keys); }
     /// Restores the copy on a host that is down. False if there is none.
     bool restore(HostIndex host);
     /// For what a daemon stores beside its overlay.

@@ -37,19 +37,24 @@ void Overlay::follow_rollout(Instant now) {
 }
 
 /// From the last stage to the first, because each carries the signatures of the later ones.
-Outcome<std::uint64_t> Overlay::propose_settings(Instant now, const RolloutOrder& order,
-                                                 const crypto::Signer& signer) {
-    RolloutPlan plan = GV_TRY(rollout_.begin(order, node_));
+wire::Notice Overlay::sign_stages(RolloutPlan plan, const crypto::Signer& author) const {
+    const RolloutStage first = plan.stage;
+    plan.following.clear();
     wire::Notice notice;
     for (const RolloutStage stage :
          {RolloutStage::returned, RolloutStage::everywhere, RolloutStage::canary}) {
-        if (stage != RolloutStage::returned) {
-            plan.following.insert(plan.following.begin(), notice.signature);
-        }
         plan.stage = stage;
-        notice = sign_notice(plan.notice(), signer);
+        notice = sign_notice(plan.notice(), author);
+        if (stage == first) break;
+        plan.following.insert(plan.following.begin(), notice.signature);
     }
-    GV_TRY_VOID(node_.notices(now)->propose(std::move(notice)));
+    return notice;
+}
+
+Outcome<std::uint64_t> Overlay::propose_settings(Instant now, const RolloutOrder& order,
+                                                 const crypto::Signer& signer) {
+    const RolloutPlan plan = GV_TRY(rollout_.begin(order, node_));
+    GV_TRY_VOID(node_.notices(now)->propose(sign_stages(plan, signer)));
     rollout_.proposed(plan);
     finish(now);
     return plan.epoch;

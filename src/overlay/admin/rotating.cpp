@@ -45,6 +45,7 @@ KeyId Overlay::key_for_hello() {
 }
 
 void Overlay::set_keys(Instant now, std::vector<crypto::OverlayKey> keys) {
+    if (keys.empty() && !rotation_.plan()) return;
     settings_.keys = std::move(keys);
     rotation_.configure(settings_.keys);
     finish(now);
@@ -71,12 +72,14 @@ void Overlay::follow_ring(Instant now) {
 
 // -- Notices -------------------------------------------------------------------------------------
 
+bool Overlay::is_authorised(const wire::Notice& notice) const {
+    return settings_.operators.empty() ? is_kind(notice, wire::NoticeKind::rotation)
+                                       : contains(settings_.operators, notice.author);
+}
+
 protocol::Notices::Verdict Overlay::judge(const wire::Notice& notice) const {
     using Verdict = protocol::Notices::Verdict;
-    const auto& operators = settings_.operators;
-    const bool may = operators.empty() ? is_kind(notice, wire::NoticeKind::rotation)
-                                       : contains(operators, notice.author);
-    if (!may) return Verdict::stranger;
+    if (!is_authorised(notice)) return Verdict::stranger;
     const Bytes signed_part = native::encode_notice_signed_part(settings_.name, notice);
     ++judged_count_;
     return crypto::verify(notice.author, signed_part, notice.signature) ? Verdict::good
@@ -128,14 +131,11 @@ Outcome<protocol::WipeOrder> Overlay::wipe(Instant now, WallTime wall, const std
 
 // -- Rotations -----------------------------------------------------------------------------------
 
-Outcome<void> Overlay::rotate_keys(Instant now, const RotationOrder& order) {
-    const bool is_new = rotation_.is_over();
-    RingPlan plan = GV_TRY(rotation_.begin(order.key, order.fresh));
-    const crypto::Signer& author = order.signer != nullptr ? *order.signer : identity_;
+/// All stages are signed at once, so the signer is not needed again and is not kept.
+Outcome<std::vector<wire::Notice>> Overlay::sign_stages(RingPlan plan,
+                                                        const crypto::Signer& author) const {
     std::uint64_t epoch = node_.notices().next_epoch(wire::NoticeKind::rotation);
-    // All stages are signed at once, so the signer is not needed again and is not kept.
     std::vector<wire::Notice> notices;
-    if (!is_new) plan = next_plan(plan);
     for (;;) {
         notices.push_back(sign_notice(
             make_notice(wire::NoticeKind::rotation, epoch++, encode_ring_plan(plan)), author));
@@ -150,6 +150,14 @@ Outcome<void> Overlay::rotate_keys(Instant now, const RotationOrder& order) {
                       "only operators may rotate the keys of this overlay",
                       "give the key of an operator: --operator-key FILE", "operator_key");
     }
+    return notices;
+}
+
+Outcome<void> Overlay::rotate_keys(Instant now, const RotationOrder& order) {
+    const bool is_new = rotation_.is_over();
+    const RingPlan plan = GV_TRY(rotation_.begin(order.key, order.fresh));
+    const crypto::Signer& author = order.signer != nullptr ? *order.signer : identity_;
+    auto notices = GV_TRY(sign_stages(is_new ? plan : next_plan(plan), author));
     if (is_new) GV_TRY_VOID(node_.notices(now)->propose(notices.front()));
     rotation_.drive(now, node_, std::move(notices), order.without);
     finish(now);

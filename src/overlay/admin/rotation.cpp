@@ -31,11 +31,12 @@ bool has_secret(const std::vector<crypto::OverlayKey>& keys, const crypto::Secre
 }  // namespace
 
 Rotation::Rotation(std::vector<crypto::OverlayKey> configured, storage::RotationImage image,
-                   const wire::Notice* notice)
-    : configured_(std::move(configured)), image_(std::move(image)) {
-    ring_ = configured_;
+                   const wire::Notice* notice, std::optional<crypto::Secret<32>> stand_in)
+    : configured_(std::move(configured)), stand_in_(std::move(stand_in)), image_(std::move(image)) {
     // Lingering keys are not restored: members that needed them had the time of our restart.
-    if (notice != nullptr && take_plan(*notice)) rebuild();
+    // A notice that cannot be read leaves us without a plan.
+    if (notice != nullptr) (void)take_plan(*notice);
+    rebuild();
     next_look_ = image_.is_driving ? Instant{} : kNever;
     has_ring_changed_ = false;
 }
@@ -65,7 +66,8 @@ Result<void> Rotation::obey(Instant now, const wire::Notice& notice) {
         image_.without.clear();
         has_image_changed_ = true;
     }
-    if (plan_->stage == RingPlan::Stage::remove) {
+    // An adopted notice repeats the plan, and removes nothing more.
+    if (plan_->stage == RingPlan::Stage::remove && digest_ != digest_before) {
         for (const crypto::OverlayKey& key : before) {
             if (has_secret(plan_->keys, key.secret)) continue;
             retire(key);
@@ -82,7 +84,6 @@ Result<void> Rotation::take_plan(const wire::Notice& notice) {
     plan_ = GV_TRY(decode_ring_plan(notice.body));
     epoch_ = notice.epoch;
     digest_ = digest_of_plan(notice.body);
-    if (plan_->stage == RingPlan::Stage::install) return {};
     // These keys are being removed: from now on, a file that names one is out of date.
     for (const crypto::OverlayKey& key : plan_->keys) {
         if (key.id != plan_->target) retire(key);
@@ -103,6 +104,10 @@ void Rotation::rebuild() {
         for (const crypto::OverlayKey& key : configured_) {
             if (!is_retired(key)) add({key});
         }
+    } else if (stand_in_) {
+        const KeyId id = ring_.front().id;
+        std::erase_if(ring_, [this](const crypto::OverlayKey& key) { return is_retired(key); });
+        if (ring_.empty()) ring_.push_back({id, *stand_in_});
     }
     assert(!ring_.empty() && ring_.size() <= kKeysMax);
     has_ring_changed_ |= ring_ != before;
@@ -110,7 +115,13 @@ void Rotation::rebuild() {
 
 void Rotation::retire(const crypto::OverlayKey& key) {
     if (is_retired(key)) return;
-    if (image_.retired.size() >= kRetiredKeysMax) image_.retired.erase(image_.retired.begin());
+    if (image_.retired.size() >= kRetiredKeysMax) {
+        // A configured key would be valid again without its fingerprint.
+        const auto oldest = std::ranges::find_if(image_.retired, [this](std::uint64_t each) {
+            return std::ranges::count(configured_, each, fingerprint_of) == 0;
+        });
+        if (oldest != image_.retired.end()) image_.retired.erase(oldest);
+    }
     image_.retired.push_back(fingerprint_of(key));
     has_image_changed_ = true;
 }
@@ -125,6 +136,13 @@ std::vector<KeyId> Rotation::overruled() const {
         if (!has_secret(ring_, key.secret)) ids.push_back(key.id);
     }
     return ids;
+}
+
+std::optional<KeyId> Rotation::ignored_first_key() const {
+    if (!plan_ || configured_.empty()) return std::nullopt;
+    const crypto::OverlayKey& first = configured_.front();
+    if (is_retired(first) || has_secret(plan_->keys, first.secret)) return std::nullopt;
+    return first.id;
 }
 
 std::string Rotation::own_state() const {
@@ -148,7 +166,8 @@ Rotation::Standing Rotation::standing_of(MemberId id, const protocol::Member* me
                                          const protocol::Node& node) const {
     Standing standing{id, member, state_of(node, id), Step::unknown};
     if (standing.state) {
-        const bool is_done = standing.state->epoch == epoch_ && standing.state->digest == digest_;
+        // Not the epoch, which an adoption raises without a change of the plan.
+        const bool is_done = plan_ && standing.state->digest == digest_;
         standing.step = is_done ? Step::done : Step::behind;
     }
     // The last stage has begun, so the driver did not wait for a dead member that has confirmed
@@ -165,8 +184,14 @@ std::vector<Rotation::Standing> Rotation::standings(const protocol::Node& node) 
     std::vector<Standing> standings;
     node.membership().for_each([&](const protocol::Member& member) {
         const MemberId id = member.record->member;
-        if (id == node.membership().self() || member.status == wire::Status::left) return;
-        standings.push_back(standing_of(id, &member, node));
+        if (id == node.membership().self()) return;
+        Standing standing = standing_of(id, &member, node);
+        if (member.status == wire::Status::left) {
+            if (!plan_ || (standing.state && contains(standing.state->holds, plan_->target)))
+                return;
+            standing.step = Step::waived;
+        }
+        standings.push_back(std::move(standing));
     });
     for (const MemberId id : image_.awaited) {
         if (node.membership().find(id) != nullptr) continue;
@@ -204,9 +229,7 @@ bool Rotation::is_confirmed_by_all(const protocol::Node& node) const {
 bool Rotation::do_the_living_use_it(const protocol::Node& node) const {
     const auto all = standings(node);
     return std::ranges::all_of(all, [this](const Standing& standing) {
-        if (standing.member == nullptr || standing.member->status == wire::Status::dead) {
-            return true;
-        }
+        if (standing.member == nullptr || !standing.member->is_present()) return true;
         return standing.state && standing.state->uses == plan_->target;
     });
 }
@@ -235,14 +258,18 @@ Outcome<RingPlan> Rotation::begin(const std::optional<crypto::Secret<32>>& secre
         }
         return *plan_;
     }
-    std::vector<crypto::OverlayKey> ring = plan_ ? plan_->keys : configured_;
+    std::vector<crypto::OverlayKey> ring = plan_ ? plan_->keys : ring_;
     if (ring.size() >= kKeysMax) {
         return refuse(Code::over_limit, fmt::format("the ring has {} keys already", ring.size()),
                       "remove the keys that are not used", "key");
     }
-    if (secret && (has_secret(ring_, *secret) || is_retired({KeyId{}, *secret}))) {
+    if (secret && (has_secret(ring, *secret) || is_retired({KeyId{}, *secret}))) {
         return refuse(Code::conflict, "the overlay has this key, or had it before",
                       "choose another", "key");
+    }
+    // A key of the configuration keeps its id, so that new hosts can join with the same file.
+    for (const crypto::OverlayKey& key : configured_) {
+        if (key.secret == secret && !has_id(ring, key.id)) return first_plan(std::move(ring), key);
     }
     return first_plan(std::move(ring), {free_id(), secret.value_or(fresh)});
 }
@@ -253,7 +280,8 @@ void Rotation::drive(Instant now, const protocol::Node& node, std::vector<wire::
     image_.is_driving = true;
     image_.pending = std::move(pending);
     image_.without = std::move(without);
-    image_.awaited.clear();
+    // A rotation that goes on still waits for the members that we knew before a restart.
+    if (is_over()) image_.awaited.clear();
     follow_members(node);
     has_image_changed_ = true;
     next_look_ = now;

@@ -76,13 +76,19 @@ public:
     };
 
     /// `configured`: the user's, the first to seal with. `image` and `notice`: as restored.
+    /// `configured` may be empty if the notice has a plan. `stand_in`: a secret that nobody else
+    /// has, if this member has obeyed a rotation before. If the notice was lost, it seals in place
+    /// of configured keys that were removed.
     Rotation(std::vector<crypto::OverlayKey> configured, storage::RotationImage image,
-             const wire::Notice* notice);
+             const wire::Notice* notice, std::optional<crypto::Secret<32>> stand_in = {});
 
     /// The valid keys; the first seals.
     [[nodiscard]] const std::vector<crypto::OverlayKey>& ring() const { return ring_; }
     /// Configured keys that are not valid, because a rotation has replaced them.
     [[nodiscard]] std::vector<KeyId> overruled() const;
+    /// The first configured key, if it is new to the overlay: its user expects it to seal.
+    [[nodiscard]] std::optional<KeyId> ignored_first_key() const;
+    [[nodiscard]] bool has_no_valid_key() const { return ring_.front().secret == stand_in_; }
     [[nodiscard]] const std::optional<RingPlan>& plan() const { return plan_; }
     [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
     /// For our own record; empty while there was no rotation.
@@ -110,8 +116,8 @@ public:
     /// `member` was forgotten: the rotation no longer waits for it.
     void forget(MemberId member);
 
-    /// All other members that have not left: the living, the suspect and the dead that
-    /// have not been forgotten.
+    /// All other members that have not been forgotten. Those that have left are waived, and are
+    /// listed only while they lack the new key.
     [[nodiscard]] std::vector<Standing> standings(const protocol::Node& node) const;
     [[nodiscard]] static std::optional<KeyState> state_of(const protocol::Node& node,
                                                           MemberId member);
@@ -141,6 +147,7 @@ private:
     [[nodiscard]] KeyId free_id() const;
 
     std::vector<crypto::OverlayKey> configured_;
+    std::optional<crypto::Secret<32>> stand_in_;
     std::optional<RingPlan> plan_;
     std::uint64_t epoch_ = 0;
     std::uint64_t digest_ = 0;

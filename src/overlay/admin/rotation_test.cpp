@@ -151,6 +151,41 @@ TEST(Rotation, retired_keys_have_a_limit_and_the_oldest_is_displaced) {
     EXPECT_EQ(changed->retired.back(), fingerprint_of(key(1)));
 }
 
+TEST(Rotation, a_removed_key_of_the_file_stays_away_beyond_the_limit_of_retired_keys) {
+    Rotation rotation = rotation_of({key(1)});
+    for (std::uint8_t id = 1; id <= kRetiredKeysMax + 1; ++id) {
+        const RingPlan use =
+            next_plan(first_plan({key(id)}, key(static_cast<std::uint8_t>(id + 1))));
+        ASSERT_TRUE(rotation.obey(Instant{}, notice_of(use, id)));
+        ASSERT_EQ(rotation.ring(), use.keys);
+    }
+}
+
+TEST(Rotation, a_removed_key_stays_away_when_the_notice_is_lost) {
+    storage::RotationImage image;
+    image.retired = {fingerprint_of(key(1))};
+    Rotation rotation({key(1)}, image, nullptr, key(9).secret);
+    EXPECT_TRUE(rotation.has_no_valid_key());
+    EXPECT_EQ(rotation.overruled(), std::vector{KeyId(1)});
+    rotation.configure({key(1), key(2)});
+    EXPECT_FALSE(rotation.has_no_valid_key());
+    EXPECT_EQ(rotation.ring(), std::vector{key(2)});
+}
+
+TEST(Rotation, a_new_first_key_is_reported_until_a_rotation_takes_it_with_its_id) {
+    const RingPlan remove = next_plan(next_plan(first_plan({key(1)}, key(2))));
+    const wire::Notice last = notice_of(remove, 3);
+    Rotation rotation({}, {}, &last);
+    EXPECT_FALSE(rotation.ignored_first_key());
+    rotation.configure({key(7), key(2)});
+    ASSERT_TRUE(rotation.obey(Instant{}, notice_of(remove, 4))) << "adopted";
+    EXPECT_EQ(rotation.ignored_first_key(), KeyId(7));
+    const RingPlan install = rotation.begin(key(7).secret, key(9).secret).value();
+    EXPECT_EQ(install.keys, (std::vector{key(2), key(7)}));
+    ASSERT_TRUE(rotation.obey(Instant{}, notice_of(install, 5)));
+    EXPECT_FALSE(rotation.ignored_first_key());
+}
+
 // -- In an overlay that names operators --
 
 struct Operated : ::testing::Test {

@@ -1,0 +1,52 @@
+#include "overlay/admin/decisions.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+
+namespace grapevine::overlay {
+
+std::vector<control::DecisionView> decisions_of(const Overlay& overlay) {
+    std::vector<control::DecisionView> decisions;
+    for (const wire::SharedNotice& notice : overlay.node().notices().all()) {
+        if (notice->kind > control::kDecisionKindNames.size()) continue;
+        decisions.push_back({.kind = static_cast<control::DecisionKind>(notice->kind),
+                             .name = notice->name,
+                             .epoch = notice->epoch,
+                             .signer = to_base64url(notice->author),
+                             .needs_adoption = !overlay.is_authorised(*notice)});
+    }
+    return decisions;
+}
+
+std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
+    const std::string& name = overlay.settings().name;
+    std::vector<control::Condition> found;
+    const auto unadopted =
+        std::ranges::count_if(decisions_of(overlay), &control::DecisionView::needs_adoption);
+    if (unadopted > 0) {
+        found.push_back({"decisions_unadopted", name, "warning",
+                         fmt::format("no present operator has signed {} of the overlay's "
+                                     "decisions; this host obeys them, but new members do not",
+                                     unadopted),
+                         "name the same operators on all hosts; then run on a host with this "
+                         "condition: grapevine operator adopt --operator-key FILE"});
+    }
+    if (const auto id = overlay.rotation().ignored_first_key()) {
+        found.push_back(
+            {"key_overruled", name, "warning",
+             fmt::format("key {} is the first of the configuration, but key {} of the last "
+                         "rotation encrypts, and every host that has it stays a member",
+                         id->value(), overlay.rotation().ring().front().id.value()),
+             "change to it with 'grapevine keys rotate --key KEY', or take it out of the "
+             "configuration; to exclude a stolen host, create a new overlay"});
+    }
+    if (overlay.rotation().has_no_valid_key()) {
+        found.push_back({"key_missing", name, "error",
+                         "the key of the last rotation is not in the state folder any more, and "
+                         "rotations have removed the configured keys",
+                         "give this host a new invitation: grapevine invite, and grapevine join"});
+    }
+    return found;
+}
+
+}  // namespace grapevine::overlay

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <vector>
+
+#include "control/conditions.hpp"
+#include "control/keys.hpp"
+#include "overlay/overlay.hpp"
+
+// What users see of the notices that a member holds.
+namespace grapevine::overlay {
+
+/// Notices of the kinds that this release knows.
+[[nodiscard]] std::vector<control::DecisionView> decisions_of(const Overlay& overlay);
+
+/// Where the configured keys and operators disagree with what the overlay has decided.
+[[nodiscard]] std::vector<control::Condition> decision_conditions(const Overlay& overlay);
+
+}  // namespace grapevine::overlay
