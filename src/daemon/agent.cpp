@@ -24,6 +24,7 @@
 #include "daemon/dns_listener.hpp"
 #include "daemon/gossiperl/name_suffix.hpp"
 #include "daemon/gossiperl/old_rest.hpp"
+#include "daemon/host/definitions.hpp"
 #include "daemon/host/host.hpp"
 #include "daemon/http_adapter.hpp"
 #include "daemon/named_files.hpp"
@@ -172,6 +173,7 @@ public:
 
 private:
     Outcome<void> open_api() {
+        GV_TRY_VOID(check_rings(config_));
         tokens_ = GV_TRY(open_token_book(store_, config_.http.token_file));
         api::Options options;
         if (config_.http.is_open_on_loopback) {
@@ -372,11 +374,20 @@ private:
         report_ready();
     }
 
+    Outcome<void> check_rings(const Config& config) {
+        for (const auto& [overlay, refusal] : config.refused_without_ring) {
+            if (!GV_TRY(Definitions(store_).has_ring(overlay))) return std::unexpected(refusal);
+        }
+        return {};
+    }
+
     /// Applies what concerns the log and the HTTP server.
     Host::NextConfig read_config_again() {
         auto next = load_config(config_.sources);
         if (next && !next->has_file_content && !filled_file_.empty())
             next = std::unexpected(std::vector{lost_content(filled_file_, *next)});
+        if (const auto checked = next ? check_rings(*next) : Outcome<void>(); !checked)
+            next = std::unexpected(std::vector{checked.error()});
         if (!next) {
             for (const Refusal& refusal : next.error()) {
                 runtime::log::error("config", "not reloaded: {}", describe(refusal));

@@ -34,6 +34,11 @@ struct Agent : Command {
         // A running daemon writes those of the configuration to its log.
         files.warnings.insert(files.warnings.begin(), config->warnings.begin(),
                               config->warnings.end());
+        for (const auto& [overlay, refusal] : config->refused_without_ring) {
+            files.warnings.push_back(refusal.message +
+                                     ", unless the state folder has the key of a rotation; the "
+                                     "daemon checks that when it starts or reloads");
+        }
         for (const std::string& warning : files.warnings) {
             console.err << fmt::format("warning: {}\n", safe_text(warning));
         }

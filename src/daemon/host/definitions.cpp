@@ -81,6 +81,18 @@ Outcome<std::string> Definitions::own_key(const std::string& overlay) {
     return key;
 }
 
+Outcome<bool> Definitions::has_ring(const std::string& overlay) {
+    return has_rotated_ring(
+        storage::load_overlay(GV_TRY(store_.list(storage::bucket_of(overlay)))));
+}
+
+bool has_rotated_ring(const storage::OverlayImage& image) {
+    return std::ranges::any_of(image.notices, [](const wire::Notice& notice) {
+        return protocol::is_kind(notice, wire::NoticeKind::rotation) && notice.name.empty() &&
+               overlay::decode_ring_plan(notice.body).has_value();
+    });
+}
+
 std::string overlay_json(const control::OverlaySpec& spec) {
     return api::encode(spec);
 }

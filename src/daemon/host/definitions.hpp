@@ -24,16 +24,21 @@ public:
 
     /// The key for an overlay of the configuration file without keys; created at the first call.
     Outcome<std::string> own_key(const std::string& overlay);
+    /// See `has_rotated_ring`.
+    Outcome<bool> has_ring(const std::string& overlay);
 
 private:
     StoreGate& store_;
 };
 
+/// Whether it has the keys of a rotation. Then the overlay needs no configured keys.
+bool has_rotated_ring(const storage::OverlayImage& image);
+
 /// `spec` with defaults for what is absent; `host_name` is the default member name.
 control::OverlaySpec completed(control::OverlaySpec spec, const std::string& host_name);
 
 /// The settings of the overlay, without those that depend on its `Location`.
-/// `spec` has passed `check_overlay_spec` and is complete, with keys.
+/// `spec` has passed `check_overlay_spec` and is complete.
 overlay::Settings settings_of(const control::OverlaySpec& spec);
 
 /// The port for old clients of a native overlay: as set, or 1000 above the overlay's own port. 0

@@ -507,7 +507,9 @@ void Host::follow(const std::string& name, const std::optional<control::OverlayS
         return closed([this, name, done] { launcher_.open(name, done); });
     }
     control::OverlaySpec next = completed(*listed, config_.name);
-    if (!next.keys) next.keys = entry->spec.keys;
+    // The keys in use stay, unless the disk is known to have those of a rotation.
+    if (!next.keys && entry->spec.keys && !definitions_.has_ring(name).value_or(false))
+        next.keys = entry->spec.keys;
     const bool is_same = !overlay_change(entry->spec, next).is_any;
     if (entry->state == OverlayState::left) {
         overlays_.at(name).spec = next;  // For `rejoin`.

@@ -170,7 +170,7 @@ void OverlayLauncher::locate(const HostedOverlay& entry, control::Reply<Location
 void OverlayLauncher::open_native(const std::string& name, Stored stored, const Location& location,
                                   Shown reply) {
     HostedOverlay& entry = overlays_.at(name);
-    if (!entry.spec.keys) {
+    if (!entry.spec.keys && !has_rotated_ring(stored.image)) {
         auto key = Definitions(host_.store).own_key(name);
         if (!key) return reply(std::unexpected(key.error()));
         entry.spec.keys = {std::move(*key)};

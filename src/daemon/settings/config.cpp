@@ -378,6 +378,15 @@ private:
         }
     }
 
+    void refuse_without_ring(const std::string& overlay, std::string_view place,
+                             const Refusal& refusal) {
+        refuse(place, "overlay." + overlay, refusal);
+        const auto may_have_state = config_.sources.may_have_state;
+        if (may_have_state == nullptr || !may_have_state(config_.state_folder)) return;
+        config_.refused_without_ring[overlay] = std::move(refusals_.back());
+        refusals_.pop_back();
+    }
+
     void check_overlay(control::OverlaySpec& spec) {
         const std::string prefix = fmt::format("overlay.{}", spec.name);
         for (const Refusal& refusal : check_overlay_spec(spec)) {
@@ -391,10 +400,11 @@ private:
         const bool has_seeds = !is_gossiperl(spec) &&
                                (!spec.seeds->empty() || config_.seeds_commands.contains(spec.name));
         if (has_seeds && !spec.keys) {
-            refuse(place_of(prefix + ".seeds"), prefix,
-                   {.message = "has seeds but no keys: the members would not accept this host",
-                    .cure = "copy the keys of a member, or use an invitation: grapevine agent "
-                            "--join TOKEN"});
+            refuse_without_ring(
+                spec.name, place_of(prefix + ".seeds"),
+                {.message = "has seeds but no keys: the members would not accept this host",
+                 .cure = "copy the keys of a member, or use an invitation: grapevine agent "
+                         "--join TOKEN"});
         } else if (has_multicast(spec) && !spec.keys) {
             const std::string place = place_of(prefix + ".multicast");
             Refusal refusal = no_key_for_multicast();
@@ -403,7 +413,7 @@ private:
                     R"(beside multicast = "on", write the same keys on every host (grapevine keys )"
                     R"(generate makes one), or keys = ["open"] to admit everyone on this network)";
             }
-            refuse(place, prefix, refusal);
+            refuse_without_ring(spec.name, place, refusal);
         }
         expand_open_key(spec);
         if (is_open(spec)) config_.warnings.push_back(open_warning(spec.name));

@@ -28,6 +28,8 @@ struct ConfigSources {
     std::optional<std::string> config_file;
     bool is_root = false;
     std::string host_name;  ///< The default of `name`.
+    /// Whether a daemon may have used this state folder before; absent: none has.
+    bool (*may_have_state)(const std::string& folder) = nullptr;
 };
 
 /// The environment, identity and host name of this process.
@@ -113,9 +115,12 @@ struct Config {
     control::Labels labels;  ///< Of every overlay, except for keys that the overlay's labels have.
 
     /// By name. `bind`, `profile`, `cipher`, `member_name`, `labels` (merged), `retention_*` are
-    /// always set. `keys` may be absent only if there are no seeds: the daemon then makes a key at
-    /// the first start and keeps it. `advertise` may be absent: the addresses of `bind`.
+    /// always set. Without `keys`, the daemon uses those of a rotation, or makes a key at the first
+    /// start and keeps it. `advertise` may be absent: the addresses of `bind`.
     std::vector<control::OverlaySpec> overlays;
+    /// By overlay without `keys`: why it is refused unless the state folder has the keys of a
+    /// rotation. Only the daemon that has locked the folder can read it.
+    std::map<std::string, Refusal> refused_without_ring;
     /// By overlay: a program and its arguments. None is empty.
     std::map<std::string, std::vector<std::string>> seeds_commands;
     /// By native overlay: the overlay of the old protocol that it replaces, which need not exist.

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <fmt/format.h>
 #include <ranges>
 #include <string_view>
@@ -94,7 +95,9 @@ std::string describe_overlay(Config& config, control::OverlaySpec spec) {
             text += describe_value(own.key, own.value(config, &spec));
         }
     } else {
-        text += describe_keys(std::exchange(spec.keys, std::nullopt));
+        text += config.refused_without_ring.contains(spec.name)
+                    ? "# keys: those of the last rotation, in the state folder\n"
+                    : describe_keys(std::exchange(spec.keys, std::nullopt));
         if (config.seeds_commands.contains(spec.name))
             text += describe_value(seeds_command_key().key, config.seeds_commands.at(spec.name));
         if (config.replaced_overlays.contains(spec.name))
@@ -120,6 +123,9 @@ ConfigSources sources_of_process() {
         sources.environment.emplace(text.substr(0, equals), text.substr(equals + 1));
     }
     sources.is_root = ::geteuid() == 0;
+    sources.may_have_state = [](const std::string& folder) {
+        return ::access((folder + "/state.db").c_str(), F_OK) == 0 || errno != ENOENT;
+    };
     char name[256] = {};
     if (::gethostname(name, sizeof name - 1) == 0) sources.host_name = name;
     return sources;
