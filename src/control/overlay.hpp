@@ -124,6 +124,8 @@ public:
     virtual Outcome<Decided<KeysView>> rotate_keys(const RotateKeys& wanted) = 0;
     [[nodiscard]] virtual std::vector<WipeView> wipes() const = 0;
     virtual Outcome<Decided<WipeView>> wipe(const Wipe& wanted) = 0;
+    [[nodiscard]] virtual std::vector<DecisionView> decisions() const = 0;
+    virtual Outcome<Decided<std::vector<DecisionView>>> adopt(const AdoptDecision& wanted) = 0;
     [[nodiscard]] virtual RolloutView rollout() const = 0;
     virtual Outcome<Decided<RolloutView>> propose_rollout(const ProposeRollout& wanted) = 0;
     virtual Outcome<RolloutView> return_rollout() = 0;

@@ -1,10 +1,10 @@
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "base/error.hpp"
+#include "control/keys.hpp"
 #include "crypto/identity.hpp"
 
 namespace grapevine::daemon {
@@ -26,7 +26,7 @@ Outcome<crypto::Identity> signer_of(const std::string& secret);
 
 /// A decision that an operator can sign.
 struct Decision {
-    enum class Kind : std::uint8_t { rotation = 1, settings = 2, wipe = 3, summary = 4 };
+    using Kind = control::DecisionKind;
     std::string overlay;
     Kind kind = Kind::rotation;
     std::string name{};  ///< Of the data that is wiped, or of the statement.

@@ -71,6 +71,7 @@ struct SqlBody {
 // Decisions of an operator for a whole overlay. Overlay and name are in the path.
 void add_fields(BodyFields& from, control::RotateKeys& body);
 void add_fields(BodyFields& from, control::Wipe& body);
+void add_fields(BodyFields& from, control::AdoptDecision& body);
 void add_fields(BodyFields& from, control::ProposeRollout& body);
 void add_fields(BodyFields& from, control::SetSummary& body);
 

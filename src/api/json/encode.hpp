@@ -53,6 +53,8 @@ void add_fields(AnswerFields& to, const control::QueryCall& call);
 void add_fields(AnswerFields& to, const control::KeysView& view);
 void add_fields(AnswerFields& to, const control::WipeView& wipe);
 void add_fields(AnswerFields& to, const std::vector<control::WipeView>& wipes);
+void add_fields(AnswerFields& to, const control::DecisionView& decision);
+void add_fields(AnswerFields& to, const std::vector<control::DecisionView>& decisions);
 void add_fields(AnswerFields& to, const control::RolloutView& view);
 void add_fields(AnswerFields& to, const control::SummaryView& view);
 

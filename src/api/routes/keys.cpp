@@ -27,6 +27,31 @@ void add_fields(BodyFields& from, control::Wipe& body) {
     from.add_operator(body.by);
 }
 
+void add_fields(BodyFields& from, control::AdoptDecision& body) {
+    from.name("Adoption");
+    std::string kind;
+    from.add("kind", kind, {.one_of = {"rotation", "settings", "wipe", "summary"}});
+    if (const auto known = control::parse_decision_kind(kind)) body.kind = *known;
+    from.add_optional("name", body.name, {"The part of a wipe, or the name of a statement."});
+    from.add_operator(body.by);
+}
+
+void add_fields(AnswerFields& to, const control::DecisionView& decision) {
+    to.name("Decision");
+    to.add("kind", name_of_decision(decision.kind),
+           {.one_of = {"rotation", "settings", "wipe", "summary"}});
+    to.add("name", decision.name, {"The part of a wipe, or the name of a statement."});
+    to.add("epoch", decision.epoch, {"The number of its notice."});
+    to.add("signer", decision.signer, {"The public key of the operator or member."});
+    to.add("needs_adoption", decision.needs_adoption,
+           {"The signer may not decide this any more, so new members refuse it."});
+}
+
+void add_fields(AnswerFields& to, const std::vector<control::DecisionView>& decisions) {
+    to.name("Decisions");
+    to.add("decisions", decisions);
+}
+
 void add_fields(AnswerFields& to, const control::KeysView::Member& member) {
     to.add("id", member.id);
     to.add("name", member.name);
@@ -77,6 +102,17 @@ void handle_rotate_keys(Service& service, const CallPointer& call) {
     ask_with_body<control::RotateKeys>(
         service, call, [](control::OverlayAdmin& overlay, const control::RotateKeys& wanted) {
             return overlay.rotate_keys(wanted);
+        });
+}
+
+void handle_list_decisions(Service& service, const CallPointer& call) {
+    ask(service, call, [](const control::OverlayAdmin& overlay) { return overlay.decisions(); });
+}
+
+void handle_adopt_decision(Service& service, const CallPointer& call) {
+    ask_with_body<control::AdoptDecision>(
+        service, call, [](control::OverlayAdmin& overlay, const control::AdoptDecision& wanted) {
+            return overlay.adopt(wanted);
         });
 }
 
@@ -137,6 +173,17 @@ Routes keys_routes() {
                    "refuse it from members that still have it. Needs the signature of an operator.")
             .takes<control::Wipe>()
             .answers<control::WipeView>(202),
+        Route("GET /v1/overlays/{overlay}/decisions", "listDecisions", handle_list_decisions)
+            .about("List the decisions for the whole overlay",
+                   "The last one about each subject, and who signed it.")
+            .answers<std::vector<control::DecisionView>>(),
+        Route("POST /v1/overlays/{overlay}/decisions/adopt", "adoptDecision", Access::admin,
+              handle_adopt_decision)
+            .about("Sign a decision again",
+                   "After a change of the operators, new members accept a decision only when one "
+                   "of them has adopted it. Needs the signature of an operator.")
+            .takes<control::AdoptDecision>()
+            .answers<std::vector<control::DecisionView>>(202),
     };
 }
 

@@ -203,6 +203,13 @@ public:
         if (!is_signed) return control::ToSign{"D", "B"};
         return control::WipeView{what.part, 3, 1'700'000'000'000};
     }
+    std::vector<control::DecisionView> decisions() const override {
+        return {{control::DecisionKind::wipe, "records", 3, "P", true}};
+    }
+    Outcome<control::Decided<std::vector<control::DecisionView>>> adopt(
+        const control::AdoptDecision& /*what*/) override {
+        return decisions();
+    }
     control::RolloutView rollout() const override {
         control::RolloutView view;
         view.epoch = 3;

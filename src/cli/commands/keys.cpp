@@ -46,13 +46,15 @@ std::string hindrances_of(const json::value& answer) {
     return text;
 }
 
-/// Members that lack the only key that is left.
+/// Members that lack the new key, and that the rotation does not wait for.
 std::string locked_out_of(const json::value& answer) {
-    if (text_at(answer, "stage") != "remove") return "";
+    // The first stage adds the new key behind the one that seals.
+    const bool is_sealing = text_at(answer, "stage") != "install";
     std::string names;
     for (const json::value& member : items_at(answer, "members")) {
         if (text_at(member, "step") != "waived" || text_at(member, "status") == "alive") continue;
-        if (std::ranges::count(items_at(member, "holds"), value_at(answer, "sealing")) > 0)
+        if (is_sealing &&
+            std::ranges::count(items_at(member, "holds"), value_at(answer, "sealing")) > 0)
             continue;
         names += (names.empty() ? "" : ", ") + name_of(member);
     }
@@ -173,7 +175,8 @@ void add_keys(Commands& commands) {
   grapevine keys status
 
 STEP is what a member has confirmed of the stage: done, behind (an earlier one) or silent. A
-rotation also waits for dead members, unless they are waived by `keys rotate --without NAME`.)",
+rotation also waits for dead members, unless they are waived by `keys rotate --without NAME`. It
+does not wait for members that have left, and names them.)",
                             "/keys", keys_page);
     family.add<KeysRotate>("rotate", "Give all members a new key, without an interruption.",
                            R"(Examples:

@@ -1,5 +1,7 @@
+#include <algorithm>
 #include <filesystem>
 
+#include "cli/daemon_command.hpp"
 #include "cli/deciding.hpp"
 
 namespace grapevine::cli {
@@ -37,6 +39,57 @@ struct OperatorShow : JsonCommand {
     }
 };
 
+std::string decisions_page(const json::value& answer, const Paint& paint) {
+    const json::array& decisions = items_at(answer, "decisions");
+    if (decisions.empty()) return "this daemon holds no decision\n";
+    std::string page = table_of(
+        decisions,
+        {{"KIND", "/kind"}, {"NAME", "/name"}, {"EPOCH", "/epoch", kRight}, {"SIGNER", "/signer"}},
+        paint);
+    const auto unadopted = std::ranges::count_if(
+        decisions, [](const json::value& each) { return truth_at(each, "needs_adoption"); });
+    if (unadopted == 0) return page;
+    return page +
+           paint(
+               Style::warning,
+               fmt::format("no present operator has signed {} of these: grapevine operator adopt\n",
+                           unadopted));
+}
+
+struct OperatorAdopt : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption file{this, "--operator-key FILE", "File with the key of the operator.", kRequired};
+
+    Attempt<void> run() override {
+        const auto key = GV_TRY(read_operator_file(*file));
+        const json::value held = GV_TRY(remote.get("/decisions"));
+        json::value answer = held;
+        for (const json::value& decision : items_at(held, "decisions")) {
+            const std::string kind = text_at(decision, "kind");
+            const std::string name = text_at(decision, "name");
+            const auto known = control::parse_decision_kind(kind);
+            if (!known) {
+                return fail(ExitCode::failed,
+                            fmt::format("this program cannot sign a decision of the kind '{}'",
+                                        safe_text(kind)),
+                            "use the program of the daemon's release");
+            }
+            answer =
+                GV_TRY(decide(remote, "POST", "/decisions/adopt",
+                              json::object{{"kind", kind}, {"name", name}}, *file, *known, name));
+        }
+        for (const json::value& decision : items_at(answer, "decisions")) {
+            if (text_at(decision, "signer") == key.public_key) continue;
+            console.err << fmt::format(
+                "warning: the {} '{}' keeps its signer, who is still an operator; adopt again when "
+                "that has changed\n",
+                safe_text(text_at(decision, "kind")), safe_text(text_at(decision, "name")));
+        }
+        return print(answer, decisions_page);
+    }
+};
+
 }  // namespace
 
 void add_operator(Commands& commands) {
@@ -46,6 +99,15 @@ void add_operator(Commands& commands) {
   grapevine operator new --out ops.key         the file is secret; the printed key is public)");
     family.add<OperatorShow>("show", "Print the public key of a key.", R"(Examples:
   grapevine operator show ops.key)");
+    family.add<ShowCommand>("decisions", "List what was decided, and who signed it.", R"(Examples:
+  grapevine operator decisions)",
+                            "/decisions", decisions_page);
+    family.add<OperatorAdopt>("adopt", "Sign all decisions again, as a new operator.", R"(Examples:
+  grapevine operator adopt --operator-key ops.key
+
+Members keep obeying earlier rotations, wipes, settings and summaries when the operators change.
+New members accept them only after this command. It signs what `grapevine operator decisions` lists.
+An unfinished rotation goes on, and settings that are still on trial are returned.)");
 }
 
 }  // namespace grapevine::cli

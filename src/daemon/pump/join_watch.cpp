@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "overlay/admin/decisions.hpp"
 #include "overlay/services.hpp"
 #include "overlay/twins/conditions.hpp"
 #include "protocol/find.hpp"
@@ -186,6 +187,7 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
                            "delete keys, or wipe a prefix: grapevine wipe"});
     }
     add_flapping(now, overlay, present);
+    std::ranges::move(overlay::decision_conditions(overlay), std::back_inserter(present));
     std::ranges::move(overlay::twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));
     if (now - had_company_at_ >= kAlonePatience) {

@@ -1011,6 +1011,24 @@ export interface components {
             signatures?: string[];
             operator_key?: string;
         };
+        Decision: {
+            kind: "rotation" | "settings" | "wipe" | "summary";
+            name: string;
+            epoch: number;
+            signer: string;
+            needs_adoption: boolean;
+        };
+        Decisions: {
+            decisions: components["schemas"]["Decision"][];
+        };
+        Adoption: {
+            kind: "rotation" | "settings" | "wipe" | "summary";
+            name?: string;
+            operator?: string;
+            draft?: string;
+            signatures?: string[];
+            operator_key?: string;
+        };
         Config: {
             epoch: number;
             stage: "none" | "canary" | "everywhere" | "returned" | "unread";
@@ -1309,6 +1327,9 @@ export type RotateKeys = components['schemas']['RotateKeys'];
 export type Wipe = components['schemas']['Wipe'];
 export type Wipes = components['schemas']['Wipes'];
 export type WipeOrder = components['schemas']['WipeOrder'];
+export type Decision = components['schemas']['Decision'];
+export type Decisions = components['schemas']['Decisions'];
+export type Adoption = components['schemas']['Adoption'];
 export type Config = components['schemas']['Config'];
 export type ConfigOrder = components['schemas']['ConfigOrder'];
 export type Summary = components['schemas']['Summary'];

@@ -10,6 +10,7 @@
 #include "daemon/pump/admin/operator_signer.hpp"
 #include "daemon/pump/views.hpp"
 #include "daemon/settings/rollout_settings.hpp"
+#include "overlay/admin/decisions.hpp"
 #include "overlay/admin/rollout.hpp"
 #include "overlay/admin/rotation.hpp"
 #include "overlay/admin/summaries.hpp"
@@ -194,6 +195,20 @@ std::vector<control::WipeView> AdminRequests::wipes() const {
     return views;
 }
 
+std::vector<control::DecisionView> AdminRequests::decisions() const {
+    return overlay::decisions_of(overlay_);
+}
+
+Outcome<control::Decided<std::vector<control::DecisionView>>> AdminRequests::adopt(
+    const control::AdoptDecision& wanted) {
+    const auto signer = GV_TRY(OperatorSigner::from(wanted.by));
+    const auto adopted = overlay_.adopt_notice(
+        pump_.loop.now(), static_cast<wire::NoticeKind>(wanted.kind), wanted.name, signer);
+    if (!adopted) return signer.answer<std::vector<control::DecisionView>>(adopted.error());
+    pump_.drain_change();
+    return decisions();
+}
+
 void AdminRequests::log_keys(const overlay::Overlay::KeysChanged& changed) const {
     const std::string& name = overlay_.settings().name;
     runtime::log::info("overlay", "'{}': keys {}, the first seals (rotation {}, stage {})", name,
@@ -201,9 +216,11 @@ void AdminRequests::log_keys(const overlay::Overlay::KeysChanged& changed) const
                        to_string(changed.stage));
     for (const KeyId id : overlay_.rotation().overruled()) {
         if (changed.stage != overlay::RingPlan::Stage::remove) break;
+        if (id == overlay_.rotation().ignored_first_key()) continue;
         runtime::log::warn("overlay",
                            "'{}': key {} of the configuration was taken away by a rotation and is "
-                           "not used; the keys in the state folder are. Take it out of the file",
+                           "not used; the keys in the state folder are. Take it out of the file, "
+                           "with the line 'keys' if it is the only one",
                            name, id.value());
     }
 }

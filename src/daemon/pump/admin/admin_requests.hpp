@@ -23,6 +23,9 @@ public:
         const control::RotateKeys& wanted) override;
     [[nodiscard]] std::vector<control::WipeView> wipes() const override;
     Outcome<control::Decided<control::WipeView>> wipe(const control::Wipe& wanted) override;
+    [[nodiscard]] std::vector<control::DecisionView> decisions() const override;
+    Outcome<control::Decided<std::vector<control::DecisionView>>> adopt(
+        const control::AdoptDecision& wanted) override;
     [[nodiscard]] control::RolloutView rollout() const override;
     Outcome<control::Decided<control::RolloutView>> propose_rollout(
         const control::ProposeRollout& wanted) override;

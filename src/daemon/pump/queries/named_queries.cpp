@@ -160,23 +160,22 @@ void NamedQueries::reply(MemberId to, std::uint64_t number, const protocol::Quer
 
 /// As JSON, for people and programs alike.
 Bytes NamedQueries::built_in_answer(std::string_view name) const {
-    const overlay::Settings& settings = overlay_.settings();
     std::string text;
     if (name == "version") {
         text = fmt::format(R"({{"version":"{}","protocol":{}}})", GRAPEVINE_VERSION,
                            overlay_.node().membership().self_record()->protocol_max);
     } else if (name == "keys") {
         std::string ids;
-        for (const auto& key : settings.keys) {
+        const auto& ring = overlay_.rotation().ring();
+        for (const auto& key : ring) {
             ids += fmt::format("{}{}", ids.empty() ? "" : ",", key.id.value());
         }
-        text =
-            fmt::format(R"({{"key_ids":[{}],"used":{}}})", ids, settings.keys.front().id.value());
+        text = fmt::format(R"({{"key_ids":[{}],"used":{}}})", ids, ring.front().id.value());
     } else if (name == "clock") {
         text = fmt::format(R"({{"wall_us":{}}})", runtime::wall_microseconds());
     } else {
         text = fmt::format(R"({{"epoch":{},"fingerprint":"{}"}})", overlay_.rollout().running(),
-                           config_fingerprint(settings));
+                           config_fingerprint(overlay_.settings()));
     }
     const ByteView bytes = as_bytes(text);
     return {bytes.begin(), bytes.end()};
