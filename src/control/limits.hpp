@@ -104,7 +104,7 @@ inline constexpr std::size_t kProblemsMax = 200;
 /// At the limit: the newest ones are only counted.
 inline constexpr std::size_t kProblemDetailsMax = 20;
 /// Bytes of the history of one overlay, in memory and on the disk.
-/// At the limit: the oldest entries are removed.
+/// At the limit: the host or service with the most entries loses its oldest.
 inline constexpr std::size_t kHistoryBytesMax = std::size_t{4} * 1024 * 1024;
 /// Entries of the history in one answer.
 /// At the limit: the answer says that it is cut.

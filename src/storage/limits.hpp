@@ -8,7 +8,7 @@ namespace grapevine {
 
 /// Keys that rotations have removed, so that they are not mistaken for new ones when a file still
 /// names them; the oldest is displaced. A rotation a week fills it in more than a year.
-/// At the limit: the oldest is forgotten.
+/// At the limit: the oldest that the configuration does not name is forgotten.
 inline constexpr std::size_t kRetiredKeysMax = 64;
 /// Peers remembered on disk in case all seeds are gone.
 /// At the limit: a random choice is kept.
