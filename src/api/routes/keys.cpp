@@ -30,7 +30,8 @@ void add_fields(BodyFields& from, control::Wipe& body) {
 void add_fields(BodyFields& from, control::AdoptDecision& body) {
     from.name("Adoption");
     std::string kind;
-    from.add("kind", kind, {.one_of = {"rotation", "settings", "wipe", "summary"}});
+    from.add("kind", kind,
+             {.one_of = {"rotation", "settings", "wipe", "summary"}, .example = R"("rotation")"});
     if (const auto known = control::parse_decision_kind(kind)) body.kind = *known;
     from.add_optional("name", body.name, {"The part of a wipe, or the name of a statement."});
     from.add_operator(body.by);
