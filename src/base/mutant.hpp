@@ -30,7 +30,9 @@ enum class Mutant : std::uint8_t {
     answer_more_than_asked,    ///< Overlay: challenges longer than their requests.
     deliver_out_of_order,      ///< Events: do not wait for what is missing.
     deliver_twice,             ///< Events: now and then the same event again.
-    collect_by_time,           ///< Shared state: never drop what may have been deleted elsewhere.
+    collect_by_time,           ///< Shared state: never look at dormant tombstones.
+    reset_after_absence,       ///< Shared state: drop our copy by the dates of the floor.
+    return_in_silence,         ///< Shared state: report no cell from before the horizon.
     silent_gap,                ///< Events: skip lost events without reporting a gap.
     no_repair,                 ///< Events: never request missing events.
     mix_up_payloads,           ///< Events: now and then the payload of another event.

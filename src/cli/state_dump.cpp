@@ -87,9 +87,9 @@ private:
         cells_ += std::max<std::size_t>(elements.size(), 1);
         bytes_ += key.size() + bytes_at(entry, "value").size();
         for (const json::value& element : elements) bytes_ += text_of(element).size();
-        if (cells_ <= kStateCellsMax && bytes_ <= kStateBytesMax) return {};
+        if (cells_ <= kStateUserCellsMax && bytes_ <= kStateBytesMax) return {};
         return refuse(fmt::format("exceeds the limit of a shared map, {} cells and {} bytes",
-                                  kStateCellsMax, kStateBytesMax),
+                                  kStateUserCellsMax, kStateBytesMax),
                       "divide the entries among several overlays");
     }
 

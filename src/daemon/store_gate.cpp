@@ -214,7 +214,6 @@ void StoreGate::write(std::shared_ptr<const storage::BucketChanges> changes, Don
     job.work = [changes = std::move(changes)](runtime::Store& store) {
         std::vector<runtime::StoreWrite> writes;
         writes.reserve(changes->by_key.size() + 1);
-        if (changes->is_erased) writes.push_back({changes->bucket, "", std::nullopt});
         for (const auto& [key, value] : changes->by_key)
             writes.push_back({changes->bucket, key, value});
         return store.apply(writes, durability_of(changes->durability));

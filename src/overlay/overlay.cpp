@@ -77,7 +77,10 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
     }
     if (start.started.unix_ms > 0) node_.set_wall(Instant{}, start.started.unix_ms * 1000);
     if (!rollout_.values().empty()) node_.configure(Instant{}, rollout_.config());
-    node_.restore_state({start.state.salt, std::move(start.state.floor)}, start.state.cells);
+    node_.restore_state({start.state.salt, std::move(start.state.floor), start.state.horizon},
+                        start.state.cells, start.state.damaged_ids);
+    if (!start.state.stray_rows.empty())
+        persist(storage::erase_stray_rows(settings_.name, start.state));
     if (!start.image.has_identity) {
         persist(storage::save_identity(settings_.name, start.fresh_identity));
     }

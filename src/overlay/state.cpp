@@ -25,7 +25,6 @@ protocol::SharedMap::Hash keyed_state_hash() {
 
 void Overlay::persist_state(const protocol::Node::PersistState& changed) {
     storage::Batch batch;
-    if (changed.is_reset) batch.writes.push_back(storage::erase_state(settings_.name));
     std::vector<std::pair<std::string, std::optional<Bytes>>> cells;
     cells.reserve(changed.writes.size());
     for (const auto& write : changed.writes) cells.emplace_back(write.id, write.cell);
@@ -36,7 +35,9 @@ void Overlay::persist_state(const protocol::Node::PersistState& changed) {
         const auto meta = node_.state().meta();
         batch.writes.push_back(storage::save_state_meta(settings_.name, meta.salt, meta.floor));
     }
-    persist(std::move(batch));
+    if (changed.is_horizon_changed)
+        persist(storage::save_horizon(settings_.name, node_.state().floor().horizon()));
+    if (!batch.writes.empty()) persist(std::move(batch));
 }
 
 std::vector<crypto::OverlayKey> Overlay::copy_keys() const {

@@ -198,8 +198,28 @@ inline constexpr std::size_t kTraceNotesMax = 4096;
 inline constexpr std::size_t kStateKeyBytesMax = 256;
 /// Bytes of one element of a set.
 inline constexpr std::size_t kStateElementBytesMax = 256;
-/// Bytes of the keys and contents of all cells. If full, new ones are refused, from any source.
+/// Bytes of the keys and contents of all cells of the shared map, without those of services.
+/// At the limit: writes are refused; an eighth more is taken from other members.
 inline constexpr std::size_t kStateBytesMax = std::size_t{1} << 30U;
+/// Cells of the shared map with the deletions of the last day, without those of services.
+/// At the limit: writes are refused; 50,000 more are taken from other members.
+inline constexpr std::size_t kStateUserCellsMax = 1'800'000;
+/// Bytes of what all hosts publish about their services.
+/// At the limit: refused; from half of it on, already for a host that has a tenth of them.
+inline constexpr std::size_t kStateServiceBytesMax = std::size_t{512} << 20U;
+/// Cells of services, with the deregistrations of the last day, that any host may add to.
+/// At the limit: a host that has a tenth of them can add no more; the others can.
+inline constexpr std::size_t kStateServiceCellsMax = 100'000;
+/// Days for which a member remembers a deletion from the shared map.
+/// At the limit: a host that was away for longer can bring the key back, with a condition.
+inline constexpr std::size_t kDormantDaysMax = 60;
+/// Deletions older than a day that a member remembers, some 200 bytes each. It remembers a tenth as
+/// many expired values, and a tenth as many entries of services.
+/// At the limit: the oldest of its kind is dropped.
+inline constexpr std::size_t kDormantCellsMax = 100'000;
+/// Returned or damaged cells that a member can name.
+/// At the limit: further ones are only counted.
+inline constexpr std::size_t kReportedCellsMax = 10'000;
 /// Bytes of a cell in addition to the user's data: name, stamps, writer, lengths.
 inline constexpr std::size_t kStateCellFrameMax = 64;
 inline constexpr std::size_t kStateCellBytesMax =

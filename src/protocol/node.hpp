@@ -120,7 +120,8 @@ public:
          SharedMap::Hash state_hash = {}, Notices::Judge judge = nobody_may);
 
     /// The shared map as stored, before any input. Invalid cells are left out and counted.
-    void restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells);
+    void restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells,
+                       const std::vector<std::string>& damaged_ids);
     void restore_cell(const Bytes& cell);
 
     /// The layer below has authenticated `from`; `packet` has passed the decoder.

@@ -21,8 +21,10 @@ constexpr Duration kFetchPatience = std::chrono::seconds(3);
 
 }  // namespace
 
-void Node::restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells) {
+void Node::restore_state(const SharedMap::Meta& meta, const std::vector<Bytes>& cells,
+                         const std::vector<std::string>& damaged_ids) {
     state_.restore(meta);
+    for (const std::string& id : damaged_ids) state_.restore_damaged(id);
     for (const Bytes& cell : cells) state_.restore(cell);
     slow_deadline_.reset();
 }

@@ -147,7 +147,8 @@ void World::start(HostIndex index) {
     overlay::Start start;
     start.image = storage::load_overlay(host.disk.read(storage::bucket_of(kOverlayName)),
                                         host.disk.read(storage::epoch_bucket_of(kOverlayName)));
-    start.state = storage::load_state(host.disk.read(storage::state_bucket_of(kOverlayName)));
+    start.state = storage::load_state(host.disk.read(storage::state_bucket_of(kOverlayName)),
+                                      host.disk.read(storage::horizon_bucket_of(kOverlayName)));
     start.fresh_identity = random_bytes<32>(births_);
     start.boot = Boot(births_.next());
     start.cookie_secret = random_bytes<32>(births_);

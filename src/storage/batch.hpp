@@ -34,11 +34,10 @@ struct Batch {
 /// The latest write of each key of one bucket. They are applied together or not at all.
 struct BucketChanges {
     std::string bucket;
-    bool is_erased = false;  ///< The whole bucket, before the other changes.
     std::map<std::string, std::optional<Bytes>> by_key;
     Durability durability = Durability::lazy;
 
-    [[nodiscard]] bool is_empty() const { return by_key.empty() && !is_erased; }
+    [[nodiscard]] bool is_empty() const { return by_key.empty(); }
 };
 
 /// A key of a bucket with its value.

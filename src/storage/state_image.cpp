@@ -39,7 +39,36 @@ Result<void> load_meta(ByteView value, StateImage& image) {
     return {};
 }
 
+void horizon_fields(auto& coder, Of<wire::StateHorizon> auto& horizon) {
+    coder.fixed("horizon.gap", horizon.gap);
+    coder.fixed("horizon.date", horizon.date);
+}
+
+Result<void> load_horizon(const Entry& entry, StateImage& image) {
+    FieldReader reader(GV_TRY(checked_value(entry)));
+    wire::StateHorizon horizon;
+    horizon_fields(reader, horizon);
+    GV_TRY_VOID(reader.finish("horizon"));
+    image.horizon = horizon;
+    return {};
+}
+
+void note_damaged_row(const std::string& key, StateImage& image) {
+    ++image.damaged_entries;
+    if (key == kMetaKey) return;
+    const Bytes id = key.starts_with(kCellPrefix)
+                         ? from_hex(key.substr(kCellPrefix.size())).value_or(Bytes())
+                         : Bytes();
+    image.damaged_ids.emplace_back(as_text(id));
+    // A write with an empty key would erase the whole bucket.
+    if (id.empty() && !key.empty()) image.stray_rows.push_back(key);
+}
+
 }  // namespace
+
+std::string horizon_bucket_of(std::string_view overlay) {
+    return fmt::format("horizon/{}", overlay);
+}
 
 std::string state_bucket_of(std::string_view overlay) {
     return fmt::format("{}{}", kBucketPrefix, overlay);
@@ -49,8 +78,11 @@ bool is_state_bucket(std::string_view bucket) {
     return bucket.starts_with(kBucketPrefix);
 }
 
-StateImage load_state(std::vector<Entry> entries) {
+StateImage load_state(std::vector<Entry> entries, const std::vector<Entry>& horizon) {
     StateImage image;
+    for (const Entry& entry : horizon) {
+        if (!load_horizon(entry, image)) ++image.damaged_entries;
+    }
     image.cells.reserve(entries.size());
     for (Entry& entry : entries) {
         const auto value = checked_value(entry);
@@ -61,7 +93,7 @@ StateImage load_state(std::vector<Entry> entries) {
             entry.value.erase(entry.value.begin(), entry.value.end() - std::ssize(*value));
             image.cells.push_back(std::move(entry.value));
         } else {
-            ++image.damaged_entries;
+            note_damaged_row(entry.key, image);
         }
     }
     return image;
@@ -92,8 +124,18 @@ Write save_state_meta(std::string_view overlay, const wire::StateSalt& salt,
     return checked_write(state_bucket_of(overlay), std::string(kMetaKey), value);
 }
 
-Write erase_state(std::string_view overlay) {
-    return {state_bucket_of(overlay), "", std::nullopt};
+Batch save_horizon(std::string_view overlay, const wire::StateHorizon& horizon) {
+    Bytes value;
+    FieldWriter writer{Writer(value)};
+    horizon_fields(writer, horizon);
+    return {{checked_write(horizon_bucket_of(overlay), "horizon", value)}, Durability::lazy};
+}
+
+Batch erase_stray_rows(std::string_view overlay, const StateImage& image) {
+    Batch batch{{}, Durability::lazy};
+    for (const std::string& key : image.stray_rows)
+        batch.writes.push_back({state_bucket_of(overlay), key, std::nullopt});
+    return batch;
 }
 
 }  // namespace grapevine::storage

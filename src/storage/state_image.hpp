@@ -14,11 +14,15 @@
 namespace grapevine::storage {
 
 /// The shared map of one overlay as it is stored. Each entry has a checksum; damaged entries are
-/// omitted and counted, because other members have them.
+/// omitted.
 struct StateImage {
     wire::StateSalt salt;
     wire::StateFloor floor;
     std::vector<Bytes> cells;  ///< As protocol/map/cell.hpp encodes them.
+    std::optional<wire::StateHorizon> horizon;
+    /// The ids of the cells that cannot be read; empty for each of `stray_rows`.
+    std::vector<std::string> damaged_ids;
+    std::vector<std::string> stray_rows;  ///< Keys of rows that are neither a cell nor `meta`.
     std::uint32_t damaged_entries = 0;
 };
 
@@ -27,7 +31,10 @@ std::string state_bucket_of(std::string_view overlay);
 /// Whether the bucket is that of a shared map.
 bool is_state_bucket(std::string_view bucket);
 
-StateImage load_state(std::vector<Entry> entries);
+/// "horizon/NAME". A bucket of its own, because earlier releases report unknown keys as damaged.
+std::string horizon_bucket_of(std::string_view overlay);
+
+StateImage load_state(std::vector<Entry> entries, const std::vector<Entry>& horizon);
 
 /// Cells by id; an id without a cell is removed. Lazy, because cells of other members
 /// can be fetched again. The daemon flushes those that a user waits for.
@@ -35,7 +42,7 @@ Batch save_cells(std::string_view overlay,
                  const std::vector<std::pair<std::string, std::optional<Bytes>>>& cells);
 Write save_state_meta(std::string_view overlay, const wire::StateSalt& salt,
                       const wire::StateFloor& floor);
-/// Removes the whole map. Must be the first write of a batch.
-Write erase_state(std::string_view overlay);
+Batch save_horizon(std::string_view overlay, const wire::StateHorizon& horizon);
+Batch erase_stray_rows(std::string_view overlay, const StateImage& image);
 
 }  // namespace grapevine::storage

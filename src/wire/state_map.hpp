@@ -28,16 +28,23 @@ struct StateRaise {
     friend constexpr auto operator<=>(const StateRaise&, const StateRaise&) = default;
 };
 
-/// The birth of an empty map: it has no deleted entry that could return.
+/// The birth of an empty map, and the one in every hello from 0.4.0 on.
 inline constexpr Stamp kUnborn{std::numeric_limits<std::uint64_t>::max()};
 
 /// Up to when a member has removed tombstones, and since when it may have missed deletions.
 struct StateFloor {
-    /// Time of the first cell of the map, or of the first one after a reset.
-    Stamp birth = kUnborn;
-    Stamp synced;                    ///< When it last was equal to the map of another member.
+    Stamp birth = kUnborn;  ///< Time of the first cell of the map.
+    /// When it last was equal to the map of another member. In a hello without a birth: the gap.
+    Stamp synced;
     std::vector<StateRaise> raises;  ///< Ascending, at most kFloorRaisesMax.
     friend bool operator==(const StateFloor&, const StateFloor&) = default;
+};
+
+/// Which deletions a member may not know (protocol/map/floor.hpp). Only `gap` is sent.
+struct StateHorizon {
+    Stamp gap;   ///< Some member may lack deletions up to this time.
+    Stamp date;  ///< An unknown cell up to this time may be one that was deleted.
+    friend bool operator==(const StateHorizon&, const StateHorizon&) = default;
 };
 
 /// Starts a comparison, and answers the start of one.

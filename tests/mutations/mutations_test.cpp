@@ -19,6 +19,7 @@
 #include "sim/chaos.hpp"
 #include "sim/testing.hpp"
 #include "sim/testing/answer_chaos.hpp"
+#include "sim/testing/map_months.hpp"
 #include "sim/testing/service_scenarios.hpp"
 #include "sim/world.hpp"
 #include "support/seeds.hpp"
@@ -304,8 +305,8 @@ Finding good_rollouts(std::uint64_t seed) {
     return found_in(world);
 }
 
-/// A key of the shared map is deleted while some are cut off, for longer than deletions are
-/// remembered.
+/// A key of the shared map is deleted while some are cut off, for longer than tombstones stay
+/// in the map.
 Finding shared_state(std::uint64_t seed) {
     WorldConfig config = config_of(6, protocol::Profile::fast, seed);
     config.protocol.tombstone_life = 40s;
@@ -390,6 +391,9 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
             return events;
         case collect_by_time:
             return shared_state;
+        case reset_after_absence:
+        case return_in_silence:
+            return map_months;
         case deliver_twice:
         case mix_up_payloads:
         case keep_every_link:

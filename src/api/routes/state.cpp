@@ -436,7 +436,7 @@ Routes state_routes() {
         Route("DELETE /v1/overlays/{overlay}/state/{key}", "eraseState", Access::publish,
               handle_erase_state)
             .about("Delete one key of the shared map",
-                   "On all members. A member that was away does not bring it back.")
+                   "On all members, also on those that are away now.")
             .key("version", kVersion)
             .compares_tags(),
     };

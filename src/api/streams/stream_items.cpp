@@ -96,7 +96,7 @@ void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::StateRelo
             "More keys of the shared map have changed than items were sent: list the map again.");
     add_head(to, "state_reload", head);
     to.add("reason", reload.reason, {.one_of = {"copied", "wiped", "reset"}});
-    to.add("dropped", reload.dropped, {"The entries that a reset dropped."});
+    to.add("dropped", reload.dropped, {"The entries that a wipe dropped."});
 }
 
 void add_fields(AnswerFields& to, const ItemHead& head, const LogItem::Service& change) {

@@ -67,7 +67,8 @@ struct StatePut : StateCommand {
     TextOption value{this, "value VALUE", "The value; - reads it from standard input.", kRequired};
     TextOption ttl{this, "--ttl DURATION", "The key is deleted after this time: 30s, 5m, 2h."};
     TextOption version{this, "--version VERSION", "Only if the key has this version."};
-    Flag must_be_new{this, "--new", "Only if the key does not exist.", Excludes{"--version"}};
+    Flag must_be_new{this, "--new", "Only if this daemon lacks the key. This is not a lock.",
+                     Excludes{"--version"}};
 
     Attempt<void> run() override {
         json::object body;
@@ -320,7 +321,7 @@ void add_state(Commands& commands) {
   grapevine state get color --json | jq -r .version)");
     family.add<StatePut>("put", "Set the value of a key.", R"(Examples:
   grapevine state put color green
-  grapevine state put lease me --ttl 30s --new
+  grapevine state put banner "Back at noon" --ttl 2h
   grapevine state put color red --version 018bcfe568000001)");
     family.add<StateDelete>("delete", "Delete a key on all members.", R"(Examples:
   grapevine state delete color)");

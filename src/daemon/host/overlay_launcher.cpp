@@ -31,8 +31,9 @@ Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string
     const auto epoch = GV_TRY(store.list(storage::epoch_bucket_of(name)));
     stored.image = storage::load_overlay(GV_TRY(store.list(storage::bucket_of(name))), epoch);
     report(stored.image.damaged_entries, "entries");
-    stored.state = storage::load_state(GV_TRY(store.list(storage::state_bucket_of(name))));
-    report(stored.state.damaged_entries, "cells of the shared map (other members have them)");
+    const auto horizon = GV_TRY(store.list(storage::horizon_bucket_of(name)));
+    stored.state = storage::load_state(GV_TRY(store.list(storage::state_bucket_of(name))), horizon);
+    report(stored.state.damaged_entries, "cells of the shared map");
     LoadedSessions loaded = load_sessions(GV_TRY(store.list(sessions_bucket_of(name))));
     report(loaded.damaged_entries, "sessions of clients");
     stored.sessions = std::move(loaded.sessions);
@@ -47,6 +48,7 @@ Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     GV_TRY_VOID(store.erase(storage::bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::epoch_bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::state_bucket_of(name)));
+    GV_TRY_VOID(store.erase(storage::horizon_bucket_of(name)));
     GV_TRY_VOID(erase_services(store, name));
     GV_TRY_VOID(store.erase(status::History::bucket_of(name)));
     return store.erase(sessions_bucket_of(name));

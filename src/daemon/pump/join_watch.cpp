@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "overlay/admin/decisions.hpp"
+#include "overlay/map_conditions.hpp"
 #include "overlay/services.hpp"
 #include "overlay/twins/conditions.hpp"
 #include "protocol/find.hpp"
@@ -186,6 +187,8 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
                            "the shared map is full, so changes of other hosts are dropped",
                            "delete keys, or wipe a prefix: grapevine wipe"});
     }
+    std::ranges::move(overlay::map_conditions(overlay.settings().name, overlay.node().state()),
+                      std::back_inserter(present));
     add_flapping(now, overlay, present);
     std::ranges::move(overlay::decision_conditions(overlay), std::back_inserter(present));
     std::ranges::move(overlay::twin_conditions(now, overlay.settings().name, overlay.twins()),

@@ -118,14 +118,7 @@ void Writes::note(const Outcome<void>& written) {
 // -- The shared map --
 
 void Writes::collect_changes(const storage::Batch& batch) {
-    for (const storage::Write& write : batch.writes) {
-        if (write.key.empty()) {
-            changes_.by_key.clear();
-            changes_.is_erased = true;
-        } else {
-            changes_.by_key[write.key] = write.value;
-        }
-    }
+    for (const storage::Write& write : batch.writes) changes_.by_key[write.key] = write.value;
 }
 
 std::shared_ptr<storage::BucketChanges> Writes::take_changes() {
@@ -137,8 +130,7 @@ std::shared_ptr<storage::BucketChanges> Writes::take_changes() {
 void Writes::write_map_when_due() {
     if (changes_.is_empty()) return;
     // While the disk fails, each write tries whether it works again.
-    if (is_map_due_ || !wanting_.empty() || failure_ || changes_.is_erased ||
-        changes_.by_key.size() >= kMapCellsEnough)
+    if (is_map_due_ || !wanting_.empty() || failure_ || changes_.by_key.size() >= kMapCellsEnough)
         return write_map();
     if (!map_timer_.is_armed()) map_timer_.arm(loop_.now() + kMapPause);
 }
@@ -157,7 +149,7 @@ void Writes::write_map() {
 
 void Writes::map_written(const Wanting& wanting, const Outcome<void>& written) {
     const auto tried = std::exchange(writing_, nullptr);
-    if (!written && !changes_.is_erased) {
+    if (!written) {
         // What has changed since replaces what was tried.
         for (auto& [key, value] : changes_.by_key) tried->by_key[key] = std::move(value);
         std::swap(changes_, *tried);

@@ -17,6 +17,8 @@ constexpr std::size_t kMemberBytes = 8;
 constexpr std::size_t kStampBytes = 8;
 constexpr std::uint8_t kDeletedFlag = 1;
 constexpr std::uint8_t kExpiresFlag = 2;
+/// The end of a value whose bytes were dropped: the earliest that the format allows.
+constexpr std::uint64_t kStrippedMs = 1;
 /// Separates key and kind. It is lower than all characters of keys, so that a key sorts before
 /// longer keys with the same beginning.
 constexpr char kKeyEnd = '\0';
@@ -169,7 +171,8 @@ bool is_dead(const Cell& cell, std::uint64_t unix_ms) {
     return std::visit(
         Overloaded{
             [&](const ValueContent& value) {
-                return value.is_deleted || (value.expires_ms != 0 && value.expires_ms <= unix_ms);
+                return value.is_deleted || (value.expires_ms != 0 &&
+                                            value.expires_ms <= std::max(unix_ms, kStrippedMs));
             },
             [](const CounterContent& counter) {
                 return counter.plus == counter.plus_gone && counter.minus == counter.minus_gone;
@@ -179,10 +182,18 @@ bool is_dead(const Cell& cell, std::uint64_t unix_ms) {
         cell.content);
 }
 
-Stamp dead_since(const Cell& cell) {
+std::optional<Stamp> expiry_of(const Cell& cell) {
     const auto* value = std::get_if<ValueContent>(&cell.content);
-    if (value == nullptr || value->expires_ms == 0) return cell.stamp;
-    return std::max(cell.stamp, Stamp(value->expires_ms << 16U));
+    if (value == nullptr || value->expires_ms <= kStrippedMs) return std::nullopt;
+    return wire::make_stamp(value->expires_ms, 0);
+}
+
+bool strip_expired(Cell& cell, std::uint64_t unix_ms) {
+    if (!expiry_of(cell) || !is_dead(cell, unix_ms)) return false;
+    auto& value = std::get<ValueContent>(cell.content);
+    value.expires_ms = kStrippedMs;
+    value.bytes.clear();
+    return true;
 }
 
 std::string encode(const CellId& id) {

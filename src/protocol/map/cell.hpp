@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -9,6 +10,7 @@
 #include "base/error.hpp"
 #include "base/ids.hpp"
 #include "base/reader.hpp"
+#include "base/service_keys.hpp"
 #include "protocol/limits.hpp"
 
 namespace grapevine::protocol {
@@ -80,9 +82,24 @@ bool merge(Cell& held, const Cell& other);
 
 /// Whether users no longer see it: deleted, expired or removed.
 [[nodiscard]] bool is_dead(const Cell& cell, std::uint64_t unix_ms);
-/// Since when a dead cell is dead. It must be kept from then on for as long as a member may be
-/// absent.
-[[nodiscard]] Stamp dead_since(const Cell& cell);
+/// Whether it is dead by every clock.
+[[nodiscard]] inline bool is_tombstone(const Cell& cell) {
+    return is_dead(cell, 0);
+}
+/// When a value with a lifetime ends; nothing for other cells, and for tombstones.
+[[nodiscard]] std::optional<Stamp> expiry_of(const Cell& cell);
+/// Makes a value that has expired a tombstone without its bytes; false if it is no such value. That
+/// tombstone wins against earlier writes, but loses against the value itself. So a member whose
+/// clock is ahead ends no value for the others.
+bool strip_expired(Cell& cell, std::uint64_t unix_ms);
+
+[[nodiscard]] inline bool is_of_services(std::string_view key) {
+    return key.starts_with(kServiceKeyPrefix);
+}
+/// The key in the result of `encode(CellId)`.
+[[nodiscard]] inline std::string_view key_in(std::string_view id) {
+    return id.substr(0, id.find('\0'));
+}
 
 /// Key and part as one string. It sorts by key, so that cells of one key, and keys with a common
 /// prefix, are adjacent.

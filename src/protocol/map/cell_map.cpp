@@ -20,14 +20,6 @@ bool CellMap::ById::operator()(std::string_view a, Handle b) const {
 
 CellMap::CellMap(Hash hash) : hash_(std::move(hash)) {}
 
-std::optional<Stamp> CellMap::end_of(const Cell& cell) {
-    // Dead now, or dead later because it expires.
-    const auto* value = std::get_if<ValueContent>(&cell.content);
-    if (value != nullptr && value->expires_ms != 0) return dead_since(cell);
-    if (!is_dead(cell, 0)) return std::nullopt;
-    return dead_since(cell);
-}
-
 std::optional<CellMap::Handle> CellMap::handle_of(std::string_view id) const {
     for (const Index* index : {&present_, &tombstones_}) {
         if (const auto found = index->find(id); found != index->end()) return *found;
@@ -35,13 +27,15 @@ std::optional<CellMap::Handle> CellMap::handle_of(std::string_view id) const {
     return std::nullopt;
 }
 
-bool CellMap::put(const Cell& cell, std::size_t bytes_max) {
+bool CellMap::put(const Cell& cell, Size room) {
+    const Size used = size_of_part(cell.id.key);
     const Bytes encoded = encode(cell);
     if (const auto found = handle_of(encoded_id(encoded))) {
         const Handle handle = *found;
         // The tombstone of a counter is a few bytes larger than the counter.
-        const bool needs_room = encoded.size() > slots_[handle].size && !is_dead(cell, 0);
-        if (needs_room && bytes_ - slots_[handle].size + encoded.size() > bytes_max) return false;
+        const bool needs_room = encoded.size() > slots_[handle].size && !is_tombstone(cell);
+        if (needs_room && used.bytes - slots_[handle].size + encoded.size() > room.bytes)
+            return false;
         const Bytes before(bytes_at(handle).begin(), bytes_at(handle).end());
         unlink(handle);
         if (link(handle, cell, encoded)) return true;
@@ -52,7 +46,9 @@ bool CellMap::put(const Cell& cell, std::size_t bytes_max) {
         assert(is_back);
         return false;
     }
-    if (count() >= kStateCellsMax || bytes_ + encoded.size() > bytes_max) return false;
+    if (count() >= kStateCellsMax || used.cells >= room.cells ||
+        used.bytes + encoded.size() > room.bytes)
+        return false;
     Handle handle = 0;
     if (free_.empty()) {
         handle = static_cast<Handle>(slots_.size());
@@ -97,29 +93,54 @@ bool CellMap::is_only_addition(Index::const_iterator place) const {
     return ++place == present_.end() || !id_at(*place).starts_with(element);
 }
 
+void CellMap::change_sizes(const Cell& cell, std::size_t bytes, auto change) {
+    const auto apply = [&](Size& size) {
+        size = {change(size.cells, std::size_t{1}), change(size.bytes, bytes)};
+    };
+    if (!is_of_services(cell.id.key)) return apply(users_);
+    apply(services_);
+    if (const auto* const value = std::get_if<ValueContent>(&cell.content)) {
+        Size& size = services_by_writer_[value->writer];
+        apply(size);
+        if (size.cells == 0) services_by_writer_.erase(value->writer);
+    }
+}
+
+CellMap::Size CellMap::size_of_services(MemberId writer) const {
+    const auto found = services_by_writer_.find(writer);
+    return found == services_by_writer_.end() ? Size() : found->second;
+}
+
 void CellMap::add_to_indexes(Handle handle, const Cell& cell) {
-    bytes_ += slots_[handle].size;
-    if (const auto end = end_of(cell)) ends_.emplace(*end, handle);
-    const bool is_tombstone = is_dead(cell, 0);
-    const auto place = (is_tombstone ? tombstones_ : present_).insert(handle).first;
-    if (is_tombstone || cell.id.kind != CellKind::element) return;
+    change_sizes(cell, slots_[handle].size, std::plus());
+    if (is_tombstone(cell)) {
+        deaths_.emplace(cell.stamp, handle);
+        tombstones_.insert(handle);
+        return;
+    }
+    if (const auto end = expiry_of(cell)) expiries_.emplace(*end, handle);
+    const auto place = present_.insert(handle).first;
+    if (cell.id.kind != CellKind::element) return;
     SetSummary& set = sets_[cell.id.key];
     ++set.cells_by_stamp[cell.stamp];
     if (is_only_addition(place)) ++set.element_count;
 }
 
 void CellMap::remove_from_indexes(Handle handle, const Cell& cell) {
-    bytes_ -= slots_[handle].size;
-    if (const auto end = end_of(cell)) ends_.erase({*end, handle});
-    const bool is_tombstone = is_dead(cell, 0);
-    Index& index = is_tombstone ? tombstones_ : present_;
-    const auto place = index.find(handle);
-    if (!is_tombstone && cell.id.kind == CellKind::element) {
+    change_sizes(cell, slots_[handle].size, std::minus());
+    if (is_tombstone(cell)) {
+        deaths_.erase({cell.stamp, handle});
+        tombstones_.erase(handle);
+        return;
+    }
+    if (const auto end = expiry_of(cell)) expiries_.erase({*end, handle});
+    const auto place = present_.find(handle);
+    if (cell.id.kind == CellKind::element) {
         SetSummary& set = sets_.at(cell.id.key);
         if (--set.cells_by_stamp.at(cell.stamp) == 0) set.cells_by_stamp.erase(cell.stamp);
         if (is_only_addition(place) && --set.element_count == 0) sets_.erase(cell.id.key);
     }
-    index.erase(place);
+    present_.erase(place);
 }
 
 bool CellMap::erase(std::string_view id) {
@@ -133,17 +154,6 @@ bool CellMap::erase(std::string_view id) {
 void CellMap::release(Handle handle) {
     slots_[handle] = {};
     free_.push_back(handle);
-}
-
-void CellMap::clear() {
-    present_.clear();
-    tombstones_.clear();
-    sets_.clear();
-    ends_.clear();
-    slots_.clear();
-    free_.clear();
-    tree_ = RangeTree();
-    bytes_ = 0;
 }
 
 void CellMap::rehash(Hash hash) {
@@ -211,27 +221,12 @@ void CellMap::visit(std::string_view prefix, std::string_view start,
     }
 }
 
-std::vector<CellMap::End> CellMap::ending(End after, Stamp up_to, std::size_t count_max) const {
-    std::vector<End> ends;
-    for (auto at = ends_.upper_bound(after); at != ends_.end(); ++at) {
-        if (at->first > up_to || ends.size() == count_max) break;
-        ends.push_back(*at);
-    }
-    return ends;
-}
-
-std::optional<Stamp> CellMap::next_end(Stamp after) const {
-    const auto at = ends_.upper_bound({after, kLastHandle});
-    if (at == ends_.end()) return std::nullopt;
-    return at->first;
-}
-
 void CellMap::check_invariants() const {
     tree_.check_invariants();
     assert(tree_.count() == count());
     std::size_t bytes = 0;
     for (const Slot& slot : slots_) bytes += slot.size;
-    assert(bytes == bytes_);
+    assert(bytes == this->bytes() && count() == users_.cells + services_.cells);
 }
 
 }  // namespace grapevine::protocol

@@ -28,22 +28,26 @@ namespace grapevine::protocol {
 ///
 /// A cell is held as its encoding, one piece of memory, because a million of them are held.
 /// Tombstones have an index of their own, so that they cost readers nothing.
-/// Bounds: kStateCellsMax cells, kStateBytesMax bytes of encodings.
+/// Bounds: kStateCellsMax cells, and what the caller of `put` allows.
 class CellMap {
 public:
     /// Hashes an encoded cell. All members must use the same function.
     using Hash = std::function<StateHash(ByteView)>;
     using Handle = std::uint32_t;
+    struct Size {
+        std::size_t cells = 0;
+        std::size_t bytes = 0;
+    };
 
     explicit CellMap(Hash hash);
     CellMap(const CellMap&) = delete;
     CellMap& operator=(const CellMap&) = delete;
 
     /// Inserts the cell, or replaces the one with the same id. Returns false, without a change, if
-    /// there is no room within `bytes_max`. There is always room to delete a cell or to shrink it.
-    bool put(const Cell& cell, std::size_t bytes_max = kStateBytesMax);
+    /// its part of the map (services, or all the rest) would grow above `room`. There is always
+    /// room to delete a cell or to shrink it.
+    bool put(const Cell& cell, Size room);
     bool erase(std::string_view id);
-    void clear();
     /// Computes all hashes again, with another key. This takes half a second for a million cells.
     /// If two cells then have the same position in the tree, one is dropped. An attacker can cause
     /// this, because it may have chosen the key for such cells.
@@ -68,20 +72,26 @@ public:
     /// Null if the key has none.
     [[nodiscard]] const SetSummary* set_at(std::string_view key) const;
 
-    /// When a cell died or will expire.
+    /// When a cell died or expires.
     using End = std::pair<Stamp, Handle>;
     static constexpr Handle kLastHandle = ~Handle{0};
-    /// The first ends in (after, up_to].
-    [[nodiscard]] std::vector<End> ending(End after, Stamp up_to, std::size_t count_max) const;
-    /// When the next cell after `after` ends; nothing if none does.
-    [[nodiscard]] std::optional<Stamp> next_end(Stamp after) const;
+    /// The tombstones, the oldest first.
+    [[nodiscard]] const std::set<End>& deaths() const { return deaths_; }
+    /// The values with a lifetime that still have their bytes.
+    [[nodiscard]] const std::set<End>& expiries() const { return expiries_; }
+
+    /// Of the part of the map to which this key belongs.
+    [[nodiscard]] Size size_of_part(std::string_view key) const {
+        return is_of_services(key) ? services_ : users_;
+    }
+    /// Of the entries of services that this member has written or deleted.
+    [[nodiscard]] Size size_of_services(MemberId writer) const;
 
     [[nodiscard]] const RangeTree& tree() const { return tree_; }
     [[nodiscard]] std::size_t count() const { return present_.size() + tombstones_.size(); }
     /// All handles are below this. One that is not in use has no bytes.
     [[nodiscard]] std::size_t handle_count() const { return slots_.size(); }
-    [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    [[nodiscard]] std::size_t ending_count() const { return ends_.size(); }
+    [[nodiscard]] std::size_t bytes() const { return users_.bytes + services_.bytes; }
     void check_invariants() const;
 
 private:
@@ -105,7 +115,7 @@ private:
     void add_to_indexes(Handle handle, const Cell& cell);
     void remove_from_indexes(Handle handle, const Cell& cell);
     [[nodiscard]] std::string_view id_at(Handle handle) const;
-    [[nodiscard]] static std::optional<Stamp> end_of(const Cell& cell);
+    void change_sizes(const Cell& cell, std::size_t bytes, auto change);
     void unlink(Handle handle);
     void release(Handle handle);
     bool link(Handle handle, const Cell& cell, const Bytes& bytes);
@@ -113,12 +123,15 @@ private:
     Hash hash_;
     std::deque<Slot> slots_;
     std::vector<Handle> free_;
-    Index present_{ById{this}};  ///< With values that have expired.
+    Index present_{ById{this}};  ///< With values that have just expired.
     Index tombstones_{ById{this}};
     std::map<std::string, SetSummary, std::less<>> sets_;
-    std::set<End> ends_;
+    std::set<End> deaths_;
+    std::set<End> expiries_;
     RangeTree tree_;
-    std::size_t bytes_ = 0;
+    Size users_;
+    Size services_;
+    std::map<MemberId, Size> services_by_writer_;
 };
 
 }  // namespace grapevine::protocol

@@ -20,9 +20,9 @@ TEST(CellMap, two_cells_that_get_one_place_by_another_key_are_one) {
     std::uint64_t low = 0;
     CellMap map([&low](ByteView) { return StateHash{1, ++low}; });
     Cell cell = value_cell();
-    ASSERT_TRUE(map.put(cell));
+    ASSERT_TRUE(map.put(cell, {kStateCellsMax, kStateBytesMax}));
     cell.id.key = "colour";
-    ASSERT_TRUE(map.put(cell));
+    ASSERT_TRUE(map.put(cell, {kStateCellsMax, kStateBytesMax}));
     map.rehash([](ByteView) { return StateHash{1, 7}; });
     EXPECT_EQ(map.count(), 1U);
     map.check_invariants();
@@ -60,7 +60,7 @@ TEST(Cell, a_time_beyond_what_a_stamp_can_say_is_no_time_to_expire) {
     Cell cell = value_cell();
     std::get<ValueContent>(cell.content).expires_ms = (std::uint64_t{1} << 48U) - 1;
     EXPECT_EQ(verdict(encode(cell)), "taken");
-    EXPECT_GT(dead_since(cell), cell.stamp);
+    EXPECT_GT(expiry_of(cell), cell.stamp);
     std::get<ValueContent>(cell.content).expires_ms = std::uint64_t{1} << 48U;
     EXPECT_EQ(verdict(encode(cell)), "cell.expires");
 }

@@ -4,11 +4,24 @@
 #include <cassert>
 #include <utility>
 
-#include "base/mutant.hpp"
 #include "wire/limits.hpp"
 
 namespace grapevine::protocol {
 namespace {
+
+/// A member has caught up when it is in sync and has got no late cell for this long. To be equal
+/// to one other member is not enough, because that one may be catching up too.
+constexpr std::uint64_t kCaughtUpAfterMs = 30'000;
+
+/// Since when the owner of `own` may have missed what the owner of `other` has.
+Stamp parted_at(const FloorView& own, const FloorView& other) {
+    Stamp common{};
+    for (const Raise& raise : own.raises) {
+        if (std::ranges::binary_search(other.raises, raise)) common = std::max(common, raise.at);
+    }
+    // A member adopts raises before it has the cells.
+    return std::min(common, own.synced);
+}
 
 Stamp newest_of(const FloorView& view) {
     return view.raises.empty() ? Stamp{} : view.raises.back().at;
@@ -22,68 +35,65 @@ Floor::Floor(Duration grace)
     assert(grace_ms_ >= 8);
 }
 
-void Floor::restore(FloorView view) {
+void Floor::restore(FloorView view, const std::optional<Horizon>& horizon) {
     assert(view.raises.size() <= kFloorRaisesMax && std::ranges::is_sorted(view.raises));
     view_ = std::move(view);
+    horizon_ = horizon.value_or(Horizon{collected(), std::min(collected(), view_.synced)});
     seen_at_ = Stamp{};
 }
 
-bool Floor::is_too_far(Stamp newest, Stamp base, std::uint64_t half_ms) {
-    return before(newest, half_ms) > base;
+bool Floor::would_reset(const FloorView& own, const FloorView& other) const {
+    return before(newest_of(other), grace_ms_ / 2) > std::max(parted_at(own, other), own.birth);
 }
 
-Floor::Verdict Floor::compare(const FloorView& theirs) const {
-    const Stamp common = common_with(theirs);
-    // A new map holds nothing that was removed before its birth.
-    const Stamp our_base = std::max(std::min(common, view_.synced), view_.birth);
-    const Stamp their_base = std::max(std::min(common, theirs.synced), theirs.birth);
-    const std::uint64_t half = grace_ms_ / 2;
-    const bool must_we = is_too_far(newest_of(theirs), our_base, half);
-    const bool must_they = is_too_far(newest(), their_base, half);
-    if (GV_MUTANT(collect_by_time)) return must_we ? Verdict::adopt : Verdict::same;
-    if (must_we && must_they) {
-        // If the numbers of members are equal, the newest raises decide: they always differ here.
-        const auto weight = [](const FloorView& view) {
-            return std::pair(view.raises.back().members, view.raises.back());
-        };
-        return weight(view_) < weight(theirs) ? Verdict::reset : Verdict::refuse;
-    }
-    if (must_we) return Verdict::reset;
-    if (must_they) return Verdict::refuse;
-    // Raises are also compared by their maker, because two can have the same time.
-    const bool has_news = !theirs.raises.empty() &&
-                          (view_.raises.empty() || view_.raises.back() < theirs.raises.back());
-    return has_news ? Verdict::adopt : Verdict::same;
+FloorView Floor::shown(const FloorView* asker) const {
+    // Those releases never refuse a map without a birth, and ignore its `synced`.
+    FloorView view{.birth = wire::kUnborn, .synced = horizon_.gap, .raises = {}};
+    if (asker != nullptr && !would_reset(*asker, view_)) view.raises = view_.raises;
+    return view;
 }
 
-Stamp Floor::common_with(const FloorView& theirs) const {
-    Stamp common{};
-    for (const Raise& raise : view_.raises) {
-        if (std::ranges::binary_search(theirs.raises, raise)) common = std::max(common, raise.at);
-    }
-    return common;
+void Floor::follow(Stamp now, const FloorView& theirs) {
+    const Stamp parted = parted_at(view_, theirs);
+    std::vector<Raise> raises = theirs.raises;
+    // A raise of a clock that is far ahead would make every new tombstone dormant at once.
+    std::erase_if(raises, [&](const Raise& one) { return before(one.at, grace_ms_ / 2) > now; });
+    take_raises(raises);
+    if (!raises.empty() && before(newest(), grace_ms_ / 2) > parted) note_gap(late());
+    if (theirs.birth == wire::kUnborn) note_gap(std::min(theirs.synced, late()));
 }
 
-void Floor::follow(const FloorView& theirs) {
-    if (theirs.birth != wire::kUnborn) {
-        if (view_.birth > std::min(common_with(theirs), view_.synced)) {
-            view_.synced = std::max(view_.synced, theirs.synced);
-        }
-        source_birth_ = std::min(source_birth_, theirs.birth);
-        if (view_.birth != wire::kUnborn) view_.birth = std::min(view_.birth, source_birth_);
-    }
-    take_raises(theirs.raises);
+void Floor::note_gap(Stamp gap) {
+    if (gap <= horizon_.gap) return;
+    horizon_.gap = gap;
+    calm_since_.reset();
+}
+
+void Floor::note_synced(Stamp now) {
+    view_.synced = std::max(view_.synced, now);
+    calm_since_ = std::min(calm_since_.value_or(now), now);
+    if (before(now, kCaughtUpAfterMs) < *calm_since_) return;
+    horizon_.date = std::max(horizon_.date, std::min(horizon_.gap, collected()));
+}
+
+void Floor::note_taken(Stamp stamp) {
+    if (stamp > late()) return;
+    note_gap(late());
+    calm_since_.reset();
+}
+
+void Floor::note_forgotten(Stamp date) {
+    horizon_.date = std::max(horizon_.date, date);
+    horizon_.gap = std::max(horizon_.gap, date);
 }
 
 void Floor::rewind(Stamp now) {
     view_.synced = std::min(view_.synced, now);
     seen_at_ = std::min(seen_at_, now);
     if (view_.birth != wire::kUnborn) view_.birth = std::min(view_.birth, now);
-}
-
-void Floor::note_birth(Stamp birth) {
-    if (birth == wire::kUnborn) source_birth_ = birth;
-    view_.birth = std::min(birth, source_birth_);
+    std::erase_if(view_.raises,
+                  [&](const Raise& one) { return before(one.at, grace_ms_ / 2) > now; });
+    horizon_ = {std::min(horizon_.gap, late()), std::min(horizon_.date, collected())};
 }
 
 void Floor::take_raises(const std::vector<Raise>& raises) {
@@ -94,12 +104,6 @@ void Floor::take_raises(const std::vector<Raise>& raises) {
         all.erase(all.begin(), all.end() - static_cast<std::ptrdiff_t>(kFloorRaisesMax));
     }
     view_.raises = std::move(all);
-}
-
-void Floor::reset() {
-    view_ = {};
-    source_birth_ = wire::kUnborn;
-    seen_at_ = Stamp{};
 }
 
 bool Floor::is_due(Stamp now, std::uint32_t rank) {
@@ -117,10 +121,6 @@ void Floor::raise(Stamp now, MemberId by, std::uint32_t members) {
 
 Stamp Floor::newest() const {
     return newest_of(view_);
-}
-
-bool Floor::is_behind(Stamp now) const {
-    return before(now, grace_ms_ / 8) > view_.synced;
 }
 
 }  // namespace grapevine::protocol

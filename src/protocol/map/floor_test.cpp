@@ -30,50 +30,52 @@ TEST(Floor, lets_go_of_what_is_dead_for_longer_than_the_grace) {
     EXPECT_EQ(Floor(kDay).collected(), Stamp{});
 }
 
-TEST(Floor, who_was_away_for_half_the_grace_catches_up_and_for_longer_is_reset) {
-    const Floor group = raised(72);
-    EXPECT_EQ(raised(60).compare(group.view()), Floor::Verdict::adopt);
-    EXPECT_EQ(raised(57).compare(group.view()), Floor::Verdict::reset);
-    EXPECT_EQ(group.compare(raised(57).view()), Floor::Verdict::refuse);
-    EXPECT_EQ(group.compare(raised(60).view()), Floor::Verdict::same);
-}
-
-TEST(Floor, an_empty_map_has_nothing_to_drop) {
-    Floor fresh(kDay);
-    EXPECT_EQ(fresh.compare(raised(72).view()), Floor::Verdict::adopt);
-    EXPECT_EQ(raised(72).compare(fresh.view()), Floor::Verdict::same);
-}
-
-TEST(Floor, writes_made_before_the_first_contact_are_kept) {
-    Floor fresh(kDay);
-    fresh.note_birth(hour(71));
-    EXPECT_EQ(fresh.compare(raised(72).view()), Floor::Verdict::adopt);
-    EXPECT_EQ(raised(72).compare(fresh.view()), Floor::Verdict::same);
-}
-
-TEST(Floor, raises_without_data_deceive_nobody) {
-    // It has taken every raise, and held the same as others at hour 30 for the last time.
-    Floor behind(kDay);
-    behind.note_birth(hour(0));
-    behind.note_synced(hour(30));
-    FloorView view = raised(60).view();
-    view.synced = hour(30);
-    view.birth = hour(0);
-    behind.restore(view);
-    EXPECT_EQ(behind.compare(raised(63).view()), Floor::Verdict::reset);
-}
-
-TEST(Floor, of_two_groups_that_were_apart_for_long_the_smaller_resets) {
-    Floor large = raised(24);
-    Floor small = raised(24);
-    for (double at = 27; at <= 60; at += 3) {
-        large.raise(hour(at), MemberId(1), 4);
-        small.raise(hour(at), MemberId(9), 2);
+TEST(Floor, no_hello_makes_an_earlier_release_drop_or_refuse_a_map) {
+    const Floor ours = raised(72);
+    for (int last = 0; last <= 120; last += 3) {
+        for (const int synced : {0, last / 2, last}) {
+            FloorView theirs = raised(last).view();
+            theirs.synced = hour(synced);
+            for (const FloorView& shown : {ours.shown(nullptr), ours.shown(&theirs)}) {
+                EXPECT_FALSE(ours.would_reset(theirs, shown)) << last;
+                EXPECT_FALSE(ours.would_reset(shown, theirs)) << last;
+            }
+            EXPECT_EQ(ours.shown(&theirs).raises.empty(), synced < 60 || last > 105) << last;
+        }
     }
-    large.note_synced(hour(60));
-    small.note_synced(hour(60));
-    EXPECT_EQ(small.compare(large.view()), Floor::Verdict::reset);
-    EXPECT_EQ(large.compare(small.view()), Floor::Verdict::refuse);
+}
+
+TEST(Floor, an_absence_of_more_than_half_the_grace_is_a_gap) {
+    Floor shortly = raised(60);
+    Floor longer = raised(57);
+    for (Floor* floor : {&shortly, &longer}) floor->follow(hour(72), raised(72).view());
+    EXPECT_EQ(shortly.horizon().gap, Stamp{});
+    EXPECT_EQ(longer.horizon().gap, hour(66));
+    shortly.follow(hour(72), longer.shown(nullptr));
+    EXPECT_EQ(shortly.horizon().gap, hour(66)) << "a gap spreads";
+}
+
+TEST(Floor, a_gap_becomes_the_horizon_when_no_more_old_cells_arrive) {
+    Floor fresh(kDay);
+    fresh.follow(hour(72), raised(72).view());
+    fresh.note_synced(hour(72));
+    fresh.note_taken(hour(1));
+    fresh.note_synced(hour(72.1));
+    EXPECT_EQ(fresh.horizon().date, Stamp{});
+    fresh.note_synced(hour(72.2));
+    EXPECT_EQ(fresh.horizon().date, hour(48));
+}
+
+TEST(Floor, what_an_earlier_release_has_collected_is_behind_the_horizon) {
+    Floor upgraded(kDay);
+    upgraded.restore(raised(72).view(), std::nullopt);
+    EXPECT_EQ(upgraded.horizon().date, hour(48));
+}
+
+TEST(Floor, raises_of_a_clock_that_is_far_ahead_are_ignored) {
+    Floor floor = raised(48);
+    floor.follow(hour(48), raised(500).view());
+    EXPECT_EQ(floor.collected(), hour(24));
 }
 
 TEST(Floor, two_that_raise_at_once_in_one_group_agree) {
@@ -81,18 +83,14 @@ TEST(Floor, two_that_raise_at_once_in_one_group_agree) {
     Floor other = raised(24);
     one.raise(hour(27), MemberId(1), 5);
     other.raise(hour(27.001), MemberId(2), 5);
-    EXPECT_EQ(one.compare(other.view()), Floor::Verdict::adopt);
-    EXPECT_EQ(other.compare(one.view()), Floor::Verdict::same);
-    one.follow(other.view());
+    one.follow(hour(27.001), other.view());
     EXPECT_EQ(one.collected(), other.collected());
 }
 
-TEST(Floor, after_a_week_without_power_nobody_is_reset) {
+TEST(Floor, a_week_without_power_ages_tombstones_by_a_quarter_of_the_grace) {
     Floor first = raised(24);
-    const Floor second = raised(24);
     first.raise(hour(24 + 7 * 24), MemberId(1), 2);
-    EXPECT_EQ(second.compare(first.view()), Floor::Verdict::adopt);
-    EXPECT_EQ(first.collected(), hour(6)) << "no more than a quarter of the grace at once";
+    EXPECT_EQ(first.collected(), hour(6));
 }
 
 TEST(Floor, a_raise_is_due_every_eighth_of_the_grace_and_later_for_others) {

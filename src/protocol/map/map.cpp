@@ -1,5 +1,5 @@
 // Cells that are sent, received and wiped. See map.hpp; writes are in map_writes.cpp, comparisons
-// in map_sync.cpp, reads in map_views.cpp.
+// in map_sync.cpp, reads in map_views.cpp, old deletions and expiry in map_deletions.cpp.
 
 #include "protocol/map/map.hpp"
 
@@ -23,16 +23,35 @@ SharedMap::SharedMap(MemberId self, Duration interval, Duration grace, Hash hash
       view_(std::move(view)),
       random_(seed),
       floor_(grace),
-      cells_([this](ByteView bytes) { return hash_(salt_, bytes); }) {}
+      cells_([this](ByteView bytes) { return hash_(salt_, bytes); }),
+      returned_(grace),
+      damaged_(grace) {}
+
+void SharedMap::restore_damaged(std::string id) {
+    floor_.note_damage();
+    // Hosts publish their services again by themselves.
+    if (is_of_services(id)) return outbox_.push(Persist{{{std::move(id), std::nullopt}}});
+    damaged_.add(moment_.now, std::move(id));
+}
 
 void SharedMap::restore(const Bytes& bytes) {
     const auto cell = decode_cell(bytes);
-    if (!cell) return drop_input(counters_.dropped_malformed);
+    if (!cell) {
+        ++counters_.dropped_malformed;
+        return restore_damaged({});
+    }
     // The process ended in the middle of a wipe.
     if (is_wiped(*cell)) return outbox_.push(Persist{{{encode(cell->id), std::nullopt}}});
-    // Deletions may have taken the map above its limit.
-    constexpr std::size_t kBytesMax = kStateBytesMax + kStateCellsMax * kStateCellFrameMax;
-    if (!cells_.put(*cell, kBytesMax)) return drop_input(counters_.dropped_full);
+    if (is_below_floor(*cell)) {
+        dormant_.put(*cell);
+    } else if (!cells_.put(*cell, room_for(cells_, self_, cell->id.key, CellOrigin::disk))) {
+        ++counters_.dropped_full;
+        return restore_damaged({});
+    } else if (floor_.view().birth == wire::kUnborn) {
+        floor_.note_birth(cell->stamp);  // The stored birth was damaged.
+    }
+    // A damaged row can have the id of a sound one.
+    if (damaged_.count() > 0) damaged_.erase(encode(cell->id));
     catch_up_until_ = kNever;
     // Accept any stamp from our disk: new writes must be above it, even if our clock was set back.
     clock_.follow(cell->stamp);
@@ -42,7 +61,8 @@ void SharedMap::restore(const Bytes& bytes) {
 }
 
 void SharedMap::restore(const Meta& meta) {
-    floor_.restore(meta.floor);
+    floor_.restore(meta.floor, meta.horizon);
+    stored_horizon_ = meta.horizon;
     stored_synced_ = meta.floor.synced;
     if (meta.salt == salt_) return;
     salt_ = meta.salt;
@@ -123,43 +143,71 @@ bool SharedMap::take_all(Reader& reader, Source source) {
 
 /// False if the cell is malformed.
 bool SharedMap::take(ByteView bytes, Source source) {
-    const auto cell = decode_cell(bytes);
+    auto cell = decode_cell(bytes);
     if (cell) {
-        take(*cell, source);
+        take(std::move(*cell), source);
     } else {
         ++counters_.dropped_malformed;
     }
     return cell.has_value();
 }
 
-void SharedMap::take(const Cell& cell, Source source) {
+void SharedMap::take(Cell cell, Source source) {
     if (!clock_.observe(dating_ms(), cell.stamp)) return refuse_date(cell);
     std::erase_if(refused_, [&](const auto& refused) { return refused.second.id == cell.id; });
     if (is_wiped(cell)) return drop_input(counters_.dropped_wiped);
+    strip_arrived(cell);
     auto held = cells_.find(cell.id);
     if (held && sweep_at_ && is_wiped(*held)) held.reset();
-    // The cell is dead, and so old that we have removed it already.
-    if (!held && is_dead(cell, moment_.unix_ms) && dead_since(cell) <= floor_.collected())
-        return drop_input(counters_.known);
+    if (!held) held = dormant_for(cell);
     Cell merged = held ? *held : cell;
-    if (held && !merge(merged, cell)) return drop_input(counters_.known);
-    const Stamp now = stamp_at(moment_.unix_ms);
-    if (is_dead(merged, moment_.unix_ms) && dead_since(merged) <= floor_.late_before(now) &&
-        !floor_.is_behind(now)) {
+    if (held) {
+        strip_expired(merged, moment_.unix_ms);
+        merge(merged, cell);
+    }
+    // An old deletion has met what it deletes, so some members have missed it. With a new date it
+    // reaches all of them. Its rank stays, so it undoes no later write.
+    if (held && is_below_floor(merged) && !(is_below_floor(*held) && is_below_floor(cell))) {
         merged.stamp = next_stamp();
         ++counters_.redated;
+        take_merged(held, merged, source);
+        return told(merged);
     }
-    if (cells_.count() == 0) born();
-    if (!keep(merged)) return drop_input(counters_.dropped_full);
-    // After a copy, subscribers read the whole map again (`Reloaded`).
-    if (source != Source::copy) changed_.insert(cell.id.key);
-    ++counters_.taken;
+    if (merged == held) return drop_input(counters_.known);
+    floor_.note_taken(merged.stamp);
+    if (!is_below_floor(merged)) return take_merged(held, merged, source);
+    unwritten_.push_back({encode(merged.id), encode(merged)});
+    make_dormant(merged);
 }
 
-bool SharedMap::keep(const Cell& cell) {
-    if (!cells_.put(cell)) return false;
-    unwritten_.push_back({encode(cell.id), encode(cell)});
+void SharedMap::take_merged(const std::optional<Cell>& held, const Cell& merged, Source source) {
+    const bool is_repair = damaged_.count() > 0 && damaged_.ids().contains(encode(merged.id));
+    if (!keep(merged, CellOrigin::member)) return drop_input(counters_.dropped_full);
+    ++counters_.taken;
+    // By the time up to which subscribers have heard of expiries.
+    const bool was_dead = held && is_dead(*held, milliseconds_of(before(expired_up_to_.first, 1)));
+    if (was_dead && is_tombstone(merged)) return;
+    if ((was_dead || !held) && !is_repair) report_if_returned(merged);
+    // After a copy, subscribers read the whole map again (`Reloaded`).
+    if (source != Source::copy) changed_.insert(merged.id.key);
+}
+
+bool SharedMap::keep(const Cell& cell, CellOrigin origin) {
+    if (cells_.count() == 0) born();
+    if (!cells_.put(cell, room_for(cells_, self_, cell.id.key, origin))) return false;
+    std::string id = encode(cell.id);
+    dormant_.erase(id);
+    damaged_.erase(id);
+    // A counter that counts on still has the increments that may have been deleted.
+    if (cell.id.kind != CellKind::counter || is_tombstone(cell)) returned_.erase(id);
+    unwritten_.push_back({std::move(id), encode(cell)});
     return true;
+}
+
+void SharedMap::remove(const CellId& id) {
+    unwritten_.push_back({encode(id), std::nullopt});
+    cells_.erase(unwritten_.back().id);
+    returned_.erase(unwritten_.back().id);
 }
 
 /// Ends an input: first writes to disk, then sends to other members.
@@ -169,12 +217,15 @@ void SharedMap::settle() {
         floor_.note_birth(wire::kUnborn);
         is_meta_changed_ = true;
     }
-    if (!unwritten_.empty() || is_meta_changed_) {
-        outbox_.push(
-            Persist{std::exchange(unwritten_, {}), std::exchange(is_meta_changed_, false), false});
+    const bool is_horizon_changed =
+        !floor_.view().raises.empty() && stored_horizon_ != floor_.horizon();
+    if (is_horizon_changed) stored_horizon_ = floor_.horizon();
+    if (!unwritten_.empty() || is_meta_changed_ || is_horizon_changed) {
+        outbox_.push(Persist{std::exchange(unwritten_, {}), std::exchange(is_meta_changed_, false),
+                             is_horizon_changed});
     }
-    if (!changed_.empty()) {
-        Changed changed;
+    if (!changed_.empty() || !newly_returned_.empty()) {
+        Changed changed{.keys = {}, .returned = std::exchange(newly_returned_, {})};
         changed.keys.assign(changed_.begin(), changed_.end());
         changed_.clear();
         outbox_.push(std::move(changed));
@@ -206,8 +257,7 @@ void SharedMap::sweep_wiped() {
             continue;
         }
         if (!is_wiped(cell)) continue;
-        unwritten_.push_back({encode(cell.id), std::nullopt});
-        cells_.erase(unwritten_.back().id);
+        remove(cell.id);
         ++swept_count_;
         work += kRemoval;
     }

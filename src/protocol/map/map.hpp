@@ -23,7 +23,10 @@
 #include "protocol/map/cell.hpp"
 #include "protocol/map/cell_map.hpp"
 #include "protocol/map/clock.hpp"
+#include "protocol/map/dormant.hpp"
 #include "protocol/map/floor.hpp"
+#include "protocol/map/reported_cells.hpp"
+#include "protocol/map/room.hpp"
 #include "protocol/ranges/range_sync.hpp"
 #include "wire/limits.hpp"
 #include "wire/messages.hpp"
@@ -73,8 +76,9 @@ Outcome<void> check_elements(const std::vector<std::string>& elements);
 ///    as a stream, or all of it if it has little (`WantCopy`): the driver transfers it from
 ///    `copy_page` of one member to `take_copy` of the other.
 ///
-/// Each key consists of cells that can be merged (cell.hpp). Deletions are remembered until the
-/// floor rises above them (floor.hpp), so that deleted entries do not return.
+/// Each key consists of cells that can be merged (cell.hpp), and two copies are always merged,
+/// however long they were apart. A deletion stays in the map until the floor rises above it
+/// (floor.hpp), and is then kept beside it (dormant.hpp).
 ///
 /// Sources: Demers et al. 1987, section 1.3 (recent updates first, checksums, then the rest)
 /// and section 2 (death certificates); Meyer 2022; Shapiro et al. 2011.
@@ -84,7 +88,7 @@ Outcome<void> check_elements(const std::vector<std::string>& elements);
 /// others take it over; the oldest wins. So applications that write keys cannot make entries
 /// with equal sums. A holder of the overlay's key could do worse things.
 ///
-/// *Limits*: kStateCellsMax, kStateBytesMax, kStateFetchesMax; one comparison at a time. *What
+/// *Limits*: those of room.hpp, and kStateFetchesMax; one comparison at a time. *What
 /// can a liar do?* Write, like each member, but with dates of at most kClockAheadMaxMs ahead. A
 /// machine (protocol/machine.hpp).
 class SharedMap {
@@ -104,17 +108,17 @@ public:
             std::optional<Bytes> cell;
         };
         std::vector<Write> writes;
-        bool is_meta_changed = false;  ///< Then also write `meta()`.
-        bool is_reset = false;         ///< First delete all that is stored of the map.
+        bool is_meta_changed = false;     ///< Then also write salt and floor of `meta()`.
+        bool is_horizon_changed = false;  ///< Then also write its horizon.
     };
     /// The entries of these keys may have changed. Each key is listed once per input.
     struct Changed {
         std::vector<std::string> keys;
+        std::vector<std::string> returned;  ///< Keys that were added to `returned()`.
     };
     /// Too much has changed to list the keys. Subscribers must read the whole map again.
     struct Reloaded {
-        /// `reset`: we dropped our cells before we took others (floor.hpp).
-        enum class Reason : std::uint8_t { copied, wiped, reset };
+        enum class Reason : std::uint8_t { copied, wiped };
         Reason reason = Reason::copied;
         std::size_t dropped = 0;  ///< Cells.
     };
@@ -138,6 +142,7 @@ public:
     struct Meta {
         wire::StateSalt salt;
         FloorView floor;
+        std::optional<Horizon> horizon;
         friend bool operator==(const Meta&, const Meta&) = default;
     };
 
@@ -155,9 +160,8 @@ public:
         std::uint64_t fetched = 0;            ///< Large cells asked for.
         std::uint64_t copies = 0;             ///< Full copies begun.
         std::uint64_t raises = 0;             ///< Raises of the floor that we made.
-        std::uint64_t collected = 0;          ///< Dead cells removed below the floor.
-        std::uint64_t redated = 0;            ///< Late deletions, and cells ahead, with a new date.
-        std::uint64_t resets = 0;
+        std::uint64_t collected = 0;          ///< Tombstones that became dormant.
+        std::uint64_t redated = 0;            ///< Old deletions, and cells ahead, with a new date.
     };
 
     /// A hash of an encoded cell under this salt.
@@ -180,6 +184,9 @@ public:
     /// A wipe reaches the entries of services this long after its date. Their hosts date them again
     /// in that time, so that no list is empty meanwhile. Above twice Clocks::kToleranceMs.
     static constexpr std::uint64_t kServicesWipedAfterMs = 30'000;
+    /// An expired value loses its bytes this much later, when it has expired for the other members
+    /// too. Above Clocks::kToleranceMs.
+    static constexpr std::uint64_t kStripAfterMs = 15'000;
     /// Members whose refused cells are remembered. A further one replaces one of them.
     static constexpr std::size_t kRefusedMax = 8;
 
@@ -187,10 +194,12 @@ public:
     SharedMap(MemberId self, Duration interval, Duration grace, Hash hash,
               std::function<View()> view, std::uint64_t seed);
 
-    /// Restores what was stored. Call it before anything else except `wipe`. Invalid cells, and
-    /// cells for which there is no room, are omitted and counted.
-    void restore(const Bytes& cell);
+    /// Restores what was stored, `meta` first. Call it before anything else except `wipe`. Invalid
+    /// cells, and cells for which there is no room, are omitted and count as damaged.
     void restore(const Meta& meta);
+    void restore(const Bytes& cell);
+    /// The stored cell with this encoded id cannot be read. Empty: nor can its id.
+    void restore_damaged(std::string id);
 
     // -- Calls of users. A refused call changes nothing. --
 
@@ -201,7 +210,8 @@ public:
     };
     Outcome<Stamp> put(Moment moment, std::string_view key, std::string_view value,
                        const PutOptions& options);
-    /// Writes several values and sends them together: at most kStateSpreadCellsMax.
+    /// Writes several values and sends them together: at most kStateSpreadCellsMax. If there is no
+    /// room for one, the others are still written.
     Outcome<void> put_all(Moment moment,
                           const std::vector<std::pair<std::string, std::string>>& values);
     Outcome<Stamp> erase(Moment moment, std::string_view key, std::optional<Stamp> expected);
@@ -303,8 +313,13 @@ public:
 
     /// A fingerprint of all cells that we hold; zero if there are none.
     [[nodiscard]] std::uint64_t summary() const;
-    [[nodiscard]] Meta meta() const { return {salt_, floor_.view()}; }
+    [[nodiscard]] Meta meta() const { return {salt_, floor_.view(), floor_.horizon()}; }
     [[nodiscard]] const CellMap& cells() const { return cells_; }
+    [[nodiscard]] const DormantTombstones& dormant() const { return dormant_; }
+    /// Cells that arrived from before our horizon in the last day: they may have been deleted.
+    [[nodiscard]] const ReportedCells& returned() const { return returned_; }
+    /// Cells that were damaged on our disk, and that no member has brought since; for a day.
+    [[nodiscard]] const ReportedCells& damaged() const { return damaged_; }
     [[nodiscard]] const Floor& floor() const { return floor_; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
     void check_invariants() const;
@@ -366,8 +381,10 @@ private:
                                     CellKind kind, Stamp stamp);
     bool take_all(Reader& reader, Source source);
     bool take(ByteView bytes, Source source);
-    void take(const Cell& cell, Source source);
-    bool keep(const Cell& cell);
+    void take(Cell cell, Source source);
+    void take_merged(const std::optional<Cell>& held, const Cell& merged, Source source);
+    bool keep(const Cell& cell, CellOrigin origin);
+    void remove(const CellId& id);
     [[nodiscard]] bool is_wiped(const Cell& cell) const {
         return is_wiped(cell.id.key, cell.stamp);
     }
@@ -382,7 +399,8 @@ private:
     void begin(MemberId peer);
     void step();
     void finish_exchange(bool is_complete);
-    wire::StateHello hello(bool wants_reply) const;
+    /// The reply to `asker`, or a request if that is null.
+    wire::StateHello hello(const FloorView* asker) const;
     /// Takes over the other's salt and floor if needed. True if its cells may be compared to ours.
     bool agree(MemberId from, const wire::StateHello& theirs);
     void note_left_out(std::uint64_t count);
@@ -393,11 +411,21 @@ private:
     void push(MemberId to, const std::vector<CellMap::Handle>& handles);
     void note_agreed(MemberId member, bool is_agreed);
     void adopt_salt(const wire::StateSalt& salt);
-    void reset();
-    void collect();
-    void expire();
     void sweep_wiped();
     void continue_soon();
+
+    // map_deletions.cpp
+    [[nodiscard]] bool is_below_floor(const Cell& cell) const {
+        return is_tombstone(cell) && cell.stamp <= floor_.collected();
+    }
+    [[nodiscard]] std::optional<Cell> dormant_for(const Cell& arrived) const;
+    void make_dormant(const Cell& tombstone);
+    bool forget_one();
+    void report_if_returned(const Cell& cell);
+    void strip_arrived(Cell& cell) const;
+    void collect();
+    void expire();
+    [[nodiscard]] Instant expiry_deadline() const;
 
     MemberId self_;
     Duration interval_;
@@ -408,6 +436,9 @@ private:
     wire::StateSalt salt_;
     Floor floor_;
     CellMap cells_;
+    DormantTombstones dormant_;
+    ReportedCells returned_;
+    ReportedCells damaged_;
     std::map<std::string, Stamp, std::less<>> wiped_;  ///< By prefix.
 
     std::size_t swept_phase_ = 0;  ///< `wipe_phase` when the last sweep began.
@@ -439,6 +470,8 @@ private:
     Instant next_step_ = kNever;  ///< Of a wipe, an expiry or a collection that is not complete.
     Stamp life_began_{};          ///< Counters that we began up to then are of an earlier start.
     Stamp stored_synced_{};
+    std::optional<Horizon> stored_horizon_;
+    Instant mixed_until_{};  ///< A release up to 0.3.0 has said hello shortly before this.
     bool has_synced_ = false;
     Instant upkeep_at_{};  ///< When the floor is checked next.
 
@@ -447,6 +480,7 @@ private:
     std::vector<Persist::Write> unwritten_;
     bool is_meta_changed_ = false;
     std::set<std::string> changed_;
+    std::vector<std::string> newly_returned_;
     Outbox<Action> outbox_;
     Counters counters_;
 };

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/mutant.hpp"
-#include "base/service_keys.hpp"
 #include "protocol/find.hpp"
 #include "protocol/map/map.hpp"
 
@@ -47,8 +46,7 @@ std::vector<MemberId> SharedMap::refused_members() const {
 void SharedMap::redate(Moment moment) {
     observe(moment);
     const Stamp now = stamp_at(dating_ms());
-    // Below the floor, a deletion with the new date would be forgotten at once.
-    if (now <= floor_.collected() || GV_MUTANT(keep_dates_ahead)) return;
+    if (GV_MUTANT(keep_dates_ahead)) return;
     clock_.rewind(dating_ms());
     floor_.rewind(now);
     stored_synced_ = std::min(stored_synced_, now);
@@ -83,7 +81,7 @@ void SharedMap::redate_some() {
 
 void SharedMap::date_again(Cell cell) {
     cell.stamp = next_stamp();
-    if (!keep(cell)) return drop_input(counters_.dropped_full);
+    if (!keep(cell, CellOrigin::member)) return drop_input(counters_.dropped_full);
     ++counters_.redated;
     changed_.insert(cell.id.key);
     // Others send their own values, or comparisons find them.
@@ -97,7 +95,7 @@ bool SharedMap::is_wiped(std::string_view key, Stamp stamp) const {
     return std::ranges::any_of(wiped_, [&](const auto& wipe) {
         const auto& [prefix, date] = wipe;
         if (stamp >= date || !key.starts_with(prefix)) return false;
-        return !key.starts_with(kServiceKeyPrefix) || reaches_services(date);
+        return !is_of_services(key) || reaches_services(date);
     });
 }
 
@@ -110,7 +108,7 @@ bool SharedMap::reaches_services(Stamp wipe) const {
 bool SharedMap::must_outlive_wipe(const Cell& cell) const {
     const auto* const value = std::get_if<ValueContent>(&cell.content);
     if (value == nullptr || value->writer != self_) return false;
-    if (!cell.id.key.starts_with(kServiceKeyPrefix)) return false;
+    if (!is_of_services(cell.id.key)) return false;
     return std::ranges::any_of(wiped_, [&](const auto& wipe) {
         const auto& [prefix, date] = wipe;
         return cell.stamp < date && date <= clock_.last() && cell.id.key.starts_with(prefix);

@@ -44,8 +44,8 @@ public:
         int side = 0;  ///< Only members of the same side reach each other.
         std::int64_t skew_ms = 0;
         std::uint64_t reloads = 0;
-        std::uint64_t resets = 0;
         std::set<std::string> changed;
+        std::set<std::string> returned;
         std::uint64_t sent_bytes = 0;
         std::size_t largest_section = 0;
     };
@@ -106,7 +106,7 @@ public:
     }
 
     void stop(std::size_t index) { members_[index].is_up = false; }
-    /// Starts the member with what it has on disk.
+    /// Starts the member with what it has on disk. An empty row is a damaged one.
     void start(std::size_t index) {
         Member& member = members_[index];
         member.is_up = true;
@@ -115,8 +115,21 @@ public:
             [this, index] { return view_of(index); }, random_.next());
         member.map->restore(member.meta);
         for (const auto& [id, cell] : member.disk) {
-            member.map->restore(cell);
+            if (cell.empty()) {
+                member.map->restore_damaged(id);
+            } else {
+                member.map->restore(cell);
+            }
         }
+        // The answers to its earlier life are lost.
+        std::erase_if(asked_, [&](const Asked& asked) { return asked.by == index; });
+        std::erase_if(wanted_, [&](const auto& wanted) { return wanted.first == index; });
+    }
+    /// Starts the member with an empty disk.
+    void replace(std::size_t index) {
+        members_[index].disk.clear();
+        members_[index].meta = {};
+        start(index);
     }
 
     void introduce(std::size_t index, std::size_t peer) {
@@ -130,7 +143,7 @@ public:
             now_ += kStep;
             deliver();
             for (std::size_t index = 0; index < members_.size(); ++index) {
-                if (!members_[index].is_up) continue;
+                if (!members_[index].is_up || map(index).deadline() > moment(index).now) continue;
                 map(index).advance(moment(index));
                 drain(index);
             }
@@ -140,16 +153,16 @@ public:
             }
         }
     }
-    /// Simulates long times: runs 3 seconds of every ten minutes and skips the rest.
-    void run_long(Duration duration) {
+    /// Simulates long times: runs 3 seconds, skips `pause`, and so on.
+    void run_long(Duration duration, Duration pause = std::chrono::minutes(10)) {
         const Duration end = now_ + duration;
         while (now_ < end) {
             run(std::chrono::seconds(3));
-            now_ += std::chrono::minutes(10);
+            now_ += pause;
         }
         run(std::chrono::seconds(3));
     }
-    /// Runs until all members that are up hold the same, at most for `limit`. False: they do not.
+    /// Runs until the members of each side hold the same, at most for `limit`. False: they do not.
     bool converge(Duration limit) {
         const Duration end = now_ + limit;
         while (now_ < end) {
@@ -159,11 +172,11 @@ public:
         return false;
     }
     bool is_equal() {
-        std::optional<std::uint64_t> summary;
+        std::map<int, std::uint64_t> by_side;
         for (Member& member : members_) {
             if (!member.is_up) continue;
-            if (summary && member.map->summary() != *summary) return false;
-            summary = member.map->summary();
+            const std::uint64_t summary = member.map->summary();
+            if (by_side.emplace(member.side, summary).first->second != summary) return false;
         }
         return true;
     }
@@ -215,7 +228,6 @@ private:
                                }
                            },
                            [&](SharedMap::Persist& persist) {
-                               if (persist.is_reset) member.disk.clear();
                                for (auto& write : persist.writes) {
                                    if (write.cell) {
                                        member.disk[write.id] = *write.cell;
@@ -223,16 +235,15 @@ private:
                                        member.disk.erase(write.id);
                                    }
                                }
-                               if (persist.is_meta_changed) member.meta = member.map->meta();
+                               if (persist.is_meta_changed || persist.is_horizon_changed)
+                                   member.meta = member.map->meta();
                            },
                            [&](SharedMap::Changed& changed) {
                                member.changed.insert(changed.keys.begin(), changed.keys.end());
+                               member.returned.insert(changed.returned.begin(),
+                                                      changed.returned.end());
                            },
-                           [&](SharedMap::Reloaded& reloaded) {
-                               ++member.reloads;
-                               member.resets +=
-                                   reloaded.reason == SharedMap::Reloaded::Reason::reset ? 1 : 0;
-                           },
+                           [&](SharedMap::Reloaded&) { ++member.reloads; },
                            [&](SharedMap::WantCopy& want) {
                                wanted_.emplace_back(index, want.from.value() - 1);
                            },

@@ -17,7 +17,7 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 
 /// Keys are written once and deleted once. A member that has seen one deleted must never see it
-/// again, unless it has thrown its copy away since.
+/// again.
 class Graveyard {
 public:
     explicit Graveyard(MapNetwork& net) : net_(net) {}
@@ -27,10 +27,6 @@ public:
     std::string look() {
         for (auto& [member, keys] : dead_) {
             if (!net_.at(member).is_up) continue;
-            if (net_.at(member).resets != resets_[member]) {
-                resets_[member] = net_.at(member).resets;
-                keys.clear();
-            }
             for (const std::string& key : keys) {
                 if (net_.find(member, key)) {
                     return key + " is back at member " + std::to_string(member);
@@ -43,7 +39,6 @@ public:
 private:
     MapNetwork& net_;
     std::map<std::size_t, std::set<std::string>> dead_;
-    std::map<std::size_t, std::uint64_t> resets_;
 };
 
 void scatter(MapNetwork& net, std::size_t count) {
@@ -96,7 +91,8 @@ TEST(SharedMapProperty, nothing_deleted_returns_whoever_was_away_for_however_lon
         net.run_long(hours(60));
         ASSERT_EQ(graves.look(), "");
         EXPECT_TRUE(net.is_equal());
-        EXPECT_EQ(net.map(0).cells().ending_count(), 0U) << "deletions are forgotten in the end";
+        EXPECT_EQ(net.map(0).cells().count(), living.size()) << "deletions leave in the end";
+        for (const std::string& key : living) EXPECT_EQ(net.value(0, key), "v") << key;
         net.map(0).check_invariants();
     });
 }

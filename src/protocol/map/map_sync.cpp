@@ -1,10 +1,11 @@
-// Comparisons with others, full copies, and the removal of deleted cells. See map.hpp.
+// Comparisons with others, full copies, and what happens over time. See map.hpp.
 
 #include <algorithm>
 #include <cassert>
 #include <utility>
 
 #include "base/checksum.hpp"
+#include "base/mutant.hpp"
 #include "base/reader.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
@@ -45,8 +46,10 @@ constexpr Duration kUpkeep = std::chrono::seconds(5);
 /// Between two steps of a long task: about as long as a step.
 constexpr Duration kStepPause = std::chrono::microseconds(250);
 /// `synced` changes with every ping. To spare the disk it is written at this interval, and when it
-/// passes the newest raise: only an earlier value shortens the time for which we may be away.
+/// passes the newest raise: only an earlier value makes an absence seem longer.
 constexpr std::uint64_t kStoreSyncedMs = 3'600'000;
+/// After a hello of an earlier release, cells may come from it for this long: the time of a copy.
+constexpr Duration kMixedLife = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -59,8 +62,8 @@ std::uint64_t SharedMap::summary() const {
     return sum == 0 ? 1 : sum;
 }
 
-wire::StateHello SharedMap::hello(bool wants_reply) const {
-    return {wants_reply, cells_.count(), salt_, floor_.view()};
+wire::StateHello SharedMap::hello(const FloorView* asker) const {
+    return {asker == nullptr, cells_.count(), salt_, floor_.shown(asker)};
 }
 
 // -- The asker --
@@ -78,9 +81,8 @@ void SharedMap::compare(Moment moment, MemberId peer, std::uint64_t summary) {
         if (summary != 0 && (has_passed_raise || before(now, kStoreSyncedMs) > stored_synced_)) {
             stored_synced_ = now;
             is_meta_changed_ = true;
-            settle();
         }
-        return;
+        return settle();
     }
     begin_if_due(peer);
 }
@@ -110,7 +112,7 @@ void SharedMap::begin(MemberId peer) {
         moment_.now < compare_all_until_ ? RangeExchange::Scope::all : RangeExchange::Scope::needs;
     exchange_.emplace(
         Exchange{peer, RangeExchange(++next_number_, wire::kStateBegin, upper, scope)});
-    outbox_.push(Send{peer, hello(true)});
+    outbox_.push(Send{peer, hello(nullptr)});
     step();
 }
 
@@ -172,20 +174,14 @@ void SharedMap::note_left_out(std::uint64_t count) {
 // -- Both sides --
 
 bool SharedMap::agree(MemberId from, const wire::StateHello& theirs) {
-    switch (floor_.compare(theirs.floor)) {
-        case Floor::Verdict::refuse:
-            return false;
-        case Floor::Verdict::reset:
-            reset();
-            is_meta_changed_ = true;
-            break;
-        case Floor::Verdict::adopt:
-            is_meta_changed_ = true;
-            break;
-        case Floor::Verdict::same:
-            break;
+    if (GV_MUTANT(reset_after_absence) && floor_.would_reset(floor_.view(), theirs.floor)) {
+        while (const auto item = cells_.tree().from(wire::kStateBegin).next())
+            remove(cells_.at(item->handle).id);
     }
-    floor_.follow(theirs.floor);
+    if (theirs.floor.birth != wire::kUnborn) mixed_until_ = moment_.now + kMixedLife;
+    const FloorView floor = floor_.view();
+    floor_.follow(stamp_at(dating_ms()), theirs.floor);
+    is_meta_changed_ = is_meta_changed_ || floor_.view() != floor;
     collect();
     const bool is_theirs_set = theirs.salt != wire::StateSalt{};
     if (is_theirs_set && theirs.salt != salt_) {
@@ -205,7 +201,7 @@ void SharedMap::handle(Moment moment, MemberId from, const wire::StateHello& the
     const bool is_agreed = agree(from, theirs);
     note_agreed(from, is_agreed);
     if (theirs.wants_reply) {
-        outbox_.push(Send{from, hello(false)});
+        outbox_.push(Send{from, hello(&theirs.floor)});
         return settle();
     }
     if (!exchange_ || exchange_->peer != from) return settle();
@@ -404,54 +400,10 @@ void SharedMap::copy_ended(Moment moment, bool is_whole) {
     settle();
 }
 
-// -- Removal of deleted cells --
-
-void SharedMap::reset() {
-    if (cells_.count() == 0) return floor_.reset();
-    ++counters_.resets;
-    const std::size_t dropped = cells_.count();
-    cells_.clear();
-    agreed_.clear();
-    floor_.reset();
-    untold_.clear();
-    untold_bytes_ = 0;
-    unwritten_.clear();
-    changed_.clear();
-    outbox_.push(Persist{{}, true, true});
-    outbox_.push(Reloaded{Reloaded::Reason::reset, dropped});
-}
+// -- Time --
 
 void SharedMap::continue_soon() {
     next_step_ = std::min(next_step_, moment_.now + kStepPause);
-}
-
-void SharedMap::collect() {
-    const auto ends =
-        cells_.ending({Stamp{}, CellMap::kLastHandle}, floor_.collected(), kStepCells);
-    if (ends.size() == kStepCells) continue_soon();
-    for (const auto& [end, handle] : ends) {
-        std::string id = encode(cells_.at(handle).id);
-        cells_.erase(id);
-        unwritten_.push_back({std::move(id), std::nullopt});
-        ++counters_.collected;
-    }
-}
-
-/// Reports expired entries as changed. Their cells stay, as tombstones do.
-void SharedMap::expire() {
-    const Stamp now = stamp_at(moment_.unix_ms);
-    constexpr std::size_t kAtOnce = 4 * kStepCells;  // They are only read.
-    const auto ends = cells_.ending(expired_up_to_, now, kAtOnce);
-    for (const auto& [end, handle] : ends) {
-        const Cell cell = cells_.at(handle);
-        const auto* value = std::get_if<ValueContent>(&cell.content);
-        if (value != nullptr && value->expires_ms != 0) changed_.insert(cell.id.key);
-    }
-    if (ends.size() == kAtOnce) {
-        expired_up_to_ = ends.back();
-        return continue_soon();
-    }
-    expired_up_to_ = std::max(expired_up_to_, CellMap::End{now, CellMap::kLastHandle});
 }
 
 void SharedMap::advance(Moment moment) {
@@ -460,7 +412,7 @@ void SharedMap::advance(Moment moment) {
         if (++exchange_->attempts > kAttempts) {
             finish_exchange(false);
         } else {
-            if (!exchange_->is_heard) outbox_.push(Send{exchange_->peer, hello(true)});
+            if (!exchange_->is_heard) outbox_.push(Send{exchange_->peer, hello(nullptr)});
             exchange_->ranges.ask_again();
             step();
         }
@@ -472,6 +424,10 @@ void SharedMap::advance(Moment moment) {
         collect();
     }
     expire();
+    returned_.advance(moment.now);
+    // Until now their rows have brought the report back at each start.
+    for (const std::string& id : damaged_.advance(moment.now))
+        unwritten_.push_back({id, std::nullopt});
     if (moment.now >= upkeep_at_) {
         upkeep_at_ = moment.now + kUpkeep;
         if (is_sweep_due_) begin_sweep();
@@ -490,16 +446,10 @@ void SharedMap::advance(Moment moment) {
 }
 
 Instant SharedMap::deadline() const {
-    Instant due = next_step_;
+    Instant due = std::min({next_step_, returned_.deadline(), damaged_.deadline()});
     if (exchange_) due = std::min(due, exchange_->quiet_at);
     if (cells_.count() == 0) return due;
-    due = std::min(due, upkeep_at_);
-    if (const auto end =
-            cells_.next_end(std::max(expired_up_to_.first, stamp_at(moment_.unix_ms)))) {
-        const std::uint64_t left = milliseconds_of(*end) + 1 - moment_.unix_ms;
-        if (left < 3'600'000) due = std::min(due, moment_.now + std::chrono::milliseconds(left));
-    }
-    return due;
+    return std::min({due, upkeep_at_, expiry_deadline()});
 }
 
 void SharedMap::check_invariants() const {

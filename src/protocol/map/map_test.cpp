@@ -375,12 +375,12 @@ TEST(CellMap, a_full_map_takes_no_further_byte_but_every_deletion) {
               Stamp(1),
               CounterContent{1000, 0, 0, 0}};
     const std::size_t size = encode(cell).size();
-    EXPECT_FALSE(cells.put(cell, size - 1));
-    EXPECT_TRUE(cells.put(cell, size));
+    EXPECT_FALSE(cells.put(cell, {1, size - 1}));
+    EXPECT_TRUE(cells.put(cell, {1, size}));
     cell.content = CounterContent{1000, 1000, 0, 0};
-    EXPECT_FALSE(cells.put(cell, size));
+    EXPECT_FALSE(cells.put(cell, {1, size}));
     cell.content = CounterContent{1000, 0, 1000, 0};
-    EXPECT_TRUE(cells.put(cell, size));
+    EXPECT_TRUE(cells.put(cell, {1, size}));
     EXPECT_GT(cells.bytes(), size);
 }
 

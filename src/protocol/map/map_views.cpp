@@ -95,8 +95,7 @@ private:
 };
 
 std::string_view key_of(ByteView cell) {
-    const std::string_view id = encoded_id(cell);
-    return id.substr(0, id.find('\0'));
+    return key_in(encoded_id(cell));
 }
 
 /// These are the last cells of their key.

@@ -17,20 +17,6 @@ namespace {
 /// The limit for one member in one direction, so that sums of counters cannot overflow.
 constexpr std::uint64_t kCounterMax = std::uint64_t{1} << 52U;
 
-std::unexpected<Refusal> full(const CellMap& cells) {
-    if (cells.count() >= kStateCellsMax) {
-        return refuse(
-            Refusal::Code::over_limit,
-            fmt::format("the shared map of this overlay is full: its limit is {} cells",
-                        kStateCellsMax),
-            "delete keys, whose cells are free a day later, or wipe a prefix: grapevine wipe");
-    }
-    return refuse(Refusal::Code::over_limit,
-                  fmt::format("the shared map of this overlay is full: its limit is {} bytes",
-                              kStateBytesMax),
-                  "delete keys, or use another overlay");
-}
-
 std::unexpected<Refusal> counter_full() {
     return refuse(Refusal::Code::over_limit, "the counter is full", "delete it, and start again",
                   "change");
@@ -95,8 +81,7 @@ Outcome<void> SharedMap::check_write(Moment moment, std::string_view key, CellKi
 
 /// Keeps a cell that we have changed, and sends it to all members.
 Outcome<void> SharedMap::write(Cell cell) {
-    if (cells_.count() == 0) born();
-    if (!keep(cell)) return full(cells_);
+    if (!keep(cell, CellOrigin::write)) return refuse_full(cells_, self_, cell.id.key);
     ++counters_.writes;
     changed_.insert(cell.id.key);
     told(cell);
@@ -134,8 +119,8 @@ Outcome<void> SharedMap::put_all(Moment moment,
     }
     Outcome<void> outcome;
     for (const auto& [key, value] : values) {
-        outcome = write(next_value(key, next_stamp(), {{}, {}, false, 0, value}));
-        if (!outcome) break;
+        auto written = write(next_value(key, next_stamp(), {{}, {}, false, 0, value}));
+        if (outcome) outcome = std::move(written);
     }
     settle();
     return outcome;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "sim/testing.hpp"
+#include "sim/testing/map_months.hpp"
 #include "sim/world.hpp"
 #include "support/seeds.hpp"
 
@@ -107,7 +108,7 @@ TEST(State, a_hundred_thousand_keys_too_are_the_same_within_twenty_rounds) {
     expect_equal_after_trouble(1, {.keys = 100'000, .key_range = 100'000, .part = 20s});
 }
 
-TEST(State, a_deletion_is_not_undone_by_those_who_were_away_for_longer_than_it_is_remembered) {
+TEST(State, a_partition_that_outlasts_the_tombstones_undoes_no_deletion_and_no_write) {
     for_each_seed(5, [](std::uint64_t seed) {
         WorldConfig config = world_config(6, protocol::Profile::fast, seed);
         config.protocol.tombstone_life = 40s;
@@ -119,7 +120,7 @@ TEST(State, a_deletion_is_not_undone_by_those_who_were_away_for_longer_than_it_i
         world.erase_state(1, "b");
         world.put_state(4, "d", "x");
         world.run_for(100s);
-        EXPECT_EQ(world.state(0).cells().ending_count(), 0U) << "it is not remembered any more";
+        EXPECT_EQ(world.state(0).cells().deaths().size(), 0U) << "it is dormant";
         world.heal();
         ASSERT_TRUE(world.run_until([&] { return world.has_converged(); }, 60s));
         ASSERT_TRUE(world.run_until([&] { return world.has_equal_state(); }, 60s));
@@ -127,10 +128,14 @@ TEST(State, a_deletion_is_not_undone_by_those_who_were_away_for_longer_than_it_i
         for (HostIndex host = 0; host < 6; ++host) {
             EXPECT_FALSE(world.state(host).find(moment, "b"));
             EXPECT_TRUE(world.state(host).find(moment, "a"));
+            EXPECT_TRUE(world.state(host).find(moment, "d"));
         }
-        EXPECT_EQ(world.state(4).counters().resets, 1U);
         EXPECT_EQ(violations_of(world), "");
     });
+}
+
+TEST(State, months_of_absences_and_replaced_hosts_keep_what_was_acknowledged) {
+    for_each_seed(60, [](std::uint64_t seed) { EXPECT_EQ(map_months(seed), ""); });
 }
 
 TEST(State, a_newcomer_takes_a_full_copy) {

@@ -277,12 +277,6 @@ void MapRequests::note_reload(const overlay::Overlay::StateReloaded& reloaded) {
             runtime::log::warn("state", "{}: {} cells of the shared map were wiped", name,
                                reloaded.dropped);
             return pump_.note(control::LogItem::StateReload{"wiped", reloaded.dropped});
-        case Reason::reset:
-            runtime::log::warn("state",
-                               "{}: this member was away for too long to know what was deleted "
-                               "since: its copy of the shared map, {} cells, is dropped",
-                               name, reloaded.dropped);
-            return pump_.note(control::LogItem::StateReload{"reset", reloaded.dropped});
     }
 }
 
@@ -310,6 +304,10 @@ void MapRequests::open_copies(const Endpoint& bound) {
 }
 
 void MapRequests::note_state(const overlay::Overlay::StateChanged& changed) {
+    for (const std::string& key : changed.returned) {
+        runtime::log::warn("state", "{}: the old key '{}' has arrived, and may have been deleted",
+                           overlay_.settings().name, key);
+    }
     for (const std::string& key : changed.keys) {
         const auto* const set = overlay_.node().state().cells().set_at(key);
         if (set == nullptr || set->element_count <= kStepCells) {
