@@ -1,7 +1,8 @@
 """A civil clock for one daemon, which a test can step while the daemon runs.
 
 A preloaded library adds the seconds in a mapped file to CLOCK_REALTIME. The other clocks are not
-changed, as when an operator or a time server steps the clock of a host.
+changed, as when an operator or a time server steps the clock of a host. To let days pass, they can
+be stepped too.
 """
 
 import ctypes
@@ -24,6 +25,7 @@ _SOURCE = r"""
 
 static int (*real_clock_gettime)(clockid_t, struct timespec*);
 static const volatile int32_t* shift_seconds;
+static int shifts_uptime;
 
 __attribute__((constructor)) static void map_shift(void) {
     if (real_clock_gettime != NULL) return;
@@ -32,13 +34,16 @@ __attribute__((constructor)) static void map_shift(void) {
     shift_seconds = mmap(NULL, sizeof *shift_seconds, PROT_READ, MAP_SHARED, file, 0);
     if (shift_seconds == MAP_FAILED) abort();
     close(file);
+    shifts_uptime = getenv("CLOCK_SHIFT_UPTIME") != NULL;
     real_clock_gettime = dlsym(RTLD_NEXT, "clock_gettime");
 }
 
 int clock_gettime(clockid_t clock, struct timespec* now) {
     map_shift();  /* The constructor of another library can run before ours. */
     const int result = real_clock_gettime(clock, now);
-    if (result == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)) {
+    const int is_civil = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
+    const int is_uptime = clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME;
+    if (result == 0 && (is_civil || (shifts_uptime && is_uptime))) {
         now->tv_sec += *shift_seconds;
     }
     return result;

@@ -19,6 +19,7 @@ from typing import NamedTuple
 from unittest import mock
 
 import daemons
+from days import check_absences
 from harness import (BINARY, SOAK, Agent, Failed, Follower, all_see, check, end, main, tell,
                      wait_until)
 
@@ -379,6 +380,11 @@ def test_an_upgrade_in_place_and_the_way_back(release):
                 wait_for_instances(members, "kept", ["old1"])
                 wait_for_instances(members, "drained", [], {"old1": "maintenance"})
                 check(True, f"{story}: all list its services as before")
+
+
+@with_each_release
+def test_late_and_absent_hosts_of_a_release_erase_nothing(release):
+    check_absences(release.program)
 
 
 @with_each_release
