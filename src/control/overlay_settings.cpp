@@ -97,6 +97,10 @@ const std::array kOverlaySettings = {
         "Minsky, Hayden 1998); `phi`: how improbable a silence is (Hayashibara et al. 2004). Set "
         "the same on all members.",
         {.default_words = "rings; with the profile wan: swim"}),
+    row("overlay.ring_pause", &Spec::ring_pause_ms, Type::duration, {0, kHour},
+        "Detector rings: how much longer than the profile allows a member may be silent, as on an "
+        "overloaded host. Every death is noticed so much later. Set the same on all members.",
+        {.default_words = "0s"}),
     row("overlay.heartbeat_interval", &Spec::heartbeat_interval_ms, Type::duration, {20, 60'000},
         "Detector heartbeat: how often this member sends all counters to another member. Set the "
         "same on all members.",

@@ -35,6 +35,7 @@ struct OverlaySpec {
     std::optional<bool> is_local_delivery;
 
     std::optional<std::string> detector;
+    std::optional<std::int64_t> ring_pause_ms;
     std::optional<std::int64_t> heartbeat_interval_ms;
     std::optional<std::int64_t> heartbeat_fail_ms;
     std::optional<std::string> heartbeat_subnet_label;

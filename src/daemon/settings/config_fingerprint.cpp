@@ -45,6 +45,8 @@ void add_detection(Listing& list, const protocol::ProtocolConfig& config) {
     list.add("burst_count", config.burst_count);
     list.add("burst_gap", config.burst_gap);
     list.add("burst_patience", config.burst_patience);
+    // Without it, the fingerprint equals that of a daemon before 0.4.0.
+    if (config.ring_pause > Duration::zero()) list.add("ring_pause", config.ring_pause);
     list.add("heartbeat_interval", config.heartbeat_interval);
     list.add("heartbeat_fail", config.heartbeat_fail);
     list.add("heartbeat_subnet_label", config.heartbeat_subnet_label);

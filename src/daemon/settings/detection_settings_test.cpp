@@ -30,6 +30,7 @@ control::OverlaySpec spec_of(std::string_view keys) {
 TEST(DetectionSettings, every_key_reaches_the_protocol) {
     const auto settings = settings_of(completed(spec_of(R"(
 detector = "heartbeat"
+ring_pause = "4s"
 heartbeat_interval = "250ms"
 heartbeat_fail = "9s"
 heartbeat_subnet_label = "rack"
@@ -40,6 +41,7 @@ phi_monitors = 9
 )"),
                                                 "host"));
     EXPECT_EQ(settings.protocol.detector, DetectorKind::heartbeat);
+    EXPECT_EQ(settings.protocol.ring_pause, 4s);
     EXPECT_EQ(settings.protocol.heartbeat_interval, 250ms);
     EXPECT_EQ(settings.protocol.heartbeat_fail, 9s);
     EXPECT_EQ(settings.protocol.heartbeat_subnet_label, "rack");

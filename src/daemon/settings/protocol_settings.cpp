@@ -39,6 +39,7 @@ protocol::ProtocolConfig protocol_of(const control::OverlaySpec& spec) {
         config.zone_representatives = static_cast<std::uint8_t>(*spec.zone_representatives);
     }
     using std::chrono::milliseconds;
+    if (spec.ring_pause_ms) config.ring_pause = milliseconds(*spec.ring_pause_ms);
     if (spec.zone_interval_ms) config.zone_interval = milliseconds(*spec.zone_interval_ms);
     config.summary_path = spec.summary_path.value_or("");
     if (spec.summary_interval_ms) config.summary_interval = milliseconds(*spec.summary_interval_ms);

@@ -22,6 +22,7 @@ void use_profile(ProtocolConfig& config, std::uint64_t value) {
         protocol::profile_config(static_cast<protocol::Profile>(value), config.detector);
     next.local_health_max = config.local_health_max;
     next.ring_count = config.ring_count;
+    next.ring_pause = config.ring_pause;
     next.rumor_counter = config.rumor_counter;
     next.heartbeat_fail = config.heartbeat_fail;
     next.heartbeat_subnet_label = config.heartbeat_subnet_label;

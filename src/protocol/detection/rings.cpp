@@ -203,7 +203,9 @@ void Rings::unreachable(Instant now, MemberId member) {
         }
     }
     if (Confirmation* confirmation = confirmation_of(member)) {
-        if (!confirmation->is_bursting) step(now, *confirmation);
+        // During the pause, each ping would cause the next error at once.
+        if (!confirmation->is_bursting && now >= confirmation->paused_until)
+            step(now, *confirmation);
         return;
     }
     bool was_asked = false;

@@ -135,6 +135,7 @@ private:
     struct Confirmation {
         MemberId subject;
         Cause cause = Cause::unanswered;
+        Instant paused_until{};        ///< The end of `ring_pause`.
         ProbeSequence sequence;        ///< Of our pings.
         ProbeSequence burst_sequence;  ///< Of the requests of this burst.
         std::uint8_t pings_left = 0;

@@ -37,7 +37,8 @@ bool Rings::begin_confirmation(Instant now, MemberId subject, Cause cause) {
     if (confirmation_of(subject) != nullptr) return true;
     if (confirmations_.size() >= kConfirmationsMax) return false;
     ++counters_.confirmations;
-    confirmations_.push_back({.subject = subject, .cause = cause});
+    confirmations_.push_back(
+        {.subject = subject, .cause = cause, .paused_until = now + config_.ring_pause});
     restart(now, confirmations_.back());
     return true;
 }
@@ -45,7 +46,11 @@ bool Rings::begin_confirmation(Instant now, MemberId subject, Cause cause) {
 void Rings::restart(Instant now, Confirmation& confirmation) {
     const MemberId subject = confirmation.subject;
     const Cause cause = confirmation.cause;
-    confirmation = {.subject = subject, .cause = cause, .sequence = next_sequence(kNoRing)};
+    const Instant paused_until = confirmation.paused_until;
+    confirmation = {.subject = subject,
+                    .cause = cause,
+                    .paused_until = paused_until,
+                    .sequence = next_sequence(kNoRing)};
     confirmation.pings_left = kRetries;
     step(now, confirmation);
 }
@@ -69,6 +74,9 @@ void Rings::advance_confirmations(Instant now) {
 void Rings::step(Instant now, Confirmation& confirmation) {
     if (confirmation.is_bursting) {
         conclude(now, confirmation);
+    } else if (now < confirmation.paused_until) {
+        confirmation.next_at = std::min(confirmation.paused_until, now + config_.ring_period);
+        send(confirmation.subject, wire::Ping{confirmation.sequence, {}});
     } else if (confirmation.pings_left > 0) {
         --confirmation.pings_left;
         confirmation.next_at = now + swim_.health().stretch(config_.ring_retry);

@@ -75,6 +75,8 @@ struct ProtocolConfig {
     std::uint8_t burst_count = 5;
     Duration burst_gap = std::chrono::milliseconds(45);
     Duration burst_patience = std::chrono::milliseconds(345);
+    /// After the first unanswered ping, the observer only repeats it for this long.
+    Duration ring_pause{};
 
     // Detector: heartbeats of 1998. A member has failed if its counter does not rise for
     // `heartbeat_fail`. Zero: the time that the paper computes for the number of members.

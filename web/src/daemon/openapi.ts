@@ -138,6 +138,7 @@ export interface components {
             retention_age_ms?: number;
             retention_bytes?: number;
             detector?: "rings" | "swim" | "heartbeat" | "phi";
+            ring_pause_ms?: number;
             heartbeat_interval_ms?: number;
             heartbeat_fail_ms?: number;
             heartbeat_subnet_label?: string;
@@ -180,6 +181,7 @@ export interface components {
             retention_age_ms?: number;
             retention_bytes?: number;
             detector?: "rings" | "swim" | "heartbeat" | "phi";
+            ring_pause_ms?: number;
             heartbeat_interval_ms?: number;
             heartbeat_fail_ms?: number;
             heartbeat_subnet_label?: string;
