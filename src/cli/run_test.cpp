@@ -104,7 +104,7 @@ INSTANTIATE_TEST_SUITE_P(
                 "position 1\n  cure: use 1 to 64 of a-z, 0-9, '.', '_' and '-', beginning with a "
                 "letter or digit\n"},
         Mistake{{"overlay", "change", "demo", "--retention-age", "5"},
-                "error: --retention-age: '5' has no unit\n  cure: write a whole number and ms, s, "
+                "error: --retention-age: '5' has no unit\n  cure: write a number and ms, s, "
                 "m, h or d, such as 30s or 5m\n"}));
 
 TEST(CommandLine, a_daemon_that_is_not_there_is_code_3) {

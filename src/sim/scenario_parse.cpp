@@ -10,6 +10,7 @@
 #include "base/limits.hpp"
 #include "base/nearest.hpp"
 #include "base/text.hpp"
+#include "base/text/duration.hpp"
 #include "base/text/toml_text.hpp"
 #include "sim/scenario.hpp"
 
@@ -31,19 +32,10 @@ constexpr std::array<std::string_view, 3> kReplayNames = {"as_sent", "other_addr
                                                           "other_member"};
 constexpr std::array<std::string_view, 3> kProfileNames = {"fast", "lan", "wan"};
 
-std::optional<Duration> parse_duration(std::string_view text) {
-    const std::size_t digits = text.find_first_not_of("0123456789.");
-    if (digits == 0 || digits == std::string_view::npos) return std::nullopt;
-    const auto number = parse_number<double>(text.substr(0, digits));
-    if (!number) return std::nullopt;
-    constexpr std::array<std::pair<std::string_view, double>, 5> kUnits{
-        {{"us", 1e3}, {"ms", 1e6}, {"s", 1e9}, {"min", 60e9}, {"h", 3600e9}}};
-    for (const auto& [unit, nanoseconds] : kUnits) {
-        if (text.substr(digits) == unit && *number * nanoseconds < 1e17) {
-            return Duration(static_cast<std::int64_t>(std::round(*number * nanoseconds)));
-        }
-    }
-    return std::nullopt;
+/// At most three years, so that sums of the times of a scenario cannot overflow.
+std::optional<Duration> parse_scenario_time(std::string_view text) {
+    const auto duration = parse_duration(text);
+    return duration && duration->count() < 100'000'000'000'000'000 ? duration : std::nullopt;
 }
 
 std::optional<HostIndex> parse_host(const toml::node& node) {
@@ -98,7 +90,7 @@ public:
     }
     void read(std::string_view key, Duration& into) {
         const auto parse = [](const toml::node& node) {
-            return parse_duration(node.value_exact<std::string>().value_or(""));
+            return parse_scenario_time(node.value_exact<std::string>().value_or(""));
         };
         take(key, into, parse, "a number and a unit, such as \"1.5s\"");
     }

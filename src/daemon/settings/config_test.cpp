@@ -276,7 +276,7 @@ INSTANTIATE_TEST_SUITE_P(
         BadValue{"[overlay.a]\nprofile = 'lna'",
                  "/etc/g.toml:2:11: overlay.a.profile: 'lna' is not known | did you mean lan?"},
         BadValue{"[overlay.a]\nretention_age = '5'",
-                 "/etc/g.toml:2:17: overlay.a.retention_age: '5' has no unit | write a whole "
+                 "/etc/g.toml:2:17: overlay.a.retention_age: '5' has no unit | write a "
                  "number and ms, s, m, h or d, such as 30s or 5m"},
         BadValue{"[overlay.a]\nretention_age = '8d'",
                  "/etc/g.toml:2:17: overlay.a.retention_age: 8d is out of range | write a value "
@@ -537,7 +537,7 @@ TEST(ConfigValues, durations_and_sizes_survive_the_round_trip) {
 
 TEST(ConfigValues, garbage_is_refused) {
     for (const std::string_view text :
-         {"", "s", "5", "-5s", "5 s", "5.5s", "99999999999999999999s", "9999999999d", "5S"}) {
+         {"", "s", "5", "-5s", "5 s", "5,5s", "99999999999999999999s", "9999999999d", "5S"}) {
         EXPECT_FALSE(parse_duration_ms(text)) << text;
     }
     for (const std::string_view text :

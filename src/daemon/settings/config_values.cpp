@@ -10,6 +10,7 @@
 #include "base/error.hpp"
 #include "base/nearest.hpp"
 #include "base/text.hpp"
+#include "base/text/duration.hpp"
 #include "daemon/settings/address_rule.hpp"
 #include "daemon/settings/overlay_spec.hpp"
 
@@ -30,7 +31,7 @@ constexpr std::array<Unit, 5> kDurationUnits = {
 constexpr std::array<Unit, 5> kSizeUnits = {
     {{"GiB", 1ULL << 30U}, {"MiB", 1ULL << 20U}, {"KiB", 1ULL << 10U}, {"B", 1}, {"", 1}}};
 
-constexpr std::uint64_t kDurationMaxMs = 3650ULL * 86'400'000;
+constexpr Duration kDurationMax = std::chrono::days(3650);
 constexpr std::uint64_t kSizeMax = 1ULL << 60U;
 
 Outcome<std::uint64_t> parse_quantity(std::string_view text, std::span<const Unit> units,
@@ -81,10 +82,15 @@ Outcome<std::pair<std::string, std::string>> parse_label(std::string_view text) 
 }  // namespace
 
 Outcome<std::int64_t> parse_duration_ms(std::string_view text) {
-    const auto value =
-        GV_TRY(parse_quantity(text, kDurationUnits, kDurationMaxMs, "duration",
-                              "write a whole number and ms, s, m, h or d, such as 30s or 5m"));
-    return static_cast<std::int64_t>(value);
+    const auto duration = parse_duration(text);
+    if (duration && *duration <= kDurationMax) {
+        return std::chrono::ceil<std::chrono::milliseconds>(*duration).count();
+    }
+    const std::string_view problem = duration                     ? "is too large"
+                                     : parse_number<double>(text) ? "has no unit"
+                                                                  : "is not a duration";
+    return refuse(Refusal::Code::invalid, fmt::format("'{}' {}", printable(text), problem),
+                  "write a number and ms, s, m, h or d, such as 30s or 5m");
 }
 
 std::string format_duration_ms(std::int64_t milliseconds) {

@@ -38,7 +38,7 @@ std::string range_of(const control::Setting& key);
 /// A number of `key` as in the configuration file: "5m", "16MiB", "7".
 std::string number_text(const control::Setting& key, std::int64_t value);
 
-/// A whole number and a unit: ms, s, m, h or d. At most ten years. In milliseconds.
+/// `parse_duration` for at most ten years. In milliseconds, rounded up.
 Outcome<std::int64_t> parse_duration_ms(std::string_view text);
 /// The shortest exact form: 300000 is "5m", 1500 is "1500ms".
 std::string format_duration_ms(std::int64_t milliseconds);
