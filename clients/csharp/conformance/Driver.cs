@@ -33,10 +33,16 @@ internal static class Driver {
     Console.CancelKeyPress += (sender, press) => Environment.Exit(0);
 #else
     var signal = new Mono.Unix.UnixSignal(Mono.Unix.Native.Signum.SIGINT);
-    Task.Run(() => { signal.WaitOne(); Environment.Exit(0); });
 #endif
-    Process.Start(new ProcessStartInfo("sh", "-c \"kill -INT $PPID\"") { UseShellExecute = false });
+    var kill = new ProcessStartInfo("sh", "-c \"kill -INT $PPID\"") { UseShellExecute = false };
+    Process.Start(kill).WaitForExit();
+#if NET
     Thread.Sleep(Timeout.Infinite);
+#else
+    // WaitOne would miss the signal, because it has arrived before the call.
+    while (!signal.IsSet) Thread.Sleep(100);
+    Environment.Exit(0);
+#endif
   }
 
   private static object Answer(Json given) {
