@@ -1,6 +1,7 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <string>
 
 #include "cli/console.hpp"
@@ -14,11 +15,17 @@ struct LocalDaemon {
     std::string token_file;
     /// If the host has a daemon that this user has no access to: how to get access.
     std::string access_cure;
+    std::string folder{};  ///< Where its run.json was read; else empty.
+    /// Set if the user has named a daemon that cannot be found. `url` must not be used then.
+    std::optional<Failure> absence{};
 };
 
 /// Takes the first run.json that it can read: in the folder of `beside` (a token file or socket
 /// that the user has named, or empty), in the state folder of this user's configuration, or in that
 /// of the system. Without one it takes `http.bind` of that configuration.
+///
+/// A user names a daemon by a `beside` in its state folder, by GRAPEVINE_STATE or by
+/// GRAPEVINE_CONFIG. Then no other daemon's folder, socket or token is considered.
 LocalDaemon find_local_daemon(const Console& console, const std::filesystem::path& beside);
 
 }  // namespace grapevine::cli

@@ -150,6 +150,7 @@ Attempt<void> Remote::find_daemon() {
         console_, url.starts_with(kSocketScheme) ? options_.socket.string() : token_file);
     if (url.empty()) GV_TRY_VOID(use_url(local_.url));
     GV_TRY_VOID(find_token(token_file));
+    if (url.empty() && local_.absence) return std::unexpected(*local_.absence);
     // The socket needs neither a token nor a certificate.
     const bool needs_socket =
         token_.empty() || (url_.starts_with("https") && options_.ca_file.empty());
@@ -251,7 +252,10 @@ Attempt<bool> Remote::use_socket() {
 }
 
 Attempt<std::string> Remote::token() {
-    GV_TRY_VOID(open());
+    // The token of a daemon that has stopped is still valid.
+    if (const auto opened = open(); !opened && (!local_.absence || token_.empty())) {
+        return std::unexpected(opened.error());
+    }
     if (token_.empty()) return fail(ExitCode::not_found, "no token was found", token_hint_);
     return token_;
 }

@@ -252,20 +252,24 @@ private:
     /// An object with the fields of run.json. The members of the daemon's group may not read that
     /// file, but may ask the daemon.
     Attempt<json::value> find_facts() const {
-        daemon::ConfigSources sources = daemon::sources_of_process();
-        sources.environment = console.environment;
-        const std::string folder = state->empty() ? daemon::default_state_folder(sources) : *state;
+        std::string folder = *state;
+        if (folder.empty() && console.variable("GRAPEVINE_URL").empty()) {
+            const std::string token_file =
+                GV_TRY(console.path(console.variable("GRAPEVINE_TOKEN_FILE")));
+            folder = find_local_daemon(console, token_file).folder;
+        }
+        if (folder.empty()) return ask_for_facts();
         const auto content = runtime::read_file(folder + "/run.json", kDnsSetupReadBytes);
         if (content) return json_or_null(as_text(*content));
-        if (!state->empty() && content.error().code == Refusal::Code::forbidden) {
+        if (content.error().code == Refusal::Code::forbidden) {
             return fail(ExitCode::failed, content.error().message,
                         "run this as root or as the daemon's user, or without --state");
         }
-        if (!state->empty()) {
-            return fail(ExitCode::unreachable,
-                        "no running daemon found: " + content.error().message,
-                        "start it, or name its folder with --state");
-        }
+        return fail(ExitCode::unreachable, "no running daemon found: " + content.error().message,
+                    "start it, or name its folder with --state");
+    }
+
+    Attempt<json::value> ask_for_facts() const {
         const Connection connection;
         const json::value info = GV_TRY(Remote(connection, console).get("/v1/info"));
         if (value_at(info, "dns_domains").is_null()) {
