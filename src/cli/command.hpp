@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cli/console.hpp"
+#include "cli/duration_option.hpp"
 #include "cli/failure.hpp"
 #include "cli/json.hpp"
 

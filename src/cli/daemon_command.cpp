@@ -1,7 +1,6 @@
 #include "cli/daemon_command.hpp"
 
 #include <CLI/App.hpp>
-#include <CLI/Validators.hpp>
 
 namespace grapevine::cli {
 
@@ -17,6 +16,10 @@ CLI::Option* add_shared(CLI::App& app, const std::string& names, const std::stri
 
 }  // namespace
 
+DurationRules request_timeout_rules() {
+    return {.min = "100ms", .max = "1h", .bare_unit = "s"};
+}
+
 DaemonCommand::DaemonCommand(const Place& place, Connection defaults)
     : JsonCommand(place), connection(std::move(defaults)) {
     add_shared(app, "--url", "URL", connection.url,
@@ -30,14 +33,15 @@ DaemonCommand::DaemonCommand(const Place& place, Connection defaults)
                "PEM file of trusted certificate authorities for https; else $GRAPEVINE_CA.");
     app.add_flag("--insecure", connection.is_insecure, "Accept any certificate; for tests only.")
         ->group(kGroup);
-    add_shared(app, "--timeout", "SECONDS", connection.timeout_seconds,
-               "How long to wait for an answer.")
-        ->check(CLI::Range(0.1, 3600.0))
-        ->capture_default_str();
-    add_shared(app, "--retry", "SECONDS", connection.retry_seconds,
-               "How long to wait for a daemon that is still starting.")
-        ->check(CLI::Range(0.0, 3600.0))
-        ->capture_default_str();
+    DurationRules timeout = request_timeout_rules();
+    timeout.preset = fmt::format("{}s", connection.timeout_seconds);
+    add_duration_flag(*this, "--timeout", "How long to wait for an answer.", timeout,
+                      [this](Duration given) { connection.timeout_seconds = seconds_of(given); })
+        .group(kGroup);
+    add_duration_flag(*this, "--retry", "How long to wait for a daemon that is still starting.",
+                      {.preset = "0s", .min = "0s", .max = "1h", .bare_unit = "s"},
+                      [this](Duration given) { connection.retry_seconds = seconds_of(given); })
+        .group(kGroup);
 }
 
 OverlayCommand::OverlayCommand(const Place& place, Connection defaults)

@@ -89,9 +89,10 @@ struct ConfigPropose : OverlayCommand {
                         kRequired};
     TextOption canary{this, "--canary SHARE",
                       "The share of members that try it first: 0.1 or 10%, which is the default."};
-    Option<std::optional<std::uint64_t>> health_interval_ms{
-        this, "--health-interval MS", "Milliseconds; the trial takes three of them. Default 10000.",
-        Range{1000, 3'600'000}};
+    DurationOption health_interval{this,
+                                   "--health-interval",
+                                   "The trial takes three of them.",
+                                   {.preset = "10s", .min = "1s", .max = "1h", .bare_unit = "ms"}};
     Flag is_traffic_allowed{this, "--allow-traffic",
                             "Go on although canaries send over four times as much as before."};
     OperatorFile operator_file{this};
@@ -101,7 +102,7 @@ struct ConfigPropose : OverlayCommand {
         wanted["settings"] =
             GV_TRY(object_of(*settings, "write SETTING=VALUE, such as retention_age=10m"));
         if (!canary->empty()) wanted["canary_permille"] = GV_TRY(permille_of(*canary));
-        if (*health_interval_ms) wanted["health_interval_ms"] = **health_interval_ms;
+        if (health_interval.is_given()) wanted["health_interval_ms"] = health_interval.ms();
         if (*is_traffic_allowed) wanted["is_traffic_allowed"] = true;
         const json::value answer = GV_TRY(decide(remote, "POST", "/config", wanted, *operator_file,
                                                  daemon::Decision::Kind::settings));

@@ -20,8 +20,6 @@ namespace {
 using containers::Inventory;
 using containers::Registrar;
 
-constexpr std::int64_t kLingerMinMs = 1000;
-constexpr std::int64_t kLingerMaxMs = 3'600'000;
 constexpr const char* kEngineCure =
     "start Docker or podman.socket, or name the right socket with --engine";
 
@@ -222,15 +220,14 @@ struct ContainersCommand : OverlayCommand {
                       "The Unix socket of Docker or Podman; else $DOCKER_HOST, $CONTAINER_HOST, or "
                       "the first of the usual ones that exists.",
                       NotEmpty{}};
-    TextOption linger{this, "--linger DURATION",
-                      "How long containers stay listed when this program has ended; 1s to 1h.",
-                      Preset{"15s"}};
+    DurationOption linger{this,
+                          "--linger",
+                          "How long containers stay listed when this program has ended.",
+                          {.preset = "15s", .min = "1s", .max = "1h"}};
     Flag is_dry{this, "--dry-run", "Show what would be listed, and why not; needs no daemon."};
 
     Attempt<void> run() override {
-        const std::int64_t linger_ms = GV_TRY(milliseconds_of(*linger, "--linger"));
-        if (linger_ms < kLingerMinMs || linger_ms > kLingerMaxMs)
-            return fail(ExitCode::usage, "--linger is out of range", "give 1s to 1h");
+        const std::int64_t linger_ms = linger.ms();
         if (*is_json) return fail(ExitCode::usage, "it prints no JSON", "leave out --json");
         // The path marks our instances, so each way to write it must give the same. If it cannot be
         // read, the first connection reports that.

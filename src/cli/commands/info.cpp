@@ -89,7 +89,7 @@ void add_info(Commands& commands) {
     commands.add<Info>("info", "Show the daemon and its overlays.", R"(Examples:
   grapevine info
   grapevine info --json --url https://web-1:9470 --ca ca.pem
-  grapevine info --retry 10                        wait for a daemon that is starting)");
+  grapevine info --retry 10s                       wait for a daemon that is starting)");
     commands.add<Token>("token", "Print the access token that commands here use.", R"#(Examples:
   curl -H "Authorization: Bearer $(grapevine token)" http://127.0.0.1:9470/v1/info)#");
 }

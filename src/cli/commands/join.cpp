@@ -31,9 +31,10 @@ struct Join : OverlayCommand {
                        "A token of `grapevine invite` (- reads it from standard input), or "
                        "HOST[:PORT] of members.",
                        kRequired};
-    DecimalOption wait_seconds{this, "--wait SECONDS",
-                               "How long to wait for the answer of a seed; 0 does not wait.",
-                               Preset{5}, Range{0, 3600}};
+    Deadline timeout{this,
+                     "--wait",
+                     "How long to wait for the answer of a seed; 0s does not wait.",
+                     {.preset = "5s", .min = "0s", .max = "1h", .bare_unit = "s"}};
 
     Attempt<void> run() override {
         if (*targets == Texts{"-"})
@@ -77,9 +78,9 @@ private:
 
     /// Until one of `seeds` has answered and the daemon knows another member.
     Attempt<void> await_answer(const std::string& name, const json::array& seeds) {
-        if (*wait_seconds == 0) return {};
+        if (timeout.ms() == 0) return {};
         const runtime::SteadyClock clock;
-        const Instant end = clock.now() + duration_of(*wait_seconds);
+        const Instant end = clock.now() + *timeout;
         for (;;) {
             const json::value overlay = GV_TRY(remote.get("/v1/overlays/" + percent_encoded(name)));
             const bool has_company = number_at(overlay, "members_alive") > 1;

@@ -92,13 +92,14 @@ struct LabDetectors : JsonCommand {
     DecimalOption loss_percent{this, "--loss PERCENT",
                                "Lost datagrams in the rows with loss, in percent.", Preset{10},
                                Range{0, 90}};
-    NumberOption stall_ms{this, "--stall MS",
-                          "In the rows with stalls, one member stops for this time every second.",
-                          Preset{300}, Range{0, 600'000}};
-    DecimalOption calm_seconds{
-        this, "--calm S",
-        "Simulated seconds before the first crash, to measure bytes and false deaths.", Preset{30},
-        Range{1, 86400}};
+    DurationOption stall{this,
+                         "--stall",
+                         "In the rows with stalls, one member stops for this time every second.",
+                         {.preset = "300ms", .min = "0s", .max = "10m", .bare_unit = "ms"}};
+    DurationOption calm{this,
+                        "--calm",
+                        "Simulated time before the first crash, to measure bytes and false deaths.",
+                        {.preset = "30s", .min = "1s", .max = "1d", .bare_unit = "s"}};
 
     Attempt<void> run() override {
         sim::DetectorLab lab;
@@ -106,7 +107,7 @@ struct LabDetectors : JsonCommand {
         lab.crashes = to_size(*crashes);
         lab.seed = *seed;
         lab.profile = protocol::parse_profile(*profile).value();
-        lab.calm = duration_of(*calm_seconds);
+        lab.calm = *calm;
         std::vector<protocol::DetectorKind> kinds;
         for (std::size_t index = 0; index < protocol::kDetectorNames.size(); ++index) {
             if (!is_chosen(*detectors, protocol::kDetectorNames[index])) continue;
@@ -141,8 +142,7 @@ private:
                 {fmt::format("loss {:g} %", *loss_percent), {.loss = *loss_percent / 100}});
         }
         if (is_chosen(*conditions, "stalls")) {
-            rows.push_back({fmt::format("stalls of {} ms", *stall_ms),
-                            {.stall = std::chrono::milliseconds(*stall_ms)}});
+            rows.push_back({fmt::format("stalls of {} ms", stall.ms()), {.stall = *stall}});
         }
         return rows;
     }

@@ -68,13 +68,13 @@ struct Reachability : OverlayCommand {
     /// All members examine all others before they answer.
     explicit Reachability(const Place& place) : OverlayCommand(place, {.timeout_seconds = 60}) {}
 
-    DecimalOption age_seconds{this, "--age SECONDS",
-                              "Members test again what they know for longer than this.", Preset{5},
-                              Range{0, 3600}};
+    DurationOption age{this,
+                       "--age",
+                       "Members test again what they know for longer than this.",
+                       {.preset = "5s", .min = "0s", .max = "1h", .bare_unit = "s"}};
 
     Attempt<void> run() override {
-        const std::string path =
-            fmt::format("/reachability?age_ms={}", std::llround(*age_seconds * 1000));
+        const std::string path = fmt::format("/reachability?age_ms={}", age.ms());
         return print(GV_TRY(remote.get(path)), reachability_page);
     }
 };

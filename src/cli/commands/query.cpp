@@ -11,7 +11,6 @@ namespace grapevine::cli {
 
 namespace {
 
-constexpr std::int64_t kTimeoutMaxMs = 120'000;
 /// Beyond the time of the query, for the daemon and the connection to it.
 constexpr Duration kDaemonPatience = std::chrono::seconds(10);
 
@@ -71,16 +70,13 @@ struct Query : OverlayCommand {
                        "Only members with this label, as dc=ams, dc!=ams or name=web-*. May be "
                        "repeated; all must match."};
     /// Instead of the timeout of the request.
-    TextOption timeout{this, "--timeout DURATION",
-                       "How long to wait for members that do not answer, up to 2m.", Preset{"2s"}};
+    DurationOption timeout{this,
+                           "--timeout",
+                           "How long to wait for members that do not answer.",
+                           {.preset = "2s", .max = "2m"}};
 
     Attempt<void> run() override {
-        const auto timeout_ms = daemon::parse_duration_ms(*timeout);
-        if (!timeout_ms || *timeout_ms < 1 || *timeout_ms > kTimeoutMaxMs) {
-            return fail(ExitCode::usage, "--timeout: write 1ms to 2m, such as 500ms or 5s",
-                        "see: grapevine query --help");
-        }
-        json::object question{{"name", *name}, {"timeout_ms", *timeout_ms}};
+        json::object question{{"name", *name}, {"timeout_ms", timeout.ms()}};
         if (!filters->empty()) question["filter"] = json::array(filters->begin(), filters->end());
         const std::string bytes =
             file->empty() ? *payload : GV_TRY(read_bytes(*file, kQueryPayloadBytesMax, console));
@@ -103,7 +99,7 @@ struct Query : OverlayCommand {
                         << std::flush;
             return end.is_null() && console.out;
         };
-        const Duration patience = std::chrono::milliseconds(*timeout_ms) + kDaemonPatience;
+        const Duration patience = *timeout + kDaemonPatience;
         GV_TRY_VOID(remote.stream("/queries", patience, take, question));
         if (end.is_null()) {
             return fail(ExitCode::failed, reason.empty() ? std::string("the connection was lost")

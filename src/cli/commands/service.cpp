@@ -33,23 +33,11 @@ ServiceOptions::ServiceOptions(Command* command)
       has_grpc(command, "--grpc", "Check: the health service of gRPC says that it is serving."),
       grpc_service(command, "--grpc-service NAME", "The same check, of this gRPC service."),
       has_grpc_tls(command, "--grpc-tls", "The same check, with TLS."),
-      ttl(command, "--ttl DURATION", "Check: 'service report' is called this often, as 30s."),
-      interval(command, "--interval DURATION", "Between two runs of a check.", Preset{"2s"}),
-      timeout(command, "--check-timeout DURATION", "Of one run.", Preset{"1s"}),
+      ttl(command, "--ttl", "Check: 'service report' is called this often, as 30s."),
+      interval(command, "--interval", "Between two runs of a check.", {.preset = "2s"}),
+      timeout(command, "--check-timeout", "Of one run.", {.preset = "1s"}),
       rise(command, "--rise N", "Good results until it passes.", Preset{2}, Range{1, 100}),
       fall(command, "--fall N", "Bad results until it is critical.", Preset{3}, Range{1, 100}) {}
-
-Attempt<std::int64_t> delay_ms_of(const std::string& text, const std::string& option) {
-    if (const auto duration = daemon::parse_duration_ms(text)) return *duration;
-    return fail(ExitCode::usage, fmt::format("{}: '{}' is not a duration", option, text),
-                "write it as 500ms, 2s or 1m");
-}
-
-Attempt<std::int64_t> milliseconds_of(const std::string& text, const std::string& option) {
-    const std::int64_t duration = GV_TRY(delay_ms_of(text, option));
-    if (duration > 0) return duration;
-    return fail(ExitCode::usage, fmt::format("{} is zero", option), "write it as 500ms, 2s or 1m");
-}
 
 Attempt<json::object> ServiceOptions::body(const std::string& name) const {
     json::object body{{"name", name}, {"port", *port}, {"weight", *weight}};
@@ -61,8 +49,8 @@ Attempt<json::object> ServiceOptions::body(const std::string& name) const {
     if (!metadata->empty()) {
         body["metadata"] = GV_TRY(object_of(*metadata, "write it as --meta path=/api"));
     }
-    const std::int64_t interval_ms = GV_TRY(milliseconds_of(*interval, "--interval"));
-    const std::int64_t timeout_ms = GV_TRY(milliseconds_of(*timeout, "--check-timeout"));
+    const std::int64_t interval_ms = interval.ms();
+    const std::int64_t timeout_ms = timeout.ms();
     const json::object rules{{"interval_ms", interval_ms},
                              {"timeout_ms", std::min(timeout_ms, interval_ms)},
                              {"rise", *rise},
@@ -86,9 +74,8 @@ Attempt<json::object> ServiceOptions::body(const std::string& name) const {
         if (*has_grpc_tls) check["tls"] = true;
         checks.push_back(std::move(check));
     }
-    if (!ttl->empty()) {
-        checks.push_back(
-            json::object{{"type", "ttl"}, {"ttl_ms", GV_TRY(milliseconds_of(*ttl, "--ttl"))}});
+    if (ttl.is_given()) {
+        checks.push_back(json::object{{"type", "ttl"}, {"ttl_ms", ttl.ms()}});
     }
     body["checks"] = std::move(checks);
     return body;
@@ -113,9 +100,9 @@ Texts ServiceOptions::arguments() const {
     if (*has_grpc) words.emplace_back("--grpc");
     add("--grpc-service", *grpc_service);
     if (*has_grpc_tls) words.emplace_back("--grpc-tls");
-    add("--ttl", *ttl);
-    add("--interval", *interval, "2s");
-    add("--check-timeout", *timeout, "1s");
+    add("--ttl", ttl.text(), "0s");
+    add("--interval", interval.text(), "2s");
+    add("--check-timeout", timeout.text(), "1s");
     add("--rise", std::to_string(*rise), "2");
     add("--fall", std::to_string(*fall), "3");
     return words;
@@ -223,11 +210,11 @@ struct ServiceWait : OverlayCommand {
 
     TextOption name{this, "name NAME", "The name of a service.", kRequired};
     NumberOption count{this, "-n,--count N", "How many instances.", Preset{1}, Range{1, 20'000}};
-    TextOption patience{this, "--for DURATION", "How long.", Preset{"1m"}};
+    Deadline timeout{this, "--for", "How long to wait.", {.preset = "1m"}};
     Flag has_readers{this, "--readers", "Also until its readers have these instances."};
 
     Attempt<void> run() override {
-        const std::int64_t wait_ms = GV_TRY(milliseconds_of(*patience, "--for"));
+        const std::int64_t wait_ms = timeout.ms();
         const runtime::SteadyClock clock;
         const Instant end = clock.now() + std::chrono::milliseconds(wait_ms);
         connection.timeout_seconds += static_cast<double>(wait_ms) / 1000;
@@ -315,7 +302,7 @@ void add_service(Commands& commands) {
   grapevine service watch web)");
     family.add<ServiceWait>("wait", "Wait until instances are available.", R"(Examples:
   grapevine service wait db && ./start
-  grapevine service wait web --count 3 --for 5m
+  grapevine service wait web --count 3 --timeout 5m
   grapevine service wait web --count 2 --readers   between two hosts of a deploy)");
     family.add<ServiceCheckNow>("check", "Run the checks of an instance now.", R"(Examples:
   grapevine service check web

@@ -32,20 +32,15 @@ struct ServiceOptions {
     Flag has_grpc;
     TextOption grpc_service;
     Flag has_grpc_tls;
-    TextOption ttl;
-    TextOption interval;
-    TextOption timeout;
+    DurationOption ttl;
+    DurationOption interval;
+    DurationOption timeout;
     NumberOption rise;
     NumberOption fall;
 };
 
 /// "/services/ID"
 std::string service_path(const std::string& id);
-
-/// Of the value of this option; above zero.
-Attempt<std::int64_t> milliseconds_of(const std::string& text, const std::string& option);
-/// The same, and zero is allowed.
-Attempt<std::int64_t> delay_ms_of(const std::string& text, const std::string& option);
 
 /// Changes to the daemon's Unix socket if this user may, because the daemon knows the user there.
 Attempt<void> prefer_socket(Remote& remote);

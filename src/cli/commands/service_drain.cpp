@@ -76,7 +76,7 @@ Attempt<void> check_confirmed(const Attempt<json::value>& tried) {
     return fail(ExitCode::timed_out,
                 fmt::format("not all readers of '{}' have its present list: {}",
                             text_at(answer, "name"), fmt::join(names, "; ")),
-                "see 'grapevine info' on their hosts, or wait longer with --for");
+                "see 'grapevine info' on their hosts, or wait longer with --timeout");
 }
 
 namespace {
@@ -112,10 +112,10 @@ struct ServiceStop : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
     TextOption id{this, "id ID", "The id of an instance on this host.", kRequired, NotEmpty{}};
-    TextOption patience{this, "--for DURATION", "How long to wait for its readers.", Preset{"30s"}};
+    Deadline timeout{this, "--for", "How long to wait for its readers.", {.preset = "30s"}};
 
     Attempt<void> run() override {
-        const std::int64_t wait_ms = GV_TRY(milliseconds_of(*patience, "--for"));
+        const std::int64_t wait_ms = timeout.ms();
         GV_TRY(remote.send_bytes("PUT", service_path(*id) + "/stopping"));
         const json::value answer =
             GV_TRY(await_readers(connection, console, *id, ReaderWait::drain, wait_ms));
@@ -174,22 +174,26 @@ struct ServiceDrain : ServiceMaintenance {
     using ServiceMaintenance::ServiceMaintenance;
 
     TextOption reason{this, "--reason TEXT", "For other operators."};
-    TextOption patience{this, "--for DURATION", "How long to wait for the readers.", Preset{"30s"}};
-    TextOption wait{this, "--wait DURATION",
-                    "Do not wait for the readers. Connected applications are asked to end after "
-                    "this time.",
-                    Excludes{"--for"}};
+    Deadline timeout{this, "--for", "How long to wait for the readers.", {.preset = "30s"}};
+    DurationOption wait{
+        this,
+        "--wait",
+        "Do not wait for the readers. Connected applications are asked to end after "
+        "this time.",
+        {.min = "0s", .excludes = "--for"}};
 
     Attempt<void> run() override {
-        const std::int64_t wait_ms = GV_TRY(milliseconds_of(*patience, "--for"));
+        const std::int64_t wait_ms = timeout.ms();
         json::object body{{"reason", *reason}};
-        if (!wait->empty()) body["drain_ms"] = GV_TRY(delay_ms_of(*wait, "--wait"));
+        if (wait.is_given()) body["drain_ms"] = wait.ms();
+        if (wait.is_given() && timeout.is_given())
+            connection.timeout_seconds = seconds_of(*timeout);
         GV_TRY_VOID(for_overlays([&](const Connection& named) -> Attempt<void> {
             Remote asked(named, console);
             // A user may ask their own programs to end.
-            if (!wait->empty()) GV_TRY_VOID(prefer_socket(asked));
+            if (wait.is_given()) GV_TRY_VOID(prefer_socket(asked));
             json::object sent = body;
-            const auto probed = wait->empty() ? probe(asked) : Attempt<json::value>();
+            const auto probed = wait.is_given() ? Attempt<json::value>() : probe(asked);
             // Without a time, such a daemon would ask programs to end at once.
             if (!probed && probed.error().is_unknown_route()) {
                 console.err << "this daemon is older than 0.3.0: it cannot wait for readers, and "
@@ -199,12 +203,12 @@ struct ServiceDrain : ServiceMaintenance {
             // A daemon that has just answered and is gone now may have begun the drain.
             const Instant now = runtime::SteadyClock().now();
             const bool was_there =
-                wait->empty() && (probed || probed.error().code != ExitCode::unreachable);
+                !wait.is_given() && (probed || probed.error().code != ExitCode::unreachable);
             const Instant end = now + std::chrono::milliseconds(was_there ? wait_ms : 0);
             GV_TRY(over_a_restart(end, {}, [&] { return asked.send("PUT", path(), sent); }));
             return note_services(asked, named, end);
         }));
-        if (!wait->empty()) return print(json::value());
+        if (wait.is_given()) return print(json::value());
         GV_TRY_VOID(await_all(wait_ms));
         return for_overlays([this](const Connection& named) -> Attempt<void> {
             for (const json::value& own : instances(named)) {

@@ -245,13 +245,15 @@ struct ServiceRun : OverlayCommand {
     ListOption program{this, "program PROGRAM", "The program and its arguments, behind --.",
                        kRequired};
     ServiceOptions options{this};
-    TextOption drain{this, "--drain DURATION",
-                     "On SIGTERM: how long requests may still arrive before the program gets it. "
-                     "Default: until the readers of the service have let go, from 1s to 30s."};
+    DurationOption drain{
+        this,
+        "--drain",
+        "On SIGTERM: how long requests may still arrive before the program gets it. "
+        "Default: until the readers of the service have let go, from 1s to 30s.",
+        {.min = "0s"}};
 
     Attempt<void> run() override {
-        const std::int64_t drain_ms =
-            drain->empty() ? kDrainMinMs : GV_TRY(delay_ms_of(*drain, "--drain"));
+        const std::int64_t drain_ms = drain.is_given() ? drain.ms() : kDrainMinMs;
         json::object body = GV_TRY(options.body(*name));
         body["checks"].as_array().push_back(json::object{{"type", "connection"}});
         const PassedSignals signals;
@@ -325,7 +327,7 @@ private:
         Remote asked(named, console);
         Attempt<void> done = prefer_socket(asked);
         if (done) done = registration.stop(asked);
-        if (done && drain->empty()) {
+        if (done && !drain.is_given()) {
             done = check_confirmed(
                 await_readers(named, console, *name, ReaderWait::drain, kDrainMaxMs, stop));
         }

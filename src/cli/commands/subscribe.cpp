@@ -49,19 +49,19 @@ struct Subscribe : OverlayCommand {
                     Choices{"oldest", "now"},
                     Excludes{"--cursor"}};
     NumberOption count{this, "-n,--count N", "End after so many events."};
-    DecimalOption give_up_seconds{this, "--give-up SECONDS",
-                                  "End with exit code 5 if the count is not reached by then.",
-                                  Range{0, 86400.0 * 365}};
+    Deadline timeout{this,
+                     "--give-up",
+                     "End with exit code 5 if the count is not reached by then; 0s: never.",
+                     {.preset = "0s", .min = "0s", .max = "365d", .bare_unit = "s"}};
 
     Attempt<void> run() override {
-        const Duration time_max =
-            *give_up_seconds > 0 ? duration_of(*give_up_seconds) : Duration::max();
+        const Duration time_max = timeout.ms() > 0 ? *timeout : Duration::max();
         auto is_enough = follow_session(time_max);
         if (!is_enough && is_enough.error().is_unknown_route()) is_enough = follow_stream(time_max);
         if (!is_enough) return std::unexpected(is_enough.error());
         if (*is_enough) return {};
         return fail(ExitCode::timed_out, fmt::format("{} of {} events arrived in {} s", received_,
-                                                     *count, *give_up_seconds));
+                                                     *count, seconds_of(*timeout)));
     }
 
 private:
@@ -131,7 +131,7 @@ void add_subscribe(Commands& commands) {
     commands.add<Subscribe>("subscribe", "Follow events.", R"(Examples:
   grapevine subscribe                              everything, from now on
   grapevine subscribe 'deploy.*' --from oldest
-  grapevine subscribe --json --count 1 --give-up 30 deploy.finished
+  grapevine subscribe --json --count 1 --timeout 30s deploy.finished
   grapevine subscribe --cursor 5f2c-1071           continue after this event
 
 It outlasts restarts of the daemon, and prints each event once.)");

@@ -95,12 +95,14 @@ struct SummaryDefine : StatementCommand {
     using StatementCommand::StatementCommand;
 
     TextOption select{this, "select SELECT", "One SELECT.", kRequired};
-    Option<std::optional<std::uint64_t>> expires_in_ms{
-        this, "--expires-in MS", "Milliseconds after which the statement ends; without it, never."};
+    DurationOption expires_in{this,
+                              "--expires-in",
+                              "The statement ends after this time; without it, never.",
+                              {.min = "0s", .bare_unit = "ms"}};
 
     Attempt<void> run() override {
         json::object wanted{{"sql", *select}};
-        if (*expires_in_ms) wanted["expires_in_ms"] = **expires_in_ms;
+        if (expires_in.is_given()) wanted["expires_in_ms"] = expires_in.ms();
         return send("PUT", wanted);
     }
 };

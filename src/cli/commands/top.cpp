@@ -16,14 +16,16 @@ constexpr int kStandardOutput = 1;
 struct Top : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
-    DecimalOption interval_seconds{this, "--interval SECONDS", "Time from one picture to the next.",
-                                   Preset{1}, Range{0.2, 60}};
+    DurationOption interval{this,
+                            "--interval",
+                            "Time from one picture to the next.",
+                            {.preset = "1s", .min = "200ms", .max = "1m", .bare_unit = "s"}};
     NumberOption count{this, "-n,--count N", "End after so many pictures; 0: until Ctrl-C."};
 
     Attempt<void> run() override {
         for (std::uint64_t shown = 0; console.out; ++shown) {
             if (*count > 0 && shown == *count) break;
-            if (shown > 0) std::this_thread::sleep_for(duration_of(*interval_seconds));
+            if (shown > 0) std::this_thread::sleep_for(*interval);
             GV_TRY_VOID(fetch());
             show();
         }

@@ -14,15 +14,17 @@ struct Trace : OverlayCommand {
     TextOption event{this, "event EVENT", "Its id, as grapevine publish --trace prints it.",
                      kRequired};
     TextOption svg_file{this, "--svg FILE", "Write a picture of the tree to this file."};
-    DecimalOption wait_seconds{this, "--wait SECONDS",
-                               "How long to wait for members that do not answer.", Preset{2},
-                               Range{0.001, 30}};
+    Deadline timeout{this,
+                     "--wait",
+                     "How long to wait for members that do not answer.",
+                     {.preset = "2s", .max = "30s", .bare_unit = "s"}};
 
     Attempt<void> run() override {
         const auto id = GV_TRY(attempt(control::parse_event_id(*event, "event"), ExitCode::usage));
         std::string path = fmt::format("/events/{}/{}/{}/trace?patience_ms={}", id.publisher,
-                                       id.epoch, id.sequence, std::llround(*wait_seconds * 1000));
+                                       id.epoch, id.sequence, timeout.ms());
         if (id.channel != 0) path += fmt::format("&channel={}", id.channel);
+        connection.timeout_seconds += seconds_of(*timeout);
         const json::value answer = GV_TRY(remote.get(path));
         if (!svg_file->empty()) {
             GV_TRY_VOID(write_text(*svg_file, trace_svg(answer)));

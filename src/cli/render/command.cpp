@@ -55,8 +55,10 @@ struct Render : OverlayCommand {
                  Excludes{"--dry-run"},
                  Excludes{"--once"}};
     Flag is_respawned{this, "--respawn", "With --exec: start the program again when it ends."};
-    TextOption grace{this, "--grace DURATION", "With --exec: the time from SIGTERM to SIGKILL.",
-                     Preset{"30s"}};
+    DurationOption grace{this,
+                         "--grace",
+                         "With --exec: the time from SIGTERM to SIGKILL.",
+                         {.preset = "30s", .min = "0s"}};
     Flag is_watching{this, "-w,--watch", "With FILE or --dry-run: print again at each change."};
     ListOption services{this, "--service NAME", "With FILE: a list NAME of available instances."};
     ListOption prefixes{this, "--keys PREFIX", "With FILE: a list 'keys' from the shared map."};
@@ -184,8 +186,7 @@ private:
     }
 
     Attempt<void> keep(RenderFiles read, const fs::path& file, const fs::path& folder) {
-        const std::chrono::milliseconds patience(
-            GV_TRY(attempt(daemon::parse_duration_ms(*grace), ExitCode::usage)));
+        const std::chrono::milliseconds patience(grace.ms());
         if (*is_once) GV_TRY_VOID(remote.get(""));
         GV_TRY_VOID(attempt(runtime::make_private_directory(folder)));
         const runtime::FileDescriptor lock = GV_TRY(attempt(runtime::reserve_folder(folder)));
