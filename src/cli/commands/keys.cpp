@@ -119,8 +119,10 @@ struct KeysRotate : OverlayCommand {
                        "Do not wait for this member, by name or id. May be repeated."};
     OperatorFile operator_file{this};
     Flag is_waiting{this, "--wait", "Return when no member uses the old key any more."};
-    DecimalOption give_up_seconds{this, "--give-up SECONDS", "How long to wait.", Preset{600},
-                                  Range{1, 86400}};
+    Deadline timeout{this,
+                     "--give-up",
+                     "With --wait: how long.",
+                     {.preset = "10m", .min = "1s", .max = "1d", .bare_unit = "s"}};
 
     Attempt<void> run() override {
         json::object wanted;
@@ -146,7 +148,7 @@ struct KeysRotate : OverlayCommand {
 private:
     Attempt<json::value> wait_for_end() {
         const runtime::SteadyClock clock;
-        const Instant end = clock.now() + duration_of(*give_up_seconds);
+        const Instant end = clock.now() + *timeout;
         for (;;) {
             json::value answer = GV_TRY(remote.get("/keys"));
             if (truth_at(answer, "is_complete")) return answer;
@@ -156,7 +158,7 @@ private:
                     hindrances.replace(end, 1, "; ");
                 return fail(ExitCode::timed_out,
                             fmt::format("the rotation is at stage {} after {:.0f} s; {}",
-                                        text_at(answer, "stage"), *give_up_seconds, hindrances),
+                                        text_at(answer, "stage"), seconds_of(*timeout), hindrances),
                             "it continues without this command: grapevine keys status");
             }
             std::this_thread::sleep_for(kLookInterval);

@@ -65,7 +65,7 @@ struct StatePut : StateCommand {
     using StateCommand::StateCommand;
 
     TextOption value{this, "value VALUE", "The value; - reads it from standard input.", kRequired};
-    TextOption ttl{this, "--ttl DURATION", "The key is deleted after this time: 30s, 5m, 2h."};
+    DurationOption ttl{this, "--ttl", "The key is deleted after this time: 30s, 5m, 2h."};
     TextOption version{this, "--version VERSION", "Only if the key has this version."};
     Flag must_be_new{this, "--new", "Only if this daemon lacks the key. This is not a lock.",
                      Excludes{"--version"}};
@@ -79,14 +79,7 @@ struct StatePut : StateCommand {
         } else {
             body["value_base64"] = to_base64(as_bytes(bytes));
         }
-        if (!ttl->empty()) {
-            const auto lifetime = daemon::parse_duration_ms(*ttl);
-            if (!lifetime || *lifetime <= 0) {
-                return fail(ExitCode::usage, fmt::format("'{}' is not a time to live", *ttl),
-                            "write it as 30s, 5m or 2h");
-            }
-            body["ttl_ms"] = *lifetime;
-        }
+        if (ttl.is_given()) body["ttl_ms"] = ttl.ms();
         std::string target = path();
         if (*must_be_new || !version->empty()) add_query(target, "version", *version);
         return print(GV_TRY(remote.send("PUT", target, body)));
