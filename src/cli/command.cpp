@@ -3,7 +3,7 @@
 #include <CLI/App.hpp>
 #include <CLI/Validators.hpp>
 #include <cmath>
-#include <fmt/core.h>
+#include <fmt/ranges.h>
 #include <ostream>
 
 namespace grapevine::cli {
@@ -34,6 +34,10 @@ CLI::Validator as_one_pair(const Console& console, const std::string& flag) {
         return std::string();
     };
     return CLI::Validator(warn, "");
+}
+
+void add_sentence(CLI::Option& option, const std::string& sentence) {
+    option.description(option.get_description() + " " + sentence);
 }
 
 }  // namespace
@@ -79,15 +83,17 @@ template <typename T>
 void Option<T>::apply(const Range& range) {
     // Whole numbers are also shown as such.
     if constexpr (std::same_as<T, double> || std::same_as<T, std::optional<double>>) {
-        option_.check(CLI::Range(range.min, range.max));
+        option_.check(CLI::Range(range.min, range.max).description(""));
     } else {
-        option_.check(CLI::Range(std::llround(range.min), std::llround(range.max)));
+        option_.check(CLI::Range(std::llround(range.min), std::llround(range.max)).description(""));
     }
+    add_sentence(option_, fmt::format("From {} to {}.", range.min, range.max));
 }
 
 template <typename T>
 void Option<T>::apply(const Choices& choices) {
-    option_.check(CLI::IsMember(Texts(choices)));
+    option_.check(CLI::IsMember(Texts(choices)).description(""));
+    add_sentence(option_, fmt::format("One of: {}.", fmt::join(choices, " ")));
 }
 
 template <typename T>
@@ -97,7 +103,9 @@ void Option<T>::apply(const Excludes& excludes) {
 
 template <typename T>
 void Option<T>::show_preset() {
-    if constexpr (fmt::is_formattable<T>::value) option_.default_str(fmt::format("{}", value_));
+    if constexpr (fmt::is_formattable<T>::value) {
+        add_sentence(option_, fmt::format("Default: {}.", value_));
+    }
 }
 
 template class Option<bool>;

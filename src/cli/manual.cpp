@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <fmt/core.h>
 
+#include "cli/help.hpp"
+
 namespace grapevine::cli {
 
 namespace {
@@ -43,24 +45,15 @@ std::string page_name(const CLI::App& app) {
 }
 
 std::string synopsis_in_roff(const CLI::App& app) {
-    std::string text = fmt::format("\\fB{}\\fR [OPTIONS]", roff(path_of(app)));
-    for (const CLI::Option* option : app.get_options()) {
-        if (option->get_positional())
-            text += " " + roff(CLI::Formatter().make_option_usage(option));
-    }
-    if (!app.get_subcommands({}).empty()) {
-        text += app.get_require_subcommand_min() > 0 ? " COMMAND" : " [COMMAND]";
-    }
-    return text + "\n";
+    return fmt::format("\\fB{}\\fR {}\n", roff(path_of(app)), roff(usage_of(app)));
 }
 
 std::string options_in_roff(const CLI::App& app) {
     std::string text;
     for (const CLI::Option* option : app.get_options()) {
         if (option->get_group().empty()) continue;  // Hidden in the help too.
-        text += fmt::format(
-            ".TP\n\\fB{}\\fR{}\n{}\n", roff(option->get_name(option->get_positional(), true)),
-            roff(CLI::Formatter().make_option_opts(option)), roff(option->get_description()));
+        text += fmt::format(".TP\n\\fB{}\\fR\n{}\n", roff(label_of(*option)),
+                            roff(explanation_of(*option)));
     }
     if (!app.get_footer().empty()) text += ".PP\n.nf\n" + roff(app.get_footer()) + "\n.fi\n";
     return text;
@@ -83,11 +76,6 @@ std::string commands_in_roff(const CLI::App& app) {
 }
 
 }  // namespace
-
-std::string path_of(const CLI::App& app) {
-    const CLI::App* parent = app.get_parent();
-    return parent == nullptr ? app.get_name() : path_of(*parent) + " " + app.get_name();
-}
 
 std::string manual_of(const CLI::App& app, std::span<const ManualSection> sections) {
     std::string page = fmt::format(

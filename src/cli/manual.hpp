@@ -16,9 +16,6 @@ struct ManualSection {
     std::string_view text;
 };
 
-/// "grapevine record set"
-std::string path_of(const CLI::App& app);
-
 /// The help texts as a page for man(1), in roff. The page of a command includes the commands behind
 /// it; that of the program refers to their pages.
 std::string manual_of(const CLI::App& app, std::span<const ManualSection> sections);

@@ -8,6 +8,7 @@
 
 #include "base/nearest.hpp"
 #include "cli/command.hpp"
+#include "cli/help.hpp"
 #include "cli/manual.hpp"
 
 namespace grapevine::cli {
@@ -29,6 +30,8 @@ constexpr std::string_view kExitCodes = R"(Exit codes of grapevine:
 constexpr std::string_view kEnvironment = R"(Variables that the commands read (flags override them):
 
   GRAPEVINE_URL          the daemon's HTTP API: http://127.0.0.1:9470
+  GRAPEVINE_STATE        without a URL: the state folder of the daemon
+  GRAPEVINE_CONFIG       without both: its configuration file
   GRAPEVINE_TOKEN        access token
   GRAPEVINE_TOKEN_FILE   file with the access token
   GRAPEVINE_OVERLAY      the overlay
@@ -46,21 +49,16 @@ std::string see_help(const CLI::App& app) {
     return fmt::format("see: {} --help", path_of(app));
 }
 
-std::string help_of(const CLI::App& app) {
-    const CLI::App* parent = app.get_parent();
-    return app.help(parent == nullptr ? std::string() : path_of(*parent));
-}
-
 std::vector<CLI::App*> commands_of(CLI::App& app) {
     return app.get_subcommands([](CLI::App*) { return true; });
 }
 
-/// Without the help flag.
+/// Without the help flag and older names.
 Texts flags_of(const CLI::App& app) {
     Texts flags;
     for (const CLI::Option* option : app.get_options()) {
         for (const std::string& name : option->get_lnames()) {
-            if (name != "help") flags.push_back("--" + name);
+            if (name != "help" && !option->get_group().empty()) flags.push_back("--" + name);
         }
     }
     return flags;
@@ -158,13 +156,13 @@ class Program {
 public:
     explicit Program(Console& console)
         : console_(console),
-          root_(
-              "Gossip as a service for the host: which members are in a group, which have failed, "
-              "and events between all.",
-              "grapevine") {
+          root_("Grapevine is service discovery and failure detection without servers.",
+                "grapevine") {
         root_.set_help_flag("-h,--help", "Show this help.");
         root_.set_version_flag("--version", "grapevine " GRAPEVINE_VERSION, "Show the version.");
-        root_.footer("`grapevine COMMAND --help` shows more, with examples.");
+        root_.footer(
+            "`grapevine demo` shows it at work. `grapevine COMMAND --help` shows more, with "
+            "examples.");
         // Otherwise an argument that is also the name of a command would begin that command.
         root_.require_subcommand(0, 1);
         Commands commands({root_, console}, all_);
@@ -200,7 +198,7 @@ public:
             return fail(ExitCode::usage, error.what(), see_help(selected(root_)));
         }
         const auto command = all_.find(&selected(root_));
-        if (command == all_.end()) return show(root_.help());
+        if (command == all_.end()) return show(help_of(root_));
         return std::move(command->second);
     }
 

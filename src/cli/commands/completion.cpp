@@ -87,8 +87,7 @@ std::string fish_script(const std::vector<CommandInfo>& commands) {
 struct Completion : Command {
     using Command::Command;
 
-    TextOption shell{this, "shell SHELL", "bash, zsh or fish.", kRequired,
-                     Choices{"bash", "zsh", "fish"}};
+    TextOption shell{this, "shell SHELL", "Your shell.", kRequired, Choices{"bash", "zsh", "fish"}};
 
     Attempt<void> run() override {
         const auto commands = describe_commands(console);

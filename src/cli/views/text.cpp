@@ -40,7 +40,7 @@ std::string safe_lines(std::string_view text) {
     }
 }
 
-std::string wrapped(std::string_view head, std::string_view text) {
+std::string wrapped(std::string_view head, std::string_view text, std::size_t columns) {
     std::string result;
     std::string line(head);
     bool has_word = false;
@@ -53,7 +53,7 @@ std::string wrapped(std::string_view head, std::string_view text) {
         const std::size_t begin = std::min(text.find_first_not_of(' '), text.size());
         std::string_view word = text.substr(0, text.find_first_of(" \n", begin));
         text.remove_prefix(word.size());
-        if (has_word && word.size() > begin && width_of(line) + width_of(word) > kLineColumns) {
+        if (has_word && word.size() > begin && width_of(line) + width_of(word) > columns) {
             end_line();
             word.remove_prefix(begin);
         }

@@ -22,9 +22,10 @@ std::string safe_lines(std::string_view text);
 /// The width that tables and reports keep to, also in a pipe.
 inline constexpr std::size_t kLineColumns = 80;
 
-/// `head`, then `text` broken at blanks into lines of kLineColumns, each with a line feed. Further
+/// `head`, then `text` broken at blanks into lines of `columns`, each with a line feed. Further
 /// lines are indented by the width of `head`. A longer word, such as a URL, stays whole.
-std::string wrapped(std::string_view head, std::string_view text);
+std::string wrapped(std::string_view head, std::string_view text,
+                    std::size_t columns = kLineColumns);
 
 /// "1 zone", "2 zones".
 std::string counted(std::int64_t count, std::string_view noun);

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <string>
+
+namespace CLI {
+class App;
+class Option;
+}  // namespace CLI
+
+// The text of --help. The parser's own help shows its syntax for types, and breaks no lines.
+namespace grapevine::cli {
+
+/// "grapevine record set"
+std::string path_of(const CLI::App& app);
+
+/// What follows the path of a command: "[OPTIONS] TOPIC [PAYLOAD]".
+std::string usage_of(const CLI::App& app);
+
+/// "-n, --count N", or "TOPIC" of an argument.
+std::string label_of(const CLI::Option& option);
+
+/// Its description, and how it relates to other flags.
+std::string explanation_of(const CLI::Option& option);
+
+/// At most 100 columns wide, if the examples of the command are.
+std::string help_of(const CLI::App& app);
+
+}  // namespace grapevine::cli
