@@ -145,6 +145,18 @@ std::string cure_of_missing(const CLI::App& app) {
     return see_help(app);
 }
 
+/// In `token --url URL list` the flag belongs to `token`, and `list` would ask another daemon.
+Attempt<void> check_no_early_flags(const CLI::App& app) {
+    if (app.get_option_no_throw("--url") == nullptr) return {};
+    for (const CLI::Option* option : app.get_parent()->get_options()) {
+        if (option->count() == 0) continue;
+        return fail(ExitCode::usage,
+                    fmt::format("{} stands before '{}'", option->get_name(), app.get_name()),
+                    fmt::format("write the flags behind '{}'", path_of(app)));
+    }
+    return {};
+}
+
 void describe_into(CLI::App& app, const std::string& path, std::vector<CommandInfo>& into) {
     into.push_back({path, app.get_description(), flags_of(app), names_of_commands(app)});
     for (CLI::App* command : commands_of(app)) {
@@ -199,6 +211,7 @@ public:
         }
         const auto command = all_.find(&selected(root_));
         if (command == all_.end()) return show(help_of(root_));
+        GV_TRY_VOID(check_no_early_flags(selected(root_)));
         return std::move(command->second);
     }
 

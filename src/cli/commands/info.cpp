@@ -73,16 +73,6 @@ struct Info : DaemonCommand {
     }
 };
 
-struct Token : DaemonCommand {
-    using DaemonCommand::DaemonCommand;
-
-    Attempt<void> run() override {
-        return print(
-            json::object{{"token", GV_TRY(remote.token())}},
-            [](const json::value& answer, auto&) { return text_at(answer, "token") + "\n"; });
-    }
-};
-
 }  // namespace
 
 void add_info(Commands& commands) {
@@ -90,8 +80,6 @@ void add_info(Commands& commands) {
   grapevine info
   grapevine info --json --url https://web-1:9470 --ca ca.pem
   grapevine info --retry 10s                       wait for a daemon that is starting)");
-    commands.add<Token>("token", "Print the access token that commands here use.", R"#(Examples:
-  curl -H "Authorization: Bearer $(grapevine token)" http://127.0.0.1:9470/v1/info)#");
 }
 
 }  // namespace grapevine::cli

@@ -1,0 +1,87 @@
+#include "cli/daemon_command.hpp"
+
+namespace grapevine::cli {
+namespace {
+
+std::string token_line(const json::value& answer, const Paint&) {
+    return text_at(answer, "token") + "\n";
+}
+
+std::string tokens_table(const json::value& answer, const Paint& paint) {
+    return table_of(items_at(answer, "tokens"),
+                    {{"ID", "/id"},
+                     {"NAME", "/name"},
+                     {"SCOPES", "/scopes"},
+                     {"OVERLAYS", "/overlays", {}, show_text, kFlowing},
+                     {"SERVICES", "/services", {}, show_text, kFlowing}},
+                    paint);
+}
+
+struct Token : DaemonCommand {
+    using DaemonCommand::DaemonCommand;
+
+    Attempt<void> run() override {
+        return print(json::object{{"token", GV_TRY(remote.token())}}, token_line);
+    }
+};
+
+struct TokenCreate : DaemonCommand {
+    using DaemonCommand::DaemonCommand;
+
+    TextOption name{this, "name NAME", "Who or what uses the token."};
+    ListOption scopes{this, "--scope SCOPE", "What it may do. May be repeated.", kRequired,
+                      Choices{"read", "publish", "admin"}};
+    ListOption overlays{this, "-o,--overlay NAME",
+                        "Only in this overlay. May be repeated. Default: all.", NotEmpty{}};
+    ListOption services{this, "--service NAME",
+                        "It may change only this service; * stands for any text. May be repeated.",
+                        NotEmpty{}};
+
+    Attempt<void> run() override {
+        json::object wanted;
+        wanted["scopes"] = json::array(scopes->begin(), scopes->end());
+        if (!name->empty()) wanted["name"] = *name;
+        if (!overlays->empty())
+            wanted["overlays"] = json::array(overlays->begin(), overlays->end());
+        if (!services->empty())
+            wanted["services"] = json::array(services->begin(), services->end());
+        const json::value created = GV_TRY(remote.send("POST", "/v1/tokens", wanted));
+        if (!*is_json) {
+            console.err << fmt::format("the token is shown only once; its id is {}\n",
+                                       safe_text(text_at(created, "id")));
+        }
+        return print(created, token_line);
+    }
+};
+
+struct TokenList : DaemonCommand {
+    using DaemonCommand::DaemonCommand;
+
+    Attempt<void> run() override { return print(GV_TRY(remote.get("/v1/tokens")), tokens_table); }
+};
+
+struct TokenRevoke : DaemonCommand {
+    using DaemonCommand::DaemonCommand;
+
+    TextOption id{this, "id ID", "As 'grapevine token list' shows it.", kRequired, NotEmpty{}};
+
+    Attempt<void> run() override { return remote.remove("/v1/tokens/" + percent_encoded(*id)); }
+};
+
+}  // namespace
+
+void add_token(Commands& commands) {
+    Commands family = commands.add<Token>(
+        "token", "Print the access token that commands here use, or manage tokens.", R"#(Examples:
+  curl -H "Authorization: Bearer $(grapevine token)" http://127.0.0.1:9470/v1/info)#");
+    family.add<TokenCreate>("create", "Create a token for this daemon, and print it.", R"(Examples:
+  grapevine token create monitor --scope read > monitor.token
+  grapevine token create deployer --scope read --scope publish --overlay prod --service 'web*')");
+    family.add<TokenList>("list", "List the tokens of this daemon, without their secrets.",
+                          R"(Examples:
+  grapevine token list)");
+    family.add<TokenRevoke>("revoke", "Delete a token, and end its streams.", R"(Examples:
+  grapevine token revoke "$ID")");
+}
+
+}  // namespace grapevine::cli
