@@ -56,6 +56,8 @@ ConfigFlags::ConfigFlags(Command* command, Keys keys) {
             ->expected(1)
             ->multi_option_policy(is_many ? Policy::TakeAll : Policy::TakeLast)
             ->group(keys == Keys::all ? group_of(key) : std::string("Settings"));
+        // Otherwise `--bind ADDRESS NAME` takes both words, and keeps the last.
+        if (!is_many && key.alone.empty()) option->allow_extra_args(false);
         if (!key.alone.empty()) option->expected(0, 1)->default_str(std::string(key.alone));
     }
 }

@@ -203,7 +203,7 @@ public:
         } catch (const CLI::CallForVersion& version) {
             return show(std::string(version.what()) + "\n");
         } catch (const CLI::RequiredError& error) {
-            // In `--bind ADDRESS NAME --json` the second word is the argument that seems missing.
+            // In `--seed ADDRESS NAME --json` the second word is the argument that seems missing.
             if (limit_flags_to_one_value(selected(root_))) return parse(arguments);
             return fail(ExitCode::usage, error.what(), cure_of_missing(selected(root_)));
         } catch (const CLI::ParseError& error) {
