@@ -18,6 +18,7 @@ ROOT = HERE.parent.parent
 sys.path[:0] = [str(ROOT / "tests" / "system"), str(ROOT / "tests" / "conformance" / "gossiperl")]
 
 import daemons                          # noqa: E402  pylint: disable=wrong-import-position
+import help_text                        # noqa: E402  pylint: disable=wrong-import-position
 from harness import Agent, wait_until   # noqa: E402  pylint: disable=wrong-import-position
 
 Json = dict[str, Any]
@@ -131,6 +132,8 @@ def is_flag_accepted(program: str, path: str, flag: str) -> bool:
 
 def parse_help(text: str) -> Json:
     """Names of commands; flags and positionals with what is said of their values."""
+    if "\n  -h, --help" in text:  # Since 0.4.0.
+        return help_text.parse(text)
     command: Json = {"commands": [], "flags": {}, "positionals": []}
     section = ""
     lines = text.partition("\nExamples:")[0].splitlines()
