@@ -3,11 +3,13 @@
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import tempfile
 import time
 import unittest
+import urllib.request
 
 from daemons import BINARY, environment, run
 
@@ -15,13 +17,13 @@ LIMIT_SECONDS = 150
 
 
 def processes_with(text):
-    """Ids of processes whose command line contains `text`."""
+    """Ids of processes whose environment contains `text`."""
     found = []
     for entry in pathlib.Path("/proc").iterdir():
         if not entry.name.isdigit():
             continue
         try:
-            if text in (entry / "cmdline").read_bytes().decode(errors="replace"):
+            if text in (entry / "environ").read_bytes().decode(errors="replace"):
                 found.append(int(entry.name))
         except OSError:
             pass  # It has ended meanwhile.
@@ -44,13 +46,23 @@ class Demo(unittest.TestCase):
                                 env=environment(TMPDIR=self.folder.name))
 
     def test_numbers_are_plausible(self):
-        code, out, err = run("demo", "--members", "5", "--seconds", "2", "--json",
-                             timeout=LIMIT_SECONDS, TMPDIR=self.folder.name)
+        code, out, err = run("demo", "--members", "5", "--seconds", "0", "--json",
+                             timeout=LIMIT_SECONDS, TMPDIR=self.folder.name, PATH="/nonexistent",
+                             GRAPEVINE_URL="unix:/nonexistent", GRAPEVINE_STATE="/nonexistent")
         self.assertEqual(code, 0, err)
         numbers = json.loads(out)
         self.assertEqual(set(numbers), {
             "members", "converged_ms", "events_published", "events_delivered", "events_expected",
-            "gaps", "detected_first_ms", "detected_last_ms", "rejoined_ms"})
+            "gaps", "detected_first_ms", "detected_last_ms", "rejoined_ms", "steps"})
+        steps = numbers["steps"]
+        self.assertEqual(list(steps), ["crash", "silence", "rollout"])
+        for step in steps.values():
+            self.assertLess(step["requests_failed"], step["requests"], err)
+            self.assertIn(f"{step['requests_failed']} of {step['requests']} failed", err)
+        self.assertIn("crashed", " ".join(steps["crash"]["status"]))
+        self.assertIn("d3 is dead", " ".join(steps["silence"]["status"]))
+        self.assertEqual(steps["rollout"]["requests_failed"], 0, err)
+        self.assertIn("3 of 3 instances", steps["rollout"]["status"][0])
         self.assertEqual(numbers["members"], 5)
         self.assertEqual(numbers["gaps"], 0)
         self.assertGreater(numbers["events_published"], 0)
@@ -64,11 +76,27 @@ class Demo(unittest.TestCase):
         self.assertLessEqual(numbers["detected_first_ms"], numbers["detected_last_ms"])
         self.assert_nothing_remains()
 
-    def test_two_members_suffice(self):
-        code, out, err = run("demo", "--members", "2", "--seconds", "0", "--json",
-                             timeout=LIMIT_SECONDS, TMPDIR=self.folder.name)
-        self.assertEqual(code, 0, err)
-        self.assertEqual(json.loads(out)["members"], 2)
+    def test_with_two_members_its_link_and_commands_work_until_ctrl_c(self):
+        demo = self.enterContext(self.start("--members", "2"))
+        self.addCleanup(demo.kill)
+        shown = ""
+        for line in demo.stdout:
+            shown += line
+            if "until Ctrl-C" in line:
+                break
+        commands = shown.partition("another terminal:\n")[2].splitlines()[:-1]
+        self.assertEqual(len(commands), 4, shown)
+        tried = subprocess.run(["sh", "-c", "\n".join(commands)], env=environment(), text=True,
+                               capture_output=True, check=True)
+        self.assertRegex(tried.stdout, r"(?s)3 of 3 instances.*web-3.*v2.*crashed")
+        origin, code = re.search(r"(http://\S+)/ui/#login=(\S+)", shown).groups()
+        login = urllib.request.Request(f"{origin}/v1/logins/redeem",
+                                       json.dumps({"code": code}).encode(),
+                                       {"Content-Type": "application/json"})
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(login) as answer:
+            self.assertIn("token", json.load(answer))
+        demo.send_signal(signal.SIGINT)
+        self.assertEqual(demo.wait(LIMIT_SECONDS), 0, demo.stdout.read())
         self.assert_nothing_remains()
 
     def interrupt(self, number, after):
@@ -92,19 +120,17 @@ class Demo(unittest.TestCase):
         return code
 
     def test_ctrl_c_while_it_starts_leaves_nothing(self):
-        self.assertEqual(self.interrupt_early(signal.SIGINT, "starting d"), 1)
+        self.assertEqual(self.interrupt_early(signal.SIGINT, "Starting"), 1)
 
     def test_sigterm_in_the_middle_leaves_nothing(self):
-        self.assertEqual(self.interrupt_early(signal.SIGTERM, "is killed"), 1)
-
-    def test_ctrl_c_at_the_end_is_success(self):
-        self.assertEqual(self.interrupt(signal.SIGINT, "until Ctrl-C")[0], 0)
+        self.assertEqual(self.interrupt_early(signal.SIGTERM, "are frozen"), 1)
 
     def test_even_sigkill_leaves_no_process(self):
         demo = self.start("--members", "3")
         for line in demo.stdout:
-            if "events are flowing" in line:
+            if "are frozen" in line:
                 break
+        self.assertGreaterEqual(len(processes_with(self.folder.name)), 10)
         demo.kill()
         demo.wait()
         demo.stdout.close()

@@ -1,15 +1,19 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <csignal>
+#include <deque>
 #include <functional>
 #include <thread>
-#include <unistd.h>
 
 #include "base/size.hpp"
+#include "base/text/shell.hpp"
 #include "cli/command.hpp"
+#include "cli/demo/demo_caller.hpp"
 #include "cli/demo/demo_cluster.hpp"
+#include "cli/demo/demo_server.hpp"
 #include "cli/demo/demo_traffic.hpp"
-#include "cli/demo/demo_view.hpp"
+#include "cli/status/report.hpp"
+#include "cli/status/report_view.hpp"
 
 namespace grapevine::cli {
 
@@ -17,25 +21,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// After these times a step has failed. They are many times what a step takes on an idle host,
-// because the demo must also work on a busy laptop or in CI.
-constexpr Duration kReadyMax = 20s;
-constexpr Duration kConvergedMax = 30s;
-constexpr Duration kDetectedMaxFast = 15s;
-constexpr Duration kDetectedMaxLan = 60s;
-constexpr Duration kReturnedMax = 30s;
-constexpr Duration kDrainMax = 10s;
-
-/// The time with events before a daemon is killed: long enough to see them.
-constexpr Duration kCalm = 3s;
-/// Before its death the victim publishes nothing for this time: an event that only this daemon has
-/// would be lost.
-constexpr Duration kLastMoments = DemoLedger::kSettle + 100ms;
-constexpr Duration kPauseAfterDeath = 1s;
-
-constexpr std::chrono::milliseconds kFrame(100);
+/// After this time a wait has failed. It is many times what a step takes on an idle host, because
+/// the demo must also work on a busy laptop or in CI.
+constexpr Duration kDemoWaitMax = 60s;
 /// Between two looks at a time that is measured.
-constexpr std::chrono::milliseconds kMeasureInterval(10);
+constexpr Duration kMeasureInterval = 10ms;
+/// Requests are counted for so long after a fault is known, to show that no more fail.
+constexpr Duration kAftermath = 1s;
+constexpr std::size_t kDemoServers = 3;
 
 volatile std::sig_atomic_t g_signal = 0;
 
@@ -57,13 +50,14 @@ struct Demo : Command {
     using Command::Command;
 
     NumberOption members{this, "--members N", "How many daemons.", Preset{5}, Range{2, 20}};
-    Option<std::optional<double>> seconds{this, "--seconds S",
-                                          "End so long after the last step, instead of at Ctrl-C.",
-                                          Range{0, 86400}};
+    DurationOption seconds{this,
+                           "--seconds",
+                           "End so long after the last step, instead of at Ctrl-C.",
+                           {.min = "0s", .max = "1d", .bare_unit = "s"}};
     TextOption profile{this, "--profile PROFILE", "How fast failures are detected.", Preset{"fast"},
                        Choices{"fast", "lan"}};
-    DecimalOption rate{this, "--rate R", "Events per second, over all daemons.", Preset{20},
-                       Range{0.1, 200}};
+    DecimalOption rate{this, "--rate R", "Events per second that the daemons exchange meanwhile.",
+                       Preset{20}, Range{0.1, 200}};
     Flag is_json{this, "--json",
                  "Print one JSON object to standard output at the end, and everything else to "
                  "standard error."};
@@ -71,44 +65,38 @@ struct Demo : Command {
     Attempt<void> run() override;
 };
 
-/// Whether the whole picture fits on the terminal: a line for each daemon, and about twenty more.
-bool can_draw(const Demo& demo) {
-    const Console& console = demo.console;
-    const bool is_terminal = *demo.is_json ? console.is_err_terminal : console.is_out_terminal;
-    const std::size_t rows = terminal_rows(*demo.is_json ? STDERR_FILENO : STDOUT_FILENO);
-    return is_terminal && rows >= *demo.members + 22;
-}
-
+/// Performs the steps, and prints what they have measured. The caller uses the first daemon.
 class Story {
 public:
     Story(const Demo& demo, DemoCluster& cluster)
         : demo_(demo),
+          out_(*demo.is_json ? demo.console.err : demo.console.out),
+          paint_(*demo.is_json ? demo.console.err_paint() : demo.console.out_paint()),
           cluster_(cluster),
           traffic_(cluster, *demo.rate),
-          view_(*demo.is_json ? demo.console.err : demo.console.out, can_draw(demo),
-                *demo.is_json ? demo.console.err_paint() : demo.console.out_paint()),
-          victim_(cluster.size() / 2) {
-        picture_.title =
-            fmt::format("Grapevine demo: {} daemons on this host, profile {}, state in {}",
-                        cluster.size(), *demo.profile, cluster.folder().string());
-        for (std::size_t index = 0; index < cluster.size(); ++index) {
-            picture_.names.push_back(cluster.name(index));
+          victim_(std::min<std::size_t>(2, cluster.size() - 1)) {
+        for (std::size_t number = 1; number <= kDemoServers; ++number) {
+            servers_.emplace_back(cluster, number % cluster.size(), fmt::format("web-{}", number));
         }
     }
 
     Attempt<void> tell() {
-        GV_TRY_VOID(assemble());
-        GV_TRY_VOID(kill_one());
-        GV_TRY_VOID(bring_it_back());
+        GV_TRY_VOID(start_daemons());
+        GV_TRY_VOID(start_service());
+        GV_TRY_VOID(crash_program());
+        GV_TRY_VOID(silence_host());
+        GV_TRY_VOID(restart_host());
+        GV_TRY_VOID(roll_out());
         GV_TRY_VOID(stay());
-        return drain();
+        return count_events();
     }
 
     /// After `tell`, whether it worked or not.
     void finish() {
+        caller_.reset();
         traffic_.stop();
-        draw();
         cluster_.stop_all(10s);
+        servers_.clear();
     }
 
     /// A time is null if the demo did not get that far.
@@ -122,7 +110,8 @@ public:
                 {"gaps", counts.gaps},
                 {"detected_first_ms", detected_first_ms_},
                 {"detected_last_ms", detected_last_ms_},
-                {"rejoined_ms", rejoined_ms_}};
+                {"rejoined_ms", rejoined_ms_},
+                {"steps", steps_}};
     }
 
 private:
@@ -132,180 +121,247 @@ private:
         for (std::size_t index = 0; index < cluster_.size(); ++index) traffic_.assign(index, part);
     }
 
-    Attempt<void> assemble() {
-        begun_at_ = traffic_.now();
+    Attempt<void> start_daemons() {
+        say(fmt::format(
+            "Starting {} daemons on this machine, with the profile {}. Each stands for a host.",
+            cluster_.size(), *demo_.profile));
+        const Instant begun = traffic_.now();
         traffic_.start();
-        GV_TRY_VOID(cluster_.start(0));
-        GV_TRY_VOID(until_ready(0));
-        for (std::size_t index = 1; index < cluster_.size(); ++index) {
+        for (std::size_t index = 0; index < cluster_.size(); ++index) {
             GV_TRY_VOID(cluster_.start(index));
+            if (index == 0) GV_TRY_VOID(until_ready(0));  // It is the seed of the others.
         }
-        for (std::size_t index = 1; index < cluster_.size(); ++index) {
+        for (std::size_t index = 1; index < cluster_.size(); ++index)
             GV_TRY_VOID(until_ready(index));
-        }
-        GV_TRY_VOID(wait("waiting for all to see each other", kConvergedMax,
-                         "not all daemons saw all others alive",
-                         [this] { return is_converged(); }));
-        converged_ms_ = to_ms(traffic_.now() - begun_at_);
-        note(fmt::format("all {} daemons see each other, {} ms after the first was started",
-                         cluster_.size(), converged_ms_.as_int64()));
+        GV_TRY_VOID(wait("the daemons did not find each other", [this] { return is_converged(); }));
+        converged_ms_ = to_ms(traffic_.now() - begun);
         assign_all(Part::publishes);
-        return pass("events are flowing", kCalm);
+        return {};
     }
 
-    Attempt<void> kill_one() {
-        const std::string& name = cluster_.name(victim_);
-        traffic_.assign(victim_, Part::receives);
-        GV_TRY_VOID(pass(fmt::format("{} is about to be killed", name), kLastMoments));
+    Attempt<void> start_service() {
+        caller_.emplace(cluster_.dns(0), traffic_.clock());
+        for (DemoServer& server : servers_) GV_TRY_VOID(server.start("v1"));
+        for (DemoServer& server : servers_) GV_TRY_VOID(until_called(server, "v1"));
+        say(fmt::format(
+            "Three web servers run on {}, {} and {}. A caller on {} sends {} requests a second.",
+            host_of(servers_[0]), host_of(servers_[1]), host_of(servers_[2]), cluster_.name(0),
+            kDemoRequestsPerSecond));
+        say(fmt::format("For each it asks DNS for {}, and it never retries.", kDemoServiceName));
+        GV_TRY(show_status());
+        return {};
+    }
+
+    Attempt<void> crash_program() {
+        DemoServer& server = servers_.front();
+        GV_TRY_VOID(begin_step(
+            fmt::format("A program crashes: {} on {} is killed.", server.id(), host_of(server))));
         const Instant killed_at = traffic_.now();
-        cluster_.kill(victim_);
-        traffic_.assign(victim_, Part::none);
-        note(fmt::format("{} is killed (SIGKILL: it cannot say that it leaves)", name));
-        const Duration limit = *demo_.profile == "fast" ? kDetectedMaxFast : kDetectedMaxLan;
-        GV_TRY_VOID(wait(fmt::format("waiting for the others to notice that {} is dead", name),
-                         limit, fmt::format("not all survivors noticed that {} is dead", name),
-                         [this] { return sightings_of_death().size() + 1 == cluster_.size(); }));
-        const auto seen = sightings_of_death();
-        detected_first_ms_ = to_ms(*std::ranges::min_element(seen) - killed_at);
-        detected_last_ms_ = to_ms(*std::ranges::max_element(seen) - killed_at);
-        note(fmt::format("the first survivor noticed after {} ms, the last after {} ms",
-                         detected_first_ms_.as_int64(), detected_last_ms_.as_int64()));
-        return pass("the survivors continue", kPauseAfterDeath);
+        server.signal(SIGKILL);
+        const Duration known = GV_TRY(until_unlisted(server, killed_at));
+        GV_TRY_VOID(end_step("crash", known, "knew after"));
+        GV_TRY_VOID(server.start("v1"));
+        GV_TRY_VOID(until_called(server, "v1"));
+        say(fmt::format("   {} is started again.", server.id()));
+        return {};
     }
 
-    Attempt<void> bring_it_back() {
+    Attempt<void> silence_host() {
         const std::string& name = cluster_.name(victim_);
+        // An event that only this daemon has would be lost.
+        traffic_.assign(victim_, Part::receives);
+        GV_TRY_VOID(pass(DemoLedger::kSettle + 100ms));
+        GV_TRY_VOID(begin_step(
+            fmt::format("A host falls silent: {} and its web server are frozen.", name)));
+        const Instant frozen_at = traffic_.now();
+        cluster_.freeze(victim_);
+        for (DemoServer* server : servers_of_victim()) server->signal(SIGSTOP);
+        traffic_.assign(victim_, Part::none);
+        const Duration known = GV_TRY(until_unlisted(*servers_of_victim().front(), frozen_at));
+        std::vector<Instant> seen;
+        GV_TRY_VOID(wait(fmt::format("not all daemons noticed that {} is dead", name), [&] {
+            seen = sightings_of_death();
+            return seen.size() + 1 == cluster_.size();
+        }));
+        detected_first_ms_ = to_ms(std::ranges::min(seen) - frozen_at);
+        detected_last_ms_ = to_ms(std::ranges::max(seen) - frozen_at);
+        return end_step("silence", known, "knew after");
+    }
+
+    Attempt<void> restart_host() {
+        const std::string& name = cluster_.name(victim_);
+        cluster_.kill(victim_);
+        for (DemoServer* server : servers_of_victim()) server->kill();
         const Instant started_at = traffic_.now();
         GV_TRY_VOID(cluster_.start(victim_));
-        note(fmt::format("{} is started again, with the same state folder", name));
         GV_TRY_VOID(until_ready(victim_));
-        GV_TRY_VOID(wait(fmt::format("waiting until all see {} again", name), kReturnedMax,
-                         fmt::format("not all daemons saw {} again", name),
+        GV_TRY_VOID(wait(fmt::format("not all daemons saw {} again", name),
                          [this] { return is_converged(); }));
         rejoined_ms_ = to_ms(traffic_.now() - started_at);
-        note(fmt::format("{} has returned: all see each other {} ms after its start", name,
-                         rejoined_ms_.as_int64()));
         traffic_.assign(victim_, Part::publishes);
+        for (DemoServer* server : servers_of_victim()) {
+            GV_TRY_VOID(server->start("v1"));
+            GV_TRY_VOID(until_called(*server, "v1"));
+        }
+        say(fmt::format("   {} is started again.", name));
         return {};
+    }
+
+    Attempt<void> roll_out() {
+        GV_TRY_VOID(begin_step(
+            "A new version is rolled out: each server is drained, stopped and replaced."));
+        Duration slowest{};
+        for (DemoServer& server : servers_) {
+            const Instant stopped_at = traffic_.now();
+            server.stop();
+            const Duration known = GV_TRY(until_unlisted(server, stopped_at));
+            slowest = std::max(slowest, known);
+            GV_TRY_VOID(wait(server.id() + " did not stop", [&] { return server.has_ended(); }));
+            GV_TRY_VOID(server.start("v2"));
+            GV_TRY_VOID(until_called(server, "v2"));
+            say(fmt::format("   {} answers with v2.", server.id()));
+        }
+        return end_step("rollout", slowest, "knew of each drain within");
     }
 
     Attempt<void> stay() {
-        has_ended_ = true;
-        if (!*demo_.seconds) {
-            show_hints();
-            return pass("it runs until Ctrl-C", Duration::max());
+        const Connection first = cluster_.connection(0).value();
+        const json::value login =
+            GV_TRY(Remote(first, plain_console_).send("POST", "/v1/logins", json::object()));
+        say(fmt::format("\nThe dashboard (the link works once, for {} minutes):\n   {}{}",
+                        number_at(login, "expires_in_s") / 60, first.url, text_at(login, "path")));
+        say(fmt::format(
+            "Try in another terminal:\n   export GRAPEVINE_URL={} GRAPEVINE_TOKEN_FILE={}",
+            first.url, shell_word(first.token_file)));
+        for (const char* command : {"status", "service show web", "history"}) {
+            say(fmt::format("   {} {}", shell_word(cluster_.program().string()), command));
         }
-        const double seconds = **demo_.seconds;
-        if (seconds >= 5) show_hints();
-        return pass(fmt::format("it runs for {} s", seconds), duration_of(seconds));
+        const bool has_end = demo_.seconds.is_given();
+        say(has_end ? fmt::format("The demo ends in {}.", demo_.seconds.text())
+                    : "The demo runs until Ctrl-C.");
+        const auto stayed = pass(has_end ? *demo_.seconds : Duration::max());
+        const bool is_interrupted = g_signal != 0;
+        g_signal = 0;
+        return is_interrupted ? Attempt<void>() : stayed;
     }
 
-    /// Gives the last events time to arrive.
-    Attempt<void> drain() {
+    Attempt<void> count_events() {
         assign_all(Part::receives);
-        // One event may be under way.
-        std::this_thread::sleep_for(kFrame);
-        g_signal = 0;
-        GV_TRY_VOID(wait("waiting for the last events", kDrainMax, "not all events were delivered",
+        GV_TRY_VOID(wait("not all events were delivered",
                          [this] { return traffic_.counts().is_complete(); }));
         const DemoCounts counts = traffic_.counts();
-        note(render_counts(counts));
-        if (counts.gaps > 0) {
+        if (counts.gaps > 0)
             return fail(ExitCode::failed, fmt::format("{} gaps were reported", counts.gaps));
-        }
-        if (!counts.publish_failure.empty()) {
-            return fail(ExitCode::failed, counts.publish_failure);
-        }
+        if (!counts.publish_failure.empty()) return fail(ExitCode::failed, counts.publish_failure);
+        say(fmt::format(
+            "\nMeanwhile the daemons exchanged {} events; half arrived within {}, 99 % within {}.",
+            counts.published, format_round_trip(counts.latency_median.value_or(0s) / 1us),
+            format_round_trip(counts.latency_p99.value_or(0s) / 1us)));
         return {};
+    }
+
+    Attempt<void> begin_step(const std::string& title) {
+        before_step_ = GV_TRY(await_open_requests());
+        say("\n" + paint_(Style::strong, fmt::format("{}. {}", steps_.size() + 1, title)));
+        return {};
+    }
+
+    Attempt<void> end_step(std::string_view name, Duration known, std::string_view knew) {
+        say(fmt::format("   caller:   {} {}", knew, format_age(to_ms(known))));
+        GV_TRY_VOID(pass(kAftermath));
+        const CallerState after = GV_TRY(await_open_requests());
+        const std::uint64_t requests = after.ended - before_step_.ended;
+        const std::uint64_t failed = after.failed - before_step_.failed;
+        say(fmt::format("   requests: {} of {} failed", failed, requests));
+        const Texts status = GV_TRY(show_status());
+        steps_[name] = {{"known_ms", to_ms(known)},
+                        {"requests", requests},
+                        {"requests_failed", failed},
+                        {"status", json::array(status.begin(), status.end())}};
+        return {};
+    }
+
+    /// Prints and returns the headlines of `grapevine status` on the host of the caller.
+    Attempt<Texts> show_status() {
+        const Connection first = cluster_.connection(0).value();
+        Remote remote(first, plain_console_);
+        const json::value report = GV_TRY(report_on_daemon(remote));
+        std::string_view label = "status:";
+        for (const std::string& line : report_headlines(report, paint_)) {
+            say(fmt::format("   {:<10}{}", std::exchange(label, ""), line));
+        }
+        return report_headlines(report, Paint(false));
+    }
+
+    Attempt<CallerState> await_open_requests() {
+        const std::uint64_t begun = caller_->state().begun;
+        GV_TRY_VOID(wait("a request did not end", [&] { return caller_->state().ended >= begun; }));
+        return caller_->state();
+    }
+
+    /// Returns the time from `since` until an answer of DNS lacked the server.
+    Attempt<Duration> until_unlisted(const DemoServer& server, Instant since) {
+        CallerState seen;
+        GV_TRY_VOID(wait("DNS did not drop " + server.id(), [&] {
+            seen = caller_->state();
+            return seen.listed_at > since && std::ranges::count(seen.listed, server.port()) == 0;
+        }));
+        return seen.listed_at - since;
+    }
+
+    Attempt<void> until_called(DemoServer& server, const std::string& version) {
+        GV_TRY_VOID(wait(server.id() + " did not start", [&] { return server.is_serving(); }));
+        return wait("the caller did not find " + server.id(), [&] {
+            CallerState seen = caller_->state();
+            return std::ranges::count(seen.listed, server.port()) > 0 &&
+                   seen.pages[server.port()] == version;
+        });
     }
 
     Attempt<void> until_ready(std::size_t index) {
-        Failure failure;
-        GV_TRY_VOID(wait(fmt::format("starting {}", cluster_.name(index)), kReadyMax,
-                         fmt::format("{} did not become ready", cluster_.name(index)),
-                         [this, index, &failure] {
-                             const auto is_ready = cluster_.is_ready(index);
-                             if (!is_ready) failure = is_ready.error();
-                             return !is_ready || *is_ready;
-                         }));
-        if (!failure.message.empty()) return std::unexpected(failure);
-        return {};
+        return wait(cluster_.name(index) + " did not start",
+                    [&] { return cluster_.is_ready(index); });
     }
 
-    /// Draws until `is_true`. Fails with `complaint` after `limit`.
-    Attempt<void> wait(std::string what, Duration limit, const std::string& complaint,
-                       const std::function<bool()>& is_true) {
-        const Instant until = traffic_.now() + limit;
-        picture_.waiting_for = std::move(what);
-        while (!is_true()) {
-            GV_TRY_VOID(look());
-            if (traffic_.now() >= until) {
-                return fail(ExitCode::failed,
-                            fmt::format("{} within {} s ({}; {} views alive)", complaint,
-                                        to_ms(limit) / 1000, render_counts(traffic_.counts()),
-                                        render_views(traffic_.sightings())),
-                            "is the host very busy? try again, or start a daemon yourself and read "
-                            "its log: grapevine agent");
-            }
-            std::this_thread::sleep_for(kMeasureInterval);
+    Attempt<void> wait(const std::string& complaint,
+                       const std::function<Attempt<bool>()>& is_true) {
+        const Instant until = traffic_.now() + kDemoWaitMax;
+        while (traffic_.now() < until) {
+            if (GV_TRY(is_true())) return {};
+            GV_TRY_VOID(pass(kMeasureInterval));
         }
-        picture_.waiting_for.clear();
-        return {};
+        return fail(ExitCode::failed, fmt::format("{} within {} s", complaint, kDemoWaitMax / 1s),
+                    "is the host very busy? try again with --profile lan");
     }
 
-    Attempt<void> pass(std::string what, Duration duration) {
+    /// Lets time pass. Fails if the demo cannot continue.
+    Attempt<void> pass(Duration duration) {
         const Instant begun = traffic_.now();
-        picture_.waiting_for = std::move(what);
         while (traffic_.now() - begun < duration) {
-            if (has_ended_ && g_signal != 0) return {};
-            GV_TRY_VOID(look());
-            std::this_thread::sleep_for(std::min<Duration>(kFrame, duration));
-        }
-        picture_.waiting_for.clear();
-        return {};
-    }
-
-    /// Draws the next picture if it is due. Fails if the demo cannot continue.
-    Attempt<void> look() {
-        if (g_signal != 0) {
-            return fail(ExitCode::failed, fmt::format("ended by {} before the last step",
-                                                      g_signal == SIGINT ? "Ctrl-C" : "a signal"));
-        }
-        GV_TRY_VOID(cluster_.check());
-        if (const Instant now = traffic_.now(); now - drawn_at_ >= kFrame) {
-            drawn_at_ = now;
-            draw();
+            if (g_signal != 0) {
+                return fail(ExitCode::failed,
+                            fmt::format("ended by {} before the last step",
+                                        g_signal == SIGINT ? "Ctrl-C" : "a signal"));
+            }
+            GV_TRY_VOID(cluster_.check());
+            std::this_thread::sleep_for(std::min<Duration>(duration, 100ms));
         }
         return {};
     }
 
-    void draw() {
-        picture_.addresses.clear();
-        for (std::size_t index = 0; index < cluster_.size(); ++index) {
-            const auto connection = cluster_.connection(index);
-            picture_.addresses.push_back(connection ? connection->url : std::string());
+    void say(const std::string& line) { out_ << line << "\n" << std::flush; }
+
+    [[nodiscard]] const std::string& host_of(const DemoServer& server) const {
+        return cluster_.name(server.host());
+    }
+
+    /// One, or two if there are only two hosts.
+    std::vector<DemoServer*> servers_of_victim() {
+        std::vector<DemoServer*> found;
+        for (DemoServer& server : servers_) {
+            if (server.host() == victim_) found.push_back(&server);
         }
-        picture_.sightings = traffic_.sightings();
-        picture_.counts = traffic_.counts();
-        view_.show(picture_, traffic_.now());
-    }
-
-    void note(const std::string& text) {
-        picture_.story.push_back(
-            fmt::format("{:6.1f} s {}", seconds_of(traffic_.now() - begun_at_), text));
-    }
-
-    void show_hints() {
-        const auto connection = cluster_.connection(0);
-        if (!connection) return;
-        // Short lines, because a line that is cut at the width of the terminal cannot be copied.
-        const std::string program = cluster_.program().string();
-        picture_.hints = {"Try in another terminal:",
-                          fmt::format("  export GRAPEVINE_URL={}", connection->url),
-                          fmt::format("  export GRAPEVINE_TOKEN_FILE={}", connection->token_file),
-                          fmt::format("  {} members --watch", program),
-                          fmt::format("  {} subscribe", program),
-                          fmt::format("  {} publish hello 'to all of you'", program)};
+        return found;
     }
 
     [[nodiscard]] bool is_converged() const {
@@ -328,18 +384,21 @@ private:
     }
 
     const Demo& demo_;
+    std::ostream& out_;
+    Paint paint_;
+    /// Without the user's variables, which may name another daemon.
+    const Console plain_console_{out_, demo_.console.err, demo_.console.in, {}};
     DemoCluster& cluster_;
     DemoTraffic traffic_;
-    DemoView view_;
-    DemoPicture picture_;
+    std::size_t victim_;  ///< The host that falls silent.
+    std::deque<DemoServer> servers_;
+    std::optional<DemoCaller> caller_;
+    CallerState before_step_;
+    json::object steps_;
     json::value converged_ms_;
     json::value detected_first_ms_;
     json::value detected_last_ms_;
     json::value rejoined_ms_;
-    std::size_t victim_;
-    Instant begun_at_{};
-    Instant drawn_at_{};
-    bool has_ended_ = false;
 };
 
 Attempt<void> Demo::run() {
@@ -352,13 +411,28 @@ Attempt<void> Demo::run() {
     return told;
 }
 
+struct DemoServe : Command {
+    using Command::Command;
+
+    NumberOption port{this, "--port PORT", "Where it listens, on 127.0.0.1.", kRequired,
+                      Range{1, 65535}};
+    TextOption text{this, "--text TEXT", "The answer to every request.", Preset{"hello"}};
+
+    Attempt<void> run() override {
+        return serve_demo_page(static_cast<std::uint16_t>(*port), *text);
+    }
+};
+
 }  // namespace
 
 void add_demo(Commands& commands) {
-    commands.add<Demo>("demo", "Start several daemons on this host, and watch them.", R"(Examples:
+    Commands demo = commands.add<Demo>(
+        "demo", "Show a web service through a crash, a silent host and a deploy.", R"(Examples:
   grapevine demo                                   until Ctrl-C
-  grapevine demo --members 8 --seconds 5
-  grapevine demo --seconds 3 --json 2>/dev/null    numbers for a script)");
+  grapevine demo --members 8 --profile lan
+  grapevine demo --seconds 0 --json 2>/dev/null    numbers for a script)");
+    demo.add<DemoServe>("server", "Run the small web server of the demo.", R"(Examples:
+  grapevine demo server --port 8080 --text v3)");
 }
 
 }  // namespace grapevine::cli

@@ -25,9 +25,11 @@ constexpr std::size_t kLogTailLines = 5;
 /// Our environment must not configure the daemons, and they are not services of systemd. An empty
 /// variable counts as not set.
 std::vector<std::pair<std::string, std::string>> environment_for_daemons() {
-    std::vector<std::pair<std::string, std::string>> environment = {{"NOTIFY_SOCKET", ""}};
+    std::vector<std::pair<std::string, std::string>> environment = {{"NOTIFY_SOCKET", ""},
+                                                                    {"RUNTIME_DIRECTORY", ""}};
     for (const auto& [name, value] : daemon::sources_of_process().environment) {
-        if (name.starts_with("GRAPEVINE_")) environment.emplace_back(name, "");
+        if (name.starts_with("GRAPEVINE_") && name != "GRAPEVINE_CONFIG")
+            environment.emplace_back(name, "");
     }
     return environment;
 }
@@ -92,6 +94,9 @@ Attempt<void> DemoCluster::write_config(std::size_t index) {
     const std::string text = fmt::format(
         "name = \"{0}\"\n"
         "state = \"state\"\n"
+        "services = \"services.d\"\n"
+        "[dns]\n"
+        "bind = \"127.0.0.1:0\"\n"
         "[http]\n"
         "bind = \"127.0.0.1:0\"\n"
         "[overlay.{1}]\n"
@@ -106,20 +111,27 @@ Attempt<void> DemoCluster::write_config(std::size_t index) {
     return attempt(runtime::write_file_atomic(daemon.folder / "grapevine.toml", as_bytes(text)));
 }
 
+Attempt<runtime::ChildProcess> DemoCluster::spawn(std::size_t index,
+                                                  std::vector<std::string> arguments) const {
+    const fs::path& folder = daemons_[index].folder;
+    arguments.insert(arguments.begin(), program_.string());
+    auto environment = environment_;
+    environment.emplace_back("GRAPEVINE_CONFIG", (folder / "grapevine.toml").string());
+    const auto log = runtime::OutputTarget::to_file(folder / "log");
+    return attempt(runtime::ChildProcess::spawn({.arguments = std::move(arguments),
+                                                 .environment = std::move(environment),
+                                                 .standard_output = log,
+                                                 .standard_error = log,
+                                                 .group = runtime::ProcessOptions::Group::own}));
+}
+
 Attempt<void> DemoCluster::start(std::size_t index) {
     Daemon& daemon = daemons_[index];
     GV_TRY_VOID(write_config(index));
     // Of an earlier run: its addresses are wrong now.
     std::error_code error;
     fs::remove(daemon.folder / "state" / "run.json", error);
-    const auto log = runtime::OutputTarget::to_file(daemon.folder / "log");
-    daemon.process = GV_TRY(attempt(
-        runtime::ChildProcess::spawn({.arguments = {program_.string(), "agent", "--config",
-                                                    (daemon.folder / "grapevine.toml").string()},
-                                      .environment = environment_,
-                                      .standard_output = log,
-                                      .standard_error = log,
-                                      .group = runtime::ProcessOptions::Group::own})));
+    daemon.process = GV_TRY(spawn(index, {"agent"}));
     daemon.should_run = true;
     return {};
 }
@@ -132,14 +144,20 @@ Attempt<bool> DemoCluster::is_ready(std::size_t index) {
     const json::value document = json_or_null(as_text(*content));
     const std::string http = text_at(document, "http");
     const std::string overlay = text_at(value_at(document, "overlays"), kDemoOverlay);
-    if (http.empty() || overlay.empty()) {
+    const auto dns = Endpoint::parse(text_at(document, "dns"));
+    if (!dns || http.empty() || overlay.empty()) {
         return fail(ExitCode::failed,
                     fmt::format("{} wrote a run.json without addresses", daemon.name));
     }
     daemon.overlay_address = overlay;
+    daemon.dns = *dns;
     const std::lock_guard lock(mutex_);
     daemon.url = http.starts_with("http") ? http : fmt::format("http://{}", http);
     return true;
+}
+
+void DemoCluster::freeze(std::size_t index) {
+    daemons_[index].process->signal(SIGSTOP);
 }
 
 void DemoCluster::kill(std::size_t index) {
@@ -149,7 +167,7 @@ void DemoCluster::kill(std::size_t index) {
         const std::lock_guard lock(mutex_);
         daemon.url.clear();
     }
-    if (daemon.process) daemon.process->signal(SIGKILL);
+    daemon.process.reset();
 }
 
 Attempt<void> DemoCluster::check() {
@@ -169,7 +187,9 @@ Attempt<void> DemoCluster::check() {
 void DemoCluster::stop_all(Duration patience) {
     for (Daemon& daemon : daemons_) {
         daemon.should_run = false;
-        if (daemon.process) daemon.process->signal(SIGTERM);
+        if (!daemon.process) continue;
+        daemon.process->signal(SIGTERM);
+        daemon.process->signal(SIGCONT);
     }
     const runtime::SteadyClock clock;
     const Instant until = clock.now() + patience;

@@ -43,6 +43,14 @@ public:
     /// ended, with the last lines of its log.
     Attempt<bool> is_ready(std::size_t index);
 
+    /// Runs this program with `arguments` beside that daemon: its requests go there, and its
+    /// output goes to that log.
+    [[nodiscard]] Attempt<runtime::ChildProcess> spawn(std::size_t index,
+                                                       std::vector<std::string> arguments) const;
+
+    /// With SIGSTOP: it answers nothing, and its ports stay open.
+    void freeze(std::size_t index);
+
     /// With SIGKILL.
     void kill(std::size_t index);
 
@@ -57,6 +65,10 @@ public:
     [[nodiscard]] const std::filesystem::path& folder() const { return folder_.path(); }
     [[nodiscard]] const std::filesystem::path& program() const { return program_; }
 
+    [[nodiscard]] std::string log_tail(std::size_t index) const;
+    /// Known when it is ready.
+    [[nodiscard]] const Endpoint& dns(std::size_t index) const { return daemons_[index].dns; }
+
     /// How to reach its API; nothing while it is not ready. From any thread.
     [[nodiscard]] std::optional<Connection> connection(std::size_t index) const;
 
@@ -66,6 +78,7 @@ private:
         std::filesystem::path folder;
         std::optional<runtime::ChildProcess> process;
         bool should_run = false;
+        Endpoint dns;
         std::string url;              ///< Empty while it is not ready; guarded by `mutex_`.
         std::string overlay_address;  ///< Empty before the first start.
     };
@@ -73,7 +86,6 @@ private:
     DemoCluster(std::size_t members, std::string profile, runtime::TemporaryDirectory folder,
                 std::filesystem::path program);
     Attempt<void> write_config(std::size_t index);
-    [[nodiscard]] std::string log_tail(std::size_t index) const;
 
     runtime::TemporaryDirectory folder_;
     std::filesystem::path program_;

@@ -51,6 +51,7 @@ public:
     /// `[observer][member]`
     [[nodiscard]] std::vector<std::vector<Sighting>> sightings() const;
     [[nodiscard]] DemoCounts counts() const;
+    [[nodiscard]] const runtime::SteadyClock& clock() const { return clock_; }
     [[nodiscard]] Instant now() const { return clock_.now(); }
 
 private:

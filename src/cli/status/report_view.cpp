@@ -188,4 +188,14 @@ std::string short_report(const json::value& report, const Paint& paint, std::siz
            "\n";
 }
 
+std::vector<std::string> report_headlines(const json::value& report, const Paint& paint) {
+    std::vector<std::string> lines = {verdict_line(report, paint)};
+    lines.front().pop_back();
+    for (const Placed& problem : all_placed(report, "problems")) {
+        lines.push_back(fmt::format("{}: {}{}", problem.text("severity"), problem.prefix(),
+                                    problem.text("text")));
+    }
+    return lines;
+}
+
 }  // namespace grapevine::cli

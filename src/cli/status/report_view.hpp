@@ -3,6 +3,7 @@
 #include <boost/json/value.hpp>
 #include <cstddef>
 #include <string>
+#include <vector>
 
 #include "cli/views/text.hpp"
 
@@ -14,5 +15,8 @@ std::string status_report_page(const boost::json::value& report, const Paint& pa
 
 /// The same if it has at most `lines` lines. Otherwise the verdict and as many headlines as fit.
 std::string short_report(const boost::json::value& report, const Paint& paint, std::size_t lines);
+
+/// The verdict, and one line for each problem. Without line feeds.
+std::vector<std::string> report_headlines(const boost::json::value& report, const Paint& paint);
 
 }  // namespace grapevine::cli
