@@ -19,12 +19,12 @@ PATIENCE = 60
 
 
 def tolerating(pause):
-    """Flags of a member that gossips fast, but suspects others only after this much silence.
+    """Flags of a member with the default detector, which tolerates this much silence.
 
     The profile `fast` alone declares a member dead after 150 ms, and a busy machine stops a
     process for longer than that.
     """
-    return ("--profile", "fast", "--detector", "phi", "--phi-pause", pause)
+    return ("--profile", "fast", "--ring-pause", pause)
 
 
 # For tests in which no member dies.

@@ -169,7 +169,7 @@ class Reader:
             codes.extend(code for code in [terminal.exit_code(0)] if code is not None)
             shown = terminal.shown()
             return bool(codes) or " is ready on " in shown or "until Ctrl-C" in shown \
-                or terminal.has_answer()
+                or (terminal.command != "grapevine demo" and terminal.has_answer())
 
         text = terminal.command
         if not wait_until(is_up, self._patience):
@@ -273,7 +273,7 @@ class Reader:
                 f"labels = {{ {labels} }}", f"[overlay.{before.overlay}]", 'bind = "0.0.0.0:9471"',
                 f'seeds = ["{seed}:9471"]', f'keys = ["{KEY}"]', 'profile = "fast"',
                 # A busy machine must not make a member count as dead.
-                'detector = "phi"', 'phi_pause = "1h"', settings)))
+                'ring_pause = "1h"', settings)))
         for name, _ in before.hosts:
             starting.append(self._terminal(name))
             starting[-1].begin("systemctl start grapevine")

@@ -63,8 +63,7 @@ class Config(unittest.TestCase):
                                        for daemon in self.daemons} == {0, 1}))
         self.ok(self.daemons[0].run("config", "return"))
         self.assertTrue(until(lambda: self.all_run(0)))
-        # A profile also sets the pause of the detector, unless the proposal names one.
-        self.ok(self.propose("retention_age=10m", "profile=lan", "phi_pause=1h"))
+        self.ok(self.propose("retention_age=10m", "profile=lan"))
         self.assertTrue(until(lambda: self.all_run(2)))
         lines = self.ok(self.daemons[1].run("query", "config", "--json", "--timeout",
                                             "50s")).splitlines()

@@ -279,7 +279,7 @@ class Loopback(HostTest):
         self.write("near.toml", service("near", 'address = "localhost"'))
         self.write("far.toml", service("far", 'address = "192.0.2.7"'))
         self.write("plain.toml", service("plain"))
-        self.configure(OVERLAY + 'detector = "phi"\nphi_pause = "1h"\n')
+        self.configure(OVERLAY + 'ring_pause = "1h"\n')
         self.start_in_own_network()
 
         def conditions_with(name, *more):

@@ -8,7 +8,7 @@ import { join } from "node:path";
 /** The wait for something that must happen. Only a failing test waits this long. */
 export const kPatienceMs = 60_000;
 const kStepMs = 50;
-export const kSlowDeaths = ["--profile", "fast", "--detector", "phi", "--phi-pause", "3s"];
+export const kSlowDeaths = ["--profile", "fast", "--ring-pause", "3s"];
 
 export function programPath(): string {
   const path = process.env["GRAPEVINE"] ?? "";
