@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import secrets
 import signal
 import subprocess
@@ -64,7 +65,10 @@ class World(contextlib.ExitStack):
         """STOP looks like the death of the host."""
         self._runs.pop(name, None)
         self._daemons[name].process.send_signal(signal.Signals[f"SIG{how}"])
-        if how != "STOP":
+        if how == "STOP":
+            # Its other threads answer until one of them has taken the signal.
+            os.waitpid(self._daemons[name].process.pid, os.WUNTRACED)
+        else:
             self._daemons[name].process.wait(PATIENCE_SECONDS)
 
     def http(self, on: str, path: str, method: str = "GET", body: Any = None) -> Any:

@@ -5,6 +5,7 @@ import json
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -146,7 +147,10 @@ class Group(RenderTest):
         # The host dies that has posted so far.
         first = max(self.renders, key=lambda name: self.renders[name].read("log").count(" ran"))
         self.renders.pop(first).process.kill()
-        self.daemons.pop(first).kill()
+        # After a kill its machine would refuse datagrams, and its services would stay for a while.
+        silent = self.daemons.pop(first)
+        self.addCleanup(silent.kill)
+        silent.process.send_signal(signal.SIGSTOP)
         self.expect_message(rf"(?s)^ERROR: {first} is dead, .*\n  web has 2 of ",
                             [f"member:{first}"])
         self.expect_alerts(("MemberDead", f'id="member:{first}"'),

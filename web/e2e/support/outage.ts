@@ -54,7 +54,7 @@ export class Outage {
 
   /** Returns when the first daemon lists all five problems and the drain. */
   async break(): Promise<void> {
-    this.hosts["db-1"].kill();
+    this.hosts["db-1"].signal("SIGSTOP");
     process.kill(this.payments, "SIGKILL");
     this.isWebBroken = true;
     this.render("lb-2", "echo 'nginx: [emerg] bind() to port 443 failed' >&2; exit 1");
