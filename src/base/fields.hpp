@@ -388,7 +388,17 @@ std::optional<Error> write_fields(Bytes& out, const Value& value) {
     return writer.error();
 }
 
-/// The bytes of a value. Asserts that it keeps all rules of its format.
+/// The bytes of a value, or the first rule that it breaks. `over_limit` above `bytes_max`.
+template <typename Value>
+Result<Bytes> try_encode_fields(const Value& value, std::size_t bytes_max = kNoCountMax) {
+    Bytes bytes;
+    if (const auto error = write_fields(bytes, value)) return std::unexpected(*error);
+    if (bytes.size() > bytes_max) return std::unexpected(Error{Error::Code::over_limit, "size"});
+    return bytes;
+}
+
+/// Asserts that the value keeps all rules of its format. If a user or a stored row can break one,
+/// use `try_encode_fields`.
 template <typename Value>
 Bytes encode_fields(const Value& value) {
     Bytes bytes;

@@ -62,7 +62,7 @@ inline constexpr std::size_t kCheckNetworksMax = 64;
 /// Bytes of a value of the metadata.
 /// At the limit: refused.
 inline constexpr std::size_t kServiceValueBytesMax = 512;
-/// Bytes of the target of a check, and of each argument of its command.
+/// Bytes of the target and method of a check, and of each argument of its command.
 /// At the limit: refused.
 inline constexpr std::size_t kCheckTextBytesMax = 1024;
 /// Bytes that are kept of the output of a check.

@@ -398,8 +398,12 @@ Outcome<ServiceSpec> completed(ServiceSpec spec) {
                       "give the address at which it runs, the same on all hosts that check it",
                       "address");
     }
-    for (std::size_t index = 0; index < spec.checks.size(); ++index)
-        GV_TRY_VOID(check_target(spec.checks[index], fmt::format("checks[{}].target", index)));
+    for (std::size_t index = 0; index < spec.checks.size(); ++index) {
+        const ServiceCheck& check = spec.checks[index];
+        GV_TRY_VOID(check_target(check, fmt::format("checks[{}].target", index)));
+        GV_TRY_VOID(
+            check_text(fmt::format("checks[{}].method", index), check.method, kCheckTextBytesMax));
+    }
     return spec;
 }
 

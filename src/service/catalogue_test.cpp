@@ -46,14 +46,14 @@ struct CatalogueTest : testing::Test {
         catalogue.take_member(now, {id, name, status});
     }
     void put(MemberId host, const std::string& id, const PublishedInstance& instance) {
-        take(host, id, encode(instance));
+        take(host, id, encode(instance).value());
     }
     void say(MemberId host, std::vector<std::pair<std::uint32_t, Status>> statuses,
              bool is_restarting = false, Duration age = {}) {
         PublishedStatuses published;
         published.is_restarting = is_restarting;
         for (const auto& [number, status] : statuses) published.add(number, status);
-        take(host, "", encode(published), age);
+        take(host, "", encode(published).value(), age);
     }
     void pass(Duration duration) {
         now += duration;
@@ -386,7 +386,7 @@ TEST_F(CatalogueTest, a_member_that_never_knew_a_host_counts_its_grace_from_the_
     put(kOther, "web-1", {1, "web", "", 8080, 1, {}, {}});
     say(kOther, {{1, Status::passing}}, true, 20s);
     EXPECT_EQ(available("web"), Texts()) << "it has no address";
-    catalogue.take_entry(now, {{kOther, EntryKind::host}, encode(host)});
+    catalogue.take_entry(now, {{kOther, EntryKind::host}, encode(host).value()});
     pass(9'999ms);
     EXPECT_EQ(available("web"), Texts{"away/web-1"});
     pass(1ms);
@@ -397,10 +397,11 @@ TEST_F(CatalogueTest, a_member_that_never_knew_a_host_counts_its_grace_from_the_
 TEST_F(CatalogueTest, the_description_of_a_host_is_opened_once_and_only_when_it_is_no_member) {
     int opened = 0;
     serve(kOther);
-    catalogue.take_entry(now, {.name = {kOther, EntryKind::host}, .open = [&] {
-                                   ++opened;
-                                   return std::optional(encode(HostDescription{"described"}));
-                               }});
+    catalogue.take_entry(now,
+                         {.name = {kOther, EntryKind::host}, .open = [&] {
+                              ++opened;
+                              return std::optional(encode(HostDescription{"described"}).value());
+                          }});
     member(kOther, control::MemberStatus::dead);
     EXPECT_EQ(opened, 0);
     catalogue.forget_member(now, kOther);
@@ -464,7 +465,7 @@ TEST_F(CatalogueTest, checks_of_consuls_clients_and_of_hosts_change_rows_but_no_
                                .exceptions = {{1, Status::critical}},
                                .has_notes = true,
                                .checks = {{1, {Status::critical, Status::critical}}}};
-    take(kOther, "", encode(statuses));
+    take(kOther, "", encode(statuses).value());
     drain();
     const auto row = [&] { return catalogue.find("web")->rows().at(0); };
     const auto rises = [&](const auto& change) {
@@ -473,10 +474,10 @@ TEST_F(CatalogueTest, checks_of_consuls_clients_and_of_hosts_change_rows_but_no_
         return row()->index > index && drain().empty();
     };
     const auto note = [&](const std::string& id, const InstanceNote& content) {
-        catalogue.take_entry(now, {{kOther, EntryKind::note, id}, encode(content)});
+        catalogue.take_entry(now, {{kOther, EntryKind::note, id}, encode(content).value()});
     };
     statuses.checks[0].second[0] = Status::passing;
-    EXPECT_TRUE(rises([&] { take(kOther, "", encode(statuses)); }));
+    EXPECT_TRUE(rises([&] { take(kOther, "", encode(statuses).value()); }));
     EXPECT_TRUE(rises([&] { note("web-1", {.number = 1, .text = "refused"}); }));
     EXPECT_EQ(row()->consul->checks,
               (std::vector<control::ListedCheck>{
@@ -487,7 +488,7 @@ TEST_F(CatalogueTest, checks_of_consuls_clients_and_of_hosts_change_rows_but_no_
     EXPECT_EQ(row()->host->checks,
               (std::vector<control::ListedCheck>{
                   {.id = "disk", .status = Status::critical, .output = "full"}}));
-    EXPECT_FALSE(rises([&] { take(kOther, "", encode(statuses)); }));
+    EXPECT_FALSE(rises([&] { take(kOther, "", encode(statuses).value()); }));
 }
 
 }  // namespace

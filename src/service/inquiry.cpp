@@ -42,10 +42,11 @@ std::uint64_t fingerprint_of(const control::ServiceList& list, MemberId host) {
     return sum;
 }
 
-Bytes encode(const Inquiry& inquiry) {
+Result<Bytes> encode(const Inquiry& inquiry) {
     Bytes bytes;
     FieldWriter writer{Writer(bytes)};
     inquiry_fields(writer, inquiry);
+    if (const auto& error = writer.error()) return std::unexpected(*error);
     return bytes;
 }
 
@@ -57,10 +58,11 @@ Result<Inquiry> decode_inquiry(ByteView bytes) {
     return inquiry;
 }
 
-Bytes encode(const std::vector<control::ReaderView>& readers) {
+Result<Bytes> encode(const std::vector<control::ReaderView>& readers) {
     Bytes bytes;
     FieldWriter writer{Writer(bytes)};
     readers_fields(writer, readers);
+    if (const auto& error = writer.error()) return std::unexpected(*error);
     return bytes;
 }
 

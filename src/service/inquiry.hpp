@@ -28,10 +28,10 @@ struct Inquiry {
 /// Of the available instances on `host`, or on all. Equal on daemons that agree about them.
 [[nodiscard]] std::uint64_t fingerprint_of(const control::ServiceList& list, MemberId host);
 
-[[nodiscard]] Bytes encode(const Inquiry& inquiry);
+[[nodiscard]] Result<Bytes> encode(const Inquiry& inquiry);
 Result<Inquiry> decode_inquiry(ByteView bytes);
 /// At most kReadersNamedMax, without their host.
-[[nodiscard]] Bytes encode(const std::vector<control::ReaderView>& readers);
+[[nodiscard]] Result<Bytes> encode(const std::vector<control::ReaderView>& readers);
 Result<std::vector<control::ReaderView>> decode_readers(ByteView bytes);
 
 }  // namespace grapevine::service

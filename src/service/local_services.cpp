@@ -84,7 +84,8 @@ void LocalServices::add(Instant now, Registration registration,
     Instance& instance = instances_[id];
     instance.registration = std::move(registration);
     const control::ServiceSpec& spec = instance.registration.spec;
-    instance.published = encode(publication_of(spec, instance.registration.number));
+    // `room_for` or `ServiceStore::load` has refused what cannot be encoded.
+    instance.published = encode(publication_of(spec, instance.registration.number)).value();
     instance.is_stopping = false;
     instance.report_stored_at.clear();
     health_.add(now, id, spec.checks, memories);
@@ -121,7 +122,15 @@ Outcome<std::vector<std::string>> LocalServices::room_for(const Registration& wa
     if (const Registration* const held = find(spec.id);
         held != nullptr && held->is_file && !wanted.is_file)
         return defined_by_file(spec.id, "change it there, or choose another id");
-    std::size_t bytes = encode(publication_of(spec, 0)).size();
+    const auto published = encode(publication_of(spec, 0));
+    if (!published) {
+        return refuse(Refusal::Code::over_limit,
+                      "the service cannot be published: " + describe(published.error()),
+                      fmt::format("it may have {} bytes: shorten its tags, metadata and policy",
+                                  kServiceBytesMax),
+                      "metadata");
+    }
+    std::size_t bytes = published->size();
     if (bytes > kServiceBytesMax) {
         return refuse(
             Refusal::Code::over_limit, fmt::format("the service has {} bytes", bytes),

@@ -175,7 +175,7 @@ void NoteWriter::advance(Instant now) {
     if (now >= conditions_due_) publish_conditions(now);
 }
 
-void NoteWriter::add_entries(MemberId self, Entries& entries) const {
+void NoteWriter::add_entries(MemberId self, EncodedEntries& entries) const {
     for (const auto& [id, kept] : notes_) entries[{self, EntryKind::note, id}] = encode(kept.note);
     if (bulletin_ != Bulletin()) entries[{self, EntryKind::bulletin}] = encode(bulletin_);
 }

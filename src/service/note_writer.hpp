@@ -54,7 +54,7 @@ public:
 
     /// Rises whenever `add_entries` may add something else.
     [[nodiscard]] std::uint64_t version() const { return version_; }
-    void add_entries(MemberId self, Entries& entries) const;
+    void add_entries(MemberId self, EncodedEntries& entries) const;
     /// As they are now, also if they are not published yet.
     [[nodiscard]] std::vector<control::Condition> conditions() const;
     [[nodiscard]] const std::vector<Dismissal>& dismissals() const { return bulletin_.dismissals; }

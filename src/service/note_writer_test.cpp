@@ -37,8 +37,10 @@ struct NoteWriterTest : testing::Test {
         }
     }
     [[nodiscard]] Entries entries() const {
+        EncodedEntries encoded;
+        writer->add_entries(kSelf, encoded);
         Entries all;
-        writer->add_entries(kSelf, all);
+        for (const auto& [name, content] : encoded) all.emplace(name, content.value());
         return all;
     }
     [[nodiscard]] InstanceNote note() const {
@@ -150,7 +152,7 @@ TEST_F(NoteWriterTest, a_slow_start_keeps_its_minute_over_a_restart_of_the_daemo
     put("ttl");
     report(Status::critical, "closed");
     start({{{kSelf, EntryKind::note, "web"},
-            encode(InstanceNote{1, Status::critical, NoteKind::starting, kStartMs})}});
+            encode(InstanceNote{1, Status::critical, NoteKind::starting, kStartMs}).value()}});
     pass(Health::kOpeningMax - 1s);
     EXPECT_EQ(note().kind, NoteKind::starting);
     pass(NoteWriter::kPauseMin);
@@ -252,7 +254,7 @@ TEST_F(NoteWriterTest, a_thousand_hosts_that_get_a_condition_at_once_do_not_floo
 
 TEST(Notes, what_is_cut_short_is_refused_and_later_fields_are_ignored) {
     const Bulletin bulletin{{condition("bad", "nginx")}, {{"new disk", 5}}, {{kSelf, "web", 6}}};
-    Bytes bytes = encode(bulletin);
+    Bytes bytes = encode(bulletin).value();
     for (std::size_t size = 0; size < bytes.size(); ++size)
         EXPECT_FALSE(decode_bulletin(ByteView(bytes).first(size))) << size;
     bytes.push_back(1);
@@ -261,6 +263,20 @@ TEST(Notes, what_is_cut_short_is_refused_and_later_fields_are_ignored) {
 
 TEST(Notes, a_line_is_not_cut_within_a_character) {
     EXPECT_EQ(one_line("ab\u00e4\u00e4\u00e4", 6), "ab...");
+}
+
+TEST(Bulletins, a_field_or_a_sum_above_its_limit_is_not_encoded) {
+    Bulletin bulletin{.drain = {{std::string(kDrainReasonBytesMax + 1, 'r')}}};
+    EXPECT_FALSE(encode(bulletin));
+    bulletin.drain->reason.pop_back();
+    const std::string id(kServiceTextBytesMax, 'i');
+    const std::string text(1024, 't');
+    bulletin.dismissals.assign(kDismissalsMax, {kSelf, id, kStartMs});
+    bulletin.conditions.assign(kBulletinConditionsMax,
+                               {"container_engine_failing", id, "error", text, text, kStartMs});
+    EXPECT_TRUE(encode(bulletin));
+    for (control::Condition& condition : bulletin.conditions) condition.name = id;
+    EXPECT_FALSE(encode(bulletin));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/fields.hpp"
+#include "base/text/shorten.hpp"
 #include "control/reported_conditions.hpp"
 #include "service/consul_fields.hpp"
 
@@ -71,20 +72,15 @@ std::string one_line(std::string_view text, std::size_t bytes_max) {
         if (!is_blank || (!line.empty() && line.back() != ' ')) line += is_blank ? ' ' : letter;
     }
     if (line.ends_with(' ')) line.pop_back();
-    if (line.size() <= bytes_max) return line;
-    constexpr std::string_view kCutMark = "...";
-    std::size_t end = bytes_max - kCutMark.size();
-    // Not within a character of UTF-8.
-    while (end > 0 && (static_cast<unsigned char>(line[end]) & 0xC0U) == 0x80U) --end;
-    line.resize(end);
-    return line += kCutMark;
+    shorten(line, bytes_max);
+    return line;
 }
 
-Bytes encode(const InstanceNote& note) {
-    return encode_fields(note);
+Result<Bytes> encode(const InstanceNote& note) {
+    return try_encode_fields(note, kEntryContentBytes);
 }
-Bytes encode(const Bulletin& bulletin) {
-    return encode_fields(bulletin);
+Result<Bytes> encode(const Bulletin& bulletin) {
+    return try_encode_fields(bulletin, kEntryContentBytes);
 }
 
 Result<InstanceNote> decode_note(ByteView bytes) {

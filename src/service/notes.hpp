@@ -70,8 +70,8 @@ struct Bulletin {
 /// `text` in one line of at most `bytes_max` bytes. What is cut ends with "...".
 [[nodiscard]] std::string one_line(std::string_view text, std::size_t bytes_max);
 
-[[nodiscard]] Bytes encode(const InstanceNote& note);
-[[nodiscard]] Bytes encode(const Bulletin& bulletin);
+[[nodiscard]] Result<Bytes> encode(const InstanceNote& note);
+[[nodiscard]] Result<Bytes> encode(const Bulletin& bulletin);
 /// Fields that later releases add at the end are ignored.
 Result<InstanceNote> decode_note(ByteView bytes);
 Result<Bulletin> decode_bulletin(ByteView bytes);

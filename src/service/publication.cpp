@@ -175,7 +175,7 @@ PublishedInstance publication_of(const control::ServiceSpec& spec, std::uint32_t
             std::move(consul)};
 }
 
-Bytes encode(const PublishedInstance& instance) {
+Result<Bytes> encode(const PublishedInstance& instance) {
     InstanceEntry entry{instance};
     entry.first.tags.clear();
     for (const std::string& tag : instance.tags) {
@@ -188,19 +188,19 @@ Bytes encode(const PublishedInstance& instance) {
                                    instance.metadata.end());
         entry.first.metadata.resize(kFirstTagsMax);
     }
-    if (!instance.consul) return encode_fields(entry);
+    if (!instance.consul) return try_encode_fields(entry, kEntryContentBytes);
     for (const std::string& tag : instance.consul->given.tags) {
         const auto place = std::ranges::upper_bound(instance.tags, tag) - instance.tags.begin();
         entry.tag_order.push_back(static_cast<std::uint8_t>(place));
     }
-    return encode_fields(entry);
+    return try_encode_fields(entry, kEntryContentBytes);
 }
-Bytes encode(const PublishedStatuses& statuses) {
-    return encode_fields(statuses);
+Result<Bytes> encode(const PublishedStatuses& statuses) {
+    return try_encode_fields(statuses, kEntryContentBytes);
 }
 
-Bytes encode(const HostDescription& host) {
-    return encode_fields(host);
+Result<Bytes> encode(const HostDescription& host) {
+    return try_encode_fields(host, kEntryContentBytes);
 }
 
 Result<PublishedInstance> decode_instance(ByteView bytes) {

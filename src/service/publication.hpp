@@ -12,6 +12,7 @@
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
 #include "base/ids.hpp"
+#include "base/limits.hpp"
 #include "base/service_keys.hpp"
 #include "control/services.hpp"
 #include "control/state.hpp"
@@ -31,6 +32,8 @@
 namespace grapevine::service {
 
 inline constexpr std::string_view kPrefix = kServiceKeyPrefix;
+/// The room in a value of the map, beside a public key and a signature.
+inline constexpr std::size_t kEntryContentBytes = kStateValueBytesMax - 32 - 64;
 
 using Status = control::ServiceStatus;
 using control::is_available;
@@ -89,9 +92,10 @@ struct HostDescription {
 [[nodiscard]] PublishedInstance publication_of(const control::ServiceSpec& spec,
                                                std::uint32_t number);
 
-[[nodiscard]] Bytes encode(const PublishedInstance& instance);
-[[nodiscard]] Bytes encode(const PublishedStatuses& statuses);
-[[nodiscard]] Bytes encode(const HostDescription& host);
+/// These refuse a field above its limit, and more than kEntryContentBytes in all.
+[[nodiscard]] Result<Bytes> encode(const PublishedInstance& instance);
+[[nodiscard]] Result<Bytes> encode(const PublishedStatuses& statuses);
+[[nodiscard]] Result<Bytes> encode(const HostDescription& host);
 /// Fields that later releases add at the end are ignored.
 Result<PublishedInstance> decode_instance(ByteView bytes);
 Result<PublishedStatuses> decode_statuses(ByteView bytes);
@@ -112,6 +116,8 @@ struct EntryName {
 };
 /// The contents of entries, without their signatures.
 using Entries = std::map<EntryName, Bytes>;
+/// The same before it is known whether each could be encoded.
+using EncodedEntries = std::map<EntryName, Result<Bytes>>;
 /// Changes of entries. Nothing: it is removed.
 using EntryWrites = std::vector<std::pair<EntryName, std::optional<Bytes>>>;
 

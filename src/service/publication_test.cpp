@@ -13,7 +13,7 @@ PublishedInstance sample() {
 }
 
 TEST(Publication, instances_survive_encoding) {
-    const auto decoded = decode_instance(encode(sample()));
+    const auto decoded = decode_instance(encode(sample()).value());
     ASSERT_TRUE(decoded);
     EXPECT_EQ(*decoded, sample());
 }
@@ -27,7 +27,7 @@ TEST(Publication, statuses_survive_encoding_and_are_small) {
     EXPECT_EQ(published.status_of(5), Status::critical);
     EXPECT_EQ(published.status_of(6), Status::passing);
     EXPECT_EQ(published.status_of(11), Status::starting) << "not included yet";
-    const Bytes bytes = encode(published);
+    const Bytes bytes = encode(published).value();
     EXPECT_LE(bytes.size(), 8U);
     const auto decoded = decode_statuses(bytes);
     ASSERT_TRUE(decoded);
@@ -37,7 +37,7 @@ TEST(Publication, statuses_survive_encoding_and_are_small) {
 TEST(Publication, a_status_of_a_later_release_is_critical) {
     PublishedStatuses published;
     published.add(1, Status::warning);
-    Bytes bytes = encode(published);
+    Bytes bytes = encode(published).value();
     bytes.back() = 200;
     const auto decoded = decode_statuses(bytes);
     ASSERT_TRUE(decoded);
@@ -50,14 +50,14 @@ TEST(Publication, fields_of_a_later_release_are_ignored) {
     all.policy = "near";
     all.is_external = true;
     all.consul.emplace();
-    Bytes bytes = encode(all);
+    Bytes bytes = encode(all).value();
     bytes.push_back(7);
     ASSERT_TRUE(decode_instance(bytes));
     EXPECT_EQ(*decode_instance(bytes), all);
 }
 
 TEST(Publication, truncated_entries_are_refused) {
-    const Bytes bytes = encode(sample());
+    const Bytes bytes = encode(sample()).value();
     for (std::size_t size = 0; size < bytes.size(); ++size) {
         EXPECT_FALSE(decode_instance(ByteView(bytes).first(size))) << size;
     }
@@ -100,7 +100,7 @@ control::ServiceSpec large_spec() {
 TEST(Publication, what_a_client_of_consul_gave_survives_encoding) {
     const PublishedInstance instance = publication_of(large_spec(), 1);
     EXPECT_EQ(instance.consul->given, large_spec().consul);
-    EXPECT_EQ(decode_instance(encode(instance)).value(), instance);
+    EXPECT_EQ(decode_instance(encode(instance).value()).value(), instance);
 }
 
 TEST(Publication, a_large_instance_begins_with_one_that_older_daemons_take) {
@@ -110,8 +110,9 @@ TEST(Publication, a_large_instance_begins_with_one_that_older_daemons_take) {
     std::erase_if(small.tags, [](const std::string& tag) { return tag.size() > 128; });
     small.tags.resize(32);
     small.metadata.resize(32);
-    const Bytes beginning = encode(small);
-    EXPECT_TRUE(std::ranges::equal(ByteView(encode(large)).first(beginning.size()), beginning));
+    const Bytes beginning = encode(small).value();
+    EXPECT_TRUE(
+        std::ranges::equal(ByteView(encode(large).value()).first(beginning.size()), beginning));
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ struct Hosts : testing::Test {
         for (const MemberId id : {kSelf, kOther, kThird}) {
             set_member(id, control::MemberStatus::alive);
             if (id != kThird)
-                take({id, EntryKind::instance, "web"}, encode(PublishedInstance{1, "web"}));
+                take({id, EntryKind::instance, "web"}, encode(PublishedInstance{1, "web"}).value());
             publish(id, Status::passing);
         }
     }
@@ -44,7 +44,7 @@ struct Hosts : testing::Test {
         PublishedStatuses statuses;
         statuses.add(1, status);
         if (read) statuses.reads = {{read_mark(*read)}};
-        take({id, EntryKind::statuses}, encode(statuses));
+        take({id, EntryKind::statuses}, encode(statuses).value());
     }
 };
 
@@ -211,7 +211,7 @@ TEST_F(ReaderBookTest, of_too_many_readers_those_that_are_behind_are_named) {
     EXPECT_EQ(rows().size(), kReadersNamedMax);
     EXPECT_EQ(worst(), ReaderState::behind);
     EXPECT_EQ(rows().at(0).count, 3U);
-    EXPECT_EQ(decode_readers(encode(rows())).value(), rows());
+    EXPECT_EQ(decode_readers(encode(rows()).value()).value(), rows());
 }
 
 TEST_F(ReaderBookTest, an_inquiry_above_the_limit_is_not_confirmed) {
@@ -225,7 +225,7 @@ TEST_F(ReaderBookTest, an_inquiry_above_the_limit_is_not_confirmed) {
 
 TEST(Inquiry, is_read_as_it_was_written_and_not_when_it_is_cut) {
     const Inquiry inquiry{"web", Purpose::drain, kOther, 77};
-    Bytes bytes = encode(inquiry);
+    Bytes bytes = encode(inquiry).value();
     EXPECT_EQ(decode_inquiry(bytes).value(), inquiry);
     bytes.pop_back();
     EXPECT_FALSE(decode_inquiry(bytes));

@@ -14,6 +14,7 @@ Registry::Registry(Moment moment, std::string overlay, const ServiceStore& store
     : overlay_(std::move(overlay)),
       store_(store),
       damaged_(stored.damaged),
+      surplus_(stored.surplus),
       local_(moment.now, store, stored, seed),
       time_(moment),
       notes_(local_, time_, seed + 1),
@@ -72,6 +73,7 @@ bool Registry::forget_host(Instant now, const std::string& host) {
 void Registry::advance(Moment moment) {
     if (moment.now >= local_.deadline()) local_.advance(moment);
     std::erase_if(damaged_, [&](const std::string& id) { return local_.find(id) != nullptr; });
+    std::erase_if(surplus_, [&](const std::string& id) { return local_.find(id) != nullptr; });
     follower_.advance(moment.now);
     // What was published before the other members were known has reached only some of them. The
     // rest would list a program that ended during our restart until their next comparison of the
@@ -105,8 +107,9 @@ void Registry::feed_publisher() {
     const HostDescription* const description = catalogue_.own_description();
     if (!present.is_loaded || description == nullptr) return publisher_.see(std::nullopt);
     Entries wanted = local_.entries(self_);
-    if (!wanted.empty()) wanted[{self_, EntryKind::host}] = encode(*description);
-    notes_.add_entries(self_, wanted);
+    EncodedEntries encoded;
+    if (!wanted.empty()) encoded[{self_, EntryKind::host}] = encode(*description);
+    notes_.add_entries(self_, encoded);
     if (has_services_) {
         PublishedStatuses statuses = local_.statuses();
         statuses.reads = reads_;
@@ -114,10 +117,21 @@ void Registry::feed_publisher() {
         statuses.has_left = has_left_ && local_.size() > 0;
         statuses.is_restarting =
             is_restarting_ && (local_.size() > 0 || (reads_ && !reads_->empty()));
-        wanted[{self_, EntryKind::statuses}] = encode(statuses);
+        encoded[{self_, EntryKind::statuses}] = encode(statuses);
+    }
+    Entries published = catalogue_.own_entries();
+    unencoded_.reset();
+    for (auto& [name, content] : encoded) {
+        if (content) {
+            wanted.emplace(name, *std::move(content));
+            continue;
+        }
+        unencoded_ = content.error();
+        // Without the entry, other hosts would conclude that there is nothing to report.
+        if (const auto last = published.find(name); last != published.end()) wanted.insert(*last);
     }
     publisher_.want(std::move(wanted), present.local);
-    publisher_.see(catalogue_.own_entries());
+    publisher_.see(std::move(published));
 }
 
 void Registry::save_hosts(Moment moment) {
@@ -164,6 +178,10 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
             {"services_unpublished", overlay_, "error",
              "other hosts do not see the services of this host as they are: " + failure->message,
              failure->cure});
+    } else if (unencoded_) {
+        found.push_back({"services_unpublished", overlay_, "error",
+                         "other hosts see an earlier state of this host: " + describe(*unencoded_),
+                         "shorten or remove what is named here"});
     }
     for (const auto& [name, policy] : selector_.unmatched()) {
         found.push_back({"policy_unmatched", overlay_ + "/" + name, "error",
@@ -175,6 +193,13 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
         found.push_back({"service_damaged", overlay_ + "/" + id, "error",
                          "what was stored about this service is damaged, so it is not registered",
                          "register it again; deregister it then if it is no longer needed"});
+    }
+    for (const std::string& id : surplus_) {
+        found.push_back(
+            {"service_damaged", overlay_ + "/" + id, "error",
+             fmt::format("more than {} services are stored, so this one is not registered",
+                         kServicesMax),
+             "deregister others, then register it again or restart the daemon"});
     }
     for (control::OwnService& own : local_.list(now)) {
         if (own.status != Status::critical && own.status != Status::flapping) continue;

@@ -107,6 +107,8 @@ private:
     std::string overlay_;
     ServiceStore store_;
     std::vector<std::string> damaged_;
+    std::vector<std::string> surplus_;
+    std::optional<Error> unencoded_;  ///< Why an entry of this host cannot be published.
     LocalServices local_;
     OverlayTime time_;
     NoteWriter notes_;

@@ -212,8 +212,9 @@ TEST_F(RegistryTest, a_description_that_its_host_has_not_signed_is_never_used) {
     for (const crypto::Identity* signer : {&std::as_const(self), &other}) {
         control::LogItem::Member news{control::MemberEvent::updated, member_of(other)};
         registry->follower().note(moment.now, news);
-        write(other, {other.member(), EntryKind::statuses}, encode(PublishedStatuses()));
-        write(*signer, {other.member(), EntryKind::host}, encode(HostDescription{"described"}));
+        write(other, {other.member(), EntryKind::statuses}, encode(PublishedStatuses()).value());
+        write(*signer, {other.member(), EntryKind::host},
+              encode(HostDescription{"described"}).value());
         news.kind = control::MemberEvent::forgotten;
         registry->follower().note(moment.now, news);
         EXPECT_EQ(registry->catalogue().description_of(other.member())->name,

@@ -36,10 +36,12 @@ struct SelectorTest : testing::Test {
         PublishedInstance instance;
         instance.name = name;
         instance.policy = policy;
-        catalogue.take_entry(now, {{MemberId(host), EntryKind::instance, name}, encode(instance)});
+        catalogue.take_entry(
+            now, {{MemberId(host), EntryKind::instance, name}, encode(instance).value()});
         PublishedStatuses statuses;
         statuses.add(0, Status::passing);
-        catalogue.take_entry(now, {{MemberId(host), EntryKind::statuses}, encode(statuses)});
+        catalogue.take_entry(now,
+                             {{MemberId(host), EntryKind::statuses}, encode(statuses).value()});
     }
     void pass(Duration duration = {}) {
         selector.advance(now += duration);
@@ -125,13 +127,13 @@ TEST_F(SelectorTest, a_start_that_has_taken_too_long_begins_a_failover_without_a
     put(1, "web");
     const auto note = [&](NoteKind kind) {
         catalogue.take_entry(now, {{MemberId(2), EntryKind::note, "web"},
-                                   encode(InstanceNote{0, Status::critical, kind})});
+                                   encode(InstanceNote{0, Status::critical, kind}).value()});
     };
     note(NoteKind::starting);
     PublishedStatuses statuses;
     statuses.has_notes = true;
     statuses.add(0, Status::critical);
-    catalogue.take_entry(now, {{MemberId(2), EntryKind::statuses}, encode(statuses)});
+    catalogue.take_entry(now, {{MemberId(2), EntryKind::statuses}, encode(statuses).value()});
     EXPECT_EQ(used(), "h1");
     note(NoteKind::failing);
     EXPECT_EQ(used(), "h1h3");

@@ -6,6 +6,7 @@
 
 #include "base/fields.hpp"
 #include "base/text.hpp"
+#include "base/text/shorten.hpp"
 #include "service/consul_fields.hpp"
 #include "storage/checked.hpp"
 
@@ -175,7 +176,8 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
 }
 
 void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& host) {
-    Bytes description = encode(host.description);
+    // Without a description the row is not loaded, and other members describe the host again.
+    Bytes description = encode(host.description).value_or(Bytes());
     text_field(coder, description);
     const auto decoded = decode_host(description);
     coder.require("host.description", decoded.has_value());
@@ -232,6 +234,23 @@ void take_old_rows(std::map<std::string, StoredInstance> old, StoredServices& st
         StoredInstance& ours = stored.instances[id];
         if (ours.registration == row.registration) row.checks = std::move(ours.checks);
         ours = std::move(row);
+    }
+}
+
+/// 0.2.0 took reasons of any length. It also does not count our rows, so after a time with it there
+/// can be too many.
+void hold_to_limits(StoredServices& stored) {
+    if (stored.host_drain) shorten(stored.host_drain->reason, kDrainReasonBytesMax);
+    std::size_t count = 0;
+    for (auto& [id, instance] : stored.instances) {
+        if (instance.drain) shorten(instance.drain->reason, kDrainReasonBytesMax);
+        if (!instance.registration) continue;
+        const Registration& registration = *instance.registration;
+        const bool is_sound = registration.spec.id == id &&
+                              encode(publication_of(registration.spec, UINT32_MAX)).has_value();
+        if (is_sound && ++count <= kServicesMax) continue;
+        (is_sound ? stored.surplus : stored.damaged).push_back(id);
+        instance.registration.reset();
     }
 }
 
@@ -298,6 +317,7 @@ StoredServices ServiceStore::load(Moment moment, Buckets buckets) const {
         if (entry.key == kSinceKey && stored.host_drain)
             stored.host_drain->at.unix_ms = parse_number<std::int64_t>(text).value_or(0);
     }
+    hold_to_limits(stored);
     return stored;
 }
 

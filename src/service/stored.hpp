@@ -98,7 +98,8 @@ struct StoredServices {
     std::map<std::string, StoredInstance> instances;
     std::map<MemberId, StoredHost> hosts;
     std::optional<Drain> host_drain;
-    std::vector<std::string> damaged;  ///< Ids of instances that cannot be read.
+    std::vector<std::string> damaged;    ///< Ids of instances that cannot be read.
+    std::vector<std::string> surplus{};  ///< Ids of those above kServicesMax. Their rows stay.
 };
 
 /// Makes the writes for one overlay, and reads them.
@@ -129,7 +130,8 @@ public:
         /// change of ours removes the row.
         std::map<std::string, StoredInstance> old{};
     };
-    /// Damaged hosts are left out: other members know them.
+    /// Damaged hosts are left out: other members know them. The result keeps the limits of this
+    /// release, whichever release wrote the rows: long reasons of drains are cut.
     [[nodiscard]] StoredServices load(Moment moment, Buckets buckets) const;
 
 private:

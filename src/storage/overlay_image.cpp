@@ -56,6 +56,7 @@ Result<void> load_item(std::string_view key, ByteView value, OverlayImage& image
     FieldReader reader(value);
     wire::StateItem item;
     item.key = key.substr(kItemPrefix.size());
+    reader.require("item.key", is_plain_name(item.key) && item.key.size() <= kRecordKeyBytesMax);
     item_fields(reader, item);
     GV_TRY_VOID(reader.finish("item"));
     image.own_items.push_back(std::move(item));

@@ -45,13 +45,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     // What other hosts ask about readers, and what they answer.
     const ByteView bytes_in(data, size);
     if (const auto inquiry = service::decode_inquiry(bytes_in))
-        expect(service::decode_inquiry(service::encode(*inquiry)) == *inquiry);
+        expect(service::decode_inquiry(service::encode(*inquiry).value()) == *inquiry);
     if (const auto readers = service::decode_readers(bytes_in))
-        expect(service::decode_readers(service::encode(*readers)) == *readers);
+        expect(service::decode_readers(service::encode(*readers).value()) == *readers);
     if (const auto note = service::decode_note(bytes_in))
-        expect(service::decode_note(service::encode(*note)) == *note);
+        expect(service::decode_note(service::encode(*note).value()) == *note);
     if (const auto bulletin = service::decode_bulletin(bytes_in))
-        expect(service::decode_bulletin(service::encode(*bulletin)) == *bulletin);
+        expect(service::decode_bulletin(service::encode(*bulletin).value()) == *bulletin);
     Reader reader(bytes_in);
     service::Catalogue catalogue(WallTime{1000});
     Instant moment{std::chrono::seconds(1)};
@@ -78,7 +78,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                 // Valid ones too, which random bytes rarely are.
                 const service::PublishedInstance instance{
                     what, "s" + std::to_string(what % 4), "", 80, 1, {}, {}, 0, "", what > 128};
-                catalogue.take_entry(moment, {name, encode(instance)});
+                catalogue.take_entry(moment, {name, encode(instance).value()});
                 break;
             }
             case 4:

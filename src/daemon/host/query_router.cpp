@@ -1,11 +1,9 @@
 #include "daemon/host/query_router.hpp"
 
-#include <algorithm>
 #include <utility>
 
-#include "api/json/encode.hpp"
 #include "base/query_names.hpp"
-#include "control/check_secrets.hpp"
+#include "daemon/services/remote_view.hpp"
 
 namespace grapevine::daemon {
 namespace {
@@ -14,18 +12,7 @@ void answer_about_service(const HostedOverlay& entry, const client::QueryDesk::Q
     if (entry.pump == nullptr || !entry.services) return;
     const std::string id(as_text(query.payload));
     auto service = entry.services->find_own(entry.services->ids_of(id).front());
-    if (service) service = control::without_secrets(*std::move(service));
-    // An answer has 64 KiB.
-    constexpr std::size_t kAllOutputBytes = 8192;
-    constexpr std::size_t kPastOutputBytes = 128;
-    std::vector<control::CheckView> none;
-    for (control::CheckView& view : service ? service->checks : none) {
-        view.output.resize(std::min(view.output.size(), kAllOutputBytes / service->checks.size()));
-        for (control::CheckChange& change : view.history) {
-            change.output.resize(std::min(change.output.size(), kPastOutputBytes));
-        }
-    }
-    const std::string text = service ? api::encode(*service) : "";
+    const std::string text = service ? remote_view_of(*std::move(service)) : "";
     const ByteView bytes = as_bytes(text);
     entry.post([to = query.from, number = query.number,
                 answer = Bytes(bytes.begin(), bytes.end())](OverlayPump& pump) mutable {

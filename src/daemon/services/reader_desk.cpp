@@ -76,9 +76,12 @@ void ReaderDesk::perform(service::ReaderBook::Action action) {
                    },
                    [&](const service::ReaderBook::Answer& answer) {
                        const auto send = [answer](control::Overlay& overlay) -> Outcome<void> {
+                           auto readers = service::encode(answer.readers);
+                           // Without an answer, the asker counts this host as not confirmed.
+                           if (!readers) return {};
                            as_pump(overlay).answer_query(answer.to, answer.number,
                                                          client::QueryDesk::Verdict::answered,
-                                                         service::encode(answer.readers));
+                                                         *std::move(readers));
                            return {};
                        };
                        // Refused: the overlay has ended, so the asker no longer waits for us.
@@ -137,12 +140,17 @@ std::optional<Outcome<control::ReadersView>> ReaderDesk::step(Running& running) 
     running.survey.advance(now);
     if (auto ask = running.survey.poll()) {
         const auto patience = std::chrono::ceil<std::chrono::milliseconds>(ask->patience);
+        auto inquiry = service::encode(ask->inquiry);
+        if (!inquiry) {
+            return refuse(Refusal::Code::over_limit, "no service can have such a long name",
+                          "list the names with: grapevine service list", "service");
+        }
         running.query.reset();
         // The query ends with `running`, and nothing is passed on after that.
         running.query = context_.control.query(
             context_.overlay,
             {.name = std::string(kReadersQuery),
-             .payload = service::encode(ask->inquiry),
+             .payload = *std::move(inquiry),
              .patience_ms = patience.count(),
              .members = std::move(ask->hosts)},
             [this, &running](const Outcome<control::QueryItem>& item) { take(running, item); });

@@ -30,14 +30,14 @@ void fields(auto& coder, Of<QueryReply> auto& reply) {
                   Error::Code::over_limit);
 }
 
-Bytes encode(const Query& query) {
-    return encode_fields(query);
+Result<Bytes> encode(const Query& query) {
+    return try_encode_fields(query);
 }
 Result<Query> decode_query(ByteView bytes) {
     return decode_fields<Query>(bytes, "query");
 }
-Bytes encode(const QueryReply& reply) {
-    return encode_fields(reply);
+Result<Bytes> encode(const QueryReply& reply) {
+    return try_encode_fields(reply);
 }
 Result<QueryReply> decode_query_reply(ByteView bytes) {
     return decode_fields<QueryReply>(bytes, "reply");

@@ -36,9 +36,9 @@ struct QueryReply {
     friend bool operator==(const QueryReply&, const QueryReply&) = default;
 };
 
-[[nodiscard]] Bytes encode(const Query& query);
+[[nodiscard]] Result<Bytes> encode(const Query& query);
 [[nodiscard]] Result<Query> decode_query(ByteView bytes);
-[[nodiscard]] Bytes encode(const QueryReply& reply);
+[[nodiscard]] Result<Bytes> encode(const QueryReply& reply);
 [[nodiscard]] Result<QueryReply> decode_query_reply(ByteView bytes);
 
 }  // namespace grapevine::protocol

@@ -16,22 +16,22 @@ Query query() {
 }
 
 TEST(Query, comes_back_as_it_was_encoded) {
-    EXPECT_EQ(decode_query(encode(query())), query());
+    EXPECT_EQ(decode_query(encode(query()).value()), query());
     const Query largest{kQueryPatienceMax, std::string(kQueryNameBytesMax, 'n'),
                         Bytes(kQueryPayloadBytesMax, 7)};
-    EXPECT_LE(encode(largest).size(), kQuestionBytesMax);
-    EXPECT_EQ(decode_query(encode(largest)), largest);
+    EXPECT_LE(encode(largest).value().size(), kQuestionBytesMax);
+    EXPECT_EQ(decode_query(encode(largest).value()), largest);
 }
 
 TEST(Query, cut_short_in_front_of_its_payload_is_refused) {
-    const Bytes bytes = encode(query());
+    const Bytes bytes = encode(query()).value();
     for (std::size_t size = 0; size < bytes.size() - query().payload.size(); ++size) {
         EXPECT_FALSE(decode_query(ByteView(bytes).first(size))) << size;
     }
 }
 
 TEST(Query, above_a_limit_is_refused) {
-    Bytes bytes = encode({2s, "n", Bytes(kQueryPayloadBytesMax)});
+    Bytes bytes = encode({2s, "n", Bytes(kQueryPayloadBytesMax)}).value();
     EXPECT_TRUE(decode_query(bytes));
     bytes.push_back(0);
     EXPECT_EQ(decode_query(bytes).error().field, "query.payload");
@@ -53,11 +53,11 @@ TEST(QueryReply, comes_back_as_it_was_encoded) {
     using State = QueryReply::State;
     for (const State state : {State::not_served, State::abandoned, State::busy}) {
         const QueryReply reply{state, {}};
-        EXPECT_EQ(decode_query_reply(encode(reply)), reply);
+        EXPECT_EQ(decode_query_reply(encode(reply).value()), reply);
     }
     for (const std::size_t size : {std::size_t{0}, std::size_t{9}, kQueryAnswerBytesMax}) {
         const QueryReply reply{State::answered, Bytes(size, 5)};
-        EXPECT_EQ(decode_query_reply(encode(reply)), reply);
+        EXPECT_EQ(decode_query_reply(encode(reply).value()), reply);
     }
 }
 
@@ -74,6 +74,11 @@ TEST(QueryNames, of_the_daemon_are_none_of_applications) {
     EXPECT_FALSE(is_built_in_query("clocks"));
     EXPECT_TRUE(is_query_name(std::string(kQueryNameBytesMax, 'a')));
     EXPECT_FALSE(is_query_name(std::string(kQueryNameBytesMax + 1, 'a')));
+}
+
+TEST(Query, one_byte_above_a_limit_is_not_encoded) {
+    EXPECT_FALSE(encode(Query{2s, "n", Bytes(kQueryPayloadBytesMax + 1)}));
+    EXPECT_FALSE(encode(QueryReply{QueryReply::State::answered, Bytes(kQueryAnswerBytesMax + 1)}));
 }
 
 }  // namespace

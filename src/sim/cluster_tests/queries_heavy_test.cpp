@@ -27,7 +27,7 @@ std::vector<MemberId> everybody(const World& world) {
 }
 
 Bytes query() {
-    return encode(protocol::Query{2s, "disk", {}});
+    return encode(protocol::Query{2s, "disk", {}}).value();
 }
 
 /// Everybody answers with so many bytes.
@@ -35,7 +35,8 @@ void answer_with(World& world, std::size_t bytes) {
     world.on_query([bytes](HostIndex host, const protocol::Gather::Asked& asked) {
         EXPECT_TRUE(protocol::decode_query(asked.body));
         return encode(protocol::QueryReply{protocol::QueryReply::State::answered,
-                                           Bytes(bytes, static_cast<std::uint8_t>(host))});
+                                           Bytes(bytes, static_cast<std::uint8_t>(host))})
+            .value();
     });
 }
 

@@ -38,7 +38,7 @@ Entry entry_of(const World& world, HostIndex host, std::uint32_t number,
                                               1,
                                               {"v" + version, "blue"},
                                               {{"path", "/api"}}};
-    const Bytes content = encode(instance);
+    const Bytes content = encode(instance).value();
     return {service::key_of(
                 {id_of(world, host), service::EntryKind::instance, fmt::format("s-{}", number)}),
             std::string(kSignatureBytes, '\x5a') + std::string(as_text(content))};
@@ -52,7 +52,7 @@ void report(World& world, HostIndex host, const std::set<std::uint32_t>& broken 
             number, broken.contains(number) ? service::Status::critical : service::Status::passing);
     }
     world.put_state(host, service::key_of({id_of(world, host), service::EntryKind::statuses}),
-                    as_text(encode(published)));
+                    as_text(encode(published).value()));
 }
 
 void serve(World& world) {

@@ -56,7 +56,10 @@ NamedQueries::~NamedQueries() {
 void NamedQueries::query(std::uint64_t ticket, control::AskQuery wanted, control::QueryTaker take) {
     const auto filter = control::MemberFilter::parse(wanted.filters, "filter");
     if (!filter) return take(std::unexpected(filter.error()));
-    if (!is_query_name(wanted.name) || wanted.payload.size() > kQueryPayloadBytesMax) {
+    const auto patience = std::clamp(std::chrono::milliseconds(wanted.patience_ms),
+                                     std::chrono::milliseconds(1), protocol::kQueryPatienceMax);
+    auto question = encode(protocol::Query{patience, wanted.name, std::move(wanted.payload)});
+    if (!question) {
         return take(
             refuse(Refusal::Code::over_limit, "the question for the other members is too long",
                    fmt::format("use a name of at most {} bytes, and an id or payload of at most {}",
@@ -75,12 +78,9 @@ void NamedQueries::query(std::uint64_t ticket, control::AskQuery wanted, control
     });
     const Instant now = pump_.loop.now();
     pump_.sync_wall_clock(now);
-    const auto patience = std::clamp(std::chrono::milliseconds(wanted.patience_ms),
-                                     std::chrono::milliseconds(1), protocol::kQueryPatienceMax);
     const bool is_reachability = wanted.name == "reachability";
-    Bytes body = is_reachability
-                     ? encode(protocol::ReachQuestion{kReachAge, kNobody})
-                     : encode(protocol::Query{patience, wanted.name, std::move(wanted.payload)});
+    Bytes body = is_reachability ? encode(protocol::ReachQuestion{kReachAge, kNobody})
+                                 : *std::move(question);
     const auto number = overlay_.node(now)->ask(
         now, targets,
         is_reachability ? protocol::QuestionKind::reachability : protocol::QuestionKind::query,
@@ -151,7 +151,9 @@ void NamedQueries::answer_query(MemberId to, std::uint64_t number,
 
 /// Posted as a separate input, so that it does not run within the one that brought the question.
 void NamedQueries::reply(MemberId to, std::uint64_t number, const protocol::QueryReply& what) {
-    pump_.loop.post(lifetime_.guard([this, to, number, body = encode(what)]() mutable {
+    auto encoded = encode(what);
+    if (!encoded) return reply(to, number, {protocol::QueryReply::State::abandoned, {}});
+    pump_.loop.post(lifetime_.guard([this, to, number, body = *std::move(encoded)]() mutable {
         const Instant now = pump_.loop.now();
         overlay_.node(now)->gather(now)->answer(now, to, number, std::move(body));
         pump_.drain();

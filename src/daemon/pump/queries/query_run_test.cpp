@@ -56,7 +56,8 @@ struct Asked {
     }
     void answer(QueryRun& run, MemberId from, const protocol::QueryReply& reply,
                 std::int64_t wall_zero_us = 0) {
-        run.answered(membership, wall_zero_us, {from, encode(reply), 4ms, Instant{} + 10s + 5ms});
+        run.answered(membership, wall_zero_us,
+                     {from, encode(reply).value(), 4ms, Instant{} + 10s + 5ms});
     }
 };
 
