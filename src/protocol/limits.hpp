@@ -126,6 +126,17 @@ inline constexpr std::size_t kStateExchangeSectionsMax = 4096;
 /// Publishers (with epochs) whose streams are followed at once.
 /// At the limit: an idle one is forgotten, or the new one refused.
 inline constexpr std::size_t kStreamsMax = 4096;
+/// Expired streams whose last sequence is remembered, in case their publisher returns.
+/// At the limit: the oldest is forgotten; if it continues, its earlier events count as a gap.
+inline constexpr std::size_t kExpiredStreamsMax = 1024;
+/// Bytes of events above one fragment that a publisher is ahead of its receivers; at most an eighth
+/// of `retention_bytes`.
+/// At the limit: requests to publish wait.
+inline constexpr std::size_t kWindowBytesMax = 2 * 1024 * 1024;
+/// Members that a publisher of such events asks how far they are: half of them chosen at random,
+/// the others because they reported a backlog.
+/// At the limit: further ones slow the publisher only by their reports.
+inline constexpr std::size_t kWindowMembersMax = 64;
 /// Fragments that were requested and have not arrived, over all streams: as many as a receive
 /// buffer of 212 kB (Linux's default) holds.
 /// At the limit: the rest is asked for later.

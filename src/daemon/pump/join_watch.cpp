@@ -139,6 +139,20 @@ void add_flapping(Instant now, const overlay::Overlay& overlay,
     });
 }
 
+void add_flood(Instant now, const overlay::Overlay& overlay,
+               std::vector<control::Condition>& present) {
+    auto flood = overlay.node().events().flood(now);
+    if (!flood) flood = overlay.node().channels().flood(now);
+    if (!flood) return;
+    const MemberId publisher = flood->stream.publisher;
+    const protocol::Member* const member = overlay.node().membership().find(publisher);
+    present.push_back(
+        {"events_flooding", overlay.settings().name, "warning",
+         fmt::format("'{}' publishes so much that its events are kept for seconds only",
+                     member != nullptr ? member->record->name : control::id_text(publisher)),
+         "publish less on that host, or raise retention_bytes"});
+}
+
 }  // namespace
 
 std::vector<SeedReport> seed_reports(Instant now, const overlay::Overlay& overlay,
@@ -191,6 +205,7 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
                       std::back_inserter(present));
     add_flapping(now, overlay, present);
     std::ranges::move(overlay::decision_conditions(overlay), std::back_inserter(present));
+    add_flood(now, overlay, present);
     std::ranges::move(overlay::twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));
     if (now - had_company_at_ >= kAlonePatience) {

@@ -28,8 +28,8 @@ Refusal refusal_of(const std::optional<control::PressureView>& pressure, std::si
 
 }  // namespace
 
-PublishQueue::PublishQueue(runtime::Loop& loop, Hooks hooks)
-    : loop_(loop), hooks_(std::move(hooks)), timer_(loop, [this] { serve(); }) {}
+PublishQueue::PublishQueue(runtime::Loop& loop, Hooks hooks, Duration timeout)
+    : loop_(loop), hooks_(std::move(hooks)), timeout_(timeout), timer_(loop, [this] { serve(); }) {}
 
 PublishQueue::~PublishQueue() {
     for (const Waiting& waiting : waiting_) {
@@ -53,7 +53,7 @@ void PublishQueue::publish(control::Publish wanted, Done done) {
     }
     ++counters_.delayed;
     bytes_ += wanted.payload.size();
-    waiting_.push_back({std::move(wanted), std::move(done)});
+    waiting_.push_back({std::move(wanted), std::move(done), now + timeout_});
     if (!timer_.is_armed()) timer_.arm(ready_at);
 }
 
@@ -73,7 +73,7 @@ void PublishQueue::serve() {
     const Instant now = loop_.now();
     while (!waiting_.empty()) {
         const Instant ready_at = hooks_.ready_at(now);
-        if (ready_at > now) {
+        if (ready_at > now && now < waiting_.front().until) {
             hooks_.held_up();
             timer_.arm(ready_at);
             return;
@@ -81,6 +81,11 @@ void PublishQueue::serve() {
         Waiting next = std::move(waiting_.front());
         waiting_.pop_front();
         bytes_ -= next.wanted.payload.size();
+        if (ready_at > now) {
+            ++counters_.refused;
+            next.done(std::unexpected(refusal_of(hooks_.pressure(now), waiting_.size() + 1, 1)));
+            continue;
+        }
         next.done(hooks_.publish(std::move(next.wanted)));
     }
 }

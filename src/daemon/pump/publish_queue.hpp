@@ -43,8 +43,11 @@ public:
     };
 
     static constexpr Duration kWaitMax = std::chrono::seconds(2);
+    /// A request is refused after this time if the rate has fallen meanwhile. It is longer than the
+    /// wait for a member that has just failed (SendWindow::kSilence).
+    static constexpr Duration kTimeout = std::chrono::seconds(5);
 
-    PublishQueue(runtime::Loop& loop, Hooks hooks);
+    PublishQueue(runtime::Loop& loop, Hooks hooks, Duration timeout = kTimeout);
     /// Refuses the requests that still wait.
     ~PublishQueue();
     PublishQueue(const PublishQueue&) = delete;
@@ -60,12 +63,14 @@ private:
     struct Waiting {
         control::Publish wanted;
         Done done;
+        Instant until;
     };
     void serve();
     [[nodiscard]] std::optional<Refusal> check_room(Instant now, std::size_t bytes) const;
 
     runtime::Loop& loop_;
     Hooks hooks_;
+    Duration timeout_;
     std::deque<Waiting> waiting_;
     std::size_t bytes_ = 0;
     Counters counters_;

@@ -25,15 +25,17 @@ struct Fixture {
     int held_up = 0;
     std::optional<PublishQueue> queue;
 
-    Fixture() {
-        queue.emplace(loop, PublishQueue::Hooks{
-                                [this](Instant now) { return is_held ? now + 1ms : ready_at; },
+    explicit Fixture(Duration timeout = 1h) {
+        queue.emplace(
+            loop,
+            PublishQueue::Hooks{[this](Instant now) { return is_held ? now + 1ms : ready_at; },
                                 [this] { ++held_up; },
                                 [this](control::Publish wanted) {
                                     published.push_back(std::move(wanted.topic));
                                     return control::PublishReceipt{"01", 1, published.size()};
                                 },
-                                [this](Instant) { return pressure; }});
+                                [this](Instant) { return pressure; }},
+            timeout);
     }
     void publish(std::string topic, std::size_t bytes = 1) {
         queue->publish({std::move(topic), Bytes(bytes)}, [this](PublishQueue::Receipt receipt) {
@@ -118,6 +120,15 @@ TEST(PublishQueue, a_full_network_of_our_own_is_named_as_such) {
     for (std::size_t i = 0; i <= kPublishesWaitingMax; ++i) f.publish("a");
     ASSERT_EQ(f.receipts.size(), 1U);
     EXPECT_NE(f.receipts[0].error().message.find("network of this host"), std::string::npos);
+}
+
+TEST(PublishQueue, a_request_whose_turn_does_not_come_is_refused_as_busy) {
+    Fixture f(5ms);
+    f.is_held = true;
+    f.publish("a");
+    runtime::run_until(f.loop, [&] { return !f.receipts.empty(); });
+    EXPECT_TRUE(f.published.empty());
+    EXPECT_EQ(f.receipts.at(0).error().code, Refusal::Code::busy);
 }
 
 }  // namespace

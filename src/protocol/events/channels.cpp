@@ -140,6 +140,13 @@ std::size_t Channels::retained_bytes() const {
     return bytes;
 }
 
+std::optional<Retention::Flood> Channels::flood(Instant now) const {
+    for (const auto& [number, channel] : channels_) {
+        if (const auto found = channel->events.flood(now)) return found;
+    }
+    return std::nullopt;
+}
+
 // -- Inputs ---------------------------------------------------------------------------------------
 
 Epoch Channels::later_own_epoch() const {

@@ -147,6 +147,8 @@ public:
     /// The sum over all channels, including those that have ended.
     [[nodiscard]] Events::Counters event_counters() const;
     [[nodiscard]] std::size_t retained_bytes() const;
+    /// See `Retention::flood`; of the first channel that has one.
+    [[nodiscard]] std::optional<Retention::Flood> flood(Instant now) const;
     /// Asserts what must hold between any two inputs.
     void check_invariants() const;
 

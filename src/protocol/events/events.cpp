@@ -95,11 +95,14 @@ Events::Events(MemberId self, Epoch epoch, ProtocolConfig config, const Peers& p
       causal_(config_.causal_patience,
               [this](const EventKey& event) { return has_passed(event); }) {
     flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), {}, kNever, {}, {}});
+    configure_window();
 }
 
 void Events::begin_life(Epoch epoch) {
     assert(epoch > own_.epoch);
     own_.epoch = epoch;
+    window_ = {};
+    configure_window();
     flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), {}, kNever, {}, {}});
 }
 
@@ -126,6 +129,9 @@ Outcome<EventSequence> Events::publish(Instant now, WallTime wall, std::string t
     flow.active_at = now;
     quiet_rounds_ = 0;
     pace_.published(now);
+    // Without digests something else repairs losses, and no driver waits for `publish_at`.
+    if (event->payload->size() > kFragmentBytesMax && config_.has_frontier_digests)
+        window_.published(now, sequence.value(), cost_of(*event));
     keep(now, event);
     ++counters_.published;
     ++counters_.delivered;
@@ -170,6 +176,7 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
     if (flow == nullptr && !is_following_) ++counters_.unwanted;
     if (flow == nullptr) return;
     if (!flow->stream.learn(sequence)) return drop_input(counters_.dropped_conflict);
+    flow->event_bytes = fragment.total_bytes;
     flow->repair.note_sent(from, sequence);
     note_publisher(now, from, *flow);
     const bool was_asked = flow->repair.arrived({sequence, fragment.index}, load_);
@@ -186,6 +193,8 @@ void Events::take(Instant now, MemberId from, const wire::EventFragment& fragmen
             break;
         case Stream::Verdict::full:
             ++counters_.deferred;
+            // The event is available. Other streams use the room, and they finish or give up.
+            if (sequence == flow->repair.hole().first) flow->repair.refresh_hole(now);
             break;
         case Stream::Verdict::complete:
             // Events that we had to request are old, and others request them themselves. Sending
@@ -275,6 +284,7 @@ void Events::configure(Instant now, const ProtocolConfig& config) {
     config_ = config;
     retention_.configure(config_.retention_age, config_.retention_bytes,
                          2 * config_.frontier_interval);
+    configure_window();
     traces_.configure(config_.retention_age);
     spreader_->configure(config_);
     expire_retention(now);
@@ -375,6 +385,7 @@ void Events::advance(Instant now) {
     spreader_->advance(now);
     spread(now);
     if (gathered_at_ <= now) push_gathered();
+    if (window_.deadline() <= now) ask_receivers(now);
     if (frontier_at_ > now) return;
     if (!config_.has_frontier_digests) {
         frontier_at_ = kNever;
@@ -394,7 +405,7 @@ void Events::advance(Instant now) {
 Instant Events::deadline() const {
     const Instant repair_at = timers_.empty() ? kNever : timers_.begin()->first;
     return std::min({frontier_at_, gathered_at_, repair_at, retention_.deadline(),
-                     spreader_->deadline(), causal_.deadline()});
+                     spreader_->deadline(), causal_.deadline(), window_.deadline()});
 }
 
 void Events::check_invariants() const {

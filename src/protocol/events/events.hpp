@@ -1,6 +1,8 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,6 +26,7 @@
 #include "protocol/events/publish_options.hpp"
 #include "protocol/events/repair.hpp"
 #include "protocol/events/retention.hpp"
+#include "protocol/events/send_window.hpp"
 #include "protocol/events/stream.hpp"
 #include "protocol/find.hpp"
 #include "protocol/limits.hpp"
@@ -107,7 +110,8 @@ namespace grapevine::protocol {
 /// reports this to its parent in the tree every half `frontier_interval`. Each member on the way
 /// passes on the worst report that it got, and at the publisher `publish_at` says when the next
 /// event may be sent. This is advice: `publish` accepts each event, and the driver decides what to
-/// do with those that come too early.
+/// do with those that come too early. Events above one fragment are also limited by their bytes
+/// (send_window.hpp).
 ///
 /// Memory: kStreamsMax streams, `retention_bytes`, kWaitingBytesMax, kAssembliesMax,
 /// kPressuredStreamsMax, kGatheredMax. A machine (protocol/machine.hpp).
@@ -189,17 +193,21 @@ public:
 
     /// When to publish the next event so that all members can keep up; a time up to `now` means at
     /// once. Call `held_up` if an event had to wait for that time, or was refused.
-    [[nodiscard]] Instant publish_at(Instant now) { return pace_.ready_at(now); }
+    [[nodiscard]] Instant publish_at(Instant now);
     void held_up() { pace_.held_up(); }
     /// Drops events that were published before `before`, and refuses them from now on. Members that
     /// lack them report a gap.
     void wipe(WallTime before);
     /// The member that slows down our own events, and the resulting rate; nothing if there is none.
-    [[nodiscard]] std::optional<Pace::State> pressure(Instant now) const {
-        return pace_.state(now);
+    [[nodiscard]] std::optional<Pace::State> pressure(Instant now) const;
+    /// See `Retention::flood`.
+    [[nodiscard]] std::optional<Retention::Flood> flood(Instant now) const {
+        return retention_.flood(now);
     }
     /// Number of members for which we no longer slow down.
-    [[nodiscard]] std::size_t left_behind(Instant now) const { return pace_.left_behind(now); }
+    [[nodiscard]] std::size_t left_behind(Instant now) const {
+        return std::max(pace_.left_behind(now), window_.left_behind(now));
+    }
 
     /// `section` is one of the sections of events.
     void handle(Instant now, MemberId from, const wire::Section& section);
@@ -259,6 +267,7 @@ private:
         Instant due = kNever;  ///< Next attempt to repair.
         Instant active_at{};   ///< When its frontier last moved.
         Backlog backlog{};
+        std::size_t event_bytes = 0;  ///< Of the event of its last fragment.
     };
     /// The worst report that we received about one stream of another publisher.
     struct Relayed {
@@ -319,6 +328,11 @@ private:
                     std::size_t& left);
 
     // events_pressure.cpp: reporting slow members to publishers
+    void configure_window();
+    void ask_receivers(Instant now);
+    [[nodiscard]] std::size_t window_bytes() const {
+        return std::min(kWindowBytesMax, config_.retention_bytes / 8);
+    }
     void watch_backlog(Instant now, Flow& flow);
     void relay(Instant now, const wire::StreamId& stream, const Shortfall& shortfall);
     [[nodiscard]] Duration pressure_interval() const { return config_.frontier_interval / 2; }
@@ -354,6 +368,7 @@ private:
     WallTime wiped_before_{INT64_MIN};  ///< Events published before are wiped.
     Load load_;
     Pace pace_;
+    SendWindow window_;
     std::map<wire::StreamId, Relayed> relayed_;
     Traces traces_;
     Causal causal_;

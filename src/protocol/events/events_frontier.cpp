@@ -23,8 +23,8 @@ void Events::learn(Instant now, MemberId from, const Frontier& item) {
     Flow* flow = find(item.stream);
     if (item.stream == own_) {
         // No member can have more events of our stream than we have.
-        if (highest > flow->stream.highest()) ++counters_.dropped_conflict;
-        return;
+        if (highest > flow->stream.highest()) return drop_input(counters_.dropped_conflict);
+        return window_.confirmed(from, highest);
     }
     const bool is_empty = lowest > highest;
     if (flow == nullptr && (highest == 0 || (is_empty && is_superseded(item.stream)))) return;
@@ -111,6 +111,7 @@ void Events::peer_joined(Instant now, MemberId peer) {
 
 void Events::peer_left(Instant now, MemberId peer) {
     spreader_->peer_left(now, peer);
+    window_.forget(peer);
     if (const auto gathered = gathered_.find(peer); gathered != gathered_.end()) {
         gathered_count_ -= gathered->second.size();
         gathered_.erase(gathered);

@@ -1,5 +1,5 @@
 // Reports about members that cannot keep up with a stream. They go along its tree to the publisher.
-// See events.hpp and pressure.hpp.
+// Also the questions of a publisher of large events. See events.hpp, pressure.hpp, send_window.hpp.
 
 #include <algorithm>
 
@@ -8,10 +8,51 @@
 
 namespace grapevine::protocol {
 
+Instant Events::publish_at(Instant now) {
+    // An answer can open the window at any time.
+    constexpr Duration kWindowPause = std::chrono::milliseconds(2);
+    const Instant paced = pace_.ready_at(now);
+    return window_.is_full() ? std::max(paced, now + kWindowPause) : paced;
+}
+
+std::optional<Pace::State> Events::pressure(Instant now) const {
+    const auto paced = pace_.state(now);
+    const auto waiting = window_.state(now);
+    return waiting && (!paced || waiting->limit < paced->limit) ? waiting : paced;
+}
+
+void Events::configure_window() {
+    window_.configure({window_bytes(), std::min(Pace::kPatience, config_.retention_age / 2),
+                       config_.repair_retry});
+    retention_.reserve(own_, window_bytes());
+}
+
+void Events::ask_receivers(Instant now) {
+    constexpr std::size_t kSampleCount = kWindowMembersMax / 2;
+    if (window_.watched_count() < std::min(kSampleCount, peers_.peer_count())) {
+        for (const MemberId peer : peers_.pick(random_, kSampleCount, kNobody)) {
+            if (window_.watched_count() < kSampleCount) window_.watch(peer);
+        }
+    }
+    // Among many publishers, the other members may retain less than a window of each. A receiver
+    // would believe them that an event is gone. Otherwise it should fetch from them, not from us.
+    const auto flood = retention_.flood(now);
+    const bool is_only_source = flood && flood->bytes < 2 * window_bytes();
+    // Every release answers a request for an event that it lacks with its frontier.
+    const EventSequence unpublished{kFirstSequenceMax};
+    for (const MemberId member : window_.advance(now)) {
+        if (is_only_source) announce(member, {own_});
+        outbox_.push(Send{member, wire::EventRequest{own_, {{unpublished, unpublished, 0, 1}}}});
+    }
+}
+
 void Events::watch_backlog(Instant now, Flow& flow) {
     const std::uint64_t missing = flow.stream.lacking();
+    // A member for which the publisher waits is at most one window and one event behind.
+    const std::uint64_t missing_min = std::min<std::uint64_t>(
+        Backlog::kMissingMin, 2 + 2 * window_bytes() / (flow.event_bytes + kEventOverheadBytes));
     const auto shortfall = flow.backlog.sample(now, pressure_interval(), self_, missing,
-                                               flow.stream.known() - missing);
+                                               flow.stream.known() - missing, missing_min);
     if (shortfall) relay(now, flow.stream.id(), *shortfall);
 }
 
@@ -21,7 +62,9 @@ void Events::take(Instant now, MemberId from, const wire::EventPressure& pressur
     if (pressure.slowest == self_ || find(stream) == nullptr) return;
     const Shortfall shortfall{pressure.slowest, pressure.backlog, pressure.rate};
     if (stream.publisher == self_) {
-        ++(pace_.heard(now, shortfall) ? counters_.pressure_heard : counters_.pressure_ignored);
+        const bool is_heard = pace_.heard(now, shortfall);
+        ++(is_heard ? counters_.pressure_heard : counters_.pressure_ignored);
+        if (is_heard && window_.watched_count() > 0) window_.watch(shortfall.slowest);
         return;
     }
     if (from == spreader_->upstream(stream)) return;

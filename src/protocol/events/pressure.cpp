@@ -21,13 +21,14 @@ double seconds(Duration duration) {
 }  // namespace
 
 std::optional<Shortfall> Backlog::sample(Instant now, Duration interval, MemberId self,
-                                         std::uint64_t missing, std::uint64_t arrived) {
+                                         std::uint64_t missing, std::uint64_t arrived,
+                                         std::uint64_t missing_min) {
     if (sampled_at_ && now - *sampled_at_ < interval) return std::nullopt;
     // If the stream lacked nothing for a while, the last sample is too old to compare with.
     const bool is_fresh = sampled_at_ && now - *sampled_at_ < 3 * interval;
     const Duration elapsed = is_fresh ? now - *sampled_at_ : interval;
     const std::uint64_t came = arrived - std::min(arrived_, arrived);
-    const bool is_growing = is_fresh && missing_ >= kMissingMin && missing >= missing_;
+    const bool is_growing = is_fresh && missing_ >= missing_min && missing >= missing_;
     sampled_at_ = now;
     missing_ = missing;
     arrived_ = arrived;

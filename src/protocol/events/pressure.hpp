@@ -34,9 +34,10 @@ public:
 
     /// `missing`: events that are known and not here. `arrived`: any count that grows by one with
     /// each event. Takes a sample if `interval` has passed since the last one; other calls do
-    /// nothing.
+    /// nothing. `missing_min` is lower for large events.
     std::optional<Shortfall> sample(Instant now, Duration interval, MemberId self,
-                                    std::uint64_t missing, std::uint64_t arrived);
+                                    std::uint64_t missing, std::uint64_t arrived,
+                                    std::uint64_t missing_min = kMissingMin);
 
 private:
     std::optional<Instant> sampled_at_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <vector>
@@ -18,8 +19,8 @@ namespace grapevine::protocol {
 /// The events of all streams that we can still send to others.
 ///
 /// Limited by bytes and by age since the event arrived here (not since it was published: clocks of
-/// hosts differ). Above the limit, the oldest events of all streams are dropped. A busy publisher
-/// thus shortens the retention of all streams, but the newest event is kept whatever its size.
+/// hosts differ). Above the limit of bytes, the streams that hold most lose their oldest events, so
+/// a busy publisher shortens only its own retention. The newest event is kept whatever its size.
 ///
 /// An event is withdrawn (no longer offered, but still sent on request) some time before it is
 /// dropped. Otherwise a member that returns after a long absence requests events that expire
@@ -44,10 +45,16 @@ public:
         notice_ = std::min(notice, age / 8);
     }
 
+    /// `stream` loses nothing for lack of room while it holds at most `bytes` beside its last event.
+    void reserve(wire::StreamId stream, std::size_t bytes) {
+        reserved_for_ = stream;
+        reserved_bytes_ = bytes;
+    }
+
     /// Does nothing if the event is held already.
     void add(Instant now, SharedEvent event);
 
-    /// Withdraws the oldest offered event if it is close to a limit, and drops events above the
+    /// Withdraws an offered event that is close to a limit, and drops events above the
     /// limits. Call it until it returns nothing, after every `add` and at the deadline.
     std::optional<EventKey> withdraw(Instant now);
     /// Up to a quarter of the notice late, so that many events share one.
@@ -68,7 +75,16 @@ public:
 
     /// Payloads, topics, and kEventOverheadBytes for each.
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    [[nodiscard]] std::size_t count() const { return order_.size(); }
+    [[nodiscard]] std::size_t count() const { return count_; }
+
+    /// The stream that fills the retention.
+    struct Flood {
+        wire::StreamId stream;
+        std::size_t bytes = 0;  ///< That it holds.
+    };
+    /// Nothing unless an event has just been withdrawn for lack of room soon after it arrived.
+    /// "Just" and "soon" are a tenth of the age limit, and at most 30 seconds.
+    [[nodiscard]] std::optional<Flood> flood(Instant now) const;
 
     /// Asserts what must hold between any two inputs.
     void check_invariants() const;
@@ -78,18 +94,32 @@ private:
         EventSequence sequence;
         SharedEvent event;
     };
-    /// The events of each stream by sequence; at least one.
-    using Streams = std::map<wire::StreamId, SlidingQueue<Slot>>;
-    struct Entry {
+    struct Offer {
         Instant stored_at;
-        Streams::iterator stream;
         EventSequence sequence;
         std::size_t cost = 0;
     };
+    /// The events of one stream; at least one.
+    struct Held {
+        SlidingQueue<Slot> slots;    ///< By sequence.
+        SlidingQueue<Offer> offers;  ///< Those that are not withdrawn, by arrival.
+        std::size_t offered_bytes = 0;
+    };
+    using Streams = std::map<wire::StreamId, Held>;
+    struct Withdrawn {
+        Instant drop_at;
+        Streams::iterator stream;
+        EventSequence sequence;
+    };
 
+    /// These return `streams_.end()` if no stream has to withdraw an event.
+    Streams::iterator find_aged(Instant now);
+    Streams::iterator find_largest();
+    /// The offered bytes of a stream; 0 if it must not lose an event for lack of room.
+    [[nodiscard]] std::size_t yielding_bytes(const Streams::value_type& stream) const;
+    [[nodiscard]] Instant rounded_up(Instant time) const;
     void drop(Instant now);
-    /// Removes the event from its stream, but not from `order_`.
-    void remove(const Entry& entry);
+    void remove(Held& held, EventSequence sequence);
     /// Drops all events for which `is_kept` is false, at once.
     template <typename IsKept>
     std::vector<EventKey> filter(IsKept is_kept);
@@ -99,9 +129,19 @@ private:
     Duration notice_{};
     std::size_t bytes_ = 0;
     std::size_t offered_bytes_ = 0;
-    std::size_t withdrawn_count_ = 0;  ///< This many of the oldest are no longer offered.
+    std::size_t count_ = 0;
     Streams streams_;
-    SlidingQueue<Entry> order_;  ///< Oldest first.
+    SlidingQueue<Withdrawn> withdrawn_;  ///< In the order of withdrawal.
+    wire::StreamId newest_;              ///< The stream of the last event that was added.
+    wire::StreamId reserved_for_;
+    std::size_t reserved_bytes_ = 0;
+    Instant flooded_until_{};
+
+    // Both searches continue where they stopped, so that an event costs no walk over all streams.
+    Instant oldest_at_ = kNever;  ///< No offered event arrived earlier.
+    wire::StreamId aged_cursor_;
+    wire::StreamId largest_cursor_;
+    std::size_t large_bytes_ = SIZE_MAX;  ///< A stream with more counts as one of the largest.
     EventPool pool_;
 };
 

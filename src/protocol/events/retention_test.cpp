@@ -79,7 +79,7 @@ TEST(Retention, events_of_about_the_same_age_share_a_deadline) {
     EXPECT_EQ(retention.deadline(), at(79s));
 }
 
-TEST(Retention, the_oldest_go_first_over_all_streams) {
+TEST(Retention, the_oldest_of_the_largest_stream_go_first) {
     const std::size_t cost = cost_of(*event(kA, 1));
     Retention retention(80s, 8 * cost, 1s);
     for (std::uint64_t i = 1; i <= 7; ++i) retention.add(at(0s), event(i % 2 ? kA : kB, i));
@@ -87,8 +87,8 @@ TEST(Retention, the_oldest_go_first_over_all_streams) {
     retention.add(at(1s), event(kA, 8));
     EXPECT_EQ(withdrawn(retention, at(1s)), (std::vector<std::uint64_t>{1}));
     EXPECT_EQ(retention.count(), 8U) << "withdrawn at seven eighths, dropped when full";
-    retention.add(at(1s), event(kB, 9));
-    EXPECT_EQ(withdrawn(retention, at(1s)), (std::vector<std::uint64_t>{2}));
+    retention.add(at(1s), event(kA, 9));
+    EXPECT_EQ(withdrawn(retention, at(1s)), (std::vector<std::uint64_t>{3}));
     EXPECT_EQ(retention.count(), 8U);
     EXPECT_LE(retention.bytes(), 8 * cost);
 }
@@ -100,6 +100,30 @@ TEST(Retention, the_newest_is_kept_whatever_its_size) {
     EXPECT_EQ(withdrawn(retention, at(0s)), (std::vector<std::uint64_t>{1}));
     EXPECT_EQ(retention.count(), 1U);
     EXPECT_NE(retention.at_or_after(kA, EventSequence{2}), nullptr);
+}
+
+TEST(Retention, a_flood_costs_only_its_own_stream_and_is_named_while_it_lasts) {
+    Retention retention(80s, 100'000, 1s);
+    for (std::uint64_t i = 1; i <= 100; ++i) retention.add(at(0s), event(kA, i));
+    EXPECT_FALSE(retention.flood(at(0s)));
+    for (std::uint64_t i = 1; i <= 1000; ++i) {
+        retention.add(at(1s), event(kB, i, 2000));
+        withdrawn(retention, at(1s));
+    }
+    EXPECT_NE(retention.find({kA, EventSequence{1}}), nullptr);
+    EXPECT_EQ(retention.flood(at(9s) - 1ns).value().stream, kB);
+    EXPECT_FALSE(retention.flood(at(9s)));
+}
+
+TEST(Retention, a_stream_that_fills_it_slowly_is_no_flood) {
+    Retention retention(80s, 100'000, 1s);
+    Instant now{};
+    for (std::uint64_t i = 1; i <= 100; ++i) {
+        retention.add(now += 1s, event(kB, i, 5000));
+        withdrawn(retention, now);
+        EXPECT_FALSE(retention.flood(now));
+    }
+    EXPECT_LT(retention.count(), 20U);
 }
 
 }  // namespace

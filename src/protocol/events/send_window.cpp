@@ -1,0 +1,103 @@
+#include "protocol/events/send_window.hpp"
+
+#include <algorithm>
+
+#include "protocol/find.hpp"
+#include "protocol/limits.hpp"
+
+namespace grapevine::protocol {
+namespace {
+
+/// With half of kWindowBytesMax for each answer, this allows 200 MB a second.
+constexpr Duration kAskPauseMin = std::chrono::milliseconds(5);
+
+}  // namespace
+
+void SendWindow::published(Instant now, std::uint64_t sequence, std::size_t bytes) {
+    expire(now);
+    if (now - ask_at_ > limits_.lag) members_.clear();
+    sent_.push_back({sequence, bytes, now});
+    bytes_ += bytes;
+    if (is_half_full()) ask_at_ = std::max(ask_at_, now);
+}
+
+void SendWindow::watch(MemberId member) {
+    if (members_.size() < kWindowMembersMax) members_.try_emplace(member);
+}
+
+void SendWindow::forget(MemberId member) {
+    if (members_.erase(member) > 0) slide();
+}
+
+void SendWindow::confirmed(MemberId member, std::uint64_t sequence) {
+    Receiver* const receiver = find_value(members_, member);
+    if (receiver == nullptr) return;
+    receiver->confirmed = std::max(receiver->confirmed, sequence);
+    receiver->silence = {};
+    if (sequence >= expected_) receiver->is_left_behind = false;
+    slide();
+}
+
+std::vector<MemberId> SendWindow::advance(Instant now) {
+    expire(now);
+    if (now < deadline()) return {};
+    // Slow receivers are asked less often.
+    const Duration pause =
+        std::max(kAskPauseMin, std::min((now - sent_.front().at) / 8, limits_.retry));
+    ask_at_ = now + pause;
+    expected_ = released_;
+    std::vector<MemberId> asked;
+    for (auto& [member, receiver] : members_) {
+        if (receiver.confirmed >= sent_.back().sequence) continue;
+        if (receiver.silence >= kSilence) receiver.is_left_behind = true;
+        receiver.silence += pause;
+        asked.push_back(member);
+    }
+    slide();
+    return asked;
+}
+
+void SendWindow::expire(Instant now) {
+    while (!sent_.empty() && now - sent_.front().at >= limits_.lag) {
+        for (auto& [member, receiver] : members_) {
+            if (is_full() && receiver.confirmed < sent_.front().sequence)
+                receiver.is_left_behind = true;
+        }
+        release_oldest();
+        expected_ = released_;
+    }
+}
+
+void SendWindow::slide() {
+    std::uint64_t lowest = UINT64_MAX;
+    for (const auto& [member, receiver] : members_) {
+        if (!receiver.is_left_behind) lowest = std::min(lowest, receiver.confirmed);
+    }
+    while (!sent_.empty() && sent_.front().sequence <= lowest) release_oldest();
+}
+
+void SendWindow::release_oldest() {
+    released_ = sent_.front().sequence;
+    bytes_ -= sent_.front().bytes;
+    sent_.pop_front();
+}
+
+std::optional<Pace::State> SendWindow::state(Instant now) const {
+    if (!is_full() || members_.empty()) return std::nullopt;
+    const auto slowest = std::ranges::min_element(members_, {}, [](const auto& each) {
+        return std::pair(each.second.is_left_behind, each.second.confirmed);
+    });
+    const auto backlog = static_cast<std::uint32_t>(sent_.size());
+    // Little's law: the events in the window, divided by the time that one spends there.
+    const Duration lag = std::max(now - sent_.front().at, kAskPauseMin);
+    const auto rate = static_cast<std::uint32_t>(std::chrono::seconds(backlog) / lag);
+    return Pace::State{{slowest->first, backlog, rate}, std::max(rate, 1U), sent_.front().at};
+}
+
+std::size_t SendWindow::left_behind(Instant now) const {
+    if (now - ask_at_ > limits_.lag) return 0;
+    return static_cast<std::size_t>(std::ranges::count_if(
+        members_, [](const auto& each) { return each.second.is_left_behind; }));
+}
+
+}  // namespace grapevine::protocol

@@ -1,0 +1,86 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "base/containers/sliding_queue.hpp"
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "protocol/events/pressure.hpp"
+
+namespace grapevine::protocol {
+
+/// Limits the bytes that a publisher is ahead of its receivers, as the window of TCP does.
+///
+/// The reports of pressure.hpp take a second, and large events fill a retention sooner. So when half
+/// of the window is used, the publisher asks some members how far they are. While one of them lacks
+/// a whole window, it is full and the publisher waits.
+///
+/// A member is left behind if it does not answer for kSilence, or if the window is full and it still
+/// lacks an event after `Limits::lag`. It counts again when it has caught up.
+///
+/// It sends nothing and chooses no members: `Events` does. Memory: kWindowMembersMax members, and
+/// 24 bytes for each event of the last `Limits::lag`.
+class SendWindow {
+public:
+    struct Limits {
+        std::size_t bytes = 0;
+        Duration lag{};
+        Duration retry{};  ///< The longest pause between two questions.
+    };
+    /// Longer than a busy machine stops a process, and shorter than the timeouts of most clients.
+    static constexpr Duration kSilence = std::chrono::seconds(3);
+
+    void configure(const Limits& limits) { limits_ = limits; }
+    /// Sequences rise.
+    void published(Instant now, std::uint64_t sequence, std::size_t bytes);
+    /// Does nothing at kWindowMembersMax.
+    void watch(MemberId member);
+    void forget(MemberId member);
+    /// `member` needs no event up to `sequence` any more.
+    void confirmed(MemberId member, std::uint64_t sequence);
+
+    /// The members to ask now. Call it at the deadline.
+    [[nodiscard]] std::vector<MemberId> advance(Instant now);
+    [[nodiscard]] Instant deadline() const { return is_half_full() ? ask_at_ : kNever; }
+
+    [[nodiscard]] bool is_full() const { return !sent_.empty() && bytes_ >= limits_.bytes; }
+    [[nodiscard]] std::size_t watched_count() const { return members_.size(); }
+    /// The member that the publisher waits for; nothing unless the window is full.
+    [[nodiscard]] std::optional<Pace::State> state(Instant now) const;
+    [[nodiscard]] std::size_t left_behind(Instant now) const;
+
+private:
+    struct Sent {
+        std::uint64_t sequence = 0;
+        std::size_t bytes = 0;
+        Instant at{};
+    };
+    struct Receiver {
+        std::uint64_t confirmed = 0;
+        /// The sum of the pauses after unanswered questions. A time in which the publisher did not
+        /// ask, or did not run, does not count against the member.
+        Duration silence{};
+        bool is_left_behind = false;
+    };
+
+    [[nodiscard]] bool is_half_full() const { return bytes_ > limits_.bytes / 2; }
+    void expire(Instant now);
+    /// Releases the events that all members have, apart from those left behind.
+    void slide();
+    void release_oldest();
+
+    Limits limits_;
+    SlidingQueue<Sent> sent_;
+    std::size_t bytes_ = 0;       ///< Of `sent_`.
+    std::uint64_t released_ = 0;  ///< The last sequence that has left `sent_`.
+    /// A member that was left behind has caught up if it has this one: `released_` when we asked.
+    std::uint64_t expected_ = 0;
+    std::map<MemberId, Receiver> members_;
+    Instant ask_at_{};
+};
+
+}  // namespace grapevine::protocol

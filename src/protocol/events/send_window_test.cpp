@@ -1,0 +1,122 @@
+#include "protocol/events/send_window.hpp"
+
+#include <gtest/gtest.h>
+
+#include "protocol/events/event_network.hpp"
+#include "support/seeds.hpp"
+
+namespace grapevine::protocol::send_window_test {
+namespace {
+
+using namespace std::chrono_literals;
+using test::EventNetwork;
+
+constexpr MemberId kFast{2};
+constexpr MemberId kSlow{3};
+
+struct SendWindowTest : ::testing::Test {
+    SendWindow window;
+    Instant now{};
+
+    SendWindowTest() {
+        window.configure({1000, 30s, 100ms});
+        window.watch(kFast);
+        window.watch(kSlow);
+        window.published(now, 1, 999);
+        EXPECT_FALSE(window.is_full());
+        window.published(now, 2, 1);
+        window.confirmed(kFast, 2);
+    }
+    void ask() {
+        now = window.deadline();
+        for (const MemberId member : window.advance(now)) EXPECT_EQ(member, kSlow);
+    }
+};
+
+TEST_F(SendWindowTest, is_full_until_the_slowest_member_confirms) {
+    EXPECT_EQ(window.state(now).value_or(Pace::State()).slowest.slowest, kSlow);
+    window.confirmed(kSlow, 1);
+    EXPECT_FALSE(window.is_full());
+    EXPECT_EQ(window.deadline(), kNever);
+}
+
+TEST_F(SendWindowTest, a_silent_member_is_left_behind_until_it_has_caught_up) {
+    while (window.is_full()) ask();
+    EXPECT_GE(now, Instant(SendWindow::kSilence));
+    EXPECT_LE(now, Instant(SendWindow::kSilence + 100ms));
+    window.published(now, 3, 1000);
+    EXPECT_EQ(window.advance(window.deadline()).size(), 2U);
+    window.confirmed(kSlow, 1);
+    EXPECT_EQ(window.left_behind(now), 1U);
+    window.confirmed(kSlow, 2);
+    EXPECT_EQ(window.left_behind(now), 0U);
+}
+
+TEST_F(SendWindowTest, a_member_that_answers_without_progress_is_left_behind_later) {
+    while (window.is_full()) {
+        ask();
+        window.confirmed(kSlow, 0);
+    }
+    EXPECT_GE(now, Instant(30s));
+    EXPECT_LE(now, Instant(30s + 100ms));
+    EXPECT_EQ(window.left_behind(now), 1U);
+}
+
+TEST_F(SendWindowTest, a_stall_of_the_publisher_is_no_silence_of_others) {
+    ask();
+    EXPECT_EQ(window.advance(now + 10s).size(), 1U);
+    EXPECT_TRUE(window.is_full());
+}
+
+TEST_F(SendWindowTest, one_member_above_the_limit_is_not_watched) {
+    for (std::uint64_t id = 1; id <= kWindowMembersMax + 1; ++id) window.watch(MemberId{id});
+    EXPECT_EQ(window.watched_count(), kWindowMembersMax);
+}
+
+/// The first members publish three times the retention in all, as fast as they are allowed to.
+void expect_no_loss(std::size_t members, std::size_t publishers, std::size_t bytes) {
+    grapevine::testing::for_each_seed(1, [=](std::uint64_t seed) {
+        ProtocolConfig config;
+        config.retention_bytes = 1U << 20U;
+        EventNetwork network(members, seed, config);
+        network.run_for(10s);
+        const std::size_t each = 3 * config.retention_bytes / publishers / bytes;
+        const auto is_complete = [&](const auto& node) {
+            const Events::Counters& counters = node->events->counters();
+            return counters.delivered + counters.lost == each * publishers;
+        };
+        while (!std::ranges::all_of(network.members(), is_complete)) {
+            for (std::uint64_t id = 1; id <= publishers; ++id) {
+                Events& events = *network.at(id).events;
+                while (events.counters().published < each &&
+                       events.publish_at(network.now()) <= network.now())
+                    network.publish(id, "t", Bytes(bytes));
+            }
+            network.run_for(2ms);
+            ASSERT_LT(network.now(), Instant(40s));
+        }
+        for (const auto& node : network.members()) EXPECT_EQ(node->events->counters().lost, 0U);
+    });
+}
+
+TEST(LargeEvents, one_publisher_does_not_outrun_its_receivers) {
+    expect_no_loss(3, 1, 100'000);
+    expect_no_loss(3, 1, 1'000'000);
+}
+
+TEST(LargeEvents, publishers_whose_windows_exceed_the_retention_together_lose_nothing) {
+    expect_no_loss(12, 12, 30'000);
+}
+
+TEST(LargeEvents, members_that_the_publisher_does_not_ask_lose_nothing) {
+    expect_no_loss(40, 1, 50'000);
+}
+
+TEST(LargeEvents, small_ones_do_not_count) {
+    EventNetwork network(2, 1);
+    for (int i = 0; i < 3000; ++i) network.publish(1, "t", Bytes(kFragmentBytesMax));
+    EXPECT_LE(network.at(1).events->publish_at(network.now()), network.now());
+}
+
+}  // namespace
+}  // namespace grapevine::protocol::send_window_test
