@@ -139,6 +139,8 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
     place(self);
     seat(Instant{}, *membership_.find(self.member), MemberChange::Kind::joined);
     events_.ask_elsewhere([this](const EventKey& event) { return channels_.has_told(event); });
+    for (Events* events : {&events_, &state_events_})
+        events->ask_presence([this](MemberId member) { return is_peer(member); });
     settle_zones(Instant{});
 }
 

@@ -193,6 +193,7 @@ public:
     [[nodiscard]] const Records& records() const { return records_; }
     /// The events for all members.
     [[nodiscard]] const Events& events() const { return events_; }
+    [[nodiscard]] const Events& state_events() const { return state_events_; }
     [[nodiscard]] const Channels& channels() const { return channels_; }
     /// The counters of all events.
     [[nodiscard]] Events::Counters event_counters() const;

@@ -265,7 +265,8 @@ void Events::deliver_ready(Instant now, Flow& flow) {
 bool Events::has_passed(const EventKey& event) const {
     if (event.stream.channel != own_.channel && elsewhere_) return elsewhere_(event);
     const auto flow = flows_.find(event.stream);
-    return flow != flows_.end() && flow->second.stream.highest() >= event.sequence.value();
+    if (flow == flows_.end()) return expired_.last_of(event.stream) >= event.sequence.value();
+    return flow->second.stream.highest() >= event.sequence.value();
 }
 
 void Events::keep(Instant now, const SharedEvent& event) {
@@ -319,11 +320,20 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
         later_own_epoch_ = std::max(later_own_epoch_, id.epoch);
         return drop_input(counters_.dropped_conflict, nullptr);
     }
+    const std::uint64_t last = expired_.last_of(id);
+    if (last > 0 && known <= last && (has_departed(id.publisher) || is_superseded(id)))
+        return nullptr;
+    if (last == 0 && offer && offer->lowest > offer->highest && has_departed(id.publisher)) {
+        // Its publisher may be alive, and unknown to us so far.
+        if (is_catching_up() && config_.has_frontier_digests) expired_.add(now, id, known);
+        return nullptr;
+    }
     if (flows_.size() >= kStreamsMax && !make_room())
         return drop_input(counters_.dropped_full, nullptr);
-    std::uint64_t first = 1;
+    std::uint64_t first = last + 1;
     Stream::Start start = Stream::Start::told;
-    if (is_catching_up() || !config_.has_frontier_digests) {
+    expired_.remove(id);
+    if (last == 0 && (is_catching_up() || !config_.has_frontier_digests)) {
         start = Stream::Start::untold;
         // A fragment does not show which earlier events its sender retains: begin at 1, and skip to
         // the first retained event when a frontier shows it.
@@ -339,25 +349,48 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
 }
 
 // The table is full. Removes a stream that lacks nothing and offers nothing: old epochs before
-// present ones, then the stream that was inactive for longest. If it continues, it is new to us: we
-// cannot distinguish the events that we missed from those that we had, and report a gap.
+// present ones, then the stream that was inactive for longest.
 bool Events::make_room() {
     auto worst = flows_.end();
     const auto rank = [this](const Flow& flow) {
         return std::pair(!is_superseded(flow.stream.id()), flow.active_at);
     };
     for (auto flow = flows_.begin(); flow != flows_.end(); ++flow) {
-        const Stream& stream = flow->second.stream;
-        if (flow->first == own_ || stream.is_behind() || !stream.is_idle()) continue;
-        if (stream.lowest() <= stream.highest()) continue;
+        if (!is_spent(flow->second)) continue;
         if (worst == flows_.end() || rank(flow->second) < rank(worst->second)) worst = flow;
     }
     if (worst == flows_.end()) return false;
-    assert(worst->second.due == kNever);
-    spreader_->forget(worst->first);
-    flows_.erase(worst);
+    close(worst);
     ++counters_.evicted;
     return true;
+}
+
+bool Events::is_spent(const Flow& flow) const {
+    const Stream& stream = flow.stream;
+    return stream.lowest() > stream.highest() && !stream.is_behind() && stream.is_idle() &&
+           stream.id() != own_;
+}
+
+void Events::expire_streams(Instant now) {
+    expire_at_ = now + config_.retention_age / 4;
+    for (auto each = flows_.begin(); each != flows_.end();) {
+        const auto& [id, flow] = *each;
+        const Duration idle = now - flow.active_at;
+        const bool is_due = !config_.has_frontier_digests || idle >= kEndedLife;
+        const bool is_expired = idle >= config_.retention_age && is_spent(flow) &&
+                                (is_superseded(id) || (is_due && has_departed(id.publisher)));
+        each = is_expired ? close(each) : std::next(each);
+    }
+}
+
+Events::Flows::iterator Events::close(Flows::iterator flow) {
+    assert(flow->second.due == kNever);
+    // Without digests, a stream begins wherever we meet it.
+    if (config_.has_frontier_digests)
+        expired_.add(now_, flow->first, flow->second.stream.highest());
+    spreader_->forget(flow->first);
+    relayed_.erase(flow->first);
+    return flows_.erase(flow);
 }
 
 void Events::note_publisher(Instant now, MemberId from, Flow& flow) {
@@ -374,6 +407,7 @@ void Events::schedule(Flow& flow, Instant due) {
 void Events::advance(Instant now) {
     now_ = std::max(now_, now);
     expire_retention(now);
+    if (now >= expire_at_) expire_streams(now);
     while (!timers_.empty() && timers_.begin()->first <= now) {
         Flow& flow = flows_.at(timers_.begin()->second);
         schedule(flow, kNever);

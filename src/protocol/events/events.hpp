@@ -22,6 +22,7 @@
 #include "protocol/broadcast/spreader.hpp"
 #include "protocol/events/causal.hpp"
 #include "protocol/events/event.hpp"
+#include "protocol/events/expired_streams.hpp"
 #include "protocol/events/pressure.hpp"
 #include "protocol/events/publish_options.hpp"
 #include "protocol/events/repair.hpp"
@@ -93,6 +94,11 @@ namespace grapevine::protocol {
 /// its log again) or after the highest one (`Replay::none`), and events below the first
 /// delivered one are not reported as a gap. A stream that it first learns of later is new: it
 /// begins at 1, and what is missing is a gap.
+///
+/// Expiry. A stream has *ended* if its publisher is no member now and none of its events is
+/// retained. No member begins to follow such a stream. Those that do follow it list it for
+/// kEndedLife after its last event, so that one of them that was away learns of its gap. Then it
+/// expires. An earlier epoch, or a stream without digests, expires after `retention_age`.
 ///
 /// Deviation from Bimodal Multicast: the lowest sequence is requested first, because
 /// subscribers wait for it.
@@ -180,6 +186,10 @@ public:
     void compare(Instant now, MemberId peer);
     /// `has_told` decides whether dependencies on events of other channels are met.
     void ask_elsewhere(Causal::HasPassed has_told) { elsewhere_ = std::move(has_told); }
+    /// `is_present` says whether another member is alive or suspect. Without it, all are.
+    void ask_presence(std::function<bool(MemberId)> is_present) {
+        is_present_ = std::move(is_present);
+    }
     /// True if it was delivered to subscribers, or never will be.
     [[nodiscard]] bool has_told(const EventKey& event) const { return causal_.is_told(event); }
     /// A stream of another channel has advanced: checks the events that wait for it.
@@ -230,7 +240,8 @@ public:
     [[nodiscard]] Instant deadline() const;
 
     /// One number for all frontiers (wire::Summary::events), in any order. It covers only the
-    /// latest epoch of each publisher, because members drop older epochs at different times.
+    /// latest epoch of each publisher, because members drop older epochs at different times. For
+    /// the same reason it leaves out streams that have ended.
     [[nodiscard]] std::uint64_t summary() const;
     [[nodiscard]] const Counters& counters() const { return counters_; }
     [[nodiscard]] const Causal& causal() const { return causal_; }
@@ -253,6 +264,8 @@ public:
     static constexpr int kCatchUpIntervals = 3;
     /// We wait for an unreachable publisher this many times as long as `gap_patience`.
     static constexpr int kUnreachablePatience = 10;
+    /// As long as dead members are remembered by default.
+    static constexpr Duration kEndedLife = std::chrono::hours(24);
 
 private:
     /// Space for the items of one frontier: a packet without its proof and the frame of the
@@ -287,11 +300,22 @@ private:
     void touch(Instant now);
     Flow* find(wire::StreamId id) { return find_value(flows_, id); }
     /// The flow of `id`, begun by the rule of first contact if new; null (and counted) if there is
-    /// no room or no such stream can exist. `offer` is its frontier, null if a fragment came first.
+    /// no room or no such stream can exist, and null if it has ended.
+    /// `offer` is its frontier, null if a fragment came first.
     Flow* open(Instant now, wire::StreamId id, const Frontier* offer, std::uint64_t sequence = 0);
     /// Highest sequence of a stream at our first contact, far below the end of the sequences.
     static constexpr std::uint64_t kFirstSequenceMax = std::uint64_t{1} << 62U;
     bool make_room();
+    void expire_streams(Instant now);
+    /// It lacks nothing and offers nothing, and is not the one in which we publish.
+    [[nodiscard]] bool is_spent(const Flow& flow) const;
+    [[nodiscard]] bool has_departed(MemberId publisher) const {
+        return publisher != self_ && is_present_ && !is_present_(publisher);
+    }
+    [[nodiscard]] bool has_ended(const Flow& flow) const {
+        return is_spent(flow) && has_departed(flow.stream.id().publisher);
+    }
+    Flows::iterator close(Flows::iterator flow);
     void note_publisher(Instant now, MemberId from, Flow& flow);
     void keep(Instant now, const SharedEvent& event);
     void expire_retention(Instant now);
@@ -345,9 +369,9 @@ private:
     [[nodiscard]] bool is_superseded(wire::StreamId id) const;
     [[nodiscard]] bool is_listed(const Flow& flow) const;
     [[nodiscard]] static Frontier frontier_of(const Flow& flow);
-    /// The frontiers of `listing` for which `is_wanted(flow, item)`, as many as fit into a packet.
+    /// The frontiers of `flows` for which `is_wanted(flow, item)`, as many as fit into a packet.
     template <typename IsWanted>
-    std::vector<Frontier> page(IsWanted is_wanted);
+    std::vector<Frontier> page(const std::vector<const Flow*>& flows, IsWanted is_wanted);
     /// Listed flows: recently active ones first, then the rest in turn, beginning at `cursor_`.
     [[nodiscard]] std::vector<const Flow*> listing() const;
     [[nodiscard]] bool is_recent(const Flow& flow) const;
@@ -362,7 +386,10 @@ private:
     Causal::HasPassed elsewhere_;
     std::unique_ptr<Spreader> spreader_;
 
+    std::function<bool(MemberId)> is_present_;
     Flows flows_;
+    ExpiredStreams expired_;
+    Instant expire_at_{};  ///< No deadline: the next `advance` after it is soon enough.
     std::set<std::pair<Instant, wire::StreamId>> timers_;
     Retention retention_;
     WallTime wiped_before_{INT64_MIN};  ///< Events published before are wiped.

@@ -23,6 +23,7 @@ void Events::ignore_others() {
     timers_.clear();
     load_ = {};
     relayed_.clear();
+    expired_ = {};
     retention_.keep_only(own_);
 }
 

@@ -43,10 +43,11 @@ void Events::learn(Instant now, MemberId from, const Frontier& item) {
 }
 
 template <typename IsWanted>
-std::vector<Events::Frontier> Events::page(IsWanted is_wanted) {
+std::vector<Events::Frontier> Events::page(const std::vector<const Flow*>& flows,
+                                           IsWanted is_wanted) {
     std::vector<Frontier> items;
     std::size_t left = kFrontierPageBytes;
-    for (const Flow* flow : listing()) {
+    for (const Flow* flow : flows) {
         const Frontier item = frontier_of(*flow);
         if (!is_wanted(*flow, item)) continue;
         const std::size_t size = wire::encoded_size(item);
@@ -68,7 +69,10 @@ void Events::reply(MemberId to, const wire::EventFrontier& theirs) {
     // A digest that leaves space in its page is complete: its sender does not know the other
     // streams. Otherwise it may be one page of several, and we add only recently active streams.
     const bool is_complete = config_.has_frontier_digests && bytes < kFrontierPageBytes * 3 / 4;
-    auto news = page([&](const Flow& flow, const Frontier& item) {
+    // A newcomer never lists the streams that have ended. They must not displace those it needs.
+    std::vector<const Flow*> flows = listing();
+    std::ranges::stable_partition(flows, [this](const Flow* flow) { return !has_ended(*flow); });
+    auto news = page(flows, [&](const Flow& flow, const Frontier& item) {
         const auto found = known.find(item.stream);
         return found == known.end() ? is_complete || is_recent(flow) : item.highest > found->second;
     });
@@ -78,7 +82,8 @@ void Events::reply(MemberId to, const wire::EventFrontier& theirs) {
 void Events::exchange(Instant now, MemberId peer) {
     exchange_allowed_at_ = now + config_.frontier_interval / 2;
     ++counters_.exchanges;
-    wire::EventFrontier digest{true, page([](const Flow&, const Frontier&) { return true; })};
+    wire::EventFrontier digest{true,
+                               page(listing(), [](const Flow&, const Frontier&) { return true; })};
     // A digest without streams would not show to which channel it belongs.
     if (digest.items.empty() && own_.channel != 0) {
         digest.items.push_back({own_, EventSequence{1}, EventSequence{0}});
@@ -89,7 +94,7 @@ void Events::exchange(Instant now, MemberId peer) {
 void Events::offer_newest(Instant now, MemberId peer) {
     if (now < exchange_allowed_at_) return;
     const Duration newest = 2 * config_.frontier_interval;
-    wire::EventFrontier offer{true, page([&](const Flow& flow, const Frontier&) {
+    wire::EventFrontier offer{true, page(listing(), [&](const Flow& flow, const Frontier&) {
                                   return now - flow.active_at < newest;
                               })};
     if (offer.items.empty()) return;
@@ -171,7 +176,7 @@ std::vector<const Events::Flow*> Events::listing() const {
 std::uint64_t Events::summary() const {
     std::uint64_t sum = 0;
     for (const auto& [id, flow] : flows_) {
-        if (flow.stream.highest() == 0 || is_superseded(id)) continue;
+        if (flow.stream.highest() == 0 || is_superseded(id) || has_ended(flow)) continue;
         sum += mix64(mix64(mix64(id.publisher.value()) + id.epoch.value()) + flow.stream.highest());
     }
     return sum;
