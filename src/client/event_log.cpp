@@ -131,6 +131,11 @@ EventLog::Item EventLog::Entry::item() const {
     return packed ? std::make_shared<const LogItem>(unpack_change(*packed)) : std::get<Item>(held);
 }
 
+const LogItem::Event* EventLog::Entry::event() const {
+    const auto* const whole = std::get_if<Item>(&held);
+    return whole != nullptr ? std::get_if<LogItem::Event>(&(*whole)->what) : nullptr;
+}
+
 std::uint64_t EventLog::append(Instant now, LogItem item) {
     const std::uint64_t offset = next_;
     append(now, std::span(&item, 1));
@@ -157,7 +162,8 @@ void EventLog::add(Instant now, std::size_t cost, LogItem& item) {
     bytes_ += cost;
     if (std::holds_alternative<LogItem::Service>(item.what)) {
         items_.push_back({now, cost, pack_change(item)});
-    } else if (std::holds_alternative<LogItem::Event>(item.what)) {
+    } else if (const auto* const event = std::get_if<LogItem::Event>(&item.what)) {
+        publisher_bytes_[event->publisher] += cost;
         items_.push_back({now, cost, copy_of_event(item)});
     } else {
         items_.push_back({now, cost, std::make_shared<const LogItem>(std::move(item))});
@@ -180,6 +186,7 @@ EventLog::Item EventLog::copy_of_event(const LogItem& item) {
 }
 
 void EventLog::lose(std::uint64_t count) {
+    while (!protected_.empty()) drop_protected();
     while (!items_.empty()) drop_oldest();
     next_ += count;
     wake_readers();
@@ -187,10 +194,12 @@ void EventLog::lose(std::uint64_t count) {
 
 void EventLog::expect_repeats() {
     last_sequences_.clear();
-    for (const Entry& entry : items_) {
-        const auto* const item = std::get_if<Item>(&entry.held);
-        if (const auto id = item != nullptr ? last_event_of(**item) : std::nullopt)
-            last_sequences_[{id->publisher, id->epoch, id->channel}] = id->sequence;
+    for (const auto* entries : {&protected_, &items_}) {
+        for (const Entry& entry : *entries) {
+            const auto* const item = std::get_if<Item>(&entry.held);
+            if (const auto id = item != nullptr ? last_event_of(**item) : std::nullopt)
+                last_sequences_[{id->publisher, id->epoch, id->channel}] = id->sequence;
+        }
     }
 }
 
@@ -214,6 +223,8 @@ void EventLog::wake_readers() {
 }
 
 void EventLog::expire(Instant now) {
+    while (!protected_.empty() && protected_.front().appended_at + limits_.age_max <= now)
+        drop_protected();
     while (!items_.empty() && items_.front().appended_at + limits_.age_max <= now) drop_oldest();
 }
 
@@ -223,42 +234,82 @@ void EventLog::limit(Instant now, Limits limits) {
 }
 
 void EventLog::make_room(Instant now) {
-    while (bytes_ > limits_.bytes_max && items_.size() > 1) drop_oldest();
+    while (bytes_ > limits_.bytes_max && count() > 1) {
+        const LogItem::Event* const event = items_.empty() ? nullptr : items_.front().event();
+        if (items_.size() <= 1 || protected_bytes_ > limits_.bytes_max / 4) {
+            drop_protected();
+        } else if (event != nullptr &&
+                   publisher_bytes_.at(event->publisher) <= limits_.bytes_max / 16) {
+            protected_bytes_ += items_.front().cost;
+            protected_.push_back(std::move(items_.front()));
+            items_.pop_front();
+        } else {
+            drop_oldest();
+        }
+    }
     expire(now);
 }
 
 void EventLog::drop_oldest() {
-    Entry entry = std::move(items_.front());
+    release(std::move(items_.front()));
     items_.pop_front();
+}
+
+void EventLog::drop_protected() {
+    protected_bytes_ -= protected_.front().cost;
+    release(std::move(protected_.front()));
+    protected_.pop_front();
+}
+
+void EventLog::release(Entry entry) {
     bytes_ -= entry.cost;
-    auto* const item = std::get_if<Item>(&entry.held);
-    if (item == nullptr || item->use_count() > 1 || spare_.size() == kSpareEventsMax) return;
-    const auto* const event = std::get_if<LogItem::Event>(&(*item)->what);
-    if (event != nullptr && (!event->payload || event->payload->size() <= kCopiedPayloadBytes))
-        spare_.push_back(std::move(*item));
+    const LogItem::Event* const event = entry.event();
+    if (event == nullptr) return;
+    const auto share = publisher_bytes_.find(event->publisher);
+    share->second -= entry.cost;
+    if (share->second == 0) publisher_bytes_.erase(share);
+    Item& item = std::get<Item>(entry.held);
+    if (item.use_count() > 1 || spare_.size() == kSpareEventsMax) return;
+    if (!event->payload || event->payload->size() <= kCopiedPayloadBytes)
+        spare_.push_back(std::move(item));
 }
 
 void EventLog::read_into(Page& page, std::uint64_t offset, const Filter& filter,
                          std::size_t items_max, std::size_t bytes_max) const {
     offset = std::max<std::uint64_t>(offset, 1);
     page.items.clear();
-    page.missed = oldest() - std::min(offset, oldest());
-    page.next = std::clamp(offset, oldest(), next_);
+    page.missed = 0;
+    page.next = std::min(offset, next_);
     const bool has_topics = !filter.topics.empty() && TopicFilter::check(filter.topics);
 
     std::size_t bytes = 0;
-    for (auto index = static_cast<std::size_t>(page.next - oldest()); index < items_.size();
-         ++index) {
-        const Entry& entry = items_[index];
+    // Moves the page past the entry; false if the page is full.
+    const auto take = [&](const Entry& entry) {
         if (std::visit([&](const auto& held) { return passes(held, filter, has_topics); },
                        entry.held)) {
             const bool is_full = page.items.size() >= items_max ||
                                  (!page.items.empty() && bytes + entry.cost > bytes_max);
-            if (is_full) break;
+            if (is_full) return false;
             page.items.push_back(entry.item());
             bytes += entry.cost;
         }
         ++page.next;
+        return true;
+    };
+    if (page.next < unbroken_from()) {
+        const auto miss_until = [&](std::uint64_t held) {
+            page.missed += held - std::exchange(page.next, held);
+        };
+        const auto offset_of = [](const Entry& entry) { return entry.item()->offset; };
+        for (auto entry = std::ranges::lower_bound(protected_, offset, {}, offset_of);
+             entry != protected_.end(); ++entry) {
+            miss_until(offset_of(*entry));
+            if (!take(*entry)) return;
+        }
+        miss_until(unbroken_from());
+    }
+    while (page.next < next_) {
+        if (!take(items_[static_cast<std::size_t>(page.next - unbroken_from())])) return;
     }
 }
 
@@ -286,8 +337,8 @@ std::vector<std::string> EventLog::wanted() const {
 }
 
 void EventLog::check_invariants() const {
-    std::size_t bytes = 0;
-    std::uint64_t offset = oldest();
+    std::size_t bytes = protected_bytes_;
+    std::uint64_t offset = unbroken_from();
     for (const Entry& entry : items_) {
         assert(entry.item()->offset == offset);
         bytes += entry.cost;
@@ -295,7 +346,7 @@ void EventLog::check_invariants() const {
     }
     assert(offset == next_);
     assert(bytes == bytes_);
-    assert(bytes_ <= limits_.bytes_max || items_.size() == 1);
+    assert(bytes_ <= limits_.bytes_max || count() == 1);
 }
 
 }  // namespace grapevine::client

@@ -30,6 +30,10 @@ namespace grapevine::client {
 ///
 /// Memory: `Limits`. The oldest items go first, and the newest is kept whatever its size. The age
 /// counts from `append`, and is checked by `append` and `expire`. One thread.
+///
+/// A flood must not erase the events of other publishers. So an event is *protected* when its turn comes,
+/// if its publisher holds at most a sixteenth of the bytes. Protected events fill at most a quarter.
+/// Items are missing between them: `Page::missed` counts those up to the end of the page.
 class EventLog final : public control::Log {
 public:
     struct Limits {
@@ -66,7 +70,9 @@ public:
     /// topic and matches every filter that wants events.
     void read_into(Page& page, std::uint64_t offset, const Filter& filter, std::size_t items_max,
                    std::size_t bytes_max) const override;
-    [[nodiscard]] std::uint64_t oldest() const override { return next_ - items_.size(); }
+    [[nodiscard]] std::uint64_t oldest() const override {
+        return protected_.empty() ? unbroken_from() : protected_.front().item()->offset;
+    }
     [[nodiscard]] std::uint64_t next() const override { return next_; }
     [[nodiscard]] const std::string& life() const override { return life_; }
     /// `wake` may read, append, and create or destroy handles.
@@ -81,7 +87,7 @@ public:
     /// At most so many are woken by an append.
     [[nodiscard]] std::size_t reader_count() const { return wakes_.size(); }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    [[nodiscard]] std::size_t count() const { return items_.size(); }
+    [[nodiscard]] std::size_t count() const { return protected_.size() + items_.size(); }
     /// Asserts what must hold between any two calls.
     void check_invariants() const;
 
@@ -93,6 +99,8 @@ private:
         std::variant<Item, Bytes> held;  ///< Bytes: a change of a service (packed_change.hpp).
 
         [[nodiscard]] Item item() const;
+        /// Null if it is another item.
+        [[nodiscard]] const control::LogItem::Event* event() const;
     };
 
     /// Outlives the log while there is a handle.
@@ -106,12 +114,19 @@ private:
     void wake_readers();
     void make_room(Instant now);
     void drop_oldest();
+    void drop_protected();
+    void release(Entry entry);
+    /// All items from this offset on are held.
+    [[nodiscard]] std::uint64_t unbroken_from() const { return next_ - items_.size(); }
 
     Limits limits_;
     std::string life_;
     std::uint64_t next_ = 1;
     std::size_t bytes_ = 0;
     SlidingQueue<Entry> items_;
+    SlidingQueue<Entry> protected_;  ///< Older than all `items_`.
+    std::size_t protected_bytes_ = 0;
+    std::map<std::string, std::size_t> publisher_bytes_;  ///< Of the events in both queues.
     std::vector<Item> spare_;  ///< Dropped events that no reader holds: kSpareEventsMax.
     /// By publisher, epoch and channel.
     std::map<std::tuple<std::string, std::uint32_t, std::uint32_t>, std::uint64_t> last_sequences_;

@@ -320,5 +320,37 @@ TEST(EventLog, a_batch_wakes_once_unless_a_reader_would_miss_a_part) {
     EXPECT_EQ(sizes, (std::vector<std::size_t>{4, 4, 2}));
 }
 
+TEST(EventLog, a_flood_does_not_erase_the_events_of_a_quiet_publisher) {
+    EventLog log({100'000, 60s}, "aa");
+    LogItem quiet = event("deploy");
+    std::get<LogItem::Event>(quiet.what).publisher = "00000000000000bb";
+    for (int i = 0; i < 600; ++i) {
+        log.append(at(0s), i % 200 == 1 ? quiet : event("noise", 1000));
+        log.check_invariants();
+    }
+    EXPECT_EQ(offsets(log.read(1, {{"deploy"}}, kMany, kMany)),
+              (std::vector<std::uint64_t>{2, 202, 402}));
+    std::uint64_t accounted = 0;
+    for (std::uint64_t offset = 1; offset < log.next();) {
+        const Log::Page page = log.read(offset, all(), 2, kMany);
+        accounted += page.missed + page.items.size();
+        offset = page.next;
+    }
+    EXPECT_EQ(accounted, 600U) << "each item is read or counted as missed, once";
+    log.expire(at(60s));
+    EXPECT_EQ(log.bytes(), 0U);
+}
+
+TEST(EventLog, many_quiet_publishers_do_not_exceed_its_bytes) {
+    EventLog log({100'000, 60s}, "aa");
+    for (int i = 0; i < 600; ++i) {
+        LogItem item = event("t", 1000);
+        std::get<LogItem::Event>(item.what).publisher = std::to_string(i);
+        log.append(at(0s), item);
+        log.check_invariants();
+    }
+    EXPECT_EQ(log.oldest(), log.next() - log.count());
+}
+
 }  // namespace
 }  // namespace grapevine::client::event_log_test

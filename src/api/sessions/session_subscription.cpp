@@ -1,5 +1,6 @@
 #include "api/sessions/session_subscription.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -89,6 +90,8 @@ void SessionSubscription::read(std::string& items, std::size_t bytes_max) {
         log_->read_into(page_, at.offset, filter_, kSubscriptionReadItemsMax, bytes_max);
         if (page_.missed > 0) {
             at.offset += page_.missed;
+            // Some of the missed items can lie between those of the page.
+            if (!page_.items.empty()) at.offset = std::min(at.offset, page_.items.front()->offset);
             items_ += session_item(
                 encode_missed(MissedReason::overrun, page_.missed, cursor_.change(), name_).json);
         }

@@ -1,5 +1,6 @@
 #include "api/streams/feed.hpp"
 
+#include <algorithm>
 #include <cassert>
 #include <utility>
 
@@ -59,6 +60,8 @@ bool Feed::read(std::size_t items_max, std::size_t bytes_max,
         log_->read_into(page_, offset_, filter_, items_max, bytes_max);
         if (page_.missed > 0) {
             offset_ += page_.missed;
+            // Some of the missed items can lie between those of the page.
+            if (!page_.items.empty()) offset_ = std::min(offset_, page_.items.front()->offset);
             take(encode_missed(MissedReason::overrun, page_.missed, cursor(), subscription_));
         }
         for (const auto& item : page_.items) {
