@@ -7,6 +7,7 @@
 #include "base/mutant.hpp"
 #include "base/random.hpp"
 #include "protocol/records/records.hpp"
+#include "wire/limits.hpp"
 #include "wire/size.hpp"
 
 namespace grapevine::protocol {
@@ -17,6 +18,8 @@ using wire::StateItem;
 
 /// Counts and lengths in a frame need one or two bytes more in a full section than in an empty one.
 constexpr std::size_t kGrowthBytes = 4;
+/// The room for a section in a datagram with a proof.
+constexpr std::size_t kDeltaBytes = kPacketBytesMax - kProofBytesMax;
 
 std::size_t frame_bytes(const StateDelta& empty) {
     return wire::encoded_size(wire::Section(empty)) + kGrowthBytes;
@@ -123,7 +126,9 @@ std::vector<StateDelta> Records::pack(const std::vector<Want>& wants, std::size_
     std::vector<StateDelta> deltas;
     std::size_t left = budget_bytes;
     for (const auto& [want, count] : pending) {
-        auto next = delta(want->member, want->from, want->collected, left);
+        // The rest of a large record waits for the next exchange. If several deltas of it were
+        // under way, each one behind a lost one would cause a request for all of them.
+        auto next = delta(want->member, want->from, want->collected, std::min(left, kDeltaBytes));
         if (!next) continue;
         const std::size_t size = wire::encoded_size(wire::Section(*next));
         assert(size <= left);

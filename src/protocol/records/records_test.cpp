@@ -9,6 +9,7 @@
 #include "base/limits.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/records/records_testing.hpp"
+#include "wire/limits.hpp"
 #include "wire/size.hpp"
 
 namespace grapevine::protocol::records_test {
@@ -349,6 +350,21 @@ TEST(Records, a_forgotten_member_is_gone_and_we_are_never) {
     copy.forget(kOther);
     EXPECT_EQ(copy.find(kOwner), nullptr);
     EXPECT_NE(copy.find(kOther), nullptr);
+}
+
+TEST(Records, a_record_that_is_larger_than_a_datagram_is_sent_in_parts) {
+    Records owner = make(kOwner);
+    Records other = make(kOther);
+    for (const char* key : {"a", "b", "c"}) put(owner, key, std::string(kRecordValueBytesMax, 'v'));
+    Version held;
+    for (int exchange = 0; exchange < 3; ++exchange) {
+        for (const StateDelta& delta : owner.pack({{kOwner, held, {}}}, 10'000, 1)) {
+            EXPECT_LE(wire::encoded_size(wire::Section(delta)), kPacketBytesMax - kProofBytesMax);
+            EXPECT_TRUE(feed(other, delta));
+            held = delta.to;
+        }
+    }
+    EXPECT_EQ(visible(other), visible(owner));
 }
 
 }  // namespace
