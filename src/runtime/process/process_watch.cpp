@@ -2,6 +2,7 @@
 
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <cerrno>
+#include <csignal>
 #include <fmt/core.h>
 #include <fstream>
 #include <memory>
@@ -17,20 +18,35 @@
 namespace grapevine::runtime {
 namespace {
 
-/// Field 22 of /proc/PID/stat, counted behind the name, which may contain anything.
-std::uint64_t start_of(std::int64_t pid) {
-    constexpr int kFieldsBefore = 19;
+/// All zero if /proc does not show the process.
+struct ProcessStat {
+    char state = 0;
+    std::int64_t thread_count = 0;
+    std::uint64_t started = 0;
+};
+
+/// Fields 3, 20 and 22 of /proc/PID/stat, counted behind the name, which may contain anything.
+ProcessStat read_process_stat(std::int64_t pid) {
     std::ifstream file(fmt::format("/proc/{}/stat", pid));
     std::string text;
     std::getline(file, text);
     const std::size_t name_end = text.rfind(')');
-    if (name_end == std::string::npos) return 0;
+    if (name_end == std::string::npos) return {};
     std::istringstream fields(text.substr(name_end + 1));
+    ProcessStat found;
     std::string skipped;
-    for (int index = 0; index < kFieldsBefore; ++index) fields >> skipped;
-    std::uint64_t started = 0;
-    fields >> started;
-    return started;
+    fields >> found.state;
+    for (int field = 4; field < 20; ++field) fields >> skipped;
+    fields >> found.thread_count >> skipped >> found.started;
+    return found;
+}
+
+bool is_known_to_have_ended(const ProcessIdentity& process) {
+    if (::kill(static_cast<pid_t>(process.pid), 0) != 0 && errno == ESRCH) return true;
+    const ProcessStat found = read_process_stat(process.pid);
+    // A process whose first thread has ended looks like a zombie while its other threads run.
+    if (found.state == 'Z' && found.thread_count == 1) return true;
+    return found.started != 0 && process.started != 0 && found.started != process.started;
 }
 
 std::unexpected<Refusal> has_ended(std::int64_t pid) {
@@ -43,14 +59,22 @@ std::unexpected<Refusal> has_ended(std::int64_t pid) {
 ProcessIdentity identify_process(std::int64_t pid) {
     std::string boot;
     std::getline(std::ifstream("/proc/sys/kernel/random/boot_id"), boot);
-    return {pid, start_of(pid), std::move(boot)};
+    return {pid, read_process_stat(pid).started, std::move(boot)};
 }
 
 struct ProcessWatch::State : std::enable_shared_from_this<State> {
-    State(Loop& loop, int descriptor, Loop::Task task)
-        : watched(loop.context(), descriptor), on_end(std::move(task)) {}
+    State(Loop& its_loop, ProcessIdentity identity, Loop::Task task)
+        : loop(its_loop),
+          process(std::move(identity)),
+          watched(loop.context()),
+          poll_timer(
+              loop,
+              [this] { is_known_to_have_ended(process) ? std::exchange(on_end, {})() : wait(); }),
+          on_end(std::move(task)) {}
 
     void wait() {
+        constexpr std::chrono::milliseconds kPollInterval(100);
+        if (!watched.is_open()) return poll_timer.arm(loop.now() + kPollInterval);
         watched.async_wait(boost::asio::posix::stream_descriptor::wait_read,
                            [self = shared_from_this()](boost::system::error_code failure) {
                                if (failure || !self->on_end) return;
@@ -62,11 +86,15 @@ struct ProcessWatch::State : std::enable_shared_from_this<State> {
     }
     void close() {
         on_end = {};
+        poll_timer.cancel();
         boost::system::error_code ignored;
         watched.close(ignored);
     }
 
+    Loop& loop;
+    ProcessIdentity process;
     boost::asio::posix::stream_descriptor watched;
+    Timer poll_timer;
     Loop::Task on_end;
 };
 
@@ -77,12 +105,17 @@ Outcome<ProcessWatch> ProcessWatch::open(Loop& loop, const ProcessIdentity& proc
     FileDescriptor watched(static_cast<int>(::syscall(SYS_pidfd_open, process.pid, 0)));
     if (!watched.is_open()) {
         if (errno == ESRCH) return has_ended(process.pid);
-        return std::unexpected(
-            system_refusal(fmt::format("cannot watch process {}", process.pid), errno));
+        // An old kernel answers ENOSYS, and the filter of a container often EPERM.
+        if (process.pid <= 0 || (errno != ENOSYS && errno != EPERM)) {
+            return std::unexpected(
+                system_refusal(fmt::format("cannot watch process {}", process.pid), errno));
+        }
+        if (is_known_to_have_ended(process)) return has_ended(process.pid);
     }
     // After the descriptor was opened: a number that is used again now has another start.
     if (identify_process(process.pid) != process) return has_ended(process.pid);
-    const auto state = std::make_shared<State>(loop, watched.release(), std::move(on_end));
+    const auto state = std::make_shared<State>(loop, process, std::move(on_end));
+    if (watched.is_open()) state->watched.assign(watched.release());
     state->wait();
     return ProcessWatch(own(state));
 }

@@ -24,6 +24,8 @@ struct ProcessIdentity {
 ProcessIdentity identify_process(std::int64_t pid);
 
 /// Learns within a millisecond when a process ends that is not our child (pidfd_open, Linux 5.3).
+/// Without that call it checks every 100 ms. Then a process that /proc hides from us counts as
+/// running until its parent has reaped it.
 class ProcessWatch {
 public:
     /// Refuses a process that does not run any more. Calls `on_end` once, from the loop.

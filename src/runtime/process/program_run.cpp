@@ -34,7 +34,8 @@ public:
           ended_(loop.context()),
           output_(loop),
           errors_(loop),
-          timer_(loop, [this] { time_out(); }) {}
+          timer_(loop, [this] { time_out(); }),
+          poll_timer_(loop, [this] { shared_from_this()->check_end(); }) {}
 
     /// What becomes of the processes that are still in its group when the program ends.
     enum class Leftovers : std::uint8_t { killed, kept };
@@ -49,10 +50,7 @@ public:
         if (!child) return end_later(std::unexpected(child.error()));
         child_.emplace(std::move(*child));
         const int watched = static_cast<int>(::syscall(SYS_pidfd_open, child_->pid(), 0));
-        if (watched < 0) {
-            return end_later(std::unexpected(system_refusal("cannot watch the program", errno)));
-        }
-        ended_.assign(watched);
+        if (watched >= 0) ended_.assign(watched);
         timer_.arm(loop_.now() + time_max_);
         await_end();
         listen(output_, child_->output_descriptor());
@@ -78,13 +76,18 @@ private:
     }
 
     void await_end() {
+        // Linux before 5.3, and some sandboxes, do not have pidfd_open.
+        constexpr std::chrono::milliseconds kPollInterval(10);
+        if (!ended_.is_open()) return poll_timer_.arm(loop_.now() + kPollInterval);
         ended_.async_wait(asio::posix::stream_descriptor::wait_read,
                           [self = shared_from_this()](error_code failure) {
                               if (failure || !self->child_) return;
                               // Asio can report an old event of a descriptor that was closed.
-                              self->has_ended() ? self->finish() : self->await_end();
+                              self->check_end();
                           });
     }
+
+    void check_end() { has_ended() ? finish() : await_end(); }
 
     /// Does not reap it.
     [[nodiscard]] bool has_ended() const {
@@ -153,6 +156,7 @@ private:
 
     void stop() {
         timer_.cancel();
+        poll_timer_.cancel();
         error_code ignored;
         ended_.close(ignored);
         output_.end.close(ignored);
@@ -171,6 +175,7 @@ private:
     std::array<char, 4096> room_{};
     Leftovers leftovers_ = Leftovers::killed;
     Timer timer_;
+    Timer poll_timer_;
 };
 
 }  // namespace

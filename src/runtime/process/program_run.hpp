@@ -24,7 +24,7 @@ struct ProgramResult {
 /// group is killed when the program ends, after `time_max`, and when the handle is destroyed.
 ///
 /// Calls `done` once, never from within the call: with a refusal if the program cannot be started
-/// or takes too long. Not after the end of the handle. Needs Linux 5.3 (pidfd_open).
+/// or takes too long. Not after the end of the handle.
 std::shared_ptr<void> run_program(Loop& loop, const std::vector<std::string>& arguments,
                                   Duration time_max, std::size_t bytes_max,
                                   std::function<void(Outcome<ProgramResult>)> done);
