@@ -13,7 +13,6 @@
 #include "daemon/settings/config.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/process/process.hpp"
-#include "runtime/process/process_watch.hpp"
 
 // Runs a program as a service: registered while it works, out of all lists before it ends.
 namespace grapevine::cli {
@@ -27,13 +26,6 @@ constexpr std::int64_t kDrainMinMs = 1000;
 /// A third of what systemd allows for a stop by default.
 constexpr std::int64_t kDrainMaxMs = 30'000;
 constexpr int kSignalBase = 128;  ///< As shells report the signal that ended a program.
-
-/// Not before Linux 5.3, and not in some containers.
-bool can_watch_processes() {
-    runtime::Loop loop;
-    return runtime::ProcessWatch::open(loop, runtime::identify_process(::getpid()), [] {})
-        .has_value();
-}
 
 /// Nothing if it has ended on purpose: with code 0, or by a signal that asks for that.
 std::optional<std::string> crash_of(const runtime::ExitStatus& status) {
@@ -139,7 +131,7 @@ private:
     Attempt<void> put() {
         // A daemon that restarts sees at once whether our process has ended, while it would wait
         // for our connection. It refuses this check if it cannot see us, as from a container.
-        if (GV_TRY(remote_.use_socket()) && can_watch_processes()) {
+        if (GV_TRY(remote_.use_socket())) {
             json::object watched = body_;
             watched["checks"].as_array().push_back(json::object{{"type", "process"}});
             auto sent = send(watched);
