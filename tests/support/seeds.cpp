@@ -14,7 +14,7 @@ bool is_soak() {
 namespace {
 
 /// A sanitizer looks at the code that runs, which is the same for every seed, and makes it ten
-/// times slower; and who edits does not want to wait. There a few seeds are enough: ./dev soak
+/// times slower; and who edits does not want to wait. There a few seeds are enough: ./dev test
 /// runs all.
 std::uint64_t for_this_build(std::uint64_t count) {
 #ifdef GRAPEVINE_FEWER_SEEDS
@@ -27,14 +27,17 @@ std::uint64_t for_this_build(std::uint64_t count) {
 }  // namespace
 
 void for_each_seed(std::uint64_t quick_count, const std::function<void(std::uint64_t)>& run) {
-    std::uint64_t first = 1;
-    std::uint64_t last = is_soak() ? 10 * quick_count : for_this_build(quick_count);
+    const char* const fresh = std::getenv("GRAPEVINE_SOAK_SEED");
+    std::uint64_t first = fresh != nullptr ? std::strtoull(fresh, nullptr, 10) : 1;
+    std::uint64_t last = first + (is_soak() ? 10 * quick_count : for_this_build(quick_count)) - 1;
     if (const char* only = std::getenv("GRAPEVINE_SEED")) {
         first = last = std::strtoull(only, nullptr, 10);
     }
     const ::testing::TestInfo& test = *::testing::UnitTest::GetInstance()->current_test_info();
+    // Many tests are larger in a soak, so the seed alone would not repeat the run.
+    const std::string replay = is_soak() ? "replay: GRAPEVINE_SOAK=1" : "replay:";
     for (std::uint64_t seed = first; seed <= last; ++seed) {
-        SCOPED_TRACE("replay: GRAPEVINE_SEED=" + std::to_string(seed) + " <this program> " +
+        SCOPED_TRACE(replay + " GRAPEVINE_SEED=" + std::to_string(seed) + " <this program> " +
                      "--gtest_filter=" + test.test_suite_name() + "." + test.name());
         run(seed);
         if (::testing::Test::HasFailure()) return;

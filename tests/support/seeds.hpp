@@ -7,7 +7,8 @@ namespace grapevine::testing {
 
 /// Calls `run(seed)` for the seeds 1 .. `quick_count`, ten times as many if GRAPEVINE_SOAK=1, a
 /// twelfth of them in the presets asan, tsan and edit, or only for the one in GRAPEVINE_SEED. Stops
-/// at the first seed that fails, and says how to replay it.
+/// at the first seed that fails, and says how to replay it. GRAPEVINE_SOAK_SEED names another first
+/// seed than 1.
 void for_each_seed(std::uint64_t quick_count, const std::function<void(std::uint64_t)>& run);
 
 /// Whether more and longer runs are asked for (GRAPEVINE_SOAK=1).
