@@ -116,8 +116,8 @@ std::uint64_t sent(const World& world) {
 
 TEST(Services, are_known_everywhere_in_seconds_without_ghosts_after_loss_and_partition) {
     for_each_seed(1, [&](std::uint64_t seed) {
-        // Ten million entries take minutes and gigabytes, so only for one seed.
-        const std::size_t hosts = is_soak() && seed == 1 ? 1000 : 40;
+        // Ten million entries take minutes and gigabytes, so only for one seed in ten.
+        const std::size_t hosts = is_soak() && seed % 10 == 1 ? 1000 : 40;
         WorldConfig config = world_config(hosts, protocol::Profile::fast, seed);
         config.has_disks = false;
         World world(config);
@@ -156,12 +156,11 @@ TEST(Services, are_known_everywhere_in_seconds_without_ghosts_after_loss_and_par
     });
 }
 
-TEST(Services, cost_nothing_at_rest_and_little_when_one_changes) {
+void expect_low_costs(std::uint64_t seed) {
     constexpr std::size_t kHosts = 100;
     constexpr Duration kTime = 20s;
     constexpr int kChanges = 40;
-    // With about one seed in four, a change costs up to 230 bytes instead of 190.
-    World world(world_config(kHosts, protocol::Profile::lan, 2));
+    World world(world_config(kHosts, protocol::Profile::lan, seed));
     ASSERT_TRUE(start_and_converge(world));
     world.run_for(20s);
     const auto measure = [&](auto each) {
@@ -183,16 +182,26 @@ TEST(Services, cost_nothing_at_rest_and_little_when_one_changes) {
             report(world, static_cast<HostIndex>(2 * turn % kHosts), {number});
         });
     };
-    // The tree forms with the first changes.
-    change(1);
-    const double changing = change(2);
-    const double price = (changing - quiet) / kChanges;
+    // The shared tree can need more than one round to form. Until then grafts, duplicates and
+    // comparisons add to the price, but do not double it.
+    constexpr double kPriceMax = 200;
+    constexpr std::uint32_t kRoundsMax = 5;
+    double price = kPriceMax;
+    for (std::uint32_t round = 1; round <= kRoundsMax && price >= kPriceMax; ++round) {
+        price = (change(round) - quiet) / kChanges;
+        std::cout << "round " << round << ": " << price << " bytes for a change" << std::endl;
+        EXPECT_LT(price, 2 * kPriceMax);
+    }
     std::cout << "bytes per host: " << bare / seconds(kTime) << " a second without services, "
               << quiet / seconds(kTime) << " with, " << price << " for a change" << std::endl;
     std::cout << world.state(0).counters().exchanges - exchanges << " comparisons" << std::endl;
     EXPECT_LT(quiet, bare * 1.05);
     EXPECT_GT(price, 50);
-    EXPECT_LT(price, 200);
+    EXPECT_LT(price, kPriceMax);
+}
+
+TEST(Services, cost_nothing_at_rest_and_little_when_one_changes) {
+    for_each_seed(4, expect_low_costs);
 }
 
 /// Whether all hosts have what `host` has last registered as its first instance.
