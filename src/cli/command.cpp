@@ -1,7 +1,6 @@
 #include "cli/command.hpp"
 
-#include <CLI/App.hpp>
-#include <CLI/Validators.hpp>
+#include <CLI/CLI.hpp>
 #include <cmath>
 #include <fmt/ranges.h>
 #include <ostream>

@@ -1,6 +1,7 @@
 #include "daemon/dns_listener.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"

@@ -86,7 +86,7 @@ Requester::Endpoint Requester::find() const {
     Strings folders{home + "/grapevine", "/var/lib/grapevine"};
     if (!options.state.empty()) folders = {options.state};
     for (const std::string& folder : folders) {
-        json::error_code error;
+        boost::system::error_code error;
         const json::value run = json::parse(read_file(folder + "/run.json").value_or(""), error);
         std::string socket = Json(run)["socket"].text(), http = Json(run)["http"].text();
         if (!socket.empty()) return {Address("unix:" + socket), token};
@@ -162,7 +162,7 @@ std::string Requester::exchange(const Call& call, std::stop_token stop,
         to->idle.push_back(std::move(connection));
     }
     if (response.status < 300) return std::move(response.body);
-    json::error_code ignored;  // A proxy may refuse without JSON.
+    boost::system::error_code ignored;  // A proxy may refuse without JSON.
     const json::value problem = json::parse(response.body, ignored);
     throw refusal(response.status, Json(problem)["detail"].text(), Json(problem)["cure"].text(),
                   Json(problem)["field"].text(), response.retry_after);

@@ -9,7 +9,7 @@ namespace grapevine::detail {
 namespace json = boost::json;
 
 inline json::value parse(std::string_view text) {
-    json::error_code error;
+    boost::system::error_code error;
     json::value value = json::parse(text, error);
     return error ? throw Error("the daemon has sent no JSON; check its URL") : std::move(value);
 }

@@ -112,7 +112,7 @@ Outcome<std::optional<std::uint64_t>> JsonReader::whole(std::string_view key, st
     const json::value* const value = find(key);
     if (value == nullptr) return std::nullopt;
     if (!value->is_number()) return wrong_type(key, "a whole number", *value);
-    json::error_code error;
+    boost::system::error_code error;
     const auto number = value->to_number<std::uint64_t>(error);
     if (!error && number >= minimum && number <= maximum) return number;
     return refuse(Refusal::Code::invalid, "not a whole number in the range of this key",
@@ -171,7 +171,7 @@ Outcome<std::optional<std::vector<std::uint64_t>>> JsonReader::wholes(std::strin
                                                                       std::uint64_t maximum) const {
     const std::string expected = fmt::format("whole number up to {}", maximum);
     return list<std::uint64_t>(key, count_max, expected, [maximum](const json::value& item) {
-        json::error_code error;
+        boost::system::error_code error;
         const auto number = item.to_number<std::uint64_t>(error);
         return !error && number <= maximum ? std::optional(number) : std::nullopt;
     });

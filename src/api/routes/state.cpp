@@ -259,7 +259,7 @@ Outcome<void> check_preconditions(const Preconditions& wanted, control::OverlayM
 /// A JSON object with "value", or one that is a valid change.
 bool looks_like_change(std::string_view body) {
     body = without_byte_order_mark(body);
-    boost::json::error_code failure;
+    boost::system::error_code failure;
     const boost::json::value document = boost::json::parse(body, failure);
     if (failure || !document.is_object()) return false;
     return document.get_object().contains("value") || decode_state_change(body).has_value();

@@ -107,7 +107,7 @@ std::string check(const json::value& value, const json::object& schema, const st
 }  // namespace
 
 std::string violation(std::string_view text, std::string_view schema) {
-    json::error_code error;
+    boost::system::error_code error;
     const json::value value = json::parse(std::string(text), error);
     if (error) return "not JSON: " + std::string(text);
     return check(value, schemas().at(std::string(schema)).as_object(), "$");
@@ -115,7 +115,7 @@ std::string violation(std::string_view text, std::string_view schema) {
 
 std::string violation(std::string_view text, SchemaSource schema) {
     Schemas unused;
-    json::error_code error;
+    boost::system::error_code error;
     const json::value value = json::parse(std::string(text), error);
     if (error) return "not JSON: " + std::string(text);
     return check(value, schema(unused), "$");

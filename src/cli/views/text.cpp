@@ -115,8 +115,10 @@ std::string format_bytes(std::uint64_t bytes) {
 }
 
 std::string format_wall_time(std::int64_t unix_ms) {
-    return fmt::format("{:%Y-%m-%d %H:%M:%S}.{:03}",
-                       fmt::localtime(static_cast<std::time_t>(unix_ms / 1000)), unix_ms % 1000);
+    const auto unix_seconds = static_cast<std::time_t>(unix_ms / 1000);
+    std::tm local{};
+    ::localtime_r(&unix_seconds, &local);  // Cannot fail: the year fits into an int.
+    return fmt::format("{:%Y-%m-%d %H:%M:%S}.{:03}", local, unix_ms % 1000);
 }
 
 std::string format_date(std::int64_t unix_ms) {

@@ -2,6 +2,7 @@
 #include <array>
 #include <cerrno>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <ranges>
 #include <string_view>
 #include <unistd.h>

@@ -179,7 +179,7 @@ Outcome<void> check_json(std::string_view text) {
     options.allow_comments = true;
     boost::json::stream_parser parser({}, options);
     for (std::size_t at = 0;;) {
-        boost::json::error_code error;
+        boost::system::error_code error;
         at += parser.write_some(text.data() + at, text.size() - at, error);
         if (!error && !parser.done()) parser.finish(error);
         if (error) return unreadable(line_at(text, at), "JSON", error.message());

@@ -44,7 +44,7 @@ Bytes bytes_of(const json::object& object) {
 /// error is at most half of the round trip.
 Bytes clock_answer(const Bytes& payload, std::int64_t wall_zero_us,
                    const QueryRun::Answer& answer) {
-    json::error_code error;
+    boost::system::error_code error;
     const std::string_view text = as_text(ByteView(payload));
     json::value value = json::parse(json::string_view(text.data(), text.size()), error);
     const bool is_readable = !error && value.is_object() &&
