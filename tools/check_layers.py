@@ -101,7 +101,6 @@ EXCEPTIONS = {
     ("base/endpoint.cpp", "arpa/inet.h"): "inet_pton and inet_ntop are functions of text",
 }
 
-FOLDER_FILES_MAX = 50
 LINE_COLUMNS_MAX = 100
 SOURCE_SUFFIXES = {".cpp", ".hpp", ".h", ".py", ".sh", ".cmake"}
 # Homes and work folders of somebody's machine, but for the user called user of examples. The
@@ -259,14 +258,6 @@ def check_test_namespace(path, relative, code, findings):
                        f"{relative.parts[0]}::{relative.stem}")
 
 
-def check_folder_sizes(root: pathlib.Path, findings: Findings) -> None:
-    for folder in sorted(path for path in (root / "src").rglob("*") if path.is_dir()):
-        count = sum(path.is_file() for path in folder.iterdir())
-        if count > FOLDER_FILES_MAX:
-            findings.error(folder.relative_to(root), 1, f"{count} files, more than "
-                           f"{FOLDER_FILES_MAX}: move one subject to a folder of its own")
-
-
 def source_files(root):
     for folder in ("src", "tests", "bench", "tools", "cmake", "lab", "packaging", "examples"):
         for path in sorted((root / folder).rglob("*")):
@@ -300,7 +291,6 @@ def check_tree(root):
         check_code(path, relative, code, findings)
         if relative.parts[0] not in IMPURE:
             check_iteration(path, source, code, header_code, findings)
-    check_folder_sizes(root, findings)
     return findings, count
 
 

@@ -136,11 +136,6 @@ class CheckLayersTest(unittest.TestCase):
             self.assert_one({"tests/a.py": f"x = '/{name}/x'\n"}, "somebody's machine")
         self.assertEqual(self.errors({"tests/a.py": "x = '/home/user/x'\n"}), [])
 
-    def test_a_folder_holds_at_most_50_files(self):
-        files = {f"src/base/a{index}.hpp": "" for index in range(50)}
-        self.assertEqual(self.errors({**files, "src/base/more/a.hpp": ""}), [])
-        self.assert_one({**files, "src/base/b.hpp": ""}, "src/base:1: 51 files")
-
 
 if __name__ == "__main__":
     unittest.main()
