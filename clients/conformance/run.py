@@ -66,9 +66,10 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("languages", nargs="*", default=DEFAULT_LANGUAGES)
     parser.add_argument("--only", nargs="+", choices=everything, help="these, and no linters")
+    parser.add_argument("--no-lint", action="store_true", help="run no linters")
     parser.add_argument("--write", action="store_true", help=f"update the table in {PAGE.name}")
     arguments = parser.parse_args()
-    languages = install(arguments.languages, lint=not arguments.only)
+    languages = install(arguments.languages, lint=not (arguments.only or arguments.no_lint))
     drivers = [Driver(*each) for each in drivers_of(languages).items()]
     results = {}
     try:
