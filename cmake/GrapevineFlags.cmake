@@ -2,10 +2,19 @@
 add_library(gv_flags INTERFACE)
 target_include_directories(gv_flags INTERFACE ${CMAKE_SOURCE_DIR}/src)
 target_compile_options(gv_flags INTERFACE
-  -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wnon-virtual-dtor
-  -Werror -fno-omit-frame-pointer
-  # A designated initializer says what it sets; the rest has its default.
-  -Wno-missing-field-initializers)
+  -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wnon-virtual-dtor)
+if(GRAPEVINE_DEVELOPER)
+  # Only with the compilers of .ci/run: a new warning of a later one must not stop `./dev run`.
+  if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 19)\\.")
+    target_compile_options(gv_flags INTERFACE -Werror)
+  endif()
+  target_compile_options(gv_flags INTERFACE -fno-omit-frame-pointer)
+else()
+  # The program must stop if an invariant breaks, but CMake's own build types switch asserts off.
+  target_compile_options(gv_flags INTERFACE -UNDEBUG)
+endif()
+# A designated initializer says what it sets; the rest has its default.
+target_compile_options(gv_flags INTERFACE -Wno-missing-field-initializers)
 target_compile_definitions(gv_flags INTERFACE
   GRAPEVINE_VERSION="${PROJECT_VERSION}"
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
@@ -18,8 +27,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
        -fno-dse -fno-tree-dominator-opts)
   # g++ 12 destroys temporaries of awaited expressions twice; see docs/decisions.
   target_compile_options(gv_flags INTERFACE -fno-coroutines)
-  # g++ frees its own memory only above a gigabyte, which saves a tenth of its time.
-  target_compile_options(gv_flags INTERFACE --param=ggc-min-heapsize=1048576)
+  if(GRAPEVINE_DEVELOPER)
+    # g++ frees its own memory only above a gigabyte, which saves a tenth of its time.
+    target_compile_options(gv_flags INTERFACE --param=ggc-min-heapsize=1048576)
+  endif()
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # std::stable_sort of libstdc++ 12 uses what it deprecates; clang warns about it, g++ does not.
@@ -61,17 +72,24 @@ if(GRAPEVINE_MUTANTS)
   target_compile_definitions(gv_flags INTERFACE GRAPEVINE_MUTANTS=1)
 endif()
 
-find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
-endif()
-find_program(MOLD_PROGRAM mold)
-if(MOLD_PROGRAM AND NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "wasm32")
-  add_link_options(-fuse-ld=mold)
+if(GRAPEVINE_DEVELOPER)
+  find_program(CCACHE_PROGRAM ccache)
+  if(CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
+  endif()
+  find_program(MOLD_PROGRAM mold)
+  # The cross compilers do not find mold.
+  if(MOLD_PROGRAM AND NOT CMAKE_CROSSCOMPILING)
+    add_link_options(-fuse-ld=mold)
+  endif()
 endif()
 
-# grapevine_prefer_archives(PREFIX): PkgConfig::PREFIX links static archives, where there are some.
+# grapevine_prefer_archives(PREFIX): with GRAPEVINE_ARCHIVES, PkgConfig::PREFIX links static
+# archives, where there are some.
 function(grapevine_prefer_archives prefix)
+  if(NOT GRAPEVINE_ARCHIVES)
+    return()
+  endif()
   set(libraries)
   foreach(name ${${prefix}_LIBRARIES})
     find_library(ARCHIVE_OF_${name} lib${name}.a HINTS ${${prefix}_LIBRARY_DIRS})

@@ -10,7 +10,7 @@
 #   threads    also run under the thread sanitizer
 #   soak       runs more seeds, longer, when GRAPEVINE_SOAK=1 is in the environment
 # IN names another folder than src, for a module that is no part of the product.
-# For the builds with sanitizers, which take most of the time of ./dev test:
+# For the builds with sanitizers, which take most of the time of .ci/run:
 #   FUZZED       reads bytes or text from outside: the fuzz targets see its branches
 #   DECODER      gets every check of the sanitizers; elsewhere some are left out (gv_fewer_checks)
 #   UNOPTIMIZED  is compiled with -O0 (in the preset dev -O1): simulations do not run it
@@ -33,13 +33,16 @@ function(grapevine_module name)
     grapevine_unity(sources gv_${name} ${sources})
     add_library(gv_${name} STATIC ${sources})
     target_link_libraries(gv_${name} PUBLIC gv_flags ${ARG_LINKS})
+    if(ARG_IN STREQUAL "src")
+      set_property(GLOBAL APPEND PROPERTY GRAPEVINE_LIBRARIES gv_${name})
+    endif()
     if(ARG_FUZZED)
       target_link_libraries(gv_${name} PRIVATE gv_fuzzed)
     endif()
     if(NOT ARG_DECODER)
       target_link_libraries(gv_${name} PRIVATE gv_fewer_checks)
     endif()
-    if(ARG_UNOPTIMIZED)
+    if(ARG_UNOPTIMIZED AND GRAPEVINE_DEVELOPER)
       target_compile_options(gv_${name} PRIVATE $<$<CONFIG:Sanitize>:-O0>
                              "$<$<CONFIG:RelWithDebInfo>:${GRAPEVINE_QUICK_FLAGS}>")
     endif()
@@ -76,8 +79,16 @@ function(grapevine_test program)
   add_executable(${program} ${sources})
   target_link_libraries(${program} PRIVATE ${ARG_LINKS} gv_test_support GTest::gtest_main
                         gv_fewer_checks)
-  # Tests do little themselves, and the optimizer takes most of the time to compile them.
-  target_compile_options(${program} PRIVATE $<$<CONFIG:Sanitize>:-O0>)
+  if(GRAPEVINE_DEVELOPER)
+    # Tests do little themselves, and the optimizer takes most of the time to compile them. But the
+    # linker gives their copies of templates to the libraries too, which long simulations notice.
+    set(flags -O0 -g0)
+    if("heavy" IN_LIST ARG_LABELS)
+      set(flags -O1 -g0)
+    endif()
+    target_compile_options(${program} PRIVATE $<$<CONFIG:Sanitize>:-O0>
+                           "$<$<CONFIG:RelWithDebInfo>:${flags}>")
+  endif()
   target_compile_definitions(${program} PRIVATE GRAPEVINE_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
   gtest_discover_tests(${program} TEST_PREFIX ${ARG_PREFIX}/ DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES)
