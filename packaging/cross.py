@@ -31,14 +31,14 @@ def sysroot(architecture: str) -> Path:
     return root
 
 
-def configure(architecture: str) -> None:
+def configure(architecture: str, wasm: Path) -> None:
     folder, root = CHECKOUT / "build" / architecture, sysroot(architecture)
     link = folder / "sysroot"
     folder.mkdir(exist_ok=True)
     link.unlink(missing_ok=True)
     link.symlink_to(os.path.relpath(root, folder))
-    output_of("cmake", "-S", CHECKOUT, "-B", folder, "-G", "Ninja", "-DGRAPEVINE_TESTS=OFF",
-              "-DCMAKE_BUILD_TYPE=Release",
+    output_of("cmake", "-S", CHECKOUT, "-B", folder, "--preset", "release",
+              f"-DGRAPEVINE_WASM={wasm.resolve()}",
               "--toolchain", CHECKOUT / "cmake/cross_toolchain.cmake",
               f"-DGRAPEVINE_TRIPLET={TRIPLETS[architecture]}", f"-DCMAKE_SYSROOT={link}")
 
@@ -46,4 +46,5 @@ def configure(architecture: str) -> None:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("architecture", choices=TRIPLETS)
-    configure(parser.parse_args().architecture)
+    parser.add_argument("wasm", type=Path, help="lab.wasm of the preset wasm")
+    configure(**vars(parser.parse_args()))

@@ -15,7 +15,7 @@ from package import output_of
 
 USER = 9470  # The number of the API's port; unlikely to be a user of the host.
 # BusyBox is for script checks, and for the init container of container/daemonset.yaml.
-PACKAGES = ["openssl", "libsqlite3-0", "libgcc-s1", "ca-certificates", "busybox", "base-files"]
+PACKAGES = ["openssl", "libgcc-s1", "ca-certificates", "busybox", "base-files"]
 PLATFORMS = {"armhf": {"architecture": "arm", "variant": "v7"}}
 SECOND_NS = 10**9
 SETTINGS = {

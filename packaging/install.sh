@@ -26,7 +26,9 @@ fi
 find bin lib share -type f | while IFS= read -r file; do
     if [ -x "$file" ]; then mode=0755; else mode=0644; fi
     # By renaming, so that a full disk leaves the old program whole.
-    install -D -m $mode "$file" "$prefix/$file.new"
+    mkdir -p "$prefix/${file%/*}"
+    cp -f "$file" "$prefix/$file.new"
+    chmod $mode "$prefix/$file.new"
     mv -f "$prefix/$file.new" "$prefix/$file"
 done
 exec $prefix/share/grapevine/setup.sh

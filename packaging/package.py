@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes the Debian package, the tarball and the symbols from a build folder; prints their paths."""
+"""Makes the packages, the tarballs and the symbols from a build folder; prints their paths."""
 
 import argparse
 import dataclasses
@@ -8,6 +8,7 @@ import gzip
 import hashlib
 import json
 import os
+import platform
 import re
 import shutil
 import string
@@ -22,10 +23,14 @@ OUTPUT = CHECKOUT / "build/packages"
 # As `readelf` and Debian name them.
 ARCHITECTURES = {"X86-64": "amd64", "AArch64": "arm64", "ARM": "armhf"}
 # What Depends of debian/control provides.
-SYSTEM_LIBRARY = re.compile(r"(lib(c|m|gcc_s|ssl|crypto|sqlite3)|ld-linux.*)\.so\.\d")
-# Boost and libstdc++ are linked in too; their licences ask for no notice with a program.
+SYSTEM_LIBRARY = re.compile(r"(lib(c|m|gcc_s|ssl|crypto)|ld-linux.*)\.so\.\d")
+# The packages run with glibc 2.34, if they are built with that of Debian 12.
+GLIBC_MINOR_MAX = 34
+GLIBC_OF_RELEASE_BUILDS = "2.36"
+# Boost, SQLite and libstdc++ are linked in too; they ask for no notice with a program.
 LINKED_IN = ("libcli11-dev", "libfmt-dev", "libnghttp2-dev", "libprotozero-dev", "libre2-dev",
              "libthrift-dev", "libtomlplusplus-dev", "libyaml-dev")
+LINKED_INTO_STATIC = ("libc6-dev", "libssl-dev")
 # The folders of examples/ that the guides and tutorials name.
 EXAMPLES = ("alerts", "containers", "datacenters", "gossip", "haproxy", "nginx", "pipeline",
             "prometheus", "rumor")
@@ -55,6 +60,17 @@ class Build:
     glibc: str  # The oldest version with which the program runs.
     maintainer: str
     unix_seconds: int  # The date of all files, so that the same program gives the same package.
+    is_static: bool = False
+
+    @property
+    def program(self) -> Path:
+        return self.folder / ("grapevine-static" if self.is_static else "grapevine-portable")
+
+    @property
+    def name(self) -> str:
+        """Of the tarball and the symbols."""
+        system = "static" if self.is_static else "linux"
+        return f"grapevine-{self.version}-{system}-{self.architecture}"
 
 
 def cached(folder: Path, variable: str) -> str:
@@ -77,9 +93,12 @@ def read_build(folder: Path) -> Build:
                  int(setting("SOURCE_DATE_EPOCH", "%ct")))
 
 
-def notices() -> str:
+def notices(build: Build) -> str:
     """The licences of what the program and its page contain."""
-    files = {name: Path("/usr/share/doc", name, "copyright") for name in LINKED_IN}
+    linked: tuple[str, ...] = LINKED_IN + (LINKED_INTO_STATIC if build.is_static else ())
+    if cached(build.folder, "GRAPEVINE_WASM"):
+        linked += ("wasi-libc",)
+    files = {name: Path("/usr/share/doc", name, "copyright") for name in linked}
     locked = json.loads((CHECKOUT / "web/package-lock.json").read_text())["packages"]
     for path, entry in locked.items():
         if path and not entry.get("dev"):
@@ -105,8 +124,8 @@ def install_examples(prefix: Path) -> None:
 def install(build: Build, root: Path, prefix: str) -> Path:
     output_of("cmake", "--install", build.folder, "--prefix", f"/{prefix}", DESTDIR=str(root))
     output_of(cached(build.folder, "CMAKE_OBJCOPY"), "--strip-all",
-              build.folder / "grapevine-portable", root / prefix / "bin/grapevine")
-    (root / prefix / "share/doc/grapevine/THIRD-PARTY").write_text(notices())
+              build.program, root / prefix / "bin/grapevine")
+    (root / prefix / "share/doc/grapevine/THIRD-PARTY").write_text(notices(build))
     install_examples(root / prefix)
     return root / prefix
 
@@ -162,8 +181,23 @@ def make_deb(build: Build, root: Path, output: Path) -> Path:
     return deb
 
 
+def make_rpm(build: Build, work: Path, output: Path) -> Path:
+    prefix = install(build, work / "tree", "usr")
+    (prefix / "share/grapevine/uninstall.sh").unlink()  # rpm does its work.
+    for page in list(prefix.glob("share/man/man1/*")):
+        compress(page)
+    rpm = output / f"grapevine-{build.version}-1.x86_64.rpm"
+    macros = {"_topdir": work, "_dbpath": work / "database", "_rpmdir": output.resolve(),
+              "_rpmfilename": rpm.name, "grapevine_tree": prefix,
+              "grapevine_version": build.version, "grapevine_glibc": build.glibc}
+    output_of("rpmbuild", "--quiet", "-bb", "--target=x86_64", HERE / "grapevine.spec",
+              *(f"--define={name} {value}" for name, value in macros.items()),
+              SOURCE_DATE_EPOCH=str(build.unix_seconds))
+    return rpm
+
+
 def make_tarball(build: Build, root: Path, output: Path) -> Path:
-    name = f"grapevine-{build.version}-linux-{build.architecture}"
+    name = build.name
     install(build, root, "usr/local").rename(root / name)
     shutil.copyfile(HERE / "install.sh", root / name / "install.sh").chmod(0o755)
     tarball = output / f"{name}.tar.gz"
@@ -172,28 +206,48 @@ def make_tarball(build: Build, root: Path, output: Path) -> Path:
     return tarball
 
 
-def make_symbols(folder: Path, output: Path) -> Path:
+def make_symbols(build: Build, output: Path) -> Path:
     """The names and lines that the packaged program lacks, for debuggers and profilers."""
-    build = read_build(folder)
-    symbols = output / f"grapevine-{build.version}-linux-{build.architecture}.debug"
-    output_of(cached(folder, "CMAKE_OBJCOPY"), "--only-keep-debug", "--compress-debug-sections",
-              folder / "grapevine-portable", symbols)
+    symbols = output / f"{build.name}.debug"
+    output_of(cached(build.folder, "CMAKE_OBJCOPY"), "--only-keep-debug",
+              "--compress-debug-sections", build.program, symbols)
     symbols.chmod(0o644)
     return symbols
+
+
+def check_glibc(build: Build) -> None:
+    if int(build.glibc.removeprefix("2.")) <= GLIBC_MINOR_MAX:
+        return
+    problem = f"the program needs glibc {build.glibc}, not 2.{GLIBC_MINOR_MAX}"
+    if platform.libc_ver()[1] == GLIBC_OF_RELEASE_BUILDS:
+        sys.exit(f"error: {problem}: define the newer functions in cmake/older_glibc.cpp")
+    print(f"warning: {problem}: for older systems, build on Debian 12", file=sys.stderr)
 
 
 def make(folder: Path, output: Path) -> tuple[Path, Path]:
     """Returns the package and the tarball."""
     os.umask(0o022)
     build = read_build(folder)
+    check_glibc(build)
     elf = output_of("readelf", "--dynamic", folder / "grapevine-portable")
     for library in re.findall(r"Shared library: \[(.*)\]", elf):
         if not SYSTEM_LIBRARY.fullmatch(library):
-            sys.exit(f"error: the program needs {library}: link it in (GrapevineInstall.cmake)")
+            sys.exit(f"error: the program needs {library}: link it in (GrapevinePortable.cmake)")
     output.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="gv-package-") as work:
         return (make_deb(build, Path(work, "deb"), output),
                 make_tarball(build, Path(work, "tarball"), output))
+
+
+def make_for_other_distributions(folder: Path, output: Path) -> tuple[Path, Path, Path]:
+    """Returns the rpm, the static tarball and its symbols. Only for amd64."""
+    os.umask(0o022)
+    build = read_build(folder)
+    static = dataclasses.replace(build, is_static=True)
+    output.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="gv-package-") as work:
+        return (make_rpm(build, Path(work, "rpm"), output),
+                make_tarball(static, Path(work, "tarball"), output), make_symbols(static, output))
 
 
 if __name__ == "__main__":
@@ -202,4 +256,6 @@ if __name__ == "__main__":
     given: Path = parser.parse_args().build
     if (given / "CMakeCache.txt").is_file() and cached(given, "CMAKE_BUILD_TYPE") != "Release":
         sys.exit(f"error: {given} is not fully optimized: use ./dev package, or the preset release")
-    print(*make(given, OUTPUT), make_symbols(given, OUTPUT), sep="\n")
+    print(*make(given, OUTPUT), make_symbols(read_build(given), OUTPUT), sep="\n")
+    if read_build(given).architecture == "amd64":
+        print(*make_for_other_distributions(given, OUTPUT), sep="\n")

@@ -46,5 +46,5 @@ def bootable(suite: str, *more: str, installable: tuple[str, ...] = ()) -> Path:
              f"--download-only --install-recommends {' '.join(installable)}")
     # In a mount namespace, so that an interruption leaves nothing mounted below build/.
     return bootstrap(suite, "--variant=apt", "--mode=unshare",
-                     "--include=" + ",".join(("systemd", "libsqlite3-0", *more)),
+                     "--include=" + ",".join(("systemd", *more)),
                      *(cache if installable else ()))

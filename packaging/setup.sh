@@ -16,12 +16,22 @@ fail() {
 if command -v systemd-sysusers >/dev/null; then
     systemd-sysusers "$prefix/lib/sysusers.d/grapevine.conf"
 elif ! id grapevine >/dev/null 2>&1; then
-    useradd --system --user-group --home-dir /var/lib/grapevine --shell /bin/false grapevine
+    if command -v useradd >/dev/null; then
+        useradd --system --user-group --home-dir /var/lib/grapevine --shell /bin/false grapevine
+    else # BusyBox, as on Alpine.
+        grep -q '^grapevine:' /etc/group || addgroup -S grapevine
+        adduser -S -D -H -G grapevine -h /var/lib/grapevine -s /bin/false grapevine
+    fi
 fi
-mkdir -p /etc/grapevine/services.d /etc/grapevine/render.d
-[ -e /var/lib/grapevine ] || install -d -m 0700 -o grapevine -g grapevine /var/lib/grapevine
-[ -e /etc/grapevine/grapevine.toml ] ||
-    install -m 0600 -o grapevine "$prefix/share/grapevine/grapevine.toml" /etc/grapevine
+mkdir -p /etc/grapevine/services.d /etc/grapevine/render.d /var/lib
+if [ ! -e /var/lib/grapevine ]; then
+    mkdir -m 0700 /var/lib/grapevine
+    chown grapevine:grapevine /var/lib/grapevine
+fi
+if [ ! -e /etc/grapevine/grapevine.toml ]; then
+    (umask 077 && cp "$prefix/share/grapevine/grapevine.toml" /etc/grapevine)
+    chown grapevine /etc/grapevine/grapevine.toml
+fi
 "$prefix/bin/grapevine" agent --check >/dev/null ||
     fail "the daemon was not started or restarted: correct the configuration, then run $0"
 

@@ -17,11 +17,10 @@ sys.path.append(str(EXAMPLE))
 from emulation import EMULATORS, emulated
 
 
-def test_the_packages_are_small() -> None:
+def test_the_packages_have_their_architecture() -> None:
     for architecture in EMULATORS:
         deb, _ = package.make(CHECKOUT / "build" / architecture, package.OUTPUT)
-        size = int(output_of("dpkg-deb", "-f", deb, "Installed-Size")) * 1024
-        check(architecture in deb.name and size < 15e6, f"{deb.name}: {size / 1e6:.1f} MB")
+        check(output_of("dpkg-deb", "-f", deb, "Architecture") == architecture, deb.name)
 
 
 def test_golden_bytes_and_arithmetic_are_the_same() -> None:

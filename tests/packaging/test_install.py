@@ -130,6 +130,23 @@ def test_the_tarball() -> None:
             check_removal(machine, install, uninstall, f"{uninstall} --purge")
 
 
+def test_the_scripts_of_the_rpm() -> None:
+    """On Debian, whose libraries rpm does not know."""
+    if package.read_build(BUILD).architecture != "amd64":
+        return tell("skipped: there is an rpm only for amd64")
+    rpm, _, _ = package.make_for_other_distributions(BUILD, package.OUTPUT)
+    install = "rpm --upgrade --replacepkgs --nodeps /srv/*.rpm"
+    with copy_of(roots.bootable("trixie", "rpm"), rpm) as root, booted(root) as machine:
+        check_first_use(machine, install)
+        identity, before = machine.run(IDENTITY), machine.run(PID)
+        machine.run(install)
+        check(machine.run(PID) not in (before, "0"), "an upgrade restarts the daemon")
+        machine.run("rpm --erase grapevine; test ! -e /usr/bin/grapevine")
+        machine.shows("a removal stops the daemon", PID, "0")
+        machine.run(install)
+        machine.shows("the state is kept", IDENTITY, identity)
+
+
 def test_cmake_install_with_another_prefix() -> None:
     with copy_of(roots.bootable(roots.own_suite())) as root, booted(root) as machine:
         output_of("cmake", "--install", BUILD, "--prefix", "/opt/gv", DESTDIR=str(root))

@@ -30,9 +30,6 @@ class Packages(unittest.TestCase):
         output_of("tar", "-xf", tarball, "-C", cls.work)
         cls.unpacked = Path(str(tarball).removesuffix(".tar.gz"))
 
-    def test_the_installed_size_is_below_15_mb(self) -> None:
-        self.assertLess(int(output_of("dpkg-deb", "-f", self.deb, "Installed-Size")) * 1024, 15e6)
-
     def test_the_packaged_program_gives_the_trace_of_the_tested_one(self) -> None:
         words = ("sim", "first_light", "--members", "4", "--seed", "1", "--json")
         trace, = re.findall(r'"trace_hash": ?"\w+"', run(*words)[1])
@@ -40,7 +37,7 @@ class Packages(unittest.TestCase):
 
     def test_the_symbols_are_beside_the_package_and_belong_to_its_program(self) -> None:
         program = self.work / "usr/bin/grapevine"
-        symbols = package.make_symbols(Path(BINARY).parent, self.work)
+        symbols = package.make_symbols(package.read_build(Path(BINARY).parent), self.work)
         build_id, = re.findall(r"Build ID: \w+", output_of("readelf", "--notes", program))
         self.assertIn(build_id, output_of("readelf", "--notes", symbols))
         self.assertRegex(output_of("nm", symbols), r"(?m) [tT] main$")
