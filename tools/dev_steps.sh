@@ -16,6 +16,8 @@ COMPUTING_STEPS=''
 BACKGROUND_STEPS=()
 BACKGROUND_PID=''
 STEP_PID=''
+# If it is set, steps that pass leave their results there, and a later run does not repeat them.
+RESUME_FOLDER=''
 
 if [[ -t 1 && -z ${NO_COLOR:-} && ${TERM:-dumb} != dumb ]]; then
     RED=$'\e[31m' GREEN=$'\e[32m' YELLOW=$'\e[33m' BOLD=$'\e[1m' PLAIN=$'\e[0m'
@@ -68,10 +70,22 @@ skip_if_unchanged() {
     rm -f "$LOG_FOLDER/$STEP.passed"
 }
 
+# Adds the result of an earlier run to the table. Fails if the step has not passed before.
+resume_step() {
+    local seconds passed skipped note
+    [[ -n $RESUME_FOLDER && -s $RESUME_FOLDER/$1 ]] || return 1
+    read -r seconds passed skipped note <"$RESUME_FOLDER/$1"
+    TESTS_PASSED=$((TESTS_PASSED + passed))
+    TESTS_SKIPPED=$((TESTS_SKIPPED + skipped))
+    STEP_ROWS+=("$1|passed|$seconds|$note${note:+, }in an earlier run")
+}
+
 # run_steps NAME...: all of them, also after one that failed.
 run_steps() {
-    local index=0 name
-    mkdir -p "$LOG_FOLDER"
+    local index=0 name left=()
+    mkdir -p "$LOG_FOLDER" ${RESUME_FOLDER:+"$RESUME_FOLDER"}
+    for name in "$@"; do resume_step "$name" || left+=("$name"); done
+    set -- "${left[@]}"
     for name in "$@"; do
         rm -f "$LOG_FOLDER/$name".{ctest,skipped,command,result,inputs}
         : >"$LOG_FOLDER/$name.txt"
@@ -163,6 +177,7 @@ show_progress() {
 
 finish_step() {
     local name=$1 number=$2 code=$3 seconds=$4 log=$5 result note=''
+    local passed_before=$TESTS_PASSED skipped_before=$TESTS_SKIPPED
     CTEST_FAILED=0
     if [[ -f $LOG_FOLDER/$name.ctest ]] && count_tests "$LOG_FOLDER/$name.ctest"; then
         note=$CTEST_NOTE
@@ -178,6 +193,8 @@ finish_step() {
     else
         result=passed
         [[ ! -f $LOG_FOLDER/$name.inputs ]] || mv "$LOG_FOLDER/$name".{inputs,passed}
+        [[ -z $RESUME_FOLDER ]] || echo "$seconds $((TESTS_PASSED - passed_before))" \
+            "$((TESTS_SKIPPED - skipped_before)) $note" >"$RESUME_FOLDER/$name"
     fi
     [[ $result == skipped || " ${BACKGROUND_STEPS[*]} " != *" $name "* ]] ||
         note+="${note:+, }beside other steps"

@@ -31,6 +31,7 @@ run_in_shell() {
             done >"$LOG_FOLDER/$STEP.ctest"
             printf "100%% tests passed, 0 tests failed out of 20000\n" >>"$LOG_FOLDER/$STEP.ctest"
         }
+        RESUME_FOLDER=${RESUME:-}
         run_steps "$@"
         print_summary' "$SOURCE" "$@" 2>&1)
 }
@@ -67,3 +68,12 @@ SKIP_UNCHANGED=1 GRAPEVINE_SEED=2 expect 0 'pure: passed' pure
 echo bad >"$FOLDER/input"
 SKIP_UNCHANGED=1 expect 1 'pure: failed' pure
 SKIP_UNCHANGED=1 expect 1 'pure: failed' pure
+
+# A resumed run repeats only what has not passed, and still counts everything.
+RESUME=one expect 1 '20000 passed, 1 failed' tested pure skipping
+RESUME=one expect 1 '20000 passed, 1 failed' tested pure
+echo good >"$FOLDER/input"
+RESUME=one expect 0 '[1/2] pure: passed' tested pure skipping
+echo bad >"$FOLDER/input"
+RESUME=one expect 0 '0 failed, in an earlier run' tested pure
+RESUME=other expect 1 'pure: failed' pure

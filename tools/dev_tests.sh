@@ -1,0 +1,417 @@
+# shellcheck shell=bash
+# Part of ./dev: the steps of `./dev test`, and which of them each of its three sizes runs.
+# shellcheck disable=SC2034  # dev_steps.sh reads these variables.
+
+DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
+CHECK_STEPS=(format workflows lint sanitizers fuzz asan tsan mono libraries
+    asan-simulated mutations determinism)
+NAMED_STEPS=(platforms install upgrades site consul-clients grpc-clients containers pipeline deploys
+    arm seeds)
+WAITING_STEPS='unit web system clients asan tsan mono libraries'
+COMPUTING_STEPS='simulated heavy asan-simulated mutations determinism'
+
+# In `./dev test release`: the program from the package.
+PACKAGED=''
+
+# For tests under the address sanitizer. The default quarantine of 256 MB costs a quarter of their
+# time in page faults; our libraries are static, so the linker finds double definitions.
+ASAN=detect_stack_use_after_return=1:strict_string_checks=1:quarantine_size_mb=16
+ASAN+=:detect_odr_violation=0
+# For steps that use that build for its compiler or its planted bugs.
+ASAN_LIGHT=detect_stack_use_after_return=0:quarantine_size_mb=1:malloc_context_size=0
+# The limit of one test. With sanitizers a file of system tests takes minutes on a busy machine.
+SANITIZED_SECONDS=900
+
+# Puts the program that a step tests into GRAPEVINE_BINARY.
+use_program() {
+    [[ -n $PACKAGED ]] || build dev grapevine
+    export GRAPEVINE_BINARY=${PACKAGED:-$PWD/build/dev/grapevine}
+}
+
+step_layers() {
+    run_logged python3 -B tools/check_layers.py
+    run_logged python3 -B tools/check_layers_test.py
+    run_logged python3 -B tools/wrap_comments_test.py
+    run_logged tools/dev_steps_test.sh
+}
+
+cpp_files() { find src tests bench examples -name '*.[ch]pp' -print0 2>/dev/null || true; }
+
+step_workflows() {
+    [[ -x build/actionlint/bin/actionlint ]] ||
+        run_logged micromamba create --quiet --yes --prefix "$PWD/build/actionlint" \
+            --override-channels --channel conda-forge actionlint=1.7
+    run_logged build/actionlint/bin/actionlint .github/workflows/*.yml
+}
+
+step_lint() {
+    git ls-files -z '*.sh' dev .ci/run bench/site/run \
+        examples/pipeline/{bin,fetch,machine,run,status} |
+        run_logged xargs -0 shellcheck -x
+    run_logged flake8 . tests/consul/suites/consul
+    run_logged mypy tools/*.py tests/compatibility bench/*.py lab
+    run_logged mypy --ignore-missing-imports bench/peers/sidebyside
+    run_logged mypy tests/consul tests/containers
+    run_logged mypy examples/gossip
+    run_logged mypy --ignore-missing-imports examples/pipeline/python
+    run_logged mypy packaging tests/packaging examples/raspberry-pi examples/datacenters
+    run_logged tools/npm_packages.sh
+    run_logged npm --prefix web run lint
+    run_logged python3 -B tools/lint_cpp_test.py
+    # For the flags, and for the headers that the Thrift compiler writes.
+    build asan gv_wire_thrift
+    run_logged python3 -B tools/lint_cpp.py build/asan "$JOBS"
+}
+
+step_format() {
+    local report
+    if ! report=$(cpp_files | xargs -0 clang-format-19 --dry-run -Werror 2>&1); then
+        printf '%s\n' "$report" | grep ': error: ' | cut -d: -f1 | sort | uniq -c |
+            awk '{print "error: " $2 " is not formatted (" $1 " places): run ./dev format"}'
+        exit 1
+    fi
+}
+
+# What the later steps need, so that their times are those of their tests.
+step_build() { build dev all grapevine-portable; }
+step_sanitizers() {
+    build asan
+    build tsan
+}
+
+# Unit tests that may read a real clock.
+step_unit() {
+    build dev gv_tests
+    run_ctest --test-dir build/dev -j $((JOBS + 1)) -LE 'system|simulated|heavy'
+}
+
+# The same, and some whole daemons, under the sanitizers.
+step_asan() {
+    build asan
+    # One more, because daemons wait more than they work.
+    ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1 CTEST_SECONDS=$SANITIZED_SECONDS \
+        run_ctest --test-dir build/asan -j $((JOBS + 1)) -LE 'mutations|simulated'
+}
+
+# The computing steps read no clock: the same programs and data give the same result.
+skip_if_same_programs() {
+    local data
+    mapfile -t data < <(find src lab tests/golden -type f ! -name '*.[ch]pp' ! -name '*.md')
+    skip_if_unchanged "$@" "${data[@]}" dev tools/dev_tests.sh
+}
+
+# skip_if_same_tests FOLDER LABEL
+skip_if_same_tests() {
+    local programs
+    programs=$(ctest --test-dir "$1" -L "$2" --show-only=json-v1 |
+        jq -r '[.tests[].command[0]] | unique[]')
+    mapfile -t programs <<<"$programs"
+    skip_if_same_programs "${programs[@]}"
+}
+
+# The other unit tests, with all their seeds.
+step_simulated() {
+    build dev gv_tests
+    skip_if_same_tests build/dev simulated
+    run_ctest --test-dir build/dev -j "$JOBS" -L simulated -LE heavy
+}
+
+# The same under the sanitizers, with a twelfth of the seeds.
+step_asan-simulated() {
+    build asan
+    skip_if_same_tests build/asan simulated
+    ASAN_OPTIONS=$ASAN UBSAN_OPTIONS=print_stacktrace=1 \
+        run_ctest --test-dir build/asan -j "$JOBS" -L simulated
+}
+
+# What is too slow for sanitizers: larger simulations.
+step_heavy() {
+    build dev grapevine gv_tests_heavy
+    skip_if_same_tests build/dev heavy
+    run_ctest --test-dir build/dev -j "$JOBS" -L heavy
+}
+
+# The page: its own tests, and a browser on real daemons.
+step_web() {
+    use_program
+    run_logged tools/npm_packages.sh
+    run_logged npm --prefix web test
+    GRAPEVINE=$GRAPEVINE_BINARY run_logged npm --prefix web run e2e
+}
+
+# What has threads: the runtime, and whole daemons.
+step_tsan() {
+    build tsan
+    TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1 CTEST_SECONDS=$SANITIZED_SECONDS \
+        run_ctest --test-dir build/tsan -j $((2 * JOBS)) -L 'threads|system'
+}
+
+fuzz_targets() {
+    local source
+    for source in tests/fuzz/fuzz_*.cpp; do basename "$source" .cpp; done
+}
+
+# fuzz_one TARGET SECONDS: the corpus in the repository is only read; a finding is kept in
+# build/fuzz/crashes.
+fuzz_one() {
+    local target=$1 seconds=$2 replay=build/log/$STEP.command
+    local learned=build/fuzz/corpus/${target#fuzz_} crashes=build/fuzz/crashes/$target-
+    local given=tests/fuzz/corpus/${target#fuzz_}
+    mkdir -p "$learned" build/fuzz/crashes
+    local folders=("$learned")
+    [[ -d $given ]] && folders+=("$given")
+    # clang brings no program of its own that names the lines of a finding; binutils does.
+    export ASAN_OPTIONS=allow_addr2line=1:external_symbolizer_path=/usr/bin/addr2line
+    if ! "build/asan/tests/fuzz/$target" -max_total_time="$seconds" -timeout=10 \
+        -rss_limit_mb=1024 -print_final_stats=1 -artifact_prefix="$crashes" "${folders[@]}" \
+        >"build/log/$target.txt" 2>&1; then
+        grep -v '^#[0-9]' "build/log/$target.txt" | tail -n 40
+        printf 'error: %s failed\n' "$target"
+        printf 'build/asan/tests/fuzz/%s %s*' "$target" "$crashes" >"$replay"
+        return 1
+    fi
+    printf '%s: %s inputs, no finding\n' "$target" \
+        "$(sed -n 's/^stat::number_of_executed_units: *//p' "build/log/$target.txt")"
+}
+
+# fuzz_all SECONDS TARGET...: as many at once as there are jobs.
+fuzz_all() {
+    local seconds=$1
+    shift
+    build asan "$@"
+    export -f fuzz_one
+    export STEP FUZZ_SECONDS=$seconds
+    # shellcheck disable=SC2016  # The inner shell expands it.
+    run_logged xargs -P "$JOBS" -I{} bash -c 'fuzz_one {} "$FUZZ_SECONDS"' \
+        < <(printf '%s\n' "$@")
+}
+
+step_fuzz() {
+    local targets
+    mapfile -t targets < <(fuzz_targets)
+    fuzz_all 1 "${targets[@]}"
+}
+
+step_mutations() {
+    build asan test_mutations
+    skip_if_same_tests build/asan mutations
+    ASAN_OPTIONS=$ASAN_LIGHT run_ctest --test-dir build/asan -j "$JOBS" -L mutations
+}
+
+step_determinism() {
+    build dev grapevine
+    build asan grapevine
+    skip_if_same_programs build/{dev,asan}/grapevine tests/determinism.sh
+    ASAN_OPTIONS=$ASAN_LIGHT run_logged tests/determinism.sh build/{dev,asan}/grapevine
+}
+
+step_system() {
+    build dev grapevine grapevine-maelstrom grapevine-portable example_rumor
+    run_logged tests/clients/build.sh python grpc-python
+    # They wait more than they work.
+    run_ctest --test-dir build/dev -j $((2 * JOBS + 1)) -L system
+}
+
+# Our libraries: installed as users install them, and run against real daemons.
+test_libraries() {
+    use_program
+    JOBS=$JOBS run_logged python3 -B clients/conformance/run.py "$@"
+    if grep -q '^LEFT OUT' "build/log/$STEP.txt"; then
+        say "error: a library was left out: install what the line LEFT OUT names"
+        exit 1
+    fi
+}
+
+# Those whose tools the other steps need anyway.
+step_clients() { test_libraries --no-lint cpp python typescript; }
+
+# All ten, with their linters, installs from git and oldest compilers. C# runs on .NET there.
+step_libraries() { GRAPEVINE_CLIENTS=all test_libraries; }
+step_mono() { test_libraries --no-lint csharp; }
+
+# The clients of Consul that take minutes to fetch, build or run, and Consul itself.
+step_consul-clients() {
+    use_program
+    JOBS=$JOBS run_logged tests/clients/build.sh python go java spring ansible programs
+    GRAPEVINE_CLIENTS=all run_logged python3 -B tests/system/test_clients.py
+    GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} run_logged python3 -B tests/consul/test_programs.py
+    run_logged python3 -B tests/consul/test_differences.py
+    run_logged python3 -B tests/consul/test_suites.py
+}
+
+step_containers() {
+    use_program
+    run_logged tests/clients/build.sh programs
+    GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} run_logged python3 -B tests/containers/test_engines.py
+}
+
+step_grpc-clients() {
+    use_program
+    JOBS=$JOBS run_logged tests/clients/build.sh grpc-{python,go,java,node}
+    GRAPEVINE_CLIENTS=all \
+        run_logged python3 -B tests/system/test_xds.py test_real_clients_follow_a_service
+}
+
+step_pipeline() {
+    use_program
+    run_logged python3 -B tests/pipeline/test_pipeline.py
+}
+
+step_site() {
+    step_build_site
+    [[ -n $PACKAGED ]] || build_with_lab
+    GRAPEVINE=${PACKAGED:-$PWD/build/wasm/grapevine} run_logged npm --prefix web run e2e-site
+}
+
+build_with_lab() {
+    build dev grapevine
+    # A copy, because the other steps test the program without lab.wasm.
+    (
+        flock 9
+        embed_wasm "$WASM"
+        run_logged cmake --build build/dev -j "$JOBS" --target grapevine
+        cp build/dev/grapevine build/wasm/grapevine
+    ) 9>build/lock
+}
+
+step_platforms() {
+    build_for_packages
+    run_logged tests/packaging/run.sh platforms
+}
+
+step_install() {
+    build_for_packages
+    run_logged tests/packaging/run.sh install
+    run_logged tests/packaging/run.sh container
+}
+
+step_deploys() {
+    [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
+    run_logged tests/packaging/run.sh deploys
+}
+
+step_arm() {
+    local architecture
+    build_for_packages
+    for architecture in arm64 armhf; do
+        run_logged python3 -B packaging/cross.py $architecture "$WASM"
+        run_logged cmake --build build/$architecture -j "$JOBS" \
+            --target grapevine grapevine-portable test_portable
+    done
+    run_logged tests/packaging/run.sh arm
+}
+
+step_upgrades() {
+    use_program
+    build_earlier_releases
+    GRAPEVINE_SOAK=1 run_logged python3 -B tests/system/test_mixture.py
+    GRAPEVINE_SOAK=1 run_logged python3 -B tests/system/test_upgrade.py
+}
+
+# One round of ./dev soak, without what the step upgrades runs.
+step_seeds() {
+    build dev
+    SOAK_SEED=$(first_soak_seed)
+    say "GRAPEVINE_SOAK_SEED=$SOAK_SEED"
+    step_soak_round -E '^system/test_(mixture|upgrade)$'
+}
+
+step_packages() {
+    local deb
+    PACKAGE_WORDS=$(dpkg --print-architecture) step_package
+    deb=$(grep '^/.*\.deb$' "build/log/$STEP.txt")
+    run_logged dpkg-deb --extract "$deb" "$RESUME_FOLDER"
+}
+
+# The Go of Debian 12 is too old for consul-template.
+need_consul_clients() {
+    need_packages clients
+    go -C tests/clients/go list -m >/dev/null && return
+    say_error "consul-clients needs Go 1.24.4 or later on the path: see https://go.dev/dl/"
+    exit 3
+}
+
+need_grpc_clients() {
+    need_packages clients
+    go -C tests/clients/grpc-go list -m >/dev/null && return
+    say_error "grpc-clients needs Go 1.26 or later on the path: see https://go.dev/dl/"
+    exit 3
+}
+
+need_micromamba() {
+    command -v micromamba >/dev/null && return
+    say_error "the step $1 needs micromamba, which fetches programs from conda-forge" \
+        "  put it on the path, as \"Micromamba Installation\" in Mamba's manual describes"
+    exit 3
+}
+
+# need_for_steps STEP...: before the first step, so that no long run fails for a missing tool.
+need_for_steps() {
+    local step sections=(build test)
+    for step in "$@"; do
+        case $step in
+            workflows | libraries | platforms | consul-clients | containers)
+                need_micromamba "$step" ;;&
+            lint) sections+=(lint sanitizers) ;;
+            sanitizers | fuzz | asan* | tsan | mutations | determinism) sections+=(sanitizers) ;;
+            mono | pipeline) sections+=(clients) ;;
+            libraries) sections+=(lint clients libraries) ;;
+            containers | site) sections+=("$step") ;;
+            upgrades) sections+=(released) ;;
+            platforms) sections+=(site package roots platforms) ;;
+            deploys) sections+=(roots install) ;;
+            install) sections+=(site package roots install) ;;
+            arm) sections+=(site package roots install arm64 armhf) ;;
+        esac
+    done
+    need_packages "${sections[@]}"
+    need_npm
+    [[ " $* " != *" consul-clients "* ]] || need_consul_clients
+    [[ " $* " != *" grpc-clients "* ]] || need_grpc_clients
+}
+
+# Changes with every edit, committed or not.
+hash_of_sources() {
+    {
+        git rev-parse HEAD &&
+            git diff --binary HEAD &&
+            git ls-files -z --others --exclude-standard | xargs -0 -r sha1sum
+    } | sha1sum | cut -c1-12
+}
+
+test_release() {
+    if ((EUID != 0)); then
+        say_error "the tests of a release start containers, which takes root: run them with sudo"
+        exit 3
+    fi
+    need_for_steps "${DEFAULT_STEPS[@]}" "${CHECK_STEPS[@]}" "${NAMED_STEPS[@]}"
+    RESUME_FOLDER=$PWD/build/passed/$(hash_of_sources)
+    PACKAGED=$RESUME_FOLDER/usr/bin/grapevine
+    say "steps that have passed with these sources are not repeated; to repeat: rm -r build/passed"
+    run_steps packages
+    ((STEPS_FAILED == 0)) || return 0
+    run_steps "${DEFAULT_STEPS[@]}"
+    run_steps "${CHECK_STEPS[@]}"
+    run_steps "${NAMED_STEPS[@]}"
+}
+
+command_test() {
+    local step known="${DEFAULT_STEPS[*]} ${CHECK_STEPS[*]} ${NAMED_STEPS[*]}"
+    case $* in
+        '') SKIP_UNCHANGED=1 && set -- "${DEFAULT_STEPS[@]}" ;;
+        checks) SKIP_UNCHANGED=1 && set -- "${CHECK_STEPS[@]}" ;;
+        release)
+            test_release
+            print_summary
+            return
+            ;;
+    esac
+    for step in "$@"; do
+        [[ " $known " == *" $step "* ]] ||
+            usage_error "no test step '$step'; give only checks, only release, or some of: $known"
+    done
+    need_for_steps "$@"
+    run_steps "$@"
+    [[ " $* " != *" grpc-clients "* ]] || sed -n 's/^ *TIME  //p' build/log/grpc-clients.txt
+    print_summary
+}
