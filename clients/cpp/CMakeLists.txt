@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.18)
-project(GrapevineClient VERSION 0.3.0 LANGUAGES CXX)
+project(GrapevineClient VERSION 0.4.0 LANGUAGES CXX)
 
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(OpenSSL 3 REQUIRED)
@@ -18,7 +18,7 @@ target_link_libraries(grapevine_client PRIVATE Boost::json OpenSSL::SSL PUBLIC T
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/Grapevine)
-write_basic_package_version_file(GrapevineConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(GrapevineConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(TARGETS grapevine_client EXPORT GrapevineTargets
         INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY include/grapevine TYPE INCLUDE)

@@ -1,7 +1,7 @@
 # Three daemons on a bridge network. See packaging/README.md.
 name: grapevine
 x-daemon: &daemon
-  image: localhost/grapevine:0.3.0
+  image: localhost/grapevine:0.4.0
   environment:
     GRAPEVINE_OVERLAY_NAME: prod
     GRAPEVINE_OVERLAY_KEYS: ${OVERLAY_KEY:?set it to the output of grapevine keys generate}

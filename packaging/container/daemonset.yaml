@@ -33,7 +33,7 @@ spec:
       initContainers:
         # Kubernetes creates a hostPath for root, and does not apply fsGroup to it.
         - name: own-state
-          image: localhost/grapevine:0.3.0
+          image: localhost/grapevine:0.4.0
           command: [busybox, install, -d, -m, "0700", -o, "9470", -g, "9470", /var/lib/grapevine]
           securityContext:
             runAsUser: 0
@@ -42,7 +42,7 @@ spec:
             - {name: state, mountPath: /var/lib/grapevine}
       containers:
         - name: grapevine
-          image: localhost/grapevine:0.3.0
+          image: localhost/grapevine:0.4.0
           env:
             - name: NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
