@@ -31,9 +31,9 @@ namespace grapevine::client {
 /// Memory: `Limits`. The oldest items go first, and the newest is kept whatever its size. The age
 /// counts from `append`, and is checked by `append` and `expire`. One thread.
 ///
-/// A flood must not erase the events of other publishers. So an event is *protected* when its turn comes,
-/// if its publisher holds at most a sixteenth of the bytes. Protected events fill at most a quarter.
-/// Items are missing between them: `Page::missed` counts those up to the end of the page.
+/// A flood must not erase the events of other publishers. So an event is *protected* when its turn
+/// comes, if its publisher holds at most a sixteenth of the bytes. Protected events fill at most a
+/// quarter. Items are missing between them: `Page::missed` counts those up to the end of the page.
 class EventLog final : public control::Log {
 public:
     struct Limits {

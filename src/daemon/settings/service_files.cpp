@@ -101,7 +101,8 @@ bool has_ending(std::string_view path, std::string_view ending) {
 
 /// As service::LocalServices counts them.
 std::size_t published_bytes(const control::ServiceSpec& spec) {
-    return service::encode(service::publication_of(spec, 0)).size();
+    const auto published = service::encode(service::publication_of(spec, 0));
+    return published ? published->size() : service::kEntryContentBytes;
 }
 
 std::size_t published_bytes(const ServiceFile& file) {

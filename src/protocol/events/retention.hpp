@@ -45,7 +45,8 @@ public:
         notice_ = std::min(notice, age / 8);
     }
 
-    /// `stream` loses nothing for lack of room while it holds at most `bytes` beside its last event.
+    /// `stream` loses nothing for lack of room while it holds at most `bytes` beside its last
+    /// event.
     void reserve(wire::StreamId stream, std::size_t bytes) {
         reserved_for_ = stream;
         reserved_bytes_ = bytes;

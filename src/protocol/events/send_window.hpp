@@ -15,12 +15,12 @@ namespace grapevine::protocol {
 
 /// Limits the bytes that a publisher is ahead of its receivers, as the window of TCP does.
 ///
-/// The reports of pressure.hpp take a second, and large events fill a retention sooner. So when half
-/// of the window is used, the publisher asks some members how far they are. While one of them lacks
-/// a whole window, it is full and the publisher waits.
+/// The reports of pressure.hpp take a second, and large events fill a retention sooner. So when
+/// half of the window is used, the publisher asks some members how far they are. While one of them
+/// lacks a whole window, it is full and the publisher waits.
 ///
-/// A member is left behind if it does not answer for kSilence, or if the window is full and it still
-/// lacks an event after `Limits::lag`. It counts again when it has caught up.
+/// A member is left behind if it does not answer for kSilence, or if the window is full and it
+/// still lacks an event after `Limits::lag`. It counts again when it has caught up.
 ///
 /// It sends nothing and chooses no members: `Events` does. Memory: kWindowMembersMax members, and
 /// 24 bytes for each event of the last `Limits::lag`.
