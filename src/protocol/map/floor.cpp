@@ -39,6 +39,8 @@ void Floor::restore(FloorView view, const std::optional<Horizon>& horizon) {
     assert(view.raises.size() <= kFloorRaisesMax && std::ranges::is_sorted(view.raises));
     view_ = std::move(view);
     horizon_ = horizon.value_or(Horizon{collected(), std::min(collected(), view_.synced)});
+    // We had caught up before the stop, but perhaps only just.
+    if (view_.synced >= newest()) move_horizon();
     seen_at_ = Stamp{};
 }
 
@@ -72,7 +74,14 @@ void Floor::note_gap(Stamp gap) {
 void Floor::note_synced(Stamp now) {
     view_.synced = std::max(view_.synced, now);
     calm_since_ = std::min(calm_since_.value_or(now), now);
-    if (before(now, kCaughtUpAfterMs) < *calm_since_) return;
+    if (before(now, kCaughtUpAfterMs) >= *calm_since_) move_horizon();
+}
+
+void Floor::note_departure() {
+    if (calm_since_ && view_.birth != wire::kUnborn) move_horizon();
+}
+
+void Floor::move_horizon() {
     horizon_.date = std::max(horizon_.date, std::min(horizon_.gap, collected()));
 }
 

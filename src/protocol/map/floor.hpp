@@ -50,6 +50,8 @@ public:
 
     /// We hold the same as another member.
     void note_synced(Stamp now);
+    /// A member has gone. It may be the last that had the deletions which we lack.
+    void note_departure();
     /// We have taken a cell with this stamp from another member.
     void note_taken(Stamp stamp);
     /// A dormant tombstone of this date was dropped.
@@ -79,6 +81,7 @@ private:
     [[nodiscard]] Stamp late() const { return before(newest(), grace_ms_ / 4); }
     void take_raises(const std::vector<Raise>& raises);
     void note_gap(Stamp gap);
+    void move_horizon();
 
     std::uint64_t grace_ms_;
     FloorView view_;

@@ -66,6 +66,20 @@ TEST(Floor, a_gap_becomes_the_horizon_when_no_more_old_cells_arrive) {
     EXPECT_EQ(fresh.horizon().date, hour(48));
 }
 
+TEST(Floor, a_newcomer_in_sync_has_its_horizon_at_once_after_a_departure_or_a_restart) {
+    Floor fresh(kDay);
+    fresh.follow(hour(72), raised(72).view());
+    fresh.note_birth(hour(72));
+    fresh.note_departure();
+    fresh.note_synced(hour(72));
+    EXPECT_EQ(fresh.horizon().date, Stamp{});
+    Floor restarted(kDay);
+    restarted.restore(fresh.view(), fresh.horizon());
+    EXPECT_EQ(restarted.horizon().date, hour(48));
+    fresh.note_departure();
+    EXPECT_EQ(fresh.horizon().date, hour(48));
+}
+
 TEST(Floor, what_an_earlier_release_has_collected_is_behind_the_horizon) {
     Floor upgraded(kDay);
     upgraded.restore(raised(72).view(), std::nullopt);

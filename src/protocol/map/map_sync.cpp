@@ -327,6 +327,7 @@ void SharedMap::peer_left(MemberId peer) {
     if (exchange_ && exchange_->peer == peer) finish_exchange(false);
     agreed_.erase(peer);
     refused_.erase(peer);
+    floor_.note_departure();
 }
 
 // -- Full copies --
