@@ -95,6 +95,7 @@ bool Node::take_clocks(Instant now, const Gather::Gathered& gathered) {
 void Node::use_clocks(Instant now) {
     if (wall_zero_us_ == 0) return;
     state_.use_lead(moment(now), clocks_.lead_ms());
+    state_.set_time_disputed(clocks_.is_disputed());
     if (!state_.is_ahead()) return;
     // Until other members agree with our time, it may be our clock that is behind.
     if (clocks_.is_confirmed()) return state_.redate(moment(now));

@@ -288,6 +288,8 @@ public:
 
     /// From now on, writes are dated and accepted as if our clock were this much later.
     void use_lead(Moment moment, std::uint64_t lead_ms);
+    /// See Clocks::is_disputed.
+    void set_time_disputed(bool is_disputed) { is_time_disputed_ = is_disputed; }
     /// Whether we hold or make stamps that a member with our clock would refuse.
     [[nodiscard]] bool is_ahead() const { return !is_near(clock_.last()); }
     /// Gives those cells the present date, in their order, and sends them. Only the date by which
@@ -447,6 +449,7 @@ private:
 
     Moment moment_;  ///< Of the last input.
     std::uint64_t lead_ms_ = 0;
+    bool is_time_disputed_ = false;
     MemberId sender_ = kNobody;  ///< Of the cells that are being taken, if it is known.
     std::map<MemberId, Refused> refused_;
     std::optional<wire::StatePosition> redate_from_;  ///< While cells are dated again.

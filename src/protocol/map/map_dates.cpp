@@ -74,6 +74,11 @@ void SharedMap::redate_some() {
         if (is_wiped(cell.id.key, stamp_at(dating_ms()))) {
             kept_ahead_ = std::max(kept_ahead_, cell.stamp);
         } else {
+            // The end of a lifetime was computed with the same wrong clock.
+            if (const auto end = expiry_of(cell); end && *end > cell.stamp) {
+                std::get<ValueContent>(cell.content).expires_ms =
+                    dating_ms() + milliseconds_of(*end) - milliseconds_of(cell.stamp);
+            }
             date_again(std::move(cell));
         }
     }

@@ -65,7 +65,8 @@ void SharedMap::strip_arrived(Cell& cell) const {
     const auto end = expiry_of(cell);
     if (!strip_expired(cell, moment_.unix_ms) || moment_.now >= mixed_until_) return;
     // Releases up to 0.3.0 would keep the bytes, and send them in each comparison for a day. They
-    // only give way to a deletion.
+    // only give way to a deletion, which is final, so our time must be right.
+    if (is_time_disputed_) return;
     auto& value = std::get<ValueContent>(cell.content);
     value.is_deleted = true;
     value.expires_ms = 0;

@@ -159,6 +159,30 @@ TEST(MapExpiry, a_clock_that_is_ahead_ends_no_value_for_good) {
     EXPECT_EQ(net.value(1, "key"), "x");
 }
 
+TEST(MapExpiry, beside_an_earlier_release_it_becomes_a_deletion_unless_our_time_is_disputed) {
+    for (const bool is_disputed : {false, true}) {
+        MapNetwork net(1, 9);
+        net.put(0, "key", "x", {1000, std::nullopt});
+        const Bytes value = net.at(0).disk.begin()->second;
+        net.run(seconds(20));
+        SharedMap& map = net.map(0);
+        map.set_time_disputed(is_disputed);
+        map.handle(net.moment(0), MemberId(2), wire::StateHello{false, 1, {}, {Stamp(1), {}, {}}});
+        map.handle(net.moment(0), MemberId(2), wire::StateCells{{value}, {}});
+        const Cell held = map.cells().find({"key", CellKind::value, {}}).value();
+        EXPECT_NE(std::get<ValueContent>(held.content).is_deleted, is_disputed);
+    }
+}
+
+TEST(MapExpiry, a_value_that_was_dated_ahead_keeps_its_lifetime_and_not_its_end) {
+    MapNetwork net(1, 10);
+    net.at(0).skew_ms = kTestDayMs;
+    net.put(0, "key", "x", {20'000, std::nullopt});
+    net.at(0).skew_ms = 0;
+    net.map(0).redate(net.moment(0));
+    EXPECT_EQ(net.find(0, "key")->expires_ms, net.moment(0).unix_ms + 20'000);
+}
+
 TEST(DormantTombstones, each_kind_loses_its_own_oldest_at_one_more) {
     DormantTombstones dormant;
     const auto fill = [&](const std::string& prefix, const ValueContent& content,
