@@ -42,8 +42,8 @@ std::vector<control::Condition> map_conditions(const std::string& overlay,
         found.push_back({"keys_damaged", overlay, "error",
                          "keys are damaged on this disk, and no other host has sent them: " +
                              names_of(map.damaged()),
-                         "check the disk; then start a host that has these keys, write them again, "
-                         "or load a dump: grapevine state load FILE"});
+                         "check the disk; then start a host that has these keys, load a dump, or "
+                         "write or delete each key"});
     }
     return found;
 }

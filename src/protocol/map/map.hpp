@@ -373,6 +373,7 @@ private:
                               std::optional<Stamp> expected) const;
     Outcome<void> write(Cell cell);
     Outcome<void> write_tombstones(std::vector<Cell> cells, Stamp stamp);
+    Outcome<bool> erase_damaged(std::string_view key);
     Outcome<void> write_count(std::string_view key, std::int64_t change, Stamp stamp);
     Outcome<void> write_elements(std::string_view key, const std::vector<std::string>& elements,
                                  Stamp stamp);

@@ -128,6 +128,16 @@ TEST(MapAbsence, a_damaged_cell_is_reported_until_a_member_brings_it) {
     EXPECT_EQ(net.map(0).damaged().count() + net.map(0).returned().count(), 0U);
 }
 
+TEST(MapAbsence, a_damaged_key_can_be_deleted) {
+    MapNetwork net(1, 6);
+    net.count(0, "key", 1);
+    net.at(0).disk.begin()->second.clear();
+    net.start(0);
+    net.erase(0, "key");
+    net.start(0);
+    EXPECT_EQ(net.map(0).damaged().count(), 0U);
+}
+
 TEST(MapExpiry, an_expired_value_frees_its_bytes_and_still_replaces_the_one_before) {
     MapNetwork net(3, 7);
     net.put(0, "key", "for ever");

@@ -130,6 +130,7 @@ Outcome<Stamp> SharedMap::erase(Moment moment, std::string_view key,
                                 std::optional<Stamp> expected) {
     observe(moment);
     const auto held = find(moment, key, 0);
+    if (!held && !expected && GV_TRY(erase_damaged(key))) return clock_.last();
     if (!held) {
         return refuse(Refusal::Code::not_found, "no such key in the shared map",
                       "list them with: grapevine state list", "key");
@@ -142,6 +143,23 @@ Outcome<Stamp> SharedMap::erase(Moment moment, std::string_view key,
     settle();
     GV_TRY_VOID(written);
     return stamp;
+}
+
+/// Gives up the cells of this key that are damaged on our disk. False if there are none.
+Outcome<bool> SharedMap::erase_damaged(std::string_view key) {
+    std::vector<std::string> ids;
+    std::ranges::copy_if(damaged_.ids(), std::back_inserter(ids),
+                         [&](const std::string& id) { return key_in(id) == key; });
+    if (ids.empty() || !is_state_key(key)) return false;
+    for (std::string& id : ids) {
+        damaged_.erase(id);
+        unwritten_.push_back({std::move(id), std::nullopt});
+    }
+    // A member that is away may still hold the value.
+    const auto written = write(next_value(key, next_stamp(), {{}, {}, true, 0, {}}));
+    settle();
+    GV_TRY_VOID(written);
+    return true;
 }
 
 Outcome<std::optional<std::string>> SharedMap::shrink_set(Moment moment, std::string_view key,
