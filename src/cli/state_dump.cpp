@@ -8,6 +8,7 @@
 #include "base/limits.hpp"
 #include "base/text/encoding.hpp"
 #include "cli/json.hpp"
+#include "control/consul/flags.hpp"
 #include "daemon/dump_format.hpp"
 
 namespace grapevine::cli {
@@ -39,10 +40,30 @@ public:
         if (in.bad()) return refuse("cannot be read", "check the file and its disk");
         if (!in.eof())
             return refuse(fmt::format("is longer than {} bytes", daemon::kDumpLineBytesMax));
+        add_flags();
         return std::move(dump_);
     }
 
 private:
+    struct Key {
+        std::string_view type;
+        Stamp version{};
+        std::size_t part = 0;
+    };
+
+    /// The flags of Consul have lines of their own, before or after that of their value.
+    void add_flags() {
+        for (const auto& [key, known] : keys_) {
+            const auto line = flags_.find(control::flags_key_of(key));
+            if (line == flags_.end()) continue;
+            const std::uint64_t flags = control::flags_in(line->second, known.version);
+            if (flags == 0) continue;
+            std::string& text = dump_.parts[known.part].flags;
+            text += fmt::format(R"({}{}:"{}")", text.empty() ? "" : ",",
+                                json::serialize(json::string(key)), flags);
+        }
+    }
+
     std::unexpected<Failure> refuse(
         std::string_view what,
         std::string cure =
@@ -61,18 +82,23 @@ private:
             dump_.aggregates[key.substr(daemon::kAggregateKeys.size())] = text_at(entry, "value");
         } else if (key.starts_with(daemon::kServiceKeys)) {
             ++dump_.services;
+        } else if (key.starts_with(control::kFlagsPrefix) ||
+                   key.starts_with(control::kHashedFlagsPrefix)) {
+            flags_[key] = text_at(entry, "value");
         } else if (type == "value" && end > 0 && end <= now_.unix_ms) {
             ++dump_.ended;
         } else {
-            const auto [known, is_new] = types_.emplace(key, type);
-            if (known->second != type) {
-                return refuse(
-                    fmt::format("has a {} under the key of an earlier {}", type, known->second),
-                    "remove one of the two lines");
+            const auto [known, is_new] = keys_.emplace(key, Key{type});
+            if (known->second.type != type) {
+                return refuse(fmt::format("has a {} under the key of an earlier {}", type,
+                                          known->second.type),
+                              "remove one of the two lines");
             }
             if (is_new)
                 ++(type == "value" ? dump_.values : type == "set" ? dump_.sets : dump_.counters);
             append(entry, key);
+            const auto version = parse_number<std::uint64_t>(text_at(entry, "version"), 16);
+            known->second = {type, Stamp(version.value_or(0)), dump_.parts.size() - 1};
         }
         return {};
     }
@@ -111,7 +137,8 @@ private:
 
     WallTime now_;
     Dump dump_;
-    std::unordered_map<std::string, std::string_view> types_;
+    std::map<std::string, Key> keys_;
+    std::unordered_map<std::string, std::string> flags_;
     std::uint64_t line_ = 1;
     std::size_t cells_ = 0;
     std::size_t bytes_ = 0;

@@ -17,6 +17,7 @@ struct Dump {
         std::uint64_t first_line = 0;
         std::uint64_t last_line = 0;
         std::string entries;  ///< JSON objects with commas between them.
+        std::string flags{};  ///< The members of the object `consul_flags`, likewise.
     };
     std::vector<Part> parts;
     std::map<std::string, std::string> aggregates;  ///< Definitions by name.

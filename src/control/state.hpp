@@ -57,6 +57,8 @@ struct ListState {
 struct LoadState {
     std::vector<StateEntryView> entries;  ///< At most kStateSpreadCellsMax.
     bool is_dry_run = false;              ///< Only check them.
+    /// By key: the flags of Consul that these values get (consul/flags.hpp).
+    std::vector<std::pair<std::string, std::uint64_t>> flags{};
 };
 
 struct ChangeStateSet {

@@ -97,6 +97,7 @@ struct LoadBody {
     control::Labels values;
     std::vector<LoadedEntry> entries;
     bool is_dry_run = false;
+    control::Labels consul_flags;
 };
 void add_fields(BodyFields& from, LoadBody& body) {
     from.name("StateLoad", "Either values or entries.");
@@ -104,6 +105,9 @@ void add_fields(BodyFields& from, LoadBody& body) {
     from.add_objects("entries", body.entries, {.min = 1, .max = kStateSpreadCellsMax});
     from.add_optional("dry_run", body.is_dry_run,
                       {.about = "Only check keys, types and elements."});
+    from.add_optional("consul_flags", body.consul_flags,
+                      {.about = "By key of this request: its flags in Consul's API, in decimal.",
+                       .max = kStateSpreadCellsMax});
 }
 
 /// The version that a key must have; zero if it must not exist.
@@ -188,6 +192,14 @@ Outcome<control::LoadState> decode_state_load(std::string_view json) {
     }
     for (LoadedEntry& entry : body.entries)
         load.entries.push_back(GV_TRY(view_of_loaded(std::move(entry))));
+    for (const auto& [key, text] : body.consul_flags) {
+        const auto flags = parse_number<std::uint64_t>(text);
+        if (!flags || std::ranges::count(load.entries, key, &control::StateEntryView::key) == 0) {
+            return refuse(Refusal::Code::invalid, "these are not the flags of a loaded value",
+                          "give a key of this request, and a whole number as text", "consul_flags");
+        }
+        load.flags.emplace_back(key, *flags);
+    }
     return load;
 }
 

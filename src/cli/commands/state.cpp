@@ -270,8 +270,11 @@ private:
     enum class Pass : std::uint8_t { check, write };
 
     Attempt<void> send(const Dump::Part& part, Pass pass) {
-        const std::string body =
-            fmt::format(R"({{"dry_run":{},"entries":[{}]}})", pass == Pass::check, part.entries);
+        // Only if needed: daemons before 0.4.0 refuse the field.
+        const std::string flags =
+            part.flags.empty() ? "" : fmt::format(R"(,"consul_flags":{{{}}})", part.flags);
+        const std::string body = fmt::format(R"({{"dry_run":{},"entries":[{}]{}}})",
+                                             pass == Pass::check, part.entries, flags);
         const auto sent = remote.send_bytes("POST", "/state", body, "application/json");
         if (sent) return {};
         const std::string progress =

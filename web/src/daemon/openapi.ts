@@ -542,6 +542,9 @@ export interface components {
             };
             entries?: components["schemas"]["StateLoadEntry"][];
             dry_run?: boolean;
+            consul_flags?: {
+                [key: string]: string;
+            };
         };
         StateChange: {
             value?: string;

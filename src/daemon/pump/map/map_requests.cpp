@@ -122,8 +122,11 @@ void MapRequests::write_in_steps(WriteStep step, LongTasks::Done done) {
 }
 
 void MapRequests::load_state(control::LoadState wanted, control::Reply<void> reply) {
+    auto flags = std::exchange(wanted.flags, {});
+    if (wanted.is_dry_run) flags.clear();
     write_in_steps(
-        [this, load = StateLoad(std::move(wanted))](Instant now) mutable -> Outcome<Progress> {
+        [this, flags = std::move(flags),
+         load = StateLoad(std::move(wanted))](Instant now) mutable -> Outcome<Progress> {
             const protocol::Moment moment = overlay_.node().moment(now);
             GV_TRY_VOID(load.check_some(overlay_.node().state(), moment));
             if (load.is_checked() && !load.is_done()) {
@@ -132,7 +135,18 @@ void MapRequests::load_state(control::LoadState wanted, control::Reply<void> rep
                     overlay_.node(now)->state(now)->load(moment, load.next_writes(), loaded);
                 if (!written) return std::unexpected(load.explain(written.error(), loaded));
             }
-            return load.is_done() ? Progress::done : Progress::more;
+            if (!load.is_done()) return Progress::more;
+            // Afterwards, because flags name the version of their value.
+            for (std::size_t count = 0; count < kStepCells && !flags.empty(); ++count) {
+                const auto& [key, number] = flags.back();
+                if (const auto held = overlay_.node().state().find(moment, key, 0)) {
+                    GV_TRY_VOID(overlay_.node(now)->state(now)->put(
+                        moment, control::flags_key_of(key),
+                        control::flags_value_of(held->version, number), {}));
+                }
+                flags.pop_back();
+            }
+            return flags.empty() ? Progress::done : Progress::more;
         },
         std::move(reply));
 }
