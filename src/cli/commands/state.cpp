@@ -66,7 +66,7 @@ struct StatePut : StateCommand {
 
     TextOption value{this, "value VALUE", "The value; - reads it from standard input.", kRequired};
     DurationOption ttl{this, "--ttl", "The key is deleted after this time: 30s, 5m, 2h."};
-    TextOption version{this, "--version VERSION", "Only if the key has this version."};
+    TextOption version{this, "--version VERSION", "Only if the key has this version.", NotEmpty{}};
     Flag must_be_new{this, "--new", "Only if this daemon lacks the key. This is not a lock.",
                      Excludes{"--version"}};
 
@@ -89,7 +89,7 @@ struct StatePut : StateCommand {
 struct StateDelete : StateCommand {
     using StateCommand::StateCommand;
 
-    TextOption version{this, "--version VERSION", "Only if the key has this version."};
+    TextOption version{this, "--version VERSION", "Only if the key has this version.", NotEmpty{}};
 
     Attempt<void> run() override {
         std::string target = path();
