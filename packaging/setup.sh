@@ -47,6 +47,9 @@ if [ -d /run/systemd/system ]; then
     systemctl try-restart grapevine-render grapevine-containers
     echo "Grapevine is running. Next: sudo $prefix/bin/grapevine info"
 else
-    echo "systemd is not running. Let your service manager run this as the user grapevine:"
-    echo "  env XDG_CONFIG_HOME=/etc XDG_STATE_HOME=/var/lib $prefix/bin/grapevine agent"
+    echo "systemd is not running. At each boot, let your service manager run this as root:"
+    echo "  mkdir -p -m 0755 /run/grapevine && chown grapevine /run/grapevine"
+    echo "and then this as the user grapevine:"
+    echo "  env XDG_CONFIG_HOME=/etc XDG_STATE_HOME=/var/lib RUNTIME_DIRECTORY=/run/grapevine" \
+        "$prefix/bin/grapevine agent"
 fi

@@ -22,7 +22,8 @@ from package import CHECKOUT, output_of
 BUILD = Path(BINARY).parent
 RESOURCES = contextlib.ExitStack()
 ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/",
-               "XDG_CONFIG_HOME": "/etc", "XDG_STATE_HOME": "/var/lib"}
+               "XDG_CONFIG_HOME": "/etc", "XDG_STATE_HOME": "/var/lib",
+               "RUNTIME_DIRECTORY": "/run/grapevine"}
 MOUNT = 'mount -t proc proc "$0/proc"; mount --rbind /dev "$0/dev"; exec "$@"'
 FILES = {
     # Debian's BusyBox cannot add a user.
@@ -33,7 +34,8 @@ FILES = {
     "etc/nsswitch.conf": "passwd: compat files\ngroup: compat files\nhosts: files dns\n",
     "srv/index.html": "hello\n",
     "etc/grapevine/services.d/job.toml":
-        'name = "job"\n[[checks]]\ntype = "script"\ncommand = ["/bin/cat", "/srv/index.html"]\n',
+        'name = "job"\n[[checks]]\ntype = "script"\n'
+        'command = ["/bin/grep", ".", "/srv/index.html"]\n',
 }
 
 
@@ -113,6 +115,8 @@ class Host:
             self.run("/srv/grapevine-*/install.sh")
 
     def start(self, *prefix: str | Path) -> None:
+        """As setup.sh says for a system without systemd."""
+        self.run("mkdir -p -m 0755 /run/grapevine && chown grapevine /run/grapevine")
         user = self.run("echo $(id -u grapevine):$(id -g grapevine)").split(":")
         RESOURCES.enter_context(running(
             *prefix, *self.mounted, "unshare", "--root", self.root, "--setuid", user[0],
@@ -177,7 +181,7 @@ def test_the_packages_form_a_group_and_serve_checked_services() -> None:
         servers[old].kill()
         bare.finds("web", [host for host in hosts if host is not old])
         for host in hosts:
-            host.run("rm /srv/index.html")
+            host.run("rm /srv/index.html")  # grep then ends with 2, which is critical.
         bare.finds("job", [])
 
 
