@@ -299,6 +299,17 @@ class Keys(Base):
         self.ok(self.one, "state", "delete", "a")
         self.assertEqual(self.one.ask_overlay("GET", "/state").json["entries"], [])
 
+    def test_a_dump_keeps_the_flags(self):
+        flags = {"-first": 1, "plain": 0, "w" * 250: 2**64 - 1}
+        for key, number in flags.items():
+            self.ask("PUT", f"kv/{key}?flags={number}", "x")
+        dump = self.ok(self.one, "state", "dump")
+        self.ask("DELETE", "kv/?recurse")
+        self.assertEqual(self.one.run("state", "load", stdin=dump)[0], 0)
+        self.assertEqual(self.one.run("state", "delete", "plain", "--version", "")[0], 2)
+        pairs = Request(self.one, "kv?recurse").answer().json
+        self.assertEqual({pair["Key"]: pair["Flags"] for pair in pairs}, flags)
+
     def test_a_key_that_expires_ends_the_wait_for_it(self):
         self.ok(self.one, "state", "put", "brief", "x", "--ttl", "1s")
         answer = Request(self.one, "kv/brief").answer()
