@@ -65,7 +65,7 @@ TEST(OverlaySpec, takes_the_numbers_that_the_document_of_the_api_promises_and_no
             EXPECT_FALSE(is_taken(name, min - 1)) << name << " " << min - 1;
             EXPECT_FALSE(is_taken(name, max + 1)) << name << " " << max + 1;
         }
-        EXPECT_EQ(numbers, 16U);
+        EXPECT_EQ(numbers, 17U);
     }
 }
 
