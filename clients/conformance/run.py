@@ -4,6 +4,7 @@
 import argparse
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -62,6 +63,8 @@ def table_of(columns: list[str], results: dict[str, dict[str, str]]) -> str:
 
 
 def main() -> int:
+    # A shell starts background jobs with SIGINT ignored, and the drivers would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     everything = [*SCENARIOS, "fork", "own", "chat", "browser"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("languages", nargs="*", default=DEFAULT_LANGUAGES)
