@@ -1,5 +1,6 @@
 #include <filesystem>
 #include <fmt/core.h>
+#include <future>
 #include <gtest/gtest.h>
 #include <iostream>
 
@@ -34,7 +35,15 @@ TEST(HistoryOnDisk, a_million_changes_stay_below_the_limit) {
             ASSERT_GE(chronicle.take_changes().size(), kInstances);
             // Most rounds are written together with others, as in a storm.
             if (round % 10 != 9) continue;
-            ASSERT_TRUE(store.apply(history.save(now_ms, false)));
+            // Not `apply`, which gives up after 3 seconds: this test runs at the lowest priority.
+            std::promise<Outcome<void>> promise;
+            auto result = promise.get_future();
+            store.write(history.save(now_ms, false),
+                        [promise = std::move(promise)](Outcome<void> outcome) mutable {
+                            promise.set_value(std::move(outcome));
+                        });
+            const Outcome<void> written = result.get();
+            ASSERT_TRUE(written) << describe(written.error());
             history.saved(true);
         }
         EXPECT_GT(history.bytes(), kHistoryBytesMax * 99 / 100);
