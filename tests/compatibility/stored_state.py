@@ -326,6 +326,7 @@ class Recorder:
             if not (client.attach() and client.subscribe("deploy")):
                 raise harness.Failed("the old client was not served")
             client.fall_silent()
+        self.expected["boot"] = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
         self.expected["old_client"] = {
             "overlay": "old", "symmetric_key": SYMMETRIC_KEY, "name": "application",
             "secret": client.secret, "event_type": "deploy"}

@@ -17,7 +17,9 @@ _SOURCE = r"""
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/time.h>
 #include <time.h>
@@ -47,6 +49,13 @@ int clock_gettime(clockid_t clock, struct timespec* now) {
         now->tv_sec += *shift_seconds;
     }
     return result;
+}
+
+/* Lets a test choose whether the machine seems to have booted again. */
+FILE* fopen64(const char* path, const char* mode) {
+    FILE* (*real_fopen)(const char*, const char*) = dlsym(RTLD_NEXT, "fopen64");
+    const char* boot = getenv("CLOCK_BOOT_FILE");
+    return real_fopen(boot != NULL && strstr(path, "/boot_id") != NULL ? boot : path, mode);
 }
 
 int gettimeofday(struct timeval* restrict result, void* restrict zone) {

@@ -20,6 +20,7 @@ COMPATIBILITY = pathlib.Path(__file__).resolve().parent.parent / "compatibility"
 sys.path.insert(0, str(COMPATIBILITY))
 
 # pylint: disable=wrong-import-position
+import clocks                                       # noqa: E402
 import consul_answers                               # noqa: E402
 import differences as compare                       # noqa: E402
 import library_names                                # noqa: E402
@@ -86,14 +87,26 @@ class OfRelease:
     release = pathlib.Path()
 
     @classmethod
-    def setUpClass(cls):
+    def started(cls, boot):
+        """Leases, the history and failing instances expire, so the daemon's clock shows ten
+        minutes after the recording. The lease was written then, for 366 days."""
         folder = tempfile.TemporaryDirectory(prefix="gv-system-")
         cls.addClassCleanup(folder.cleanup)
-        cls.agent = surface.opened(cls.release, pathlib.Path(folder.name))
-        cls.addClassCleanup(end, cls.agent)
-        cls.agent.start()
-        surface.wait_until_settled(cls.agent)
+        agent = surface.opened(cls.release, pathlib.Path(folder.name))
+        cls.addClassCleanup(end, agent)
+        recorded_at = cls.expected["lease"]["expires_at_ms"] // 1000 - 366 * 24 * clocks.HOUR
+        clock = clocks.Clock(clocks.build_library(agent.folder), agent.folder / "clock")
+        clock.shift_seconds = recorded_at + 600 - int(time.time())
+        (agent.folder / "boot").write_text(boot)
+        agent.variables = {**clock.variables, "CLOCK_BOOT_FILE": str(agent.folder / "boot")}
+        return agent.start()
+
+    @classmethod
+    def setUpClass(cls):
         cls.expected = read(cls.release, "expected.json")
+        # Within one boot, the age of a row is measured by the uptime.
+        cls.agent = cls.started(boot="another")
+        surface.wait_until_settled(cls.agent)
         cls.corrections = [entry for entry in CORRECTIONS if entry["release"] == cls.release.name]
 
     @classmethod
@@ -114,16 +127,13 @@ class OfRelease:
 
     def test_a_lease_ends_when_it_was_said_to(self):
         lease = self.expected["lease"]
-        is_over = time.time() * 1000 > lease["expires_at_ms"]
-        answer = self.agent.ask("GET", lease["path"])
-        self.assertEqual(answer.status, 404 if is_over else 200, answer.text)
-        if not is_over:
-            self.assertEqual(answer.json["value"], lease["value"])
+        answer = self.agent.ask("GET", lease["path"]).json
+        self.assertEqual((answer["value"], answer["expires_at_ms"]),
+                         (lease["value"], lease["expires_at_ms"]))
 
-    def test_the_history_is_kept_for_its_seven_days(self):
+    def test_the_history_is_kept(self):
         history = self.agent.ask_overlay("GET", "/history?kind=member").json
-        kept = [entry for entry in self.expected.get("history", [])
-                if entry["at_ms"] >= history["now_ms"] - 7 * 24 * 3600 * 1000]
+        kept = self.expected.get("history", [])
         self.assertEqual(list(compare.value_differences(kept, history["entries"], "history")), [])
         self.assertNotIn("damaged", self.agent.log())
 
@@ -150,10 +160,12 @@ class OfRelease:
 
     def test_an_old_client_is_still_subscribed(self):
         old = self.expected["old_client"]
-        with Client(Address(*self.agent.bound(old["overlay"])), old["symmetric_key"], old["name"],
+        # Since 0.3.0 a reboot ends the subscriptions.
+        agent = self.started(self.expected["boot"]) if "boot" in self.expected else self.agent
+        with Client(Address(*agent.bound(old["overlay"])), old["symmetric_key"], old["name"],
                     secret=old["secret"]) as client:
             self.assertTrue(client.attach(), "it is known by its name and secret")
-            answer = self.agent.publish(old["event_type"], "payload", overlay=old["overlay"])
+            answer = agent.publish(old["event_type"], "payload", overlay=old["overlay"])
             self.assertEqual(answer.status, 202, answer.text)
             self.assertTrue(client.wait(lambda: client.messages(old["event_type"]), 5),
                             "it gets what it subscribed to when the release ran")
