@@ -17,6 +17,9 @@ def test_a_loop_on_one_host_spares_the_history_of_another() -> None:
         calm.ask_overlay("PUT", "/services/payments", {"port": 80})
         calm.ask_overlay("PUT", "/services/payments/maintenance", {"reason": "new disk"})
         wait_until(has_payments, PATIENCE, "the drain is in the history")
+        # Until its lists are complete, a host holds back only the last announcements.
+        wait_until(lambda: "payments" in noisy.ask_overlay("GET", "/status").text, PATIENCE,
+                   "the noisy host knows the overlay")
         # Announcements of renderers make the largest entries: these are 5 MB.
         for number in range(2400):
             noisy.publish(f"render.handler.job-{number}",
