@@ -77,8 +77,10 @@ def main() -> int:
     results = {}
     try:
         for name in arguments.only or everything:
-            if name == "browser" and not ("typescript" in languages and shutil.which("chromium")):
-                print("LEFT OUT: browser, which needs typescript and chromium")
+            if name == "browser" and "typescript" not in languages:
+                continue
+            if name == "browser" and not shutil.which("chromium"):
+                print("LEFT OUT: browser, which needs chromium")
                 continue
             if name == "fork" and "python" not in languages:
                 continue
