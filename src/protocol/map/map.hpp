@@ -468,6 +468,7 @@ private:
     std::uint64_t copy_goal_ = 0;  ///< `counters_.taken` after a copy that was worth its cost.
     Instant copy_allowed_at_{};    ///< No new copy before this, after one failed or was useless.
     std::size_t fetching_ = 0;
+    MemberId more_large_at_ = kNobody;  ///< It has offered as many cells as we fetch at once.
     CellMap::End expired_up_to_{};
     std::optional<CellMap::Handle> sweep_at_;  ///< The next cell that a wipe looks at.
     std::size_t swept_count_ = 0;

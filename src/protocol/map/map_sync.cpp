@@ -281,6 +281,7 @@ void SharedMap::handle(Moment moment, MemberId from, const wire::StateCells& cel
         ++fetching_;
         ++counters_.fetched;
         outbox_.push(Fetch{from, encode_fields(place)});
+        if (fetching_ == kStateFetchesMax) more_large_at_ = from;
     }
     settle();
 }
@@ -298,9 +299,16 @@ void SharedMap::fetched(Moment moment, std::optional<ByteView> answer) {
     observe(moment);
     assert(fetching_ > 0);
     --fetching_;
+    const MemberId peer = fetching_ == 0 ? std::exchange(more_large_at_, kNobody) : kNobody;
     // Empty: the cell has changed there since. The next comparison finds the new one.
     if (!answer || answer->empty()) return;
+    const std::uint64_t taken = counters_.taken;
     (void)take(*answer, Source::told);
+    // A comparison brings only a few large cells. One for each ping would take minutes.
+    if (counters_.taken > taken && agreed_.contains(peer)) {
+        next_exchange_ = moment_.now;
+        begin_if_due(peer);
+    }
     settle();
 }
 

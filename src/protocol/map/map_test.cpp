@@ -168,6 +168,19 @@ TEST(SharedMap, a_large_value_that_was_lost_is_fetched) {
     EXPECT_EQ(net.map(1).counters().fetched, 1U);
 }
 
+TEST(SharedMap, many_large_values_that_were_lost_do_not_wait_for_pings) {
+    MapNetwork net(2, 9);
+    net.put(0, "small", "x");
+    net.run(seconds(1));
+    net.lose_spreads(true);
+    for (std::size_t i = 0; i < SharedMap::kCopyCellsMin; ++i)
+        net.put(0, std::to_string(i), std::string(kStateInlineBytesMax, 'y'));
+    // Both members ping in each round, and each comparison brings one batch.
+    constexpr int kRounds = SharedMap::kCopyCellsMin / kStateFetchesMax / 2;
+    EXPECT_TRUE(net.converge(kRounds * MapNetwork::kRound));
+    EXPECT_EQ(net.copies(), 0U);
+}
+
 TEST(SharedMap, a_newcomer_takes_a_full_copy) {
     MapNetwork net(2, 10);
     net.stop(1);
