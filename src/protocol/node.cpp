@@ -408,7 +408,7 @@ void Node::handle_push(Instant now, MemberId from, const wire::RumorPush& push) 
                     return membership_.handle_accusation(now, from, accusation);
                 },
                 [&](const wire::StateDelta& delta) { return handle_delta(now, from, delta); },
-                [&](const wire::SharedNotice& notice) { return notices_.handle(notice); },
+                [&](const wire::SharedNotice& notice) { return notices_.receive(now, notice); },
             },
             push.items[index]);
         if (!is_news) known |= std::uint64_t{1} << index;

@@ -80,6 +80,27 @@ bool Notices::handle(const wire::SharedNotice& notice) {
     return true;
 }
 
+bool Notices::receive(Instant now, const wire::SharedNotice& notice) {
+    const std::uint64_t strangers = counters_.dropped_stranger;
+    const bool is_news = handle(notice);
+    if (counters_.dropped_stranger > strangers && is_newer(*notice)) {
+        refused_ = notice;
+        refused_at_ = now;
+    }
+    return is_news;
+}
+
+bool Notices::is_newer(const wire::Notice& notice) const {
+    return notice.epoch >= next_epoch(wire::NoticeKind{notice.kind}, notice.name);
+}
+
+const wire::Notice* Notices::refused(Instant now) const {
+    // Many rounds of anti-entropy, also in the slowest profile.
+    constexpr Duration kMemory = std::chrono::minutes(5);
+    const bool is_open = refused_ && now - refused_at_ < kMemory && is_newer(*refused_);
+    return is_open ? refused_.get() : nullptr;
+}
+
 Outcome<void> Notices::propose(wire::Notice notice) {
     using Code = Refusal::Code;
     switch (judge_place(notice)) {

@@ -109,8 +109,10 @@ public:
     /// judged again: a decision outlives the right of its author to sign. Causes no action.
     void restore(const std::vector<wire::Notice>& notices);
 
-    /// A notice from another member; true if it was news.
+    /// True if it was news.
     bool handle(const wire::SharedNotice& notice);
+    /// The same for a notice from another member, which is remembered for `refused`.
+    bool receive(Instant now, const wire::SharedNotice& notice);
     /// A notice of this daemon. Refused (conflict, forbidden, over_limit) as the counters describe.
     Outcome<void> propose(wire::Notice notice);
 
@@ -123,6 +125,10 @@ public:
     /// The epoch that the next notice of this subject must have.
     [[nodiscard]] std::uint64_t next_epoch(wire::NoticeKind kind, std::string_view name = {}) const;
     [[nodiscard]] std::vector<wire::SharedNotice> all() const;
+
+    /// A notice that members have offered in the last minutes, that is newer than ours, and whose
+    /// author may not sign here. Anti-entropy offers it again for as long as a member holds it.
+    [[nodiscard]] const wire::Notice* refused(Instant now) const;
 
     /// What has been wiped, by part.
     [[nodiscard]] std::vector<WipeOrder> wipes() const;
@@ -150,11 +156,14 @@ private:
     enum class Fit : std::uint8_t { news, known, lead, full };
 
     [[nodiscard]] Fit judge_place(const wire::Notice& notice) const;
+    [[nodiscard]] bool is_newer(const wire::Notice& notice) const;
     void hold(const wire::SharedNotice& notice);
 
     Judge judge_;
     std::map<Key, wire::SharedNotice> notices_;
     std::uint64_t fingerprint_ = 0;
+    wire::SharedNotice refused_;
+    Instant refused_at_{};
     Outbox<Action> outbox_;
     Counters counters_;
 };

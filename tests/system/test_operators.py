@@ -86,6 +86,25 @@ class Operators(unittest.TestCase):
         self.assertTrue(until(lambda: self.ask(new, "operator", "decisions") == adopted))
         self.assertIn("later", self.ok(self.one.run("record", "list")))
 
+    def test_a_host_with_an_outdated_invitation_is_named_until_it_is_corrected(self) -> None:
+        invitation = self.ok(self.one.run("invite"))
+        key = self.folder / "ops.key"
+        operator = self.ok(run("operator", "new", "--out", key))
+        self.restart_both(operators=[operator])
+        self.ok(self.one.run("operator", "adopt", "--operator-key", key))
+        self.ok(self.one.run("wipe", "state:cache/", "--operator-key", key))
+        late = self.enterContext(
+            Daemon("--name", "late", "--bind", "127.0.0.1:0", "--join", invitation))
+        # The members have other ports since their restart.
+        self.ok(late.run("join", self.ok(self.one.run("invite"))))
+        self.wait_for(self.one, "decisions_refused on late")
+        late.stop()
+        self.configure(late, operators=[operator], seeds=self.addresses(self.one))
+        late.start()
+        self.wait_for(self.one, "decisions_refused", is_present=False)
+        decisions = self.ask(self.one, "operator", "decisions")
+        self.assertTrue(until(lambda: self.ask(late, "operator", "decisions") == decisions))
+
     def test_a_file_needs_no_keys_only_after_a_rotation(self) -> None:
         self.restart_both()
         self.ok(self.one.run("reload"))

@@ -206,6 +206,8 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
                       std::back_inserter(present));
     add_flapping(now, overlay, present);
     std::ranges::move(overlay::decision_conditions(overlay), std::back_inserter(present));
+    if (auto refusal = overlay::refusal_condition(now, overlay))
+        present.push_back(*std::move(refusal));
     add_flood(now, overlay, present);
     std::ranges::move(overlay::twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));

@@ -49,4 +49,20 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
     return found;
 }
 
+std::optional<control::Condition> refusal_condition(Instant now, const Overlay& overlay) {
+    const wire::Notice* const refused = overlay.node().notices().refused(now);
+    if (refused == nullptr) return std::nullopt;
+    const std::string& name = overlay.settings().name;
+    return control::Condition{
+        "decisions_refused", name, "warning",
+        fmt::format("this host ignores decisions of the overlay, such as rotations and wipes, "
+                    "because their signer {} is not one of its operators",
+                    to_base64url(refused->author)),
+        fmt::format(
+            "if that is a present operator, name it in the configuration or with 'grapevine "
+            "overlay change {} "
+            "--operator KEY'; if a former one, run 'grapevine operator adopt' on an older member",
+            name)};
+}
+
 }  // namespace grapevine::overlay

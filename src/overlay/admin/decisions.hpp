@@ -15,4 +15,8 @@ namespace grapevine::overlay {
 /// Where the configured keys and operators disagree with what the overlay has decided.
 [[nodiscard]] std::vector<control::Condition> decision_conditions(const Overlay& overlay);
 
+/// Other members obey a decision whose signer is no operator here.
+[[nodiscard]] std::optional<control::Condition> refusal_condition(Instant now,
+                                                                  const Overlay& overlay);
+
 }  // namespace grapevine::overlay
