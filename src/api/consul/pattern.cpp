@@ -21,7 +21,7 @@ Outcome<Pattern> Pattern::parse(std::string_view text) {
     options.set_never_capture(true);
     options.set_max_mem(kPatternMemoryBytes);
     Pattern pattern;
-    pattern.program_ = std::make_shared<const RE2>(text, options);
+    pattern.program_ = std::make_shared<const RE2>(std::string(text), options);
     const RE2& program = *pattern.program_;
     if (program.ok() && pattern.size() <= kConsulPatternStepsMax) return pattern;
     if (program.ok() || program.error_code() == RE2::ErrorPatternTooLarge) {
@@ -37,7 +37,8 @@ Outcome<Pattern> Pattern::parse(std::string_view text) {
 }
 
 bool Pattern::matches(std::string_view text) const {
-    return RE2::PartialMatch(text, *program_);
+    // In Debian 13, the view that RE2 takes cannot be made from a std::string_view.
+    return RE2::PartialMatch({text.data(), text.size()}, *program_);
 }
 
 std::size_t Pattern::size() const {

@@ -13,7 +13,7 @@ namespace {
 
 using Type = Setting::Type;
 
-std::string quoted(std::string_view text) {
+std::string in_quotes(std::string_view text) {
     assert(text.find_first_of("\"\\\n") == std::string_view::npos);
     return fmt::format("\"{}\"", text);
 }
@@ -39,19 +39,20 @@ std::string_view type_name(Type type) {
 }
 
 std::string setting_json(const Setting& setting) {
-    std::string text =
-        fmt::format(R"({{"name":{},"title":{},"type":{},"unit":{},"about":{})",
-                    quoted(setting.name), quoted(setting.title), quoted(type_name(setting.type)),
-                    quoted(setting.unit), quoted(setting.about));
+    std::string text = fmt::format(R"({{"name":{},"title":{},"type":{},"unit":{},"about":{})",
+                                   in_quotes(setting.name), in_quotes(setting.title),
+                                   in_quotes(type_name(setting.type)), in_quotes(setting.unit),
+                                   in_quotes(setting.about));
     if (setting.type == Type::boolean) {
         text += fmt::format(R"(,"default":{})", setting.fallback != 0);
     } else if (setting.type == Type::choice) {
         const Choice& fallback = setting.choices[static_cast<std::size_t>(setting.fallback)];
-        text += fmt::format(R"(,"default":{},"choices":{})", quoted(fallback.value),
-                            list(setting.choices, [](const Choice& choice) {
-                                return fmt::format(R"({{"value":{},"title":{}}})",
-                                                   quoted(choice.value), quoted(choice.title));
-                            }));
+        text +=
+            fmt::format(R"(,"default":{},"choices":{})", in_quotes(fallback.value),
+                        list(setting.choices, [](const Choice& choice) {
+                            return fmt::format(R"({{"value":{},"title":{}}})",
+                                               in_quotes(choice.value), in_quotes(choice.title));
+                        }));
     } else {
         text += fmt::format(R"(,"default":{},"min":{},"max":{})", number_text(setting.fallback),
                             number_text(setting.minimum), number_text(setting.maximum));
@@ -61,12 +62,13 @@ std::string setting_json(const Setting& setting) {
 
 std::string experiment_json(const Experiment& experiment) {
     return fmt::format(R"({{"name":{},"title":{},"about":{},"actions":{},"settings":{}}})",
-                       quoted(experiment.name), quoted(experiment.title), quoted(experiment.about),
-                       list(experiment.actions, quoted), list(experiment.settings, setting_json));
+                       in_quotes(experiment.name), in_quotes(experiment.title),
+                       in_quotes(experiment.about), list(experiment.actions, quoted),
+                       list(experiment.settings, setting_json));
 }
 
 std::string note_json(const Note& note) {
-    std::string text = fmt::format(R"({{"at_ms":{},"kind":{})", note.at_ms, quoted(note.kind));
+    std::string text = fmt::format(R"({{"at_ms":{},"kind":{})", note.at_ms, in_quotes(note.kind));
     if (note.member != kNoHost) text += fmt::format(R"(,"member":{})", note.member);
     if (note.other != kNoHost) {
         text += fmt::format(R"(,"{}":{})", note.hops >= 0 ? "from" : "by", note.other);
@@ -80,12 +82,12 @@ std::string message_json(const Message& message) {
     const std::string about =
         message.about == kNoHost ? "" : fmt::format(R"(,"about":{})", message.about);
     return fmt::format(R"({{"at_ms":{},"kind":{},"from":{},"to":{}{}}})", message.at_ms,
-                       quoted(message.kind), message.from, message.to, about);
+                       in_quotes(message.kind), message.from, message.to, about);
 }
 
 std::string listed_json(const Listed& listed) {
     return fmt::format(R"({{"at_ms":{},"owner":{},"member":{},"status":{}}})", listed.at_ms,
-                       listed.owner, listed.member, quoted(listed.status));
+                       listed.owner, listed.member, in_quotes(listed.status));
 }
 
 /// Further fields of a frame. Nothing if it tells nothing.
@@ -120,24 +122,24 @@ std::string catalogue_json() {
 
 std::string settings_json(const Settings& settings) {
     const Experiment& experiment = settings.experiment();
-    std::string text = fmt::format(R"({{"experiment":{})", quoted(experiment.name));
+    std::string text = fmt::format(R"({{"experiment":{})", in_quotes(experiment.name));
     for (std::size_t index = 0; index < experiment.settings.size(); ++index) {
         const Setting& setting = experiment.settings[index];
         const std::string value = settings.text(index);
-        text += fmt::format(R"(,{}:{})", quoted(setting.name),
-                            setting.type == Type::choice ? quoted(value) : value);
+        text += fmt::format(R"(,{}:{})", in_quotes(setting.name),
+                            setting.type == Type::choice ? in_quotes(value) : value);
     }
     return text + "}";
 }
 
 std::string actions_json(const std::vector<TimedAction>& actions) {
-    return list(actions, [](const TimedAction& timed) { return quoted(to_string(timed)); });
+    return list(actions, [](const TimedAction& timed) { return in_quotes(to_string(timed)); });
 }
 
 std::string theory_json(const Theory& theory) {
     std::string text = "{";
     const auto add = [&text](std::string_view name, const std::string& value) {
-        text += fmt::format("{}{}:{}", text.size() > 1 ? "," : "", quoted(name), value);
+        text += fmt::format("{}{}:{}", text.size() > 1 ? "," : "", in_quotes(name), value);
     };
     if (theory.factor) {
         add("variance", pairs_json(theory.curve));
@@ -156,7 +158,7 @@ std::string points_json(const std::vector<Point>& points) {
     std::string text = "{";
     for (const Point& point : points) {
         if (text.size() > 1) text += ',';
-        text += fmt::format("{}:{}", quoted(point.name), number(point.value));
+        text += fmt::format("{}:{}", in_quotes(point.name), number(point.value));
     }
     return text + "}";
 }
