@@ -10,6 +10,7 @@
 #include "cli/json.hpp"
 #include "daemon/settings/config.hpp"
 #include "runtime/files/files.hpp"
+#include "runtime/net/stale_socket.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -101,7 +102,11 @@ bool read_run_file(const std::string& folder, LocalDaemon& found) {
 LocalDaemon find_named_daemon(const Configured& named, const std::string& system_folder) {
     LocalDaemon found{named.url, "", named.token_file, ""};
     if (is_denied(found.token_file)) found.access_cure = access_cure(found.token_file);
-    if (read_run_file(named.folder, found) || named.is_url_named) return found;
+    // A killed daemon leaves its run.json behind, and another one may have its port now.
+    const bool may_run = read_run_file(named.folder, found)
+                             ? !runtime::is_stale_socket(found.socket)
+                             : named.is_url_named;
+    if (may_run) return found;
     if (named.folder.empty()) {
         found.absence = {
             ExitCode::unreachable,

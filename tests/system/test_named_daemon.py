@@ -50,6 +50,13 @@ class NamedDaemon(unittest.TestCase):
                 self.assertEqual(run("service", "drain", **name)[0], UNREACHABLE, (number, name))
             self.trial.start()
 
+    def test_a_killed_one_is_not_confused_with_the_next_on_its_port(self) -> None:
+        other = Daemon(*OVERLAY, "--name", "other")
+        other.http_bind = self.trial.run_file["http"]
+        self.trial.stop(signal.SIGKILL)
+        with other:
+            self.assertEqual(run("info", GRAPEVINE_STATE=self.trial.state)[0], UNREACHABLE)
+
     def test_every_command_without_arguments_names_the_stopped_one(self) -> None:
         self.trial.stop()
         paths = {path for path, text in helps().items() if "\n  --url URL" in text

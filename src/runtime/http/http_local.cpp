@@ -12,6 +12,7 @@
 
 #include "base/text.hpp"
 #include "runtime/files/file_descriptor.hpp"
+#include "runtime/net/stale_socket.hpp"
 #include "runtime/net/tcp.hpp"
 #include "runtime/system_refusal.hpp"
 
@@ -62,12 +63,7 @@ Outcome<void> check_free(const fs::path& path, const stream_protocol::endpoint& 
                       fmt::format("{} is in the place of the socket", path.string()),
                       "remove it, or choose another path for the socket");
     }
-    // Without blocking: a daemon with a full backlog is alive too.
-    const FileDescriptor probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    if (::connect(probe.value(), address.data(), static_cast<socklen_t>(address.size())) != 0 &&
-        errno == ECONNREFUSED) {
-        return {};
-    }
+    if (is_stale_socket(address.path())) return {};
     return refuse(Refusal::Code::conflict,
                   fmt::format("another process listens on {}", path.string()),
                   "stop that daemon, or choose another path for the socket");
