@@ -271,7 +271,8 @@ Attempt<std::string> Remote::overlay() {
     if (!listed) {
         // A token may allow the request, and not the list of overlays.
         Failure failure = std::move(listed.error());
-        const bool is_known = failure.cure == token_hint_;
+        const bool is_known =
+            failure.cure == token_hint_ || failure.problem.ends_with(":unauthenticated");
         if (failure.code == ExitCode::failed && !is_known) {
             failure.cure = "say which with --overlay NAME";
         }

@@ -149,8 +149,8 @@ Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scop
 Outcome<void> TokenBook::erase(const std::string& id) {
     const auto entry = std::ranges::find(entries_, id, &TokenEntry::id);
     if (entry == entries_.end()) {
-        return refuse(Refusal::Code::not_found, fmt::format("there is no token {}", id),
-                      "GET /v1/tokens lists them", "id");
+        return refuse(Refusal::Code::not_found, fmt::format("there is no token with the id {}", id),
+                      "'grapevine token list' and GET /v1/tokens show the ids", "id");
     }
     const auto is_root = [](const TokenEntry& token) {
         return token.has_scope(Scope::admin) && token.reaches_all();

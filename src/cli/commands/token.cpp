@@ -50,6 +50,12 @@ struct TokenCreate : DaemonCommand {
             console.err << fmt::format("the token is shown only once; its id is {}\n",
                                        safe_text(text_at(created, "id")));
         }
+        for (const std::string& overlay : *overlays) {
+            const auto shown = remote.get("/v1/overlays/" + percent_encoded(overlay));
+            if (shown || shown.error().code != ExitCode::not_found) continue;
+            console.err << fmt::format("warning: this daemon is not in an overlay '{}' yet\n",
+                                       safe_text(overlay));
+        }
         return print(created, token_line);
     }
 };
