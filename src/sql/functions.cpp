@@ -151,7 +151,7 @@ struct Top {
     std::vector<Entry>* entries;  ///< In order; at most kSqlTopMax.
 };
 
-std::string quoted(std::string_view text) {
+std::string in_quotes(std::string_view text) {
     std::string result = "\"";
     for (const char c : text) {
         if (c == '"' || c == '\\') {
@@ -194,8 +194,8 @@ void on_top(sqlite3_context* context) {
     std::string text;
     if (entries != nullptr) {
         for (const Entry& entry : *entries) {
-            text +=
-                fmt::format("{}[{},{}]", text.empty() ? "" : ",", quoted(entry.text), entry.number);
+            text += fmt::format("{}[{},{}]", text.empty() ? "" : ",", in_quotes(entry.text),
+                                entry.number);
         }
     }
     text = "[" + text + "]";

@@ -63,7 +63,7 @@ std::string setting_json(const Setting& setting) {
 std::string experiment_json(const Experiment& experiment) {
     return fmt::format(R"({{"name":{},"title":{},"about":{},"actions":{},"settings":{}}})",
                        in_quotes(experiment.name), in_quotes(experiment.title),
-                       in_quotes(experiment.about), list(experiment.actions, quoted),
+                       in_quotes(experiment.about), list(experiment.actions, in_quotes),
                        list(experiment.settings, setting_json));
 }
 
