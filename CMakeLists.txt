@@ -89,11 +89,11 @@ grapevine_module(containers UNOPTIMIZED LINKS gv_control Boost::json)
 grapevine_module(render UNOPTIMIZED LINKS gv_control Boost::json PkgConfig::TOMLPLUSPLUS
                  PkgConfig::YAML)
 grapevine_module(daemon FUZZED UNOPTIMIZED LINKS gv_overlay gv_api gv_client gv_runtime gv_sql
-                 gv_dns gv_xds gv_status gv_sim PkgConfig::TOMLPLUSPLUS)
+                 gv_dns gv_xds gv_keeper gv_sim PkgConfig::TOMLPLUSPLUS)
 # For the programs only, so that no C++ waits for npm.
 target_link_libraries(gv_daemon INTERFACE
   $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:gv_page>)
-grapevine_module(sim LABELS simulated soak LINKS gv_overlay gv_client gv_service
+grapevine_module(sim LABELS simulated soak LINKS gv_overlay gv_client gv_keeper
                  PkgConfig::TOMLPLUSPLUS)
 grapevine_module(runtime UNOPTIMIZED LABELS threads LINKS gv_base Boost::headers OpenSSL::SSL
                  OpenSSL::Crypto PkgConfig::NGHTTP2 PkgConfig::SQLITE Threads::Threads)
@@ -111,7 +111,8 @@ grapevine_module(sql FUZZED LINKS gv_control PkgConfig::SQLITE)
 grapevine_module(xds FUZZED DECODER LINKS gv_dns)
 target_include_directories(gv_xds SYSTEM PUBLIC ${PROTOZERO_HEADERS})
 grapevine_module(dns FUZZED DECODER LINKS gv_control)
-grapevine_module(status FUZZED UNOPTIMIZED LINKS gv_service)
+grapevine_module(keeper LINKS gv_status Boost::json)
+grapevine_module(status FUZZED LINKS gv_service)
 grapevine_module(service FUZZED DECODER LINKS gv_control gv_crypto gv_storage)
 grapevine_module(control LINKS gv_base)
 grapevine_module(discovery LINKS gv_base)

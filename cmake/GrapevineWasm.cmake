@@ -23,9 +23,10 @@ target_compile_definitions(gv_flags INTERFACE FMT_HEADER_ONLY FMT_STATIC_THOUSAN
 
 # Whole modules: the linker drops what the lab does not call. Left out are tests, the old protocol,
 # what needs toml++, and what needs OpenSSL, for which src/browser/sodium.cpp stands in.
-set(left_out "_test\\.cpp$|/testing/|/gossiperl/|^sim/scenario_parse")
+set(left_out "_test\\.cpp$|/testing/|/gossiperl/|^sim/(scenario_parse|year/)")
 string(APPEND left_out "|^crypto/(aead|boot_key|hash|identity|keyed_hash)\\.cpp")
-foreach(module protocol sim overlay service control wire storage discovery crypto base browser)
+foreach(module protocol sim overlay keeper status service control wire storage discovery crypto
+               base browser)
   file(GLOB_RECURSE found CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src
        ${CMAKE_SOURCE_DIR}/src/${module}/*.cpp)
   list(FILTER found EXCLUDE REGEX ${left_out})

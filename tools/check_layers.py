@@ -14,7 +14,7 @@ import sys
 
 # Folder -> folders whose headers it may include. Itself is always allowed.
 CORE = {"base", "wire", "crypto", "protocol", "gossiperl", "discovery", "storage", "control"}
-OUTSIDE = {"client", "service", "status", "dns", "xds", "api", "sql"}
+OUTSIDE = {"client", "service", "status", "keeper", "dns", "xds", "api", "sql"}
 LAYERS = {
     "base": set(),
     "wire": {"base"},
@@ -36,6 +36,8 @@ LAYERS = {
     "service": {"base", "control", "crypto", "storage"},
     # service: it explains what the registry knows. storage: the history, as batches of writes.
     "status": {"base", "control", "service", "storage"},
+    # It joins the machines of service and status into the one that daemon and simulator run.
+    "keeper": {"base", "control", "service", "status", "storage"},
     # control: filters on members, and the conditions that it reports. A client of the HTTP API.
     "render": {"base", "control"},
     # control: the rules for instances, and the conditions that it reports. A client too.
@@ -47,7 +49,7 @@ LAYERS = {
     "api": {"base", "control", "client"},
     "runtime": {"base"},
     # Not api and dns: the simulator plays the applications through client, as they attach.
-    "sim": CORE | {"overlay", "client", "service"},
+    "sim": CORE | {"overlay", "client", "service", "keeper"},
     # The third driver: the lab in WebAssembly. api: the JSON of the lab's messages; crypto: it
     # gives the headers a body without OpenSSL.
     "browser": {"base", "control", "crypto", "api", "sim"},

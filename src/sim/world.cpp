@@ -124,7 +124,7 @@ overlay::Settings World::settings_for(HostIndex host) const {
     settings.keys = config_.keys ? config_.keys(host) : std::vector{key_};
     settings.operators = config_.operators;
     settings.protocol = config_.protocol;
-    settings.member_name = fmt::format("m{}", host);
+    settings.member_name = config_.names ? config_.names(host) : fmt::format("m{}", host);
     settings.labels = config_.labels
                           ? config_.labels(host)
                           : std::vector<wire::Label>{{"rack", fmt::format("r{}", host % 8)}};
@@ -141,12 +141,13 @@ overlay::Settings World::settings_for(HostIndex host) const {
     return settings;
 }
 
-void World::start(HostIndex index) {
+void World::start(HostIndex index, Identity identity) {
     Host& host = hosts_[index];
     assert(!host.overlay);
     overlay::Start start;
     start.image = storage::load_overlay(host.disk.read(storage::bucket_of(kOverlayName)),
                                         host.disk.read(storage::epoch_bucket_of(kOverlayName)));
+    if (identity == Identity::fresh) start.image.has_identity = false;
     start.state = storage::load_state(host.disk.read(storage::state_bucket_of(kOverlayName)),
                                       host.disk.read(storage::horizon_bucket_of(kOverlayName)));
     start.fresh_identity = random_bytes<32>(births_);
@@ -201,6 +202,15 @@ void World::kill(HostIndex index, Crash crash) {
     host.is_machine_up = crash == Crash::process;
     timers_.set(index, kEndOfTime);
     host.disk.crash(crash, random_);
+    for (HostIndex twin = 0; twin < hosts_.size(); ++twin) {
+        if (is_up(twin) && member_of(twin) == host.member) owners_[host.member] = twin;
+    }
+}
+
+void World::switch_off(HostIndex host, Crash crash) {
+    if (is_up(host)) return kill(host, crash);
+    hosts_[host].is_machine_up = false;
+    hosts_[host].disk.crash(crash, random_);
 }
 
 void World::kill_after(HostIndex index, std::uint64_t actions, Crash crash) {
@@ -424,12 +434,14 @@ void World::execute(HostIndex index, overlay::Overlay::Action action) {
     } else if (const auto* resolve_action = std::get_if<Overlay::Resolve>(&action)) {
         resolve(index, resolve_action->name);
     } else if (auto* gathered = std::get_if<Overlay::Gathered>(&action)) {
+        if (on_act_) on_act_(index, action);
         hosts_[index].gathered.push_back(std::move(*gathered));
     } else if (const auto* wanted = std::get_if<Overlay::CopyWanted>(&action)) {
         hosts_[index].copy_from = wanted->from;
     } else if (const auto* estimate = std::get_if<Overlay::Estimated>(&action)) {
         hosts_[index].estimates.push_back(*estimate);
     } else if (const auto* asked = std::get_if<Overlay::Asked>(&action)) {
+        if (on_act_) on_act_(index, action);
         hosts_[index].asked.push_back(*asked);
     } else {
         const auto* delivered = std::get_if<Overlay::EventDelivered>(&action);

@@ -38,6 +38,8 @@ struct WorldConfig {
     NetworkConfig network;
     /// How many hosts, counted from the first, all others know as seeds. 0: no host finds another.
     std::size_t seeds = 3;
+    /// The name of each host; empty: m0, m1 and so on.
+    std::function<std::string(HostIndex host)> names;
     /// The labels of each host; empty: rack=r0 to r7 in turn.
     std::function<std::vector<wire::Label>(HostIndex host)> labels;
     /// The ring that each host starts with; empty: one key for all, drawn from the seed.
@@ -100,15 +102,24 @@ public:
     /// `limit`.
     bool run_until(const std::function<bool()>& predicate, Duration limit,
                    Duration step = std::chrono::milliseconds(10));
+    /// All clocks jump ahead together. What was due meanwhile happens then.
+    void skip(Duration duration) {
+        now_ += duration;
+        next_second_ = now_;
+    }
     /// Calls `task` at `when`, between two inputs of hosts.
     void at(Moment when, std::function<void()> task);
 
     // -- Hosts --
     [[nodiscard]] std::size_t size() const { return hosts_.size(); }
-    void start(HostIndex host);
+    /// fresh: as a daemon that has left its identity to a twin.
+    enum class Identity : std::uint8_t { stored, fresh };
+    void start(HostIndex host, Identity identity = Identity::stored);
     /// Starts all stopped hosts, evenly spread over `within`.
     void start_all(Duration within);
     void kill(HostIndex host, Crash crash);
+    /// As `kill`, also if only the machine is still running.
+    void switch_off(HostIndex host, Crash crash);
     /// Kills the host after `actions` more of its actions, so between two that belong together.
     void kill_after(HostIndex host, std::uint64_t actions, Crash crash);
     /// The process stops for this long. Datagrams wait in its socket and timers are late.
@@ -143,7 +154,7 @@ public:
     void on_deliver(std::function<void(HostIndex host, const protocol::Event& event)> listener) {
         on_deliver_ = std::move(listener);
     }
-    /// Called with each action of a host that concerns its users, about members and events.
+    /// Called with each action of a host that concerns its users: members, events and queries.
     void on_act(std::function<void(HostIndex host, const overlay::Overlay::Action& action)> hear) {
         on_act_ = std::move(hear);
     }

@@ -308,8 +308,8 @@ void Host::metrics(control::Reply<std::string> reply) {
             if (add_counters_) add_counters_(counters);
             std::vector<control::StatusView> statuses;
             for (const auto& [name, entry] : overlays_) {
-                const bool is_known =
-                    entry.services && (entry.services->is_settled() || entry.services->obstacle());
+                const bool is_known = entry.services && (entry.services->lookup().is_settled() ||
+                                                         entry.services->lookup().obstacle());
                 if (is_known) statuses.push_back(entry.services->status().view());
             }
             reply(render_metrics(*views, statuses, info(), counters));

@@ -14,7 +14,7 @@
 #include "daemon/host/company.hpp"
 #include "daemon/host/news.hpp"
 #include "daemon/pump/overlay_pump.hpp"
-#include "daemon/services/keeper.hpp"
+#include "daemon/services/keeper_driver.hpp"
 #include "daemon/sql/aggregate_keeper.hpp"
 #include "daemon/sql/sampler.hpp"
 #include "runtime/loop.hpp"
@@ -55,7 +55,7 @@ struct HostedOverlay {
     std::int64_t clock_correction_ms = 0;         ///< Likewise; see protocol::Clocks.
     sql::Engine::Counters sql;                    ///< Of statements of users.
     std::shared_ptr<AggregateKeeper> aggregates;  ///< Of a native overlay, as `services`.
-    std::shared_ptr<ServiceKeeper> services;
+    std::shared_ptr<keeper::Keeper> services;
 
     /// Runs `task` on the thread of the pump; does nothing if there is no pump.
     void post(std::move_only_function<void(OverlayPump&)> task) const;

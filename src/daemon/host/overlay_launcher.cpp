@@ -132,16 +132,8 @@ Outcome<void> OverlayLauncher::prepare(const std::string& name) {
     if (is_gossiperl(entry.spec)) return {};
     if (entry.aggregates == nullptr) entry.aggregates = host_.sql.make_aggregates(name, entry.log);
     if (entry.services == nullptr) {
-        entry.services = GV_TRY(ServiceKeeper::open(
-            {host_.loop, host_.control, host_.store, host_.prober,
-             [&config = host_.config] {
-                 return std::chrono::seconds(
-                     std::max<std::int64_t>(config.reader_delay_seconds, config.dns.ttl_seconds));
-             },
-             [&config = host_.config] { return config.check_networks; },
-             host_.config.xds.bind.empty() ? service::ReaderBook::kReturnTime
-                                           : service::ReaderBook::kGrpcReturnTime},
-            name, entry.log));
+        entry.services = GV_TRY(open_keeper(
+            {host_.loop, host_.control, host_.store, host_.prober, host_.config}, name, entry.log));
         set_service_files(name);
     }
     return {};
@@ -366,14 +358,12 @@ void OverlayLauncher::stop_services(const HostedOverlay& entry) const {
 void OverlayLauncher::tell_services(const HostedOverlay& entry) const {
     if (!entry.services) return;
     // Checked with the rest of the definition.
-    entry.services->tick(entry.spec.zone_label.value_or(""),
-                         control::Policy::parse(entry.spec.service_policy.value_or(""), "")
-                             .value_or(control::Policy()));
-    entry.services->status().tick(
-        {.host_name = entry.spec.member_name.value_or(host_.config.name),
-         .zone_label = entry.spec.zone_label.value_or(""),
-         .clock_correction_ms = entry.clock_correction_ms,
-         .conditions = conditions_of_overlay(host_.conditions.list(), entry.spec.name)});
+    const auto policy = control::Policy::parse(entry.spec.service_policy.value_or(""), "");
+    entry.services->tick({.host_name = entry.spec.member_name.value_or(host_.config.name),
+                          .zone_label = entry.spec.zone_label.value_or(""),
+                          .policy = policy.value_or(control::Policy()),
+                          .clock_correction_ms = entry.clock_correction_ms,
+                          .conditions = host_.conditions.list()});
 }
 
 void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal) const {

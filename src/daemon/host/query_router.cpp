@@ -54,7 +54,8 @@ void QueryRouter::dispatch(const std::string& overlay, client::QueryDesk::Query 
     if (entry == nullptr) return;
     if (query.name == kServiceQuery) return answer_about_service(*entry, query);
     if (query.name == kReadersQuery && entry->services)
-        return entry->services->readers().asked(query);
+        return entry->services->readers().asked(query.from, query.number, query.payload,
+                                                query.patience);
     entry->desk->asked(loop_.now(), std::move(query));
 }
 

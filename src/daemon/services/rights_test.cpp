@@ -1,6 +1,8 @@
-#include "daemon/services/rights.hpp"
+#include "keeper/rights.hpp"
 
 #include <gtest/gtest.h>
+
+#include "daemon/services/keeper_driver.hpp"
 
 namespace grapevine::daemon::rights_test {
 namespace {
@@ -14,8 +16,8 @@ TEST(Rights, an_application_has_its_own_address_and_the_configured_networks_chec
                                         .address = address,
                                         .port = 80,
                                         .checks = {{.type = type, .target = target}}};
-        return check_rights(local, spec, {.address = "198.51.100.7"},
-                            {"203.0.113.0/24", "2001:db8::/32"})
+        return keeper::check_rights(local, spec, {.address = "198.51.100.7"},
+                                    check_scope_of({"203.0.113.0/24", "2001:db8::/32"}))
             .has_value();
     };
     EXPECT_TRUE(is_allowed("http", "http://198.51.100.7/health"));
@@ -32,8 +34,8 @@ TEST(Rights, an_application_has_its_own_address_and_the_configured_networks_chec
 TEST(Rights, a_token_for_some_services_registers_no_check_of_the_host) {
     const service::LocalServices local({}, {"demo", {}}, {}, 1);
     const control::ServiceSpec spec = control::host_check_of({.type = "ttl", .name = "disk"});
-    EXPECT_TRUE(check_rights(local, spec, {}, {}));
-    EXPECT_FALSE(check_rights(local, spec, {.names = {"*check"}}, {}));
+    EXPECT_TRUE(keeper::check_rights(local, spec, {}, {}));
+    EXPECT_FALSE(keeper::check_rights(local, spec, {.names = {"*check"}}, {}));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "daemon/limits.hpp"
+#include "daemon/sql/service_rows.hpp"
 #include "daemon/sql/shared_definitions.hpp"
 
 namespace grapevine::daemon {
@@ -157,7 +158,7 @@ void SqlRunner::add_own_rows(const std::string& overlay, sql::TableSet tables,
             rows.metrics.push_back({std::move(name), static_cast<std::int64_t>(value)});
         }
     }
-    if (entry->services) entry->services->add_rows(tables, rows);
+    if (entry->services) add_service_rows(loop_.now(), *entry->services, tables, rows);
 }
 
 }  // namespace grapevine::daemon

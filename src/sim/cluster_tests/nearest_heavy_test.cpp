@@ -31,9 +31,7 @@ struct Zones {
         services.start_all();
         for (HostIndex host = 0; host < world.size(); ++host) {
             if (host > 0) services.put(host, "w", static_cast<std::uint16_t>(host));
-            services.daemon(host)->input([&](service::Registry& registry, service::Moment) {
-                registry.selector().configure("dc", control::Policy::parse(policy, "").value());
-            });
+            services.computer(host).policy = control::Policy::parse(policy, "").value();
         }
         EXPECT_EQ(services.settle(60s), "");
         world.run_for(10s);
@@ -66,7 +64,7 @@ struct Zones {
         last_use({}, 4s + std::chrono::milliseconds(world.random().below(3000)));
     }
     [[nodiscard]] std::uint64_t failovers(HostIndex host) {
-        return services.daemon(host)->registry().selector().failovers_begun();
+        return services.daemon(host)->services().registry().selector().failovers_begun();
     }
 };
 

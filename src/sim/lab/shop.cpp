@@ -1,6 +1,5 @@
 #include "sim/lab/shop.hpp"
 
-#include <cassert>
 #include <string>
 
 namespace grapevine::sim::lab {
@@ -26,10 +25,8 @@ Shop::Shop(World& world, Film& film) : world_(&world), film_(&film), machines_(w
 
 void Shop::start(HostIndex host) {
     Machine& machine = machines_[host];
-    machine.daemon = std::make_unique<ServiceDaemon>(
-        *world_, host, service::TimeBase{std::to_string(machine.boots++), Duration::zero()},
-        [](const std::string& violation) { assert(violation.empty()); });
-    machine.daemon->overlay_started();
+    machine.computer.boot(world_->now());
+    machine.daemon = std::make_unique<KeeperDriver>(*world_, host, machine.computer);
     start_program(host);
 }
 
@@ -41,28 +38,18 @@ void Shop::lose_power(HostIndex host) {
 bool Shop::start_program(HostIndex host) {
     if (!has_crashed(host)) return false;
     Machine& machine = machines_[host];
-    machine.daemon->input([&](service::Registry& registry, service::Moment moment) {
-        const auto spec =
-            control::completed(control::ServiceSpec{.id = kShopService,
-                                                    .name = kShopService,
-                                                    .port = 80,
-                                                    .checks = {{.type = "connection"}}});
-        assert(spec);
-        const auto stored = registry.local().put(moment, {.spec = *spec});
-        const auto holder = registry.local().hold(moment, kShopService, ++last_owner_);
-        assert(stored && holder && "one instance with one holder is within all limits");
-        machine.holder = *holder;
-    });
+    control::Services& services = machine.daemon->services();
+    // The hold needs no answer to the registration. One instance is within all limits.
+    services.put(
+        {.id = kShopService, .name = kShopService, .port = 80, .checks = {{.type = "connection"}}},
+        {}, [](const auto&) {});
+    machine.holder = services.hold(kShopService, ++last_owner_, [](control::HoldNews) {}).value();
     return true;
 }
 
 bool Shop::end_program(HostIndex host) {
     Machine& machine = machines_[host];
     if (!machine.holder) return false;
-    machine.daemon->input(
-        [holder = *machine.holder](service::Registry& registry, service::Moment moment) {
-            registry.local().release(moment, kShopService, holder);
-        });
     machine.holder.reset();
     return true;
 }
@@ -89,7 +76,7 @@ void Shop::look(std::int64_t at_ms) {
 
 std::vector<std::string_view> Shop::list_of(HostIndex owner) {
     std::vector<std::string_view> list(machines_.size(), kNotListed);
-    ServiceDaemon* const daemon = machines_[owner].daemon.get();
+    KeeperDriver* const daemon = machines_[owner].daemon.get();
     if (daemon == nullptr) return list;
     // Only a host that reads a service chooses among its instances.
     const std::string_view available = owner == kClient ? "avoided" : kPassing;
@@ -97,10 +84,11 @@ std::vector<std::string_view> Shop::list_of(HostIndex owner) {
         if (const HostIndex host = host_of(instance); host != kNoHost) list[host] = status;
     };
     bool has_instances = false;
-    daemon->registry().catalogue().visit({}, [&](const control::ServiceInstance& instance) {
-        mark(instance, instance.is_available ? available : "critical");
-        has_instances = true;
-    });
+    daemon->services().registry().catalogue().visit(
+        {}, [&](const control::ServiceInstance& instance) {
+            mark(instance, instance.is_available ? available : "critical");
+            has_instances = true;
+        });
     if (owner != kClient || !has_instances) return list;
     for (const auto& instance : daemon->choose(kShopService)) mark(instance, kPassing);
     return list;

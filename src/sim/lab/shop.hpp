@@ -2,12 +2,11 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string_view>
 #include <vector>
 
+#include "sim/keeper_driver.hpp"
 #include "sim/lab/frame.hpp"
-#include "sim/service_daemon.hpp"
 #include "sim/world.hpp"
 
 namespace grapevine::sim::lab {
@@ -46,9 +45,9 @@ public:
 private:
     static constexpr HostIndex kClient = 0;
     struct Machine {
-        std::unique_ptr<ServiceDaemon> daemon;
-        std::optional<service::LocalServices::HolderId> holder;  ///< While the program runs.
-        std::uint32_t boots = 0;
+        Computer computer;
+        std::shared_ptr<void> holder;  ///< While the program runs.
+        std::unique_ptr<KeeperDriver> daemon;
         std::vector<std::string_view> listed;  ///< By host, as last told.
     };
 

@@ -34,8 +34,8 @@ struct Served : ServiceWorld {
         return entry ? entry->value : "nothing";
     }
     [[nodiscard]] control::ServiceInstance seen(HostIndex host, HostIndex of) {
-        const auto all = daemon(host)->registry().catalogue().find_on(world().member_of(of),
-                                                                      daemon(host)->moment().now);
+        const auto all = daemon(host)->services().registry().catalogue().find_on(
+            world().member_of(of), daemon(host)->now());
         return all.empty() ? control::ServiceInstance() : all.front();
     }
 };
@@ -61,7 +61,7 @@ std::string wipe_during_an_absence(std::uint64_t seed) {
     hosts.start(3);
     for (int step = 0; step < 4000; ++step) {
         hosts.world().run_for(10ms);
-        const bool is_answering = hosts.daemon(3)->registry().follower().is_settled();
+        const bool is_answering = hosts.daemon(3)->services().registry().follower().is_settled();
         if (is_answering && hosts.listed(3).size() < 4) return "m3 has lost services for a moment";
     }
     return hosts.settle(0s);

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/service_daemon.hpp"
+#include "sim/keeper_driver.hpp"
 
 namespace grapevine::sim {
 namespace {

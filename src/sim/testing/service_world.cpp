@@ -12,15 +12,17 @@ namespace grapevine::sim {
 namespace {
 
 using namespace std::chrono_literals;
-using service::LocalServices;
 
 constexpr Duration kLongTtl = 10h;
 
 WorldConfig service_config(std::uint64_t seed, const std::vector<std::size_t>& zones,
-                           protocol::Profile profile, const crypto::PublicKey& operator_key) {
+                           protocol::Profile profile, ServiceWorld::Names names,
+                           const crypto::PublicKey& operator_key) {
     WorldConfig config = world_config(std::reduce(zones.begin(), zones.end()), profile, seed);
     config.seeds = config.hosts;
     config.operators = {operator_key};
+    if (names == ServiceWorld::Names::in_pairs)
+        config.names = [](HostIndex host) { return fmt::format("m{}", host / 2); };
     // Other tests check the invariants of the node, which take most of the time.
     config.is_checked = false;
     if (zones.size() == 1) return config;
@@ -34,10 +36,15 @@ WorldConfig service_config(std::uint64_t seed, const std::vector<std::size_t>& z
     return config;
 }
 
+std::string service_of(const std::string& id) {
+    return id == ServiceWorld::kLookalike ? id : id.substr(0, 1);
+}
+
 control::ServiceSpec spec_of(const std::string& id, std::uint16_t port, ServiceWorld::Check check) {
     using enum ServiceWorld::Check;
-    control::ServiceSpec spec{.id = id, .name = id.substr(0, 1), .port = port};
+    control::ServiceSpec spec{.id = id, .name = service_of(id), .port = port};
     if (check == connection) spec.checks.push_back({.type = "connection"});
+    if (check == http) spec.checks.push_back({.type = "http", .target = "/"});
     if (check == long_ttl || check == short_ttl) {
         const Duration ttl = check == long_ttl ? kLongTtl : ServiceWorld::kShortTtl;
         spec.checks.push_back({.type = "ttl", .ttl_ms = static_cast<std::uint64_t>(ttl / 1ms)});
@@ -48,12 +55,23 @@ control::ServiceSpec spec_of(const std::string& id, std::uint16_t port, ServiceW
 }  // namespace
 
 ServiceWorld::ServiceWorld(std::uint64_t seed, const std::vector<std::size_t>& zones,
-                           protocol::Profile profile)
-    : world_(service_config(seed, zones, profile, operator_.public_key())),
+                           protocol::Profile profile, Names names)
+    : world_(service_config(seed, zones, profile, names, operator_.public_key())),
       machines_(world_.size()) {
     world_.on_act([this](HostIndex host, const overlay::Overlay::Action& action) {
         if (is_member(host)) daemon(host)->take(action);
     });
+    for (HostIndex host = 0; host < world_.size(); ++host) {
+        computer(host).boots = 1000 * host;  // A clone is never on the boot of its original.
+        computer(host).port_of = [this, host](const control::ServiceSpec& spec) {
+            return machines_[host].failing.contains(spec.id) ? Computer::Port::failing
+                                                             : Computer::Port::working;
+        };
+    }
+}
+
+bool ServiceWorld::Acknowledged::is_certain(const std::string& id) const {
+    return !open.contains("") && !open.contains(service_of(id));
 }
 
 bool ServiceWorld::is_member(HostIndex host) const {
@@ -68,23 +86,14 @@ void ServiceWorld::start(HostIndex host) {
     world_.kill(host, Crash::process);
     world_.start(host);
     machine.has_left = false;
-    machine.daemon = std::make_unique<ServiceDaemon>(
-        world_, host,
-        service::TimeBase{std::to_string(machine.boots), world_.now() - machine.booted},
-        [this](const std::string& text) {
-            if (violation_.empty())
-                violation_ = fmt::format("at {:.3f} s {}", seconds(world_.now() - Moment()), text);
-        },
-        difference_to_twin);
+    machine.daemon = std::make_unique<KeeperDriver>(world_, host, machine.computer);
+    machine.daemon->on_current([this, host] { check_catalogue(host); });
     read_files(host);
-    machine.daemon->overlay_started();
-    command(host, [&](LocalServices& local, service::Moment moment) {
-        for (auto& [id, instance] : machine.truth.instances) {
-            std::erase_if(instance.processes, [](const Process& one) { return one.is_stopping; });
-            for (Process& process : instance.processes)
-                process.holder = local.hold(moment, id, process.owner).value_or(0);
-        }
-    });
+    for (auto& [id, instance] : machine.truth.instances) {
+        std::erase_if(instance.processes, [](const Process& one) { return one.is_stopping; });
+        for (const Process& process : instance.processes) hold(host, id, process.owner);
+    }
+    check_states(host);
 }
 
 void ServiceWorld::start_all() {
@@ -93,12 +102,8 @@ void ServiceWorld::start_all() {
 
 void ServiceWorld::stop(HostIndex host) {
     if (daemon(host) == nullptr || daemon(host)->is_paused()) return;
-    daemon(host)->input([](service::Registry& registry, service::Moment moment) {
-        registry.announce_restart(moment);
-    });
-    daemon(host)->catch_up();
+    daemon(host)->terminate();
     machines_[host].daemon.reset();
-    world_.leave(host);
 }
 
 void ServiceWorld::kill(HostIndex host, Crash crash) {
@@ -107,8 +112,7 @@ void ServiceWorld::kill(HostIndex host, Crash crash) {
     if (!world_.is_up(host)) world_.disk(host).crash(crash, world_.random());
     world_.kill(host, crash);
     if (crash == Crash::process) return;
-    ++machine.boots;
-    machine.booted = world_.now();
+    machine.computer.boot(world_.now());
     if (crash == Crash::disk_lost) machine.truth = {};
     for (auto& [id, instance] : machine.truth.instances) {
         instance.passes_until = {};
@@ -118,16 +122,13 @@ void ServiceWorld::kill(HostIndex host, Crash crash) {
 
 void ServiceWorld::leave(HostIndex host) {
     if (!is_member(host) || daemon(host)->is_paused()) return;
-    daemon(host)->overlay_left();
+    daemon(host)->leave();
     machines_[host].has_left = true;
-    world_.leave(host);
 }
 
 void ServiceWorld::renew(HostIndex host) {
     if (!is_member(host) || daemon(host)->is_paused()) return;
-    world_.kill(host, Crash::process);
-    world_.start(host);
-    daemon(host)->overlay_started();
+    daemon(host)->renew();
 }
 
 void ServiceWorld::snapshot(HostIndex host) {
@@ -143,77 +144,112 @@ void ServiceWorld::restore(HostIndex host) {
     world_.restore(host);
 }
 
+void ServiceWorld::clone(HostIndex host, HostIndex original) {
+    if (host == original) return;
+    machines_[host].truth = machines_[original].truth;
+    kill(host, Crash::power);
+    world_.disk(host).restore(world_.disk(original).snapshot());
+}
+
 bool ServiceWorld::wipe(HostIndex host, const std::string& part) {
     return is_member(host) && !daemon(host)->is_paused() && world_.wipe(host, part, operator_);
 }
 
 // -- Applications and operators --
 
-void ServiceWorld::command(HostIndex host,
-                           const std::function<void(LocalServices&, service::Moment)>& call) {
+void ServiceWorld::command(HostIndex host, const std::string& id,
+                           const std::function<void(control::Services&, const Answer&)>& call) {
     if (daemon(host) == nullptr || daemon(host)->is_paused()) return;
-    daemon(host)->input([&](service::Registry& registry, service::Moment moment) {
-        call(registry.local(), moment);
-        check_states(host, registry.local(), moment.now);
-    });
+    Answer answer;
+    if (computer(host).disk_delay > 0s || computer(host).is_disk_full ||
+        daemon(host)->is_writing()) {
+        std::multiset<std::string>& open = machines_[host].truth.open;
+        open.insert(service_of(id));
+        answer.acknowledged = [&open, id] { open.erase(open.find(service_of(id))); };
+    }
+    control::Services& services = daemon(host)->services();
+    const auto others = [&] {
+        std::map<std::string, service::Status> statuses;
+        for (const control::OwnService& own : services.list_own()) {
+            if (!id.empty() && own.spec.name != service_of(id)) statuses[own.spec.id] = own.status;
+        }
+        return statuses;
+    };
+    daemon(host)->services().advance();
+    const auto before = others();
+    call(services, answer);
+    if (others() != before)
+        violation_ = fmt::format("on m{} a command for {} has changed another service", host, id);
+    check_states(host);
+}
+
+void ServiceWorld::hold(HostIndex host, const std::string& id, control::ServiceOwner owner) {
+    machines_[host].holds[owner] =
+        daemon(host)->services().hold(id, owner, [](control::HoldNews) {}).value_or(nullptr);
 }
 
 void ServiceWorld::put(HostIndex host, const std::string& id, std::uint16_t port, Check check) {
-    command(host, [&](LocalServices& local, service::Moment moment) {
-        if (!local.put(moment, {.spec = spec_of(id, port, check)})) return;
+    command(host, id, [&](control::Services& services, const Answer& answer) {
+        services.put(spec_of(id, port, check), {}, answer);
+        if (*answer.is_refused) return;
         Instance& instance = machines_[host].truth.instances[id];
         instance.port = port;
         if (instance.check == check) return;
-        for (const Process& process : instance.processes) local.release(moment, id, process.holder);
+        for (const Process& process : instance.processes)
+            machines_[host].holds.erase(process.owner);
         instance = {.port = port, .check = check};
     });
 }
 
 void ServiceWorld::erase(HostIndex host, const std::string& id) {
-    command(host, [&](LocalServices& local, service::Moment moment) {
-        if (local.erase(moment, id)) machines_[host].truth.instances.erase(id);
+    command(host, id, [&](control::Services& services, const Answer& answer) {
+        services.erase(id, control::kUnknownOwner, answer);
+        if (!*answer.is_refused) machines_[host].truth.instances.erase(id);
     });
 }
 
 void ServiceWorld::set_file(HostIndex host, const std::string& id,
                             std::optional<std::uint16_t> port) {
-    if (daemon(host) == nullptr || daemon(host)->is_paused()) return;
-    Machine& machine = machines_[host];
-    machine.files.erase(id);
-    if (port) machine.files[id] = *port;
-    read_files(host);
+    command(host, id, [&](control::Services&, const Answer&) {
+        machines_[host].files.erase(id);
+        if (port) machines_[host].files[id] = *port;
+        read_files(host);
+    });
 }
 
 void ServiceWorld::read_files(HostIndex host) {
     Machine& machine = machines_[host];
     auto& instances = machine.truth.instances;
     std::erase_if(instances, [](const auto& entry) { return entry.second.is_file; });
-    machine.daemon->input([&](service::Registry& registry, service::Moment moment) {
-        std::vector<control::ServiceSpec> specs;
-        for (const auto& [id, port] : machine.files) {
-            specs.push_back(spec_of(id, port, Check::none));
-            for (const Process& process : instances[id].processes)
-                registry.local().release(moment, id, process.holder);
-            instances[id] = {.port = port, .is_file = true};
-        }
-        if (!registry.set_files(moment, specs).empty()) violation_ = "a file was refused";
-    });
+    std::vector<control::ServiceSpec> specs;
+    for (const auto& [id, port] : machine.files) {
+        specs.push_back(spec_of(id, port, Check::none));
+        for (const Process& process : instances[id].processes) machine.holds.erase(process.owner);
+        instances[id] = {.port = port, .is_file = true};
+    }
+    machine.daemon->services().set_files(specs);
 }
 
 void ServiceWorld::report(HostIndex host, const std::string& id, service::Status status) {
-    command(host, [&](LocalServices& local, service::Moment moment) {
-        if (!local.report(moment, id, {.check = {}, .status = status})) return;
-        Instance& instance = machines_[host].truth.instances[id];
+    machines_[host].failing.erase(id);
+    if (!is_available(status)) machines_[host].failing.insert(id);
+    const auto found = machines_[host].truth.instances.find(id);
+    if (found == machines_[host].truth.instances.end()) return;
+    if (found->second.check != Check::long_ttl && found->second.check != Check::short_ttl) return;
+    command(host, id, [&](control::Services& services, const Answer&) {
+        if (!services.report(id, {.check = {}, .status = status})) return;
+        Instance& instance = found->second;
         const Duration ttl = instance.check == Check::long_ttl ? kLongTtl : kShortTtl;
         instance.passes_until = is_available(status) ? world_.now() + ttl : Moment();
     });
 }
 
 void ServiceWorld::drain(HostIndex host, const std::string& id, bool is_drained) {
-    command(host, [&](LocalServices& local, service::Moment moment) {
+    command(host, id, [&](control::Services& services, const Answer& answer) {
         std::optional<control::Maintenance> wanted;
         if (is_drained) wanted = {.reason = "repairs"};
-        if (!local.maintain(moment, id, wanted)) return;
+        services.maintain(id, wanted, answer);
+        if (*answer.is_refused) return;
         std::set<std::string>& drained = machines_[host].truth.drained;
         drained.erase(id);
         if (is_drained) drained.insert(id);
@@ -225,41 +261,44 @@ void ServiceWorld::move_program(HostIndex host, const std::string& id) {
     const auto found = instances.find(id);
     if (found == instances.end() || found->second.check != Check::connection) return;
     Instance& instance = found->second;
-    command(host, [&](LocalServices& local, service::Moment moment) {
+    command(host, id, [&](control::Services& services, const Answer&) {
         std::vector<Process>& all = instance.processes;
         if (all.empty()) {
-            ++last_owner_;
-            all.push_back({last_owner_, local.hold(moment, id, last_owner_).value_or(0)});
-        } else if (!all.front().is_stopping && local.stop(moment, id, all.front().owner)) {
-            all.front().is_stopping = true;
-        } else {
-            local.release(moment, id, all.front().holder);
-            all.erase(all.begin());
+            all.push_back({++last_owner_});
+            return hold(host, id, last_owner_);
         }
+        if (!std::exchange(all.front().is_stopping, true)) {
+            const Answer answer;
+            services.stop(id, all.front().owner, answer);
+            if (!*answer.is_refused) return;
+        }
+        machines_[host].holds.erase(all.front().owner);
+        all.erase(all.begin());
     });
 }
 
 void ServiceWorld::start_beside(HostIndex host, const std::string& id, std::uint16_t port) {
-    command(host, [&](LocalServices& local, service::Moment moment) {
-        const std::string given = local.id_for_program(spec_of(id, port, Check::connection));
-        if (!local.put(moment, {.spec = spec_of(given, port, Check::connection)})) return;
+    command(host, id, [&](control::Services& services, const Answer& answer) {
+        const std::string given = services.id_for_program(spec_of(id, port, Check::connection));
+        services.put(spec_of(given, port, Check::connection), {}, answer);
+        if (*answer.is_refused) return;
         Instance& instance = machines_[host].truth.instances[given];
-        if (!instance.processes.empty() && instance.port != port)
+        if (!instance.processes.empty() && instance.port != port &&
+            machines_[host].truth.is_certain(id))
             violation_ = fmt::format("on m{} a program has replaced the living {}", host, given);
         if (instance.check != Check::connection) instance = {.check = Check::connection};
         instance.port = port;
         instance.asked_id = id;
-        ++last_owner_;
-        instance.processes.push_back(
-            {last_owner_, local.hold(moment, given, last_owner_).value_or(0)});
+        instance.processes.push_back({++last_owner_});
+        hold(host, given, last_owner_);
     });
 }
 
 void ServiceWorld::kill_program(HostIndex host, const std::string& id) {
-    command(host, [&](LocalServices& local, service::Moment moment) {
+    command(host, id, [&](control::Services&, const Answer&) {
         std::vector<Process>& all = machines_[host].truth.instances.at(id).processes;
         if (all.empty()) return;
-        local.release(moment, id, all.back().holder);
+        machines_[host].holds.erase(all.back().owner);
         all.pop_back();
     });
 }
@@ -275,10 +314,11 @@ std::vector<std::string> ServiceWorld::programs(HostIndex host) const {
 // -- The checker --
 
 /// What must hold on the host of an instance after every command, however the network is.
-void ServiceWorld::check_states(HostIndex host, const LocalServices& local, Instant now) {
+void ServiceWorld::check_states(HostIndex host) {
     const Acknowledged& truth = machines_[host].truth;
     for (const auto& [id, instance] : truth.instances) {
-        const auto own = local.view_of(now, id);
+        if (!truth.is_certain(id)) continue;
+        const auto own = daemon(host)->services().find_own(id);
         // After many crashes that is intended; `why_not_true` sees that it ends.
         if (own && own->status == service::Status::flapping) continue;
         const bool is_listed = own && is_available(own->status);
@@ -292,13 +332,25 @@ void ServiceWorld::check_states(HostIndex host, const LocalServices& local, Inst
     }
 }
 
+void ServiceWorld::check_catalogue(HostIndex host) {
+    if (!violation_.empty()) return;
+    const service::Registry& registry = daemon(host)->services().registry();
+    const std::string difference =
+        registry.follower().repairs() > 0
+            ? "an audit has found a difference"
+            : difference_to_twin(world_.overlay(host).node(), world_.clock(host),
+                                 registry.catalogue());
+    if (difference.empty()) return;
+    violation_ = fmt::format("at {:.3f} s the catalogue of m{}: {}",
+                             seconds(world_.now() - Moment()), host, difference);
+}
+
 std::set<std::string> ServiceWorld::listed(HostIndex host) const {
     std::set<std::string> list;
-    machines_[host].daemon->registry().catalogue().visit(
+    machines_[host].daemon->services().registry().catalogue().visit(
         {}, [&](const control::ServiceInstance& one) {
             if (one.is_available)
-                list.insert(fmt::format("{}@{}/{}:{}", one.host, one.host_id.substr(0, 4), one.id,
-                                        one.port));
+                list.insert(fmt::format("{}/{}:{}", one.host_id.substr(0, 4), one.id, one.port));
         });
     return list;
 }
@@ -308,13 +360,22 @@ std::set<std::string> ServiceWorld::true_list() const {
     for (HostIndex host = 0; host < world_.size(); ++host) {
         const Acknowledged& truth = machines_[host].truth;
         if (!is_member(host)) continue;
+        const auto add = [&](const std::string& id, std::uint64_t port) {
+            list.insert(fmt::format(
+                "{}/{}:{}", control::id_text(world_.member_of(host)).substr(0, 4), id, port));
+        };
         for (const auto& [id, instance] : truth.instances) {
-            const bool works = instance.check == Check::none || instance.has_running_process() ||
+            const bool answers =
+                instance.check == Check::http && !machines_[host].failing.contains(id);
+            const bool works = instance.check == Check::none || answers ||
+                               instance.has_running_process() ||
                                world_.now() < instance.passes_until;
-            if (!works || truth.is_drained(id, instance)) continue;
-            list.insert(fmt::format("m{}@{}/{}:{}", host,
-                                    control::id_text(world_.member_of(host)).substr(0, 4), id,
-                                    instance.port));
+            if (truth.is_certain(id) && works && !truth.is_drained(id, instance))
+                add(id, instance.port);
+        }
+        for (const control::OwnService& own : machines_[host].daemon->services().list_own()) {
+            if (!truth.is_certain(own.spec.id) && is_available(own.status))
+                add(own.spec.id, own.spec.port);
         }
     }
     return list;
@@ -324,7 +385,8 @@ std::string ServiceWorld::why_not_true() const {
     const std::set<std::string> truth = true_list();
     for (HostIndex host = 0; host < world_.size(); ++host) {
         if (!machines_[host].daemon) continue;
-        const bool is_answering = machines_[host].daemon->registry().follower().is_settled();
+        const bool is_answering =
+            machines_[host].daemon->services().registry().follower().is_settled();
         if (is_answering != is_member(host))
             return fmt::format("m{} {}", host,
                                is_answering ? "answers after it left" : "does not answer");

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "crypto/identity.hpp"
-#include "sim/service_daemon.hpp"
+#include "sim/keeper_driver.hpp"
 #include "sim/world.hpp"
 
 namespace grapevine::sim {
@@ -18,20 +18,26 @@ namespace grapevine::sim {
 /// Simulated hosts with services, their applications and their operators. It knows the truth: which
 /// instances work, by what was acknowledged to them, and by nothing that a daemon says.
 ///
-/// A command to a host whose daemon does not run, or is paused, does nothing.
+/// A command to a host whose daemon does not run, or is paused, does nothing. One that meets a
+/// slow or full disk may or may not last, until it is acknowledged. Meanwhile all hosts must list
+/// that service as its own host does.
 class ServiceWorld {
 public:
     /// How an instance is checked. A short TTL is over before the end of a run, a long one is not.
-    enum class Check : std::uint8_t { none, long_ttl, short_ttl, connection };
+    enum class Check : std::uint8_t { none, long_ttl, short_ttl, connection, http };
+    enum class Names : std::uint8_t { unique, in_pairs };
+    /// A service of its own, although its id looks like that of "db" on the port 90.
+    static constexpr const char* kLookalike = "db-90";
     static constexpr Duration kShortTtl = std::chrono::seconds(8);
 
     /// `zones`: the number of hosts in each. With one number the overlay has no zones.
     ServiceWorld(std::uint64_t seed, const std::vector<std::size_t>& zones,
-                 protocol::Profile profile = protocol::Profile::fast);
+                 protocol::Profile profile = protocol::Profile::fast, Names names = Names::unique);
 
     [[nodiscard]] World& world() { return world_; }
+    [[nodiscard]] Computer& computer(HostIndex host) { return machines_[host].computer; }
     /// Null while none runs.
-    [[nodiscard]] ServiceDaemon* daemon(HostIndex host) { return machines_[host].daemon.get(); }
+    [[nodiscard]] KeeperDriver* daemon(HostIndex host) { return machines_[host].daemon.get(); }
     /// Its daemon runs, and has not left.
     [[nodiscard]] bool is_member(HostIndex host) const;
 
@@ -48,6 +54,8 @@ public:
     void snapshot(HostIndex host);
     /// Ends the machine, and puts its last snapshot in the place of its disk.
     void restore(HostIndex host);
+    /// Ends the machine, and gives it a copy of the disk of another.
+    void clone(HostIndex host, HostIndex original);
     /// False if it is refused.
     bool wipe(HostIndex host, const std::string& part);
 
@@ -56,6 +64,7 @@ public:
     void erase(HostIndex host, const std::string& id);
     /// Writes or removes a file, and reloads the daemon.
     void set_file(HostIndex host, const std::string& id, std::optional<std::uint16_t> port);
+    /// With an HTTP check, the program answers in this way from now on.
     void report(HostIndex host, const std::string& id, service::Status status);
     /// An empty id means the whole host.
     void drain(HostIndex host, const std::string& id, bool is_drained);
@@ -69,7 +78,7 @@ public:
     [[nodiscard]] std::vector<std::string> programs(HostIndex host) const;
 
     // -- The checker --
-    /// "NAME@MEMBER/ID:PORT" of each instance that the host lists as available.
+    /// "MEMBER/ID:PORT" of each instance that the host lists as available.
     [[nodiscard]] std::set<std::string> listed(HostIndex host) const;
     /// Names a host that lists a ghost or lacks an instance, or answers although it has left.
     [[nodiscard]] std::string why_not_true() const;
@@ -80,7 +89,6 @@ public:
 private:
     struct Process {
         control::ServiceOwner owner = 0;
-        service::LocalServices::HolderId holder = 0;
         bool is_stopping = false;
     };
     struct Instance {
@@ -99,25 +107,42 @@ private:
     struct Acknowledged {
         std::map<std::string, Instance> instances;
         std::set<std::string> drained;
+        /// Commands without an acknowledgement, by service; the empty name is the whole host.
+        std::multiset<std::string> open;
 
+        [[nodiscard]] bool is_certain(const std::string& id) const;
         [[nodiscard]] bool is_drained(const std::string& id, const Instance& instance) const {
             return drained.contains("") || drained.contains(id) ||
                    drained.contains(instance.asked_id);
         }
     };
     struct Machine {
-        std::unique_ptr<ServiceDaemon> daemon;
+        Computer computer;
         bool has_left = false;
-        std::uint32_t boots = 0;
-        Moment booted{};
+        std::set<std::string> failing;  ///< Ids whose HTTP check fails.
         std::map<std::string, std::uint16_t> files;
         Acknowledged truth;
         std::optional<Acknowledged> copy;
+        std::map<control::ServiceOwner, std::shared_ptr<void>> holds;
+        std::unique_ptr<KeeperDriver> daemon;
     };
 
-    void command(HostIndex host,
-                 const std::function<void(service::LocalServices&, service::Moment)>& call);
-    void check_states(HostIndex host, const service::LocalServices& local, Instant now);
+    /// Gets the answer of the daemon. A refusal comes at once, an acknowledgement later.
+    struct Answer {
+        std::function<void()> acknowledged = [] {};
+        std::shared_ptr<bool> is_refused = std::make_shared<bool>(false);
+
+        void operator()(const auto& outcome) const {
+            *is_refused = !outcome;
+            if (outcome) acknowledged();
+        }
+    };
+
+    void command(HostIndex host, const std::string& id,
+                 const std::function<void(control::Services&, const Answer&)>& call);
+    void hold(HostIndex host, const std::string& id, control::ServiceOwner owner);
+    void check_states(HostIndex host);
+    void check_catalogue(HostIndex host);
     void read_files(HostIndex host);
     [[nodiscard]] std::set<std::string> true_list() const;
 

@@ -1,15 +1,13 @@
-#include "daemon/services/list_readers.hpp"
+#include "keeper/list_readers.hpp"
 
 #include <gtest/gtest.h>
 
-#include "runtime/testing.hpp"
-
-namespace grapevine::daemon::list_readers_test {
+namespace grapevine::keeper::list_readers_test {
 namespace {
 
 TEST(ListReaders, each_is_woken_once_for_several_changes_and_others_get_a_turn_between) {
-    runtime::Loop loop;
-    ListReaders readers(loop);
+    std::deque<std::function<void()>> turns;
+    ListReaders readers([&](const std::function<void()>& task) { turns.push_back(task); });
     std::size_t woken = 0;
     std::vector<std::shared_ptr<void>> handles;
     handles.resize(3 * ListReaders::kWokenAtOnce + 1);
@@ -19,17 +17,18 @@ TEST(ListReaders, each_is_woken_once_for_several_changes_and_others_get_a_turn_b
     readers.wake("web");
     handles.pop_back();
     std::size_t woken_at_turn = 0;
-    loop.post_yielding([&] { woken_at_turn = woken; });
-    ASSERT_TRUE(runtime::run_until(loop, [&] { return woken == handles.size(); }));
+    turns.emplace_back([&] { woken_at_turn = woken; });
+    for (; !turns.empty(); turns.pop_front()) turns.front()();
+    EXPECT_EQ(woken, handles.size());
     EXPECT_EQ(woken_at_turn, ListReaders::kWokenAtOnce);
 }
 
 TEST(ListReaders, a_handle_may_outlive_them) {
-    runtime::Loop loop;
+    std::deque<std::function<void()>> turns;
     bool is_woken = false;
     std::shared_ptr<void> handle;
     {
-        ListReaders readers(loop);
+        ListReaders readers([&](const std::function<void()>& task) { turns.push_back(task); });
         handle = readers.add("web", [&] { is_woken = true; });
         readers.wake_all_now();
     }
@@ -37,4 +36,4 @@ TEST(ListReaders, a_handle_may_outlive_them) {
 }
 
 }  // namespace
-}  // namespace grapevine::daemon::list_readers_test
+}  // namespace grapevine::keeper::list_readers_test

@@ -9,45 +9,38 @@
 #include <vector>
 
 #include "base/lifetime.hpp"
-#include "client/event_log.hpp"
 #include "control/conditions.hpp"
-#include "control/control.hpp"
-#include "control/services_lookup.hpp"
-#include "daemon/services/list_readers.hpp"
-#include "daemon/services/prober.hpp"
-#include "daemon/services/reader_desk.hpp"
-#include "daemon/services/rights.hpp"
-#include "daemon/status/status_desk.hpp"
-#include "daemon/store_gate.hpp"
-#include "runtime/process/process_watch.hpp"
+#include "keeper/driver.hpp"
+#include "keeper/list_readers.hpp"
+#include "keeper/lookup.hpp"
+#include "keeper/readers.hpp"
+#include "keeper/reporter.hpp"
+#include "keeper/rights.hpp"
 #include "service/registry.hpp"
-#include "sql/snapshot.hpp"
 
-namespace grapevine::daemon {
+namespace grapevine::keeper {
 
-/// Drives the service::Registry of one overlay: requests, news of the overlay and time in; checks,
-/// writes and answers out. It decides nothing about services. On the thread of the API.
-class ServiceKeeper final : public control::Services, public control::ServiceLookup {
+/// The one machine for the services of an overlay on this host: registrations, checks, lists, the
+/// choice of instances, readers, drains and status. The daemon and the simulator run it.
+///
+/// Its inputs are the requests of control::Services, the calls below, and the callbacks that it
+/// gives its Driver. It has no other way to the outside, so the same inputs at the same times give
+/// the same results.
+class Keeper final : public control::Services {
 public:
-    /// All of these outlive the keeper.
-    struct Context {
-        runtime::Loop& loop;
-        control::Control& control;
-        StoreGate& store;
-        Prober& prober;
-        std::function<Duration()> reader_delay;
-        std::function<std::vector<std::string>()> check_networks;
+    struct Start {
+        std::string overlay;
+        service::ServiceStore layout;
+        service::StoredServices stored;
+        std::vector<storage::Entry> history;
+        std::uint64_t seed = 0;
         Duration reader_return_time = service::ReaderBook::kReturnTime;
     };
 
-    /// Reads what is stored. Refused if the disk cannot be read.
-    static Outcome<std::shared_ptr<ServiceKeeper>> open(const Context& host,
-                                                        const std::string& overlay,
-                                                        std::shared_ptr<client::EventLog> log);
-    ServiceKeeper(const Context& host, std::string overlay, std::shared_ptr<client::EventLog> log,
-                  const service::ServiceStore& layout, const service::StoredServices& stored,
-                  const std::vector<storage::Entry>& history);
-    ~ServiceKeeper() override;
+    /// `driver` outlives it.
+    Keeper(Driver& driver, const Start& start);
+    /// Refuses the requests that still wait.
+    ~Keeper() override;
 
     // -- See service::Registry and service::Follower --
     void start(MemberId self, bool has_seeds);
@@ -58,28 +51,30 @@ public:
     /// none were lost after them.
     void take_news(std::vector<control::LogItem>& items, bool is_whole);
     void set_files(const std::vector<control::ServiceSpec>& specs);
-    /// Once a second, and when the settings of the overlay have changed.
-    void tick(const std::string& zone_label, const control::Policy& policy);
+    /// Once a second, and when the overlay starts, fails or gets other settings.
+    void tick(const Surroundings& surroundings);
     void take_paths(const std::vector<service::PathVerdict>& verdicts);
+    /// Ends every input: performs the actions of the parts, and answers what is done.
+    void advance();
 
     // -- control::Services --
     [[nodiscard]] std::vector<control::ServiceSummary> list() const override {
         return catalogue().list();
     }
     [[nodiscard]] control::ServiceView find(const std::string& name) const override {
-        return {.list = catalogue().find(name), .now = host_.loop.now()};
+        return {.list = catalogue().find(name), .now = driver_.now()};
     }
     [[nodiscard]] std::shared_ptr<const control::Outlook> outlook(const std::string& name) override;
     [[nodiscard]] std::shared_ptr<void> on_change(const std::string& name,
                                                   std::function<void()> wake) override {
-        return readers_.add(name, std::move(wake));
+        return waiting_.add(name, std::move(wake));
     }
-    [[nodiscard]] const control::ServiceLookup& lookup() const override { return *this; }
-    [[nodiscard]] ReaderDesk& readers() override { return desk_; }
-    [[nodiscard]] StatusDesk& status() override { return status_; }
+    [[nodiscard]] const control::ServiceLookup& lookup() const override { return lookup_; }
+    [[nodiscard]] Readers& readers() override { return readers_; }
+    [[nodiscard]] Reporter& status() override { return status_; }
     bool forget_host(const std::string& host) override;
     [[nodiscard]] std::vector<control::OwnService> list_own() const override {
-        return registry_.local().list(host_.loop.now());
+        return registry_.local().list(driver_.now());
     }
     [[nodiscard]] Outcome<control::OwnService> find_own(const std::string& id) const override;
     [[nodiscard]] std::optional<std::string> host_drain() const override;
@@ -111,41 +106,13 @@ public:
     void maintain(const std::string& id, std::optional<control::Maintenance> wanted,
                   Reply<void> reply) override;
 
-    // -- control::ServiceLookup --
-    [[nodiscard]] bool is_settled() const override { return registry_.follower().is_settled(); }
-    [[nodiscard]] std::optional<Refusal> obstacle() const override {
-        return registry_.follower().obstacle();
-    }
-    [[nodiscard]] control::ServiceIndexes indexes() const override { return catalogue().indexes(); }
-    [[nodiscard]] std::uint64_t index_of(const std::string& name) const override {
-        return catalogue().index_of(name);
-    }
-    [[nodiscard]] std::vector<std::string> names_like(const std::string& label) const override {
-        return catalogue().names_like(label);
-    }
-    [[nodiscard]] const std::string& zone_label() const override {
-        return registry_.selector().zone_label();
-    }
-    [[nodiscard]] const std::vector<std::string>& zones() const override;
-    [[nodiscard]] std::vector<control::ServiceHost> hosts() const override {
-        return catalogue().hosts();
-    }
-    [[nodiscard]] std::optional<control::ServiceHost> host_named(
-        std::string_view name) const override {
-        return catalogue().host_named(name);
-    }
-    [[nodiscard]] std::optional<control::ServiceHost> own_host() const override {
-        return catalogue().host(registry_.self());
-    }
-    [[nodiscard]] control::ServiceRows find_on(const std::string& host_id) const override;
-
     void add_conditions(std::vector<control::Condition>& found) const {
-        registry_.add_conditions(host_.loop.now(), found);
+        registry_.add_conditions(driver_.now(), found);
         status_.add_conditions(found);
     }
     void add_counters(std::vector<std::pair<std::string, std::uint64_t>>& counters) const;
-    /// The rows of these tables.
-    void add_rows(sql::TableSet tables, sql::Snapshot& rows) const;
+    /// For reports, and for the checkers of the simulator.
+    [[nodiscard]] const service::Registry& registry() const { return registry_; }
 
 private:
     using StoreNumber = service::LocalServices::StoreNumber;
@@ -163,37 +130,32 @@ private:
     };
 
     [[nodiscard]] const service::Catalogue& catalogue() const { return registry_.catalogue(); }
-    [[nodiscard]] service::Moment moment() const;
+    [[nodiscard]] service::Moment moment() const { return driver_.moment(); }
     /// If another host has the instance that this one lacks, the cure names it.
     [[nodiscard]] Refusal with_hint(Refusal refusal, const std::string& id) const;
-    /// Ends every input: performs the actions, answers what is done, and sets the timer.
-    void drain();
     void perform(service::Registry::Action action);
     void store(const service::LocalServices::Store& store);
     void watch(const service::LocalServices::Watch& watch);
     void run_check(const service::Health::Run& run);
+    void log(const service::LocalServices::Judged& judged);
     void answer_waiting();
 
-    Context host_;
+    Driver& driver_;
     std::string overlay_;
-    std::shared_ptr<client::EventLog> log_;
     service::Registry registry_;
-    ListReaders readers_{host_.loop};
+    Lookup lookup_{registry_};
+    ListReaders waiting_{[this](Driver::Task task) { driver_.defer(std::move(task)); }};
     std::uint64_t woken_index_ = 0;  ///< Of the catalogue, when readers of any name were woken.
-    std::map<std::string, runtime::ProcessWatch> watches_;
+    std::map<std::string, Driver::Handle> watches_;
     std::map<service::LocalServices::HolderId, std::weak_ptr<TellHolder>> holders_;
     std::optional<StoreNumber> last_storing_;  ///< Nothing: no write is under way.
     std::vector<Command> commands_;
     std::vector<Checking> checking_;
-    mutable std::vector<std::string> zones_;
-    mutable std::uint64_t zones_index_ = 0;  ///< Of the hosts, when `zones_` was made.
     std::uint64_t checks_ = 0;
     std::uint64_t checks_failed_ = 0;
-    ReaderDesk desk_{{host_.loop, host_.control, overlay_, registry_, host_.reader_delay,
-                      [this] { drain(); }, host_.reader_return_time}};
-    StatusDesk status_;
-    runtime::Timer timer_{host_.loop, [this] { drain(); }};
+    Readers readers_;
+    Reporter status_;
     Lifetime lifetime_;
 };
 
-}  // namespace grapevine::daemon
+}  // namespace grapevine::keeper

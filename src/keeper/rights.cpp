@@ -1,20 +1,15 @@
-#include "daemon/services/rights.hpp"
+#include "keeper/rights.hpp"
 
 #include <algorithm>
-#include <array>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 #include <utility>
 
 #include "base/subnet.hpp"
 #include "base/text.hpp"
 #include "control/member_filter.hpp"
-#include "daemon/pump/interfaces.hpp"
-#include "daemon/services/prober.hpp"
-#include "runtime/http/http_client.hpp"
 
-namespace grapevine::daemon {
+namespace grapevine::keeper {
 namespace {
 
 using control::ServiceCheck;
@@ -25,27 +20,12 @@ bool has_check(const ServiceSpec& spec, std::string_view type) {
                                [type](const ServiceCheck& check) { return check.type == type; });
 }
 
-bool is_own_name(const std::string& name) {
-    std::array<char, 256> own{};
-    return name == "localhost" ||
-           (::gethostname(own.data(), own.size() - 1) == 0 && name == own.data());
-}
-
-/// Loopback, an address of an interface, or the name of this host.
-bool is_of_this_host(const std::string& address) {
-    const auto endpoint = Endpoint::parse(join_port(address, 1));
-    if (!endpoint) return is_own_name(address);
-    // A connection to 0.0.0.0 goes to loopback. Nomad has its own agents checked in this way.
-    if (endpoint->is_loopback() || endpoint->is_unspecified()) return true;
-    return std::ranges::any_of(interface_addresses(),
-                               [&](const Endpoint& own) { return own.ip == endpoint->ip; });
-}
-
 /// The host that a check connects to. Empty: this one.
-Outcome<std::string> host_checked_by(const ServiceCheck& check, const ServiceSpec& spec) {
+Outcome<std::string> host_checked_by(const ServiceCheck& check, const ServiceSpec& spec,
+                                     const CheckScope& scope) {
     if (check.type == "http") {
         if (check.target.starts_with('/')) return spec.address;
-        return GV_TRY(runtime::HttpUrl::parse(check.target)).host;
+        return scope.host_of_url(check.target);
     }
     const std::string_view place = std::string_view(check.target).substr(0, check.target.find('/'));
     const std::size_t colon = place.rfind(':');
@@ -54,13 +34,13 @@ Outcome<std::string> host_checked_by(const ServiceCheck& check, const ServiceSpe
 }
 
 bool may_be_checked(const std::string& host, const control::Registrar& by,
-                    const std::vector<std::string>& networks) {
-    if (host.empty() || is_of_this_host(host)) return true;
+                    const CheckScope& scope) {
+    if (host.empty() || scope.is_this_host(host)) return true;
     // Not a name, which could stand for another address tomorrow.
     const auto address = parse_address(host);
     if (!address) return false;
     return parse_address(by.address) == address ||
-           std::ranges::any_of(networks, [&](const std::string& network) {
+           std::ranges::any_of(scope.networks, [&](const std::string& network) {
                const auto subnet = Subnet::parse(network);
                return subnet && subnet->contains(*address);
            });
@@ -118,7 +98,7 @@ Outcome<void> check_rights(const service::LocalServices& local, const std::strin
 }
 
 Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpec& spec,
-                           const control::Registrar& by, const std::vector<std::string>& networks) {
+                           const control::Registrar& by, const CheckScope& scope) {
     if (spec.is_host_check && !by.names.empty()) {
         return forbidden("checks", "a check of the host concerns all its services",
                          "give it a ServiceID, or use a token that is not limited to services");
@@ -137,8 +117,8 @@ Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpe
     if (by.is_admin) return {};
     for (const ServiceCheck& check : spec.checks) {
         if (!is_probe(check)) continue;
-        const auto host = host_checked_by(check, spec);
-        if (host && may_be_checked(*host, by, networks)) continue;
+        const auto host = host_checked_by(check, spec, scope);
+        if (host && may_be_checked(*host, by, scope)) continue;
         return forbidden("checks", "only this host and the address of the caller may be checked",
                          "check an IP address and name its network in check_networks of the "
                          "configuration, or ask with a token with scope admin");
@@ -146,4 +126,4 @@ Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpe
     return {};
 }
 
-}  // namespace grapevine::daemon
+}  // namespace grapevine::keeper

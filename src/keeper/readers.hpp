@@ -8,39 +8,33 @@
 #include <string>
 
 #include "base/lifetime.hpp"
-#include "client/query_desk.hpp"
-#include "control/control.hpp"
-#include "runtime/loop.hpp"
+#include "keeper/driver.hpp"
 #include "service/reader_book.hpp"
 #include "service/registry.hpp"
 #include "service/survey.hpp"
 
-namespace grapevine::daemon {
+namespace grapevine::keeper {
 
-/// Drives the service::ReaderBook and the surveys of one overlay. On the thread of the API.
-class ReaderDesk final : public control::ServiceReaders {
+/// The part of a Keeper that knows who reads which service here, and asks the other hosts about
+/// their readers for a drain.
+class Readers final : public control::ServiceReaders {
 public:
-    /// All that it refers to outlives the desk.
-    struct Context {
-        runtime::Loop& loop;
-        control::Control& control;
-        const std::string& overlay;
-        service::Registry& registry;
-        std::function<Duration()> delay;  ///< For readers that cannot confirm.
-        /// Makes the driver of the registry end an input, which includes `advance`.
-        std::function<void()> drain;
-        Duration return_time;  ///< See service::ReaderBook::start.
-    };
+    /// `advance_all` is Keeper::advance. `return_time`: see service::ReaderBook::start.
+    Readers(Driver& driver, service::Registry& registry, Driver::Task advance_all,
+            Duration return_time)
+        : driver_(driver),
+          registry_(registry),
+          advance_all_(std::move(advance_all)),
+          return_time_(return_time) {}
+    ~Readers() override;
+    Readers(const Readers&) = delete;
+    Readers& operator=(const Readers&) = delete;
 
-    explicit ReaderDesk(Context context) : context_(std::move(context)) {}
-    ~ReaderDesk() override;
-    ReaderDesk(const ReaderDesk&) = delete;
-    ReaderDesk& operator=(const ReaderDesk&) = delete;
-
-    /// A query with the name kReadersQuery.
-    void asked(const client::QueryDesk::Query& query);
+    /// Another host has sent this with Driver::ask_hosts.
+    void asked(MemberId from, std::uint64_t number, const Bytes& payload, Duration patience);
     /// After each input of the registry.
     void advance();
+    [[nodiscard]] Instant deadline() const { return deadline_; }
 
     // -- control::ServiceReaders --
     [[nodiscard]] Attachment attach(
@@ -67,17 +61,20 @@ private:
     void perform(service::ReaderBook::Action action);
     /// Nothing while it is not over.
     std::optional<Outcome<control::ReadersView>> step(Running& running);
-    void take(Running& running, const Outcome<control::QueryItem>& item);
+    void take(Running& running, MemberId host, const std::optional<Bytes>& answer);
 
-    Context context_;
-    service::ReaderBook book_{context_.registry.catalogue()};
+    Driver& driver_;
+    service::Registry& registry_;
+    Driver::Task advance_all_;
+    Duration return_time_;
+    service::ReaderBook book_{registry_.catalogue()};
     std::uint64_t published_version_ = 0;  ///< Of the book.
     std::map<Number, std::function<void(const control::ListDemand&)>> demands_;
     std::list<Running> surveys_;  ///< At most kSurveysMax.
     bool has_started_ = false;
     bool is_posted_ = false;
-    runtime::Timer timer_{context_.loop, [this] { context_.drain(); }};
+    Instant deadline_ = kNever;
     Lifetime lifetime_;
 };
 
-}  // namespace grapevine::daemon
+}  // namespace grapevine::keeper

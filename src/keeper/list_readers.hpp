@@ -7,12 +7,12 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "base/lifetime.hpp"
 #include "base/text.hpp"
-#include "runtime/loop.hpp"
 
-namespace grapevine::daemon {
+namespace grapevine::keeper {
 
 /// Those who wait for a change of the lists of services. They are woken a few in each turn of the
 /// loop, so that thousands of them do not hold up DNS. Each reads the present list when it is
@@ -22,7 +22,10 @@ public:
     /// To answer one takes some 20 us.
     static constexpr std::size_t kWokenAtOnce = 32;
 
-    explicit ListReaders(runtime::Loop& loop) : loop_(loop) {}
+    /// See Driver::defer.
+    using Defer = std::function<void(std::function<void()>)>;
+
+    explicit ListReaders(Defer defer) : defer_(std::move(defer)) {}
 
     /// Until the handle is destroyed, which may be after our end.
     [[nodiscard]] std::shared_ptr<void> add(const std::string& name, std::function<void()> wake);
@@ -44,7 +47,7 @@ private:
 
     void wake_some(std::size_t count_max);
 
-    runtime::Loop& loop_;
+    Defer defer_;
     std::map<std::string, std::map<std::uint64_t, std::weak_ptr<Reader>>> readers_;
     std::uint64_t last_reader_ = 0;
     std::deque<std::weak_ptr<Reader>> due_;  ///< Each reader at most once.
@@ -52,4 +55,4 @@ private:
     Lifetime lifetime_;
 };
 
-}  // namespace grapevine::daemon
+}  // namespace grapevine::keeper

@@ -1,8 +1,8 @@
-#include "daemon/services/list_readers.hpp"
+#include "keeper/list_readers.hpp"
 
 #include <utility>
 
-namespace grapevine::daemon {
+namespace grapevine::keeper {
 
 std::shared_ptr<void> ListReaders::add(const std::string& name, std::function<void()> wake) {
     const std::uint64_t number = ++last_reader_;
@@ -27,7 +27,7 @@ void ListReaders::wake(const std::string& name) {
         if (reader && !std::exchange(reader->is_due, true)) due_.push_back(weak);
     }
     if (due_.empty() || std::exchange(is_posted_, true)) return;
-    loop_.post_yielding(lifetime_.guard([this] { wake_some(kWokenAtOnce); }));
+    defer_(lifetime_.guard([this] { wake_some(kWokenAtOnce); }));
 }
 
 void ListReaders::wake_all() {
@@ -43,7 +43,7 @@ void ListReaders::wake_some(std::size_t count_max) {
     std::deque<std::weak_ptr<Reader>> turn;
     for (; !due_.empty() && turn.size() < count_max; due_.pop_front()) turn.push_back(due_.front());
     is_posted_ = !due_.empty();
-    if (is_posted_) loop_.post_yielding(lifetime_.guard([this] { wake_some(kWokenAtOnce); }));
+    if (is_posted_) defer_(lifetime_.guard([this] { wake_some(kWokenAtOnce); }));
     // A reader may end this object, so no member is used from here on.
     for (const auto& weak : turn) {
         const auto reader = weak.lock();
@@ -53,4 +53,4 @@ void ListReaders::wake_some(std::size_t count_max) {
     }
 }
 
-}  // namespace grapevine::daemon
+}  // namespace grapevine::keeper

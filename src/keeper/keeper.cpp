@@ -1,0 +1,257 @@
+// The inputs of the registry, and what is read from it. See keeper.hpp.
+
+#include "keeper/keeper.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <utility>
+
+#include "base/text.hpp"
+
+namespace grapevine::keeper {
+
+using control::OwnService;
+
+namespace {
+
+/// The process that a check names in the place of the caller.
+std::optional<std::int64_t> named_process(const control::ServiceSpec& spec) {
+    const auto check = std::ranges::find(spec.checks, "process", &control::ServiceCheck::type);
+    return check == spec.checks.end() ? std::nullopt : parse_number<std::int32_t>(check->target);
+}
+
+}  // namespace
+
+Keeper::Keeper(Driver& driver, const Start& start)
+    : driver_(driver),
+      overlay_(start.overlay),
+      registry_(moment(), overlay_, start.layout, start.stored, start.seed),
+      readers_(
+          driver_, registry_, [this] { advance(); }, start.reader_return_time),
+      status_(
+          driver_, overlay_, registry_, start.history, [this] { advance(); },
+          [this] { waiting_.wake(std::string(control::kStatusChanges)); }) {}
+
+Keeper::~Keeper() {
+    lifetime_.end();
+    waiting_.wake_all_now();
+    const Refusal removed{Refusal::Code::unavailable, "the overlay has ended",
+                          "ask again when it is running", "overlay"};
+    for (const Command& command : commands_) command.reply(std::unexpected(removed));
+    for (const Checking& checking : checking_) checking.reply(std::unexpected(removed));
+}
+
+// -- The overlay and the daemon --
+
+void Keeper::start(MemberId self, bool has_seeds) {
+    registry_.start(driver_.now(), self, has_seeds);
+    advance();
+}
+
+void Keeper::stop(Refusal reason) {
+    registry_.follower().stop(std::move(reason));
+    advance();
+}
+
+void Keeper::announce_restart() {
+    status_.close();
+    registry_.announce_restart(moment());
+    advance();
+}
+
+void Keeper::announce_leave() {
+    registry_.announce_leave(moment());
+    advance();
+}
+
+void Keeper::take_news(std::vector<control::LogItem>& items, bool is_whole) {
+    const Instant now = driver_.now();
+    const auto is_event = [](const control::LogItem& item) {
+        return std::holds_alternative<control::LogItem::Event>(item.what);
+    };
+    for (const control::LogItem& item : items) {
+        if (const auto* const event = std::get_if<control::LogItem::Event>(&item.what))
+            status_.note(*event);
+    }
+    // Most news are events, and they must not pay for the services.
+    if (is_whole && std::ranges::all_of(items, is_event)) return;
+    std::erase_if(items, [&](const control::LogItem& item) {
+        return registry_.follower().note(now, item.what);
+    });
+    if (!is_whole) registry_.follower().read_again();
+    advance();
+}
+
+void Keeper::set_files(const std::vector<control::ServiceSpec>& specs) {
+    for (const auto& [id, refusal] : registry_.set_files(moment(), specs))
+        driver_.log(control::Severity::error, "services",
+                    fmt::format("'{}' is not registered: {}", id, describe(refusal)));
+    advance();
+}
+
+void Keeper::tick(const Surroundings& surroundings) {
+    service::Selector& selector = registry_.selector();
+    selector.configure(surroundings.zone_label, surroundings.policy);
+    for (const std::string& name : selector.names()) {
+        if (waiting_.has(name)) (void)selector.read(driver_.now(), name);
+    }
+    // First, so that the status has the choices of this moment.
+    advance();
+    status_.tick(surroundings);
+    advance();
+}
+
+void Keeper::take_paths(const std::vector<service::PathVerdict>& verdicts) {
+    registry_.selector().take_verdicts(driver_.now(), verdicts);
+    advance();
+}
+
+bool Keeper::forget_host(const std::string& host) {
+    const bool was_known = registry_.forget_host(driver_.now(), host);
+    advance();
+    return was_known;
+}
+
+// -- Requests about the instances of this host --
+
+Refusal Keeper::with_hint(Refusal refusal, const std::string& id) const {
+    if (registry_.local().find(id) != nullptr) return refusal;
+    catalogue().visit(driver_.now(), [&](const control::ServiceInstance& instance) {
+        if (instance.id == id && !instance.is_own)
+            refusal.cure = fmt::format("'{}' has it: ask there", instance.host);
+    });
+    return refusal;
+}
+
+Outcome<OwnService> Keeper::find_own(const std::string& id) const {
+    auto view = registry_.local().view_of(driver_.now(), id);
+    if (!view) return std::unexpected(with_hint(view.error(), id));
+    return view;
+}
+
+std::optional<std::string> Keeper::host_drain() const {
+    const auto& drain = registry_.local().host_drain();
+    return drain ? std::optional(drain->reason) : std::nullopt;
+}
+
+std::vector<std::string> Keeper::ids_of(const std::string& id) const {
+    std::vector<std::string> ids = registry_.local().ids_of(id);
+    if (ids.empty()) ids.push_back(id);
+    return ids;
+}
+
+void Keeper::put(control::ServiceSpec spec, const control::Registrar& by, Reply<OwnService> reply) {
+    const std::string id = spec.id.empty() ? spec.name : spec.id;
+    const auto storing = [&]() -> Outcome<StoreNumber> {
+        service::Registration wanted{.spec = GV_TRY(control::completed(std::move(spec)))};
+        wanted.by = by.applicant;
+        GV_TRY_VOID(check_rights(registry_.local(), wanted.spec, by, driver_.check_scope()));
+        if (by.process) {
+            wanted.process =
+                driver_.identify_process(named_process(wanted.spec).value_or(*by.process));
+        }
+        return registry_.local().put(moment(), std::move(wanted));
+    }();
+    if (!storing) return reply(std::unexpected(storing.error()));
+    // It is published while the disk writes, and only the answer waits for both.
+    commands_.push_back({*storing, registry_.local().version(),
+                         [this, id, reply = std::move(reply)](const Outcome<void>& done) {
+                             reply(done ? find_own(id) : std::unexpected(done.error()));
+                         }});
+    advance();
+}
+
+Outcome<void> Keeper::check_put(const control::ServiceSpec& spec,
+                                const control::Registrar& by) const {
+    const service::Registration wanted{.spec = GV_TRY(control::completed(spec))};
+    GV_TRY_VOID(check_rights(registry_.local(), wanted.spec, by, driver_.check_scope()));
+    GV_TRY_VOID(registry_.local().room_for(wanted));
+    return {};
+}
+
+void Keeper::erase(const std::string& id, control::ServiceOwner owner, Reply<void> reply) {
+    const auto storing = registry_.local().erase(moment(), id, owner);
+    if (!storing) return reply(std::unexpected(with_hint(storing.error(), id)));
+    commands_.push_back({*storing, registry_.local().version(), std::move(reply)});
+    advance();
+}
+
+void Keeper::stop(const std::string& id, control::ServiceOwner owner, Reply<void> reply) {
+    const auto stopped = registry_.local().stop(moment(), id, owner);
+    if (!stopped) return reply(std::unexpected(with_hint(stopped.error(), id)));
+    advance();
+    when_stored([reply = std::move(reply)] { reply({}); });
+}
+
+void Keeper::maintain(const std::string& id, std::optional<control::Maintenance> wanted,
+                      Reply<void> reply) {
+    const auto storing = registry_.local().maintain(moment(), id, wanted);
+    if (!storing) return reply(std::unexpected(with_hint(storing.error(), id)));
+    commands_.push_back({*storing, 0, std::move(reply)});
+    advance();
+}
+
+Outcome<OwnService> Keeper::report(const std::string& id, const control::HealthReport& report) {
+    const auto reported = registry_.local().report(moment(), id, report);
+    if (!reported) return std::unexpected(with_hint(reported.error(), id));
+    advance();
+    return find_own(id);
+}
+
+void Keeper::when_stored(std::function<void()> then) {
+    if (!last_storing_) return then();
+    commands_.push_back(
+        {last_storing_, 0, [then = std::move(then)](const Outcome<void>&) { then(); }});
+}
+
+Outcome<std::shared_ptr<void>> Keeper::hold(const std::string& id, control::ServiceOwner owner,
+                                            TellHolder tell) {
+    const auto holder = registry_.local().hold(moment(), id, owner);
+    if (!holder) return std::unexpected(with_hint(holder.error(), id));
+    const auto release = lifetime_.guard([this, id, holder = *holder] {
+        holders_.erase(holder);
+        registry_.local().release(moment(), id, holder);
+        advance();
+    });
+    std::shared_ptr<TellHolder> handle(new TellHolder(std::move(tell)),
+                                       [release](TellHolder* ended) {
+                                           const std::unique_ptr<TellHolder> owned(ended);
+                                           release();
+                                       });
+    holders_[*holder] = handle;
+    advance();
+    return handle;
+}
+
+void Keeper::check_now(const std::string& id, Reply<OwnService> reply) {
+    if (const auto found = find_own(id); !found) return reply(found);
+    checking_.push_back({id, driver_.now(), std::move(reply)});
+    registry_.local().run_checks(moment(), id);
+    advance();
+}
+
+// -- Reading --
+
+std::shared_ptr<const control::Outlook> Keeper::outlook(const std::string& name) {
+    auto outlook = registry_.selector().read(driver_.now(), name);
+    // Not at once: readers call this from within `advance`.
+    if (registry_.selector().has_news()) driver_.wake_at(driver_.now());
+    return outlook;
+}
+
+void Keeper::add_counters(std::vector<std::pair<std::string, std::uint64_t>>& counters) const {
+    const service::Publisher::Counters& publisher = registry_.publisher().counters();
+    counters.emplace_back("service_instances", catalogue().size());
+    counters.emplace_back("service_instances_own", registry_.local().size());
+    counters.emplace_back("service_checks_total", checks_);
+    counters.emplace_back("service_checks_failed_total", checks_failed_);
+    counters.emplace_back("service_publications_total", publisher.publications);
+    counters.emplace_back("service_repairs_total", publisher.repairs);
+    counters.emplace_back("service_catalogue_repairs_total", registry_.follower().repairs());
+    counters.emplace_back("service_failovers_total", registry_.selector().failovers_begun());
+    counters.emplace_back("paths_silent", registry_.selector().silent_hosts());
+    counters.emplace_back("history_entries", status_.stored().size());
+    counters.emplace_back("history_bytes", status_.stored().bytes());
+}
+
+}  // namespace grapevine::keeper

@@ -1,0 +1,174 @@
+// Performs the actions of the registry. See keeper.hpp.
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <utility>
+
+#include "base/overloaded.hpp"
+#include "keeper/keeper.hpp"
+
+namespace grapevine::keeper {
+namespace {
+
+using service::Catalogue;
+using service::Follower;
+using service::Health;
+using service::LocalServices;
+
+void ignore_outcome(const Outcome<void>& /*outcome*/) {}
+
+}  // namespace
+
+void Keeper::advance() {
+    registry_.advance(moment());
+    while (auto action = registry_.poll()) perform(*std::move(action));
+    const std::uint64_t index = catalogue().indexes().all;
+    if (std::exchange(woken_index_, index) != index) waiting_.wake({});
+    readers_.advance();
+    status_.advance();
+    // A reader may just have looked a service up.
+    driver_.wake_at(registry_.selector().has_news()
+                        ? driver_.now()
+                        : std::min(registry_.deadline(), readers_.deadline()));
+    answer_waiting();
+}
+
+void Keeper::perform(service::Registry::Action action) {
+    const auto report = [this](std::string kind, control::ServiceInstance& instance) {
+        driver_.publish({std::move(kind),
+                         std::make_shared<const control::ServiceInstance>(std::move(instance))});
+    };
+    std::visit(Overloaded{
+                   [&](const LocalServices::Store& wanted) { store(wanted); },
+                   [&](const LocalServices::Watch& wanted) { watch(wanted); },
+                   [&](const Health::Run& run) { run_check(run); },
+                   [&](const LocalServices::Tell& tell) {
+                       const auto found = holders_.find(tell.holder);
+                       if (found == holders_.end()) return;
+                       if (const auto holder = found->second.lock()) (*holder)(tell.news);
+                   },
+                   [&](const LocalServices::Judged& judged) { log(judged); },
+                   [&](service::Publisher::Write& write) {
+                       driver_.write_entries(std::move(write.entries),
+                                             lifetime_.guard([this](const Outcome<void>& written) {
+                                                 registry_.publisher().written(driver_.now(),
+                                                                               written);
+                                                 advance();
+                                             }));
+                   },
+                   [&](const Follower::ReadMembers& read) {
+                       driver_.read_members(lifetime_.guard(
+                           [this, read](const Outcome<std::vector<control::MemberView>>& all) {
+                               registry_.follower().take_members(driver_.now(), read.reading, all);
+                               advance();
+                           }));
+                   },
+                   [&](const Follower::ReadEntries& read) {
+                       driver_.read_entries(
+                           read.after,
+                           lifetime_.guard([this, read](const Outcome<service::EntryPage>& page) {
+                               registry_.follower().take_page(driver_.now(), read.reading, page);
+                               advance();
+                           }));
+                   },
+                   [&](Follower::Erase& erase) {
+                       // What is refused is still there at the next audit.
+                       driver_.write_entries(std::move(erase.entries), ignore_outcome);
+                   },
+                   [&](const Follower::Turned&) { waiting_.wake_all(); },
+                   [&](Catalogue::Changed& changed) { report("changed", changed.instance); },
+                   [&](Catalogue::Removed& removed) { report("removed", removed.instance); },
+                   [&](const Catalogue::Woken& woken) { waiting_.wake(woken.name); },
+                   [&](service::Selector::WatchPaths& wanted) {
+                       driver_.watch_paths(std::move(wanted.hosts));
+                   },
+                   [&](const service::Selector::Shift& shift) { status_.note(shift); },
+                   [&](const service::Registry::Remember& remember) {
+                       // A failure shows as the condition disk_failing.
+                       driver_.store(remember.batch, ignore_outcome);
+                   },
+               },
+               action);
+}
+
+void Keeper::log(const LocalServices::Judged& judged) {
+    std::string what = "has ended and is forgotten";
+    if (judged.status) what = fmt::format("is {}", to_string(*judged.status));
+    if (judged.is_displaced) what = "is removed, because a file needs its place";
+    driver_.log(judged.is_displaced ? control::Severity::error : control::Severity::info,
+                "services", fmt::format("overlay '{}': '{}' {}", overlay_, judged.id, what));
+}
+
+void Keeper::store(const LocalServices::Store& store) {
+    last_storing_ = store.number;
+    const auto stored =
+        lifetime_.guard([this, number = store.number](const Outcome<void>& written) {
+            registry_.local().stored(moment(), number, written.has_value());
+            if (last_storing_ == number) last_storing_.reset();
+            std::vector<Reply<void>> refused;
+            std::erase_if(commands_, [&](Command& command) {
+                if (command.storing != number) return false;
+                command.storing.reset();
+                if (!written) refused.push_back(std::move(command.reply));
+                return !written;
+            });
+            advance();
+            for (const Reply<void>& reply : refused) reply(written);
+        });
+    driver_.store(store.batch, stored);
+}
+
+void Keeper::watch(const LocalServices::Watch& watch) {
+    watches_.erase(watch.id);
+    if (!watch.process) return;
+    const auto ended = [this, id = watch.id](std::string output) {
+        registry_.local().process_ended(moment(), id, std::move(output));
+        advance();
+    };
+    const service::Process& process = *watch.process;
+    auto opened = driver_.watch_process(
+        process, [ended, pid = process.pid] { ended(fmt::format("process {} has ended", pid)); });
+    if (!opened) return ended(opened.error().message);
+    watches_.emplace(watch.id, *std::move(opened));
+}
+
+void Keeper::run_check(const Health::Run& run) {
+    const service::Registration* const registration = registry_.local().find(run.service);
+    const bool is_there = registration != nullptr && run.check < registration->spec.checks.size();
+    if (!is_there) return registry_.local().ran(moment(), run, std::nullopt);
+    const control::ServiceSpec& spec = registration->spec;
+    std::string address = spec.address;
+    if (address.empty()) {
+        const service::HostDescription* const own = catalogue().own_description();
+        const bool is_known = own != nullptr && !own->addresses.empty();
+        address = is_known ? ip_to_string(own->addresses.front()) : "127.0.0.1";
+    }
+    const auto done = lifetime_.guard([this, run](Health::Result result) {
+        if (result.status == service::Status::critical) ++checks_failed_;
+        registry_.local().ran(moment(), run, std::move(result));
+        advance();
+    });
+    if (!driver_.run_check(*registration, run.check, address, done))
+        return registry_.local().ran(moment(), run, std::nullopt);
+    ++checks_;
+}
+
+void Keeper::answer_waiting() {
+    // First collected, because an answer can lead to the next request.
+    std::vector<std::function<void()>> answers;
+    std::erase_if(commands_, [&](const Command& command) {
+        const auto outcome =
+            command.storing ? std::nullopt : registry_.publication_of(command.version);
+        if (outcome)
+            answers.emplace_back([reply = command.reply, done = *outcome] { reply(done); });
+        return outcome.has_value();
+    });
+    std::erase_if(checking_, [&](const Checking& checking) {
+        if (!registry_.local().health().has_run_since(checking.id, checking.since)) return false;
+        answers.emplace_back([reply = checking.reply, own = find_own(checking.id)] { reply(own); });
+        return true;
+    });
+    for (const auto& answer : answers) answer();
+}
+
+}  // namespace grapevine::keeper

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "control/services_lookup.hpp"
+#include "service/registry.hpp"
+
+namespace grapevine::keeper {
+
+/// The part of a Keeper that answers questions about names, hosts and zones.
+class Lookup final : public control::ServiceLookup {
+public:
+    explicit Lookup(const service::Registry& registry) : registry_(registry) {}
+
+    [[nodiscard]] bool is_settled() const override { return registry_.follower().is_settled(); }
+    [[nodiscard]] std::optional<Refusal> obstacle() const override {
+        return registry_.follower().obstacle();
+    }
+    [[nodiscard]] control::ServiceIndexes indexes() const override { return catalogue().indexes(); }
+    [[nodiscard]] std::uint64_t index_of(const std::string& name) const override {
+        return catalogue().index_of(name);
+    }
+    [[nodiscard]] std::vector<std::string> names_like(const std::string& label) const override {
+        return catalogue().names_like(label);
+    }
+    [[nodiscard]] const std::string& zone_label() const override {
+        return registry_.selector().zone_label();
+    }
+    [[nodiscard]] const std::vector<std::string>& zones() const override;
+    [[nodiscard]] std::vector<control::ServiceHost> hosts() const override {
+        return catalogue().hosts();
+    }
+    [[nodiscard]] std::optional<control::ServiceHost> host_named(
+        std::string_view name) const override {
+        return catalogue().host_named(name);
+    }
+    [[nodiscard]] std::optional<control::ServiceHost> own_host() const override {
+        return catalogue().host(registry_.self());
+    }
+    [[nodiscard]] control::ServiceRows find_on(const std::string& host_id) const override;
+
+private:
+    [[nodiscard]] const service::Catalogue& catalogue() const { return registry_.catalogue(); }
+
+    const service::Registry& registry_;
+    mutable std::vector<std::string> zones_;
+    /// The index of the hosts and the zone label that `zones_` was made from.
+    mutable std::pair<std::uint64_t, std::string> zones_source_;
+};
+
+}  // namespace grapevine::keeper

@@ -1,0 +1,182 @@
+#include "keeper/readers.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <utility>
+
+#include "base/overloaded.hpp"
+
+namespace grapevine::keeper {
+namespace {
+
+/// Readers that are behind are named this long before the asker stops waiting.
+constexpr Duration kAnswerTravel = std::chrono::milliseconds(500);
+
+}  // namespace
+
+Readers::~Readers() {
+    lifetime_.end();
+    for (const Running& running : surveys_) {
+        running.reply(refuse(Refusal::Code::unavailable, "the overlay has ended",
+                             "ask again when it is running", "overlay"));
+    }
+}
+
+// -- The readers of this host --
+
+Readers::Attachment Readers::attach(control::AttachedReader reader,
+                                    std::function<void(const control::ListDemand&)> demand) {
+    const Number number = book_.attach(driver_.now(), std::move(reader));
+    demands_.emplace(number, std::move(demand));
+    advance_soon();
+    return {number, {nullptr, lifetime_.guard([this, number](void*) {
+                         demands_.erase(number);
+                         book_.detach(driver_.now(), number);
+                         advance_soon();
+                     })}};
+}
+
+void Readers::has_list(Number reader, const std::string& name, std::uint64_t index,
+                       const std::string& refusal) {
+    book_.has_list(reader, name, index, refusal);
+    advance_soon();
+}
+
+void Readers::note(const control::PassingReader& reader) {
+    book_.note(driver_.now(), reader);
+    advance_soon();
+}
+
+void Readers::asked(MemberId from, std::uint64_t number, const Bytes& payload, Duration patience) {
+    auto inquiry = service::decode_inquiry(payload);
+    // Without an answer, the asker names this host as one that it knows nothing about.
+    if (!inquiry) return;
+    patience = std::min<Duration>(patience, std::chrono::milliseconds(kReaderWaitMsMax));
+    const Instant until = driver_.now() + patience - std::min(patience / 2, kAnswerTravel);
+    book_.inquire(from, number, *std::move(inquiry), until, driver_.reader_delay());
+    advance_all_();
+}
+
+void Readers::perform(service::ReaderBook::Action action) {
+    std::visit(Overloaded{
+                   [&](const service::ReaderBook::Demand& demand) {
+                       const auto found = demands_.find(demand.reader);
+                       if (found == demands_.end()) return;
+                       // A copy, because the reader may end in the call.
+                       const auto call = found->second;
+                       call(demand.list);
+                   },
+                   [&](const service::ReaderBook::Answer& answer) {
+                       // Without an answer, the asker counts this host as not confirmed.
+                       if (auto readers = service::encode(answer.readers))
+                           driver_.answer_host(answer.to, answer.number, *std::move(readers));
+                   },
+               },
+               action);
+}
+
+// -- Surveys --
+
+void Readers::survey(control::ReaderQuestion question,
+                     std::function<void(Outcome<control::ReadersView>)> reply) {
+    if (surveys_.size() >= kSurveysMax) {
+        return reply(refuse(Refusal::Code::busy,
+                            fmt::format("{} requests wait for readers already", kSurveysMax),
+                            "ask again when one of them has ended"));
+    }
+    const Instant now = driver_.now();
+    const Instant until = now + question.patience;
+    const service::Registry& registry = registry_;
+    surveys_.push_back(
+        {{now, registry.catalogue(), registry.self(), std::move(question), driver_.reader_delay()},
+         std::move(reply),
+         registry.local().version(),
+         until});
+    advance_all_();
+}
+
+void Readers::take(Running& running, MemberId host, const std::optional<Bytes>& answer) {
+    if (!answer) {
+        running.survey.not_served(host);
+    } else if (auto readers = service::decode_readers(*answer)) {
+        running.survey.answered(driver_.now(), host, *std::move(readers));
+    }
+    advance_soon();
+}
+
+std::optional<Outcome<control::ReadersView>> Readers::step(Running& running) {
+    const Instant now = driver_.now();
+    const auto published = registry_.publication_of(running.version);
+    if (published && !*published) return std::unexpected(published->error());
+    if (!published || !registry_.follower().is_settled()) {
+        if (now < running.until) return std::nullopt;
+        return refuse(Refusal::Code::unavailable, "the overlay has not started yet",
+                      "ask again, or see 'grapevine info'", "overlay");
+    }
+    running.survey.advance(now);
+    if (auto ask = running.survey.poll()) {
+        auto inquiry = service::encode(ask->inquiry);
+        if (!inquiry) {
+            return refuse(Refusal::Code::over_limit, "no service can have such a long name",
+                          "list the names with: grapevine service list", "service");
+        }
+        running.query.reset();
+        // The query ends with `running`, and nothing is passed on after that.
+        running.query = driver_.ask_hosts(
+            {.hosts = std::move(ask->hosts),
+             .payload = *std::move(inquiry),
+             .patience = ask->patience,
+             .answered = [this, &running](
+                             MemberId host,
+                             const std::optional<Bytes>& answer) { take(running, host, answer); },
+             .ended =
+                 [this, &running] {
+                     running.survey.ended(driver_.now());
+                     advance_soon();
+                 }});
+    }
+    if (running.survey.result()) return *running.survey.result();
+    return std::nullopt;
+}
+
+// -- Time --
+
+void Readers::advance_soon() {
+    const bool has_news = has_started_ && book_.version() != published_version_;
+    const bool is_needed = book_.has_inquiries() || !surveys_.empty() || has_news;
+    if (!is_needed || std::exchange(is_posted_, true)) return;
+    driver_.defer(lifetime_.guard([this] {
+        is_posted_ = false;
+        advance_all_();
+    }));
+}
+
+void Readers::advance() {
+    const Instant now = driver_.now();
+    if (registry_.follower().is_loaded() && !std::exchange(has_started_, true))
+        book_.start(now, registry_.catalogue().own_reads(), return_time_);
+    book_.advance(now);
+    if (has_started_ && std::exchange(published_version_, book_.version()) != book_.version()) {
+        registry_.set_reads(book_.marks());
+        driver_.defer(lifetime_.guard(advance_all_));
+    }
+    // First collected, because an answer can lead to the next request.
+    std::vector<std::function<void()>> answers;
+    Instant deadline = book_.deadline();
+    for (auto running = surveys_.begin(); running != surveys_.end();) {
+        if (auto result = step(*running)) {
+            answers.emplace_back(
+                [reply = running->reply, done = *std::move(result)] { reply(done); });
+            running = surveys_.erase(running);
+            continue;
+        }
+        const Instant due = running->survey.deadline();
+        deadline = std::min(deadline, due > now ? due : running->until);
+        ++running;
+    }
+    deadline_ = deadline;
+    while (auto action = book_.poll()) perform(*std::move(action));
+    for (const auto& answer : answers) answer();
+}
+
+}  // namespace grapevine::keeper

@@ -1,0 +1,139 @@
+#include "keeper/reporter.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+
+#include "base/json.hpp"
+#include "base/overloaded.hpp"
+#include "base/text.hpp"
+
+namespace grapevine::keeper {
+namespace {
+
+void log_change(Driver& driver, const std::string& overlay, const control::HistoryEntry& entry) {
+    using Event = control::HistoryEvent;
+    const Event event = entry.event;
+    const bool is_bad =
+        event == Event::died || event == Event::crashed || event == Event::failed_over;
+    if (!is_bad && event != Event::returned && event != Event::failed_back) return;
+    const bool has_reason = !entry.reason.empty() && event != Event::returned;
+    driver.log(is_bad ? control::Severity::warning : control::Severity::info,
+               event == Event::died || event == Event::returned ? "members" : "services",
+               fmt::format("overlay '{}': {}{}", overlay, entry.text,
+                           has_reason ? ": " + entry.reason : ""));
+}
+
+/// Those of `all` that are problems of this overlay, without its name in their subjects. Failing
+/// and drained instances are left out: the list of problems knows them better.
+std::vector<control::Condition> conditions_of_overlay(const std::vector<control::Condition>& all,
+                                                      const std::string& overlay) {
+    // The subjects of these are no overlays.
+    const auto is_of_the_daemon = [](const std::string& name) {
+        return name == "service_file_failing" || name == "overlay_ambiguous" ||
+               name.starts_with("xds_");
+    };
+    std::vector<control::Condition> found;
+    for (control::Condition condition : all) {
+        if (condition.name == "service_failing" || condition.name == "host_in_maintenance")
+            continue;
+        std::string& subject = condition.subject;
+        if (!subject.empty() && !is_of_the_daemon(condition.name)) {
+            if (subject != overlay && !subject.starts_with(overlay + '/')) continue;
+            subject.erase(0, overlay.size() + 1);
+        }
+        found.push_back(std::move(condition));
+    }
+    return found;
+}
+
+}  // namespace
+
+Reporter::Reporter(Driver& driver, std::string overlay, service::Registry& registry,
+                   const std::vector<storage::Entry>& stored, Driver::Task advance_all,
+                   Driver::Task on_change)
+    : driver_(driver),
+      overlay_(std::move(overlay)),
+      registry_(registry),
+      advance_all_(std::move(advance_all)),
+      on_change_(std::move(on_change)),
+      watch_(driver_.moment(), overlay_, registry_, stored) {
+    if (const std::size_t damaged = watch_.history().damaged(); damaged > 0) {
+        driver_.log(control::Severity::error, "store",
+                    fmt::format("overlay '{}': {} damaged entries of the history were left out",
+                                overlay_, damaged));
+    }
+}
+
+void Reporter::tick(const Surroundings& surroundings) {
+    registry_.time().correct(surroundings.clock_correction_ms);
+    auto conditions = conditions_of_overlay(surroundings.conditions, overlay_);
+    const auto& obstacle = registry_.follower().obstacle();
+    const bool is_explained =
+        std::ranges::count(conditions, "overlay_failed", &control::Condition::name) > 0;
+    if (obstacle && !is_explained) {
+        conditions.push_back({"overlay_stopped", "", "error",
+                              "nothing is known about the other hosts: " + obstacle->message,
+                              obstacle->cure});
+    }
+    watch_.tick(driver_.moment(),
+                {surroundings.host_name, surroundings.zone_label, std::move(conditions)});
+}
+
+void Reporter::note(const control::LogItem::Event& event) {
+    const std::string_view topic = event.topic;
+    const bool is_announcement =
+        topic.starts_with("render.template.") || topic.starts_with("render.handler.");
+    if (!is_announcement || !event.payload) return;
+    const boost::json::value announced = json_or_null(as_text(*event.payload));
+    // Everybody can publish anything to these topics.
+    if (string_at(announced, "action").empty()) return;
+    watch_.add(driver_.now(),
+               MemberId(parse_number<std::uint64_t>(event.publisher, 16).value_or(0)),
+               {.name = std::string(topic.substr(topic.rfind('.') + 1)),
+                .action = string_at(announced, "action"),
+                .cause = string_at(announced, "cause"),
+                .at_ms = event.published_at.unix_ms});
+    perform_all();
+}
+
+void Reporter::advance() {
+    watch_.advance(driver_.now());
+    perform_all();
+}
+
+void Reporter::close() {
+    watch_.close(driver_.now());
+    perform_all();
+}
+
+const control::StatusView& Reporter::view() {
+    const control::StatusView& present = watch_.view(driver_.now());
+    perform_all();
+    return present;
+}
+
+Outcome<std::vector<std::string>> Reporter::dismiss(const std::string& problem) {
+    auto ids = watch_.dismiss(driver_.now(), problem);
+    advance_all_();
+    return ids;
+}
+
+void Reporter::perform_all() {
+    const auto saved = lifetime_.guard(
+        [this](const Outcome<void>& done) { watch_.saved(driver_.now(), done.has_value()); });
+    while (const auto action = watch_.poll()) {
+        std::visit(Overloaded{
+                       [&](const status::Watch::Save& save) {
+                           // A failure also shows as the condition disk_failing.
+                           driver_.store(save.batch, saved);
+                       },
+                       [&](const status::Watch::Recorded& recorded) {
+                           log_change(driver_, overlay_, recorded.entry);
+                       },
+                       [&](const status::Watch::Changed&) { on_change_(); },
+                   },
+                   *action);
+    }
+}
+
+}  // namespace grapevine::keeper
