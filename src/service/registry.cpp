@@ -24,9 +24,10 @@ void Registry::start(Instant now, MemberId self, bool has_seeds) {
     self_ = self;
     // The overlay may have ended before it answered the last write.
     if (std::exchange(has_left_, false)) publisher_.written(now, {});
+    // First, because it knows the members of an earlier run by the identity that we had then.
+    follower_.start(now, has_seeds);
     catalogue_.set_self(self);
     selector_.start();
-    follower_.start(now, has_seeds);
     published_at_start_ = publisher_.counters().publications;
 }
 
