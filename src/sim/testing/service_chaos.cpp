@@ -18,7 +18,9 @@ using namespace std::chrono_literals;
 
 class ServiceChaos {
 public:
-    explicit ServiceChaos(std::uint64_t seed) : services_(seed, zones_of(seed)) {}
+    explicit ServiceChaos(std::uint64_t seed)
+        : services_(seed, zones_of(seed), protocol::Profile::fast,
+                    seed % 3 == 0 ? ServiceWorld::Names::in_pairs : ServiceWorld::Names::unique) {}
 
     std::string run() {
         choose_steps();
@@ -67,7 +69,7 @@ private:
             {"put",
              [this](HostIndex host) {
                  const std::string id = any_id();
-                 const auto check = static_cast<ServiceWorld::Check>(random_.below(4));
+                 const auto check = static_cast<ServiceWorld::Check>(random_.below(5));
                  const std::uint16_t port = any_port();
                  if (!may_change(host, id)) return;
                  services_.put(host, id, port, check);
@@ -88,6 +90,11 @@ private:
                  const auto port = static_cast<std::uint16_t>(81 + random_.below(2));
                  if (may_change(host, id) && may_change(host, fmt::format("{}-{}", id, port)))
                      services_.start_beside(host, id, port);
+             }},
+            {"lookalike",
+             [this](HostIndex host) {
+                 if (may_change(host, ServiceWorld::kLookalike))
+                     services_.start_beside(host, ServiceWorld::kLookalike, 90);
              }},
             {"stop_or_kill_program",
              [this](HostIndex host) {
@@ -122,6 +129,15 @@ private:
             {"snapshot_or_restore",
              [this](HostIndex host) {
                  random_.chance(0.5) ? services_.snapshot(host) : services_.restore(host);
+             }},
+            {"clone", [this](HostIndex host) { clone(host); }},
+            {"slow_disk",
+             [this](HostIndex host) {
+                 services_.computer(host).disk_delay = random_.chance(0.6) ? 3s : 0s;
+             }},
+            {"full_disk",
+             [this](HostIndex host) {
+                 services_.computer(host).is_disk_full = random_.chance(0.6);
              }},
             {"leave", [this](HostIndex host) { services_.leave(host); }},
             {"pause", [this](HostIndex host) { pause(host); }},
@@ -172,6 +188,13 @@ private:
         }
     }
 
+    void clone(HostIndex host) {
+        const HostIndex original = any_host();
+        history_ += fmt::format("=m{}", original);
+        services_.clone(host, original);
+        services_.start(host);
+    }
+
     void pause(HostIndex host) {
         if (!services_.is_member(host)) return;
         const Duration duration = between(random_, 100ms, 10s);
@@ -190,7 +213,7 @@ private:
             world_.at(world_.now() + 500ms, [this, host] { services_.renew(host); });
     }
 
-    /// Some hosts stay away, and one clock may stay wrong.
+    /// Some hosts stay away, disks stay slow or full, and one clock may stay wrong.
     void calm_down() {
         world_.network().configure(world_.config().network);
         world_.heal();
