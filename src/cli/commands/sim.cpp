@@ -6,6 +6,7 @@
 #include "base/nearest.hpp"
 #include "cli/command.hpp"
 #include "cli/shipped_scenarios.hpp"
+#include "cli/views/year.hpp"
 #include "runtime/clock.hpp"
 #include "sim/scenario.hpp"
 
@@ -125,7 +126,7 @@ std::string report_page(const sim::Report& report, double wall_seconds, const Pa
 struct Sim : JsonCommand {
     using JsonCommand::JsonCommand;
 
-    TextOption name{this, "scenario SCENARIO", "A file, or a name of --list."};
+    TextOption name{this, "scenario SCENARIO", "A file, a name of --list, or year."};
     Flag is_list{this, "--list", "List the scenarios in the program."};
     NumberOption seed{this, "--seed S", "Same seed, same run.", Preset{1}};
     Option<std::optional<std::uint64_t>> members{
@@ -140,6 +141,7 @@ struct Sim : JsonCommand {
         if (name->empty()) {
             return fail(ExitCode::usage, "no scenario is named", "see: grapevine sim --help");
         }
+        if (*name == "year" && !find()) return judge_year();
         const ScenarioText text = GV_TRY(find());
         const sim::Scenario scenario = GV_TRY(text.parse(overrides().members));
         std::ofstream trace;
@@ -174,6 +176,20 @@ struct Sim : JsonCommand {
     }
 
 private:
+    Attempt<void> judge_year() {
+        if (members->has_value() || !detector->empty() || !trace_file->empty()) {
+            return fail(ExitCode::usage, "a year has its own fleet and settings, and no trace",
+                        "give only --seed and --json");
+        }
+        console.err << "simulating a year; this takes a minute or two\n" << std::flush;
+        const sim::year::Verdict verdict = sim::year::run_year(*seed);
+        console.out << (*is_json ? pretty(year_json(verdict, *seed))
+                                 : year_page(verdict, *seed, console.out_paint()));
+        if (verdict.is_ok()) return {};
+        return fail(ExitCode::failed, "not all scores are good",
+                    fmt::format("replay it: grapevine sim year --seed {}", *seed));
+    }
+
     Attempt<void> list() {
         json::array all;
         const auto known = GV_TRY(known_scenarios());
@@ -214,7 +230,7 @@ private:
         if (name->find('/') != std::string::npos || fs::exists(*name, error)) return read(*name);
         const auto known = GV_TRY(known_scenarios());
         if (const auto found = known.find(*name); found != known.end()) return found->second;
-        std::vector<std::string_view> names;
+        std::vector<std::string_view> names{"year"};
         for (const auto& [other, text] : known) names.push_back(other);
         return fail(ExitCode::not_found, fmt::format("there is no scenario '{}'", *name),
                     nearest_cure(*name, names));
@@ -238,6 +254,10 @@ void add_sim(Commands& commands) {
   grapevine sim --list
   grapevine sim partition_heal --seed 7 --members 500
   grapevine sim my.toml --json --trace trace.jsonl
+  grapevine sim year --seed 7
+
+year lets a fleet grow from 1 to 30 hosts through a year of deploys and faults. It counts lost data,
+failed requests, and missed and needless alerts.
 
 Exit code 1 if a property of the protocol or an expectation of the scenario did not hold.)");
 }

@@ -1,0 +1,277 @@
+#include "sim/year/episodes.hpp"
+
+#include "sim/dice.hpp"
+
+namespace grapevine::sim::year {
+namespace {
+
+using namespace std::chrono_literals;
+using State = Program::State;
+
+constexpr HostIndex kDatabaseHost = 0;
+constexpr HostIndex kProxyHost = 3;  ///< It has callers, and no programs.
+constexpr HostIndex kTemporary = Fleet::kHostsMax;
+/// Until somebody notices an outage without a page: longer than Pager::kQuietAllowance.
+constexpr Duration kUnnoticed = 200s;
+
+HostIndex any_of(Fleet& fleet, const std::vector<HostIndex>& hosts) {
+    return hosts[fleet.world().random().below(hosts.size())];
+}
+
+/// One of several hosts of the service, and not that of the database.
+HostIndex any_server(Fleet& fleet, Service service) {
+    std::vector<HostIndex> hosts = fleet.hosts_of(service);
+    if (hosts.size() > 1) std::erase(hosts, kDatabaseHost);
+    return any_of(fleet, hosts);
+}
+
+Service any_redundant(Fleet& fleet) {
+    return fleet.world().random().chance(0.5) ? Service::web : Service::api;
+}
+
+void run_a_while(Fleet& fleet) {
+    fleet.run(between(fleet.world().random(), 10s, 40s));
+}
+
+/// The repair comes after all alerts have had their time.
+void wait_for_a_person(Fleet& fleet) {
+    fleet.run(kUnnoticed);
+    fleet.skip(10min);
+    fleet.run(1s);
+}
+
+// -- Ordinary work --
+
+void roll_out(Fleet& fleet) {
+    const Service service = any_redundant(fleet);
+    for (const HostIndex host : fleet.hosts_of(service)) fleet.deploy(host, service);
+}
+
+void upgrade(Fleet& fleet) {
+    for (HostIndex host = 0; host < fleet.size(); ++host) {
+        fleet.stop_daemon(host);
+        fleet.run(500ms);
+        fleet.start_daemon(host);
+        fleet.run(2s);
+    }
+}
+
+void reboot(Fleet& fleet) {
+    fleet.shut_down(any_server(fleet, Service::web));
+    run_a_while(fleet);
+}
+
+void autoscale(Fleet& fleet) {
+    const auto count =
+        static_cast<HostIndex>(2 + fleet.world().random().below(Fleet::kTemporaryMax - 1));
+    for (HostIndex host = kTemporary; host < kTemporary + count; ++host) fleet.install(host);
+    run_a_while(fleet);
+    for (HostIndex host = kTemporary; host < kTemporary + count; ++host) fleet.scrap(host);
+}
+
+// -- Real faults --
+
+void crash(Fleet& fleet) {
+    const Service service = any_redundant(fleet);
+    fleet.break_program(any_server(fleet, service), service, State::stopped);
+    run_a_while(fleet);
+}
+
+void hang(Fleet& fleet) {
+    fleet.break_program(any_server(fleet, Service::web), Service::web, State::hanging);
+    run_a_while(fleet);
+}
+
+void lose_power(Fleet& fleet) {
+    fleet.cut_power(any_server(fleet, any_redundant(fleet)));
+    run_a_while(fleet);
+}
+
+void lose_link(Fleet& fleet) {
+    fleet.unplug(any_of(fleet, fleet.answering()));
+    run_a_while(fleet);
+}
+
+void crash_database(Fleet& fleet) {
+    fleet.break_program(kDatabaseHost, Service::db, State::stopped);
+    wait_for_a_person(fleet);
+}
+
+void stop_database(Fleet& fleet) {
+    fleet.stop_program(kDatabaseHost, Service::db);
+    wait_for_a_person(fleet);
+}
+
+void forget_drains(Fleet& fleet) {
+    for (const HostIndex host : fleet.hosts_of(Service::api)) fleet.drain(host, Service::api);
+    wait_for_a_person(fleet);
+}
+
+void lose_rack(Fleet& fleet) {
+    for (HostIndex host = fleet.size() - 2; host < fleet.size(); ++host) fleet.cut_power(host);
+    run_a_while(fleet);
+    fleet.skip(10min);
+    fleet.run(1s);
+}
+
+void black_out(Fleet& fleet) {
+    for (HostIndex host = 0; host < fleet.size(); ++host) fleet.cut_power(host);
+    fleet.run(10s);
+    for (HostIndex host = kDatabaseHost + 1; host < fleet.size(); ++host) fleet.boot(host);
+    wait_for_a_person(fleet);
+}
+
+void lose_namesake(Fleet& fleet) {
+    fleet.install(kTemporary, fleet.host(kDatabaseHost).name);
+    run_a_while(fleet);
+    fleet.cut_power(kDatabaseHost);
+    wait_for_a_person(fleet);
+    fleet.boot(kDatabaseHost);
+    fleet.run(10s);
+    fleet.retire(kTemporary);
+}
+
+void fail_all_checks(Fleet& fleet) {
+    for (const HostIndex host : fleet.hosts_of(Service::web))
+        fleet.break_program(host, Service::web, State::misjudged);
+    run_a_while(fleet);
+}
+
+// -- Trouble of Grapevine alone --
+
+void block_gossip(Fleet& fleet) {
+    fleet.block_gossip(kProxyHost);
+    wait_for_a_person(fleet);
+}
+
+void fail_to_join(Fleet& fleet) {
+    fleet.install(kTemporary);
+    fleet.block_gossip(kTemporary);
+    run_a_while(fleet);
+    fleet.repair();
+    fleet.run(30s);
+    fleet.retire(kTemporary);
+}
+
+void pause_often(Fleet& fleet) {
+    for (int pause = 0; pause < 5; ++pause) {
+        fleet.pause_daemon(kDatabaseHost, 1500ms);
+        fleet.run(5s);
+    }
+}
+
+void hang_daemons(Fleet& fleet) {
+    for (const HostIndex host : fleet.hosts_of(any_redundant(fleet))) fleet.pause_daemon(host, 20s);
+    fleet.run(20s);
+}
+
+void kill_daemon(Fleet& fleet) {
+    fleet.kill_daemon(any_of(fleet, fleet.answering()));
+    fleet.run(2s);
+}
+
+void mistype(Fleet& fleet) {
+    fleet.stop_daemon(kDatabaseHost);
+    fleet.run(30s);
+    wait_for_a_person(fleet);
+}
+
+void crash_unwatched(Fleet& fleet) {
+    const HostIndex host = any_server(fleet, Service::api);
+    fleet.stop_daemon(host);
+    fleet.break_program(host, Service::api, State::stopped);
+    fleet.run(5s);
+    fleet.start_daemon(host);
+    run_a_while(fleet);
+}
+
+void deploy_past_a_reader(Fleet& fleet) {
+    fleet.pause_daemon(kProxyHost, 10s);
+    fleet.run(2s);
+    deploy_one(fleet);
+}
+
+void fill_disk(Fleet& fleet) {
+    fleet.fill_disk(kDatabaseHost);
+    fleet.break_program(kDatabaseHost, Service::db, State::stopped);
+    fleet.run(1s);
+    fleet.start_program(kDatabaseHost, Service::db);
+    wait_for_a_person(fleet);
+}
+
+}  // namespace
+
+void deploy_one(Fleet& fleet) {
+    const Service service = any_redundant(fleet);
+    fleet.deploy(any_server(fleet, service), service);
+}
+
+Episode growth_to(HostIndex size) {
+    return {"hosts are added", Need::nobody, [size](Judge& judge) {
+                while (judge.fleet.size() < size) {
+                    judge.fleet.grow();
+                    judge.fleet.run(1s);
+                }
+            }};
+}
+
+Episode days_off() {
+    return {"a host is off for days", Need::person, [](Judge& judge) {
+                judge.fleet.cut_power(judge.fleet.size() - 1);
+                for (int half_day = 0; half_day < 6; ++half_day) {
+                    judge.fleet.run(7s);
+                    judge.fleet.skip(12h);
+                }
+            }};
+}
+
+Episode replacement_of_all() {
+    return {"all hosts are replaced", Need::nobody, [](Judge& judge) {
+                Fleet& fleet = judge.fleet;
+                for (HostIndex host = 0; host < fleet.size(); ++host) {
+                    const std::string name =
+                        fleet.world().random().chance(0.5) ? fleet.host(host).name : "";
+                    fleet.retire(host);
+                    fleet.install(host, name);
+                    fleet.run(4s);
+                }
+            }};
+}
+
+std::vector<Episode> episodes() {
+    using enum Need;
+    const auto on = [](void (*play)(Fleet&)) {
+        return [play](Judge& judge) { play(judge.fleet); };
+    };
+    return {
+        {"a version is rolled out", nobody, on(roll_out)},
+        {"the daemons are upgraded", nobody, on(upgrade)},
+        {"a host reboots", nobody, on(reboot)},
+        {"an autoscaler adds and ends hosts", nobody, on(autoscale)},
+        {"the key is rotated", nobody, [](Judge& judge) { judge.writers.rotate(); }},
+        {"a host misses a wipe", nobody, [](Judge& judge) { judge.writers.wipe(); }},
+        {"a program crashes", nobody, on(crash)},
+        {"a program hangs", nobody, on(hang)},
+        {"a host loses power", nobody, on(lose_power)},
+        {"a host loses its link", nobody, on(lose_link)},
+        days_off(),
+        {"the only database crashes", person, on(crash_database)},
+        {"the only database is stopped", person, on(stop_database)},
+        {"all instances stay drained", person, on(forget_drains)},
+        {"a rack loses power", person, on(lose_rack)},
+        {"one host stays off after a blackout", person, on(black_out)},
+        {"a host with a namesake dies", person, on(lose_namesake)},
+        {"all checks of a working service fail", nobody, on(fail_all_checks)},
+        {"a firewall drops a proxy's gossip", person, on(block_gossip)},
+        {"a new host cannot reach its seeds", person, on(fail_to_join)},
+        {"the database's daemon pauses", nobody, on(pause_often)},
+        {"the servers' daemons hang", nobody, on(hang_daemons)},
+        {"a daemon crashes", nobody, on(kill_daemon)},
+        {"the database's daemon stays stopped", person, on(mistype)},
+        {"a program ends while its daemon restarts", nobody, on(crash_unwatched)},
+        {"a reader's daemon hangs during a deploy", nobody, on(deploy_past_a_reader)},
+        {"the database restarts on a full disk", person, on(fill_disk)},
+    };
+}
+
+}  // namespace grapevine::sim::year

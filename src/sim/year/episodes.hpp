@@ -1,0 +1,21 @@
+#pragma once
+
+#include <vector>
+
+#include "sim/year/judge.hpp"
+
+namespace grapevine::sim::year {
+
+/// Each of `episodes` needs this many hosts.
+inline constexpr HostIndex kEpisodeHostsMin = 6;
+
+/// All kinds that a year draws from.
+[[nodiscard]] std::vector<Episode> episodes();
+[[nodiscard]] Episode growth_to(HostIndex size);
+/// The newest host is switched off for days.
+[[nodiscard]] Episode days_off();
+[[nodiscard]] Episode replacement_of_all();
+/// Replaces one program, chosen by chance.
+void deploy_one(Fleet& fleet);
+
+}  // namespace grapevine::sim::year

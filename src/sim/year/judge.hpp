@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "sim/year/pager.hpp"
+#include "sim/year/writers.hpp"
+
+namespace grapevine::sim::year {
+
+struct Judge;
+
+/// One fault or piece of work. It begins in a healthy fleet, which is repaired after it.
+struct Episode {
+    std::string_view name;
+    Need need = Need::nobody;
+    std::function<void(Judge&)> play;
+};
+
+/// A fleet with its users. They see the daemons only as applications and operators do.
+struct Judge {
+    explicit Judge(std::uint64_t seed);
+
+    /// Plays the episode while keys are written, and lets a night pass. Problems that outlast the
+    /// repair page in that night.
+    void play(const Episode& episode);
+    /// The costs of one host, in `Growth::old`, after a week without changes.
+    [[nodiscard]] std::vector<Growth> measure();
+
+    Fleet fleet;
+    Scorecard card{fleet.world()};
+    Callers callers{fleet, card};
+    Pager pager{fleet, callers, card};
+    Writers writers{fleet, card};
+
+private:
+    Moment write_at_ = kEndOfTime;
+};
+
+}  // namespace grapevine::sim::year

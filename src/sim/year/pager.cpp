@@ -1,0 +1,98 @@
+#include "sim/year/pager.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <set>
+#include <utility>
+
+namespace grapevine::sim::year {
+namespace {
+
+using namespace std::chrono_literals;
+
+void add_alerts(const control::StatusView& status, std::map<std::string, Duration>& alerts) {
+    std::set<std::string> lacking;
+    for (const control::ServiceTally& service : status.services) {
+        const bool is_down = service.verdict == control::ServiceVerdict::down;
+        if (!is_down && service.verdict != control::ServiceVerdict::too_few) continue;
+        lacking.insert(service.name);
+        alerts[(is_down ? "ServiceDown " : "ServiceShort ") + service.name] = is_down ? 1min : 3min;
+    }
+    for (const control::ProblemView& problem : status.problems) {
+        switch (problem.kind) {
+            using enum control::ProblemKind;
+            case zone_unreachable:
+            case isolated:
+                alerts["Partition " + problem.id] = 1min;
+                break;
+            case member_dead:
+                alerts["MemberDead " + problem.id] = 5min;
+                break;
+            case condition:
+                alerts["Condition " + problem.id] = 5min;
+                break;
+            case service_crashed:
+            case service_failing:
+            case service_flapping:
+                if (!lacking.contains(problem.service))
+                    alerts["InstancesBroken " + problem.service] = 5min;
+                break;
+            case service_short:
+                break;
+        }
+    }
+}
+
+}  // namespace
+
+std::map<std::string, Duration> Pager::scrape() {
+    std::map<std::string, Duration> alerts{{"Unwatched", 5min}};
+    std::uint64_t most = 0;
+    // Only the daemons that reach the most members count.
+    for (const HostIndex host : fleet_.answering()) {
+        control::Services& services = *fleet_.api(host);
+        if (fleet_.host(host).is_unplugged || !services.lookup().is_settled()) continue;
+        const control::StatusView& status = services.status().view();
+        if (status.members < most) continue;
+        if (status.members > std::exchange(most, status.members)) alerts.clear();
+        add_alerts(status, alerts);
+    }
+    return alerts;
+}
+
+void Pager::step() {
+    const Moment now = fleet_.world().now();
+    if (now < scrape_at_) return;
+    scrape_at_ = now + kScrapePause;
+    const auto present = scrape();
+    std::erase_if(alerts_, [&](const auto& alert) { return !present.contains(alert.first); });
+    bool is_quiet = true;
+    for (const auto& [name, patience] : present) {
+        Alert& alert = alerts_.try_emplace(name, Alert{now + patience}).first->second;
+        if (now < alert.due) continue;
+        is_quiet = false;
+        if (std::exchange(alert.is_firing, true)) continue;
+        ++card_.verdict.pages;
+        if (std::exchange(has_paged_, true) || need_ == Need::nobody) {
+            card_.add(Score::needless, 1,
+                      fmt::format("page '{}', {}", name,
+                                  need_ == Need::nobody ? "although nobody is needed"
+                                                        : "after another for this fault"));
+        }
+        card_.note(fmt::format("page '{}'", name));
+    }
+    const Callers::Outage outage = callers_.longest_outage();
+    if (is_quiet && outage.length > kQuietAllowance)
+        card_.add(Score::missed, kScrapePause / 1s, outage.text + ", and the pager is quiet");
+}
+
+void Pager::clean_up() {
+    control::OverlayStatus& status = fleet_.api(fleet_.answering().front())->status();
+    const std::vector<control::ProblemView> problems = status.view().problems;
+    for (const control::ProblemView& problem : problems) {
+        if (problem.is_dismissable && status.dismiss(problem.id))
+            card_.note(problem.id + " is dismissed");
+    }
+}
+
+}  // namespace grapevine::sim::year

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+// A year of a fleet that grows from 1 to 30 hosts, and a judge who counts what its users suffer.
+// docs/internals/judge.md defines the scores.
+namespace grapevine::sim::year {
+
+enum class Score : std::uint8_t { lost, harmed, missed, needless };
+inline constexpr std::array<std::string_view, 4> kScoreNames = {"lost", "harmed", "missed",
+                                                                "needless"};
+
+/// By Score: acknowledged things, requests, seconds and pages.
+struct Counts {
+    std::array<std::uint64_t, kScoreNames.size()> values{};
+
+    [[nodiscard]] std::uint64_t of(Score score) const {
+        return values.at(static_cast<std::size_t>(score));
+    }
+    friend bool operator==(const Counts&, const Counts&) = default;
+};
+
+/// The first moment at which a score was bad.
+struct Finding {
+    std::int64_t day = 0;
+    std::string episode;
+    /// What happened last in that episode, with its times. The last line is the finding.
+    std::vector<std::string> story;
+};
+
+/// A cost of one host at the end of the year, and in a fleet of one week with the same living data.
+struct Growth {
+    /// Nothing special in this value. Idle traffic varies by a few percent.
+    static constexpr double kLevelMax = 1.25;
+
+    std::string_view name;
+    std::uint64_t old = 0;
+    std::uint64_t young = 0;
+
+    [[nodiscard]] double ratio() const {
+        return static_cast<double>(old) / static_cast<double>(young);
+    }
+    [[nodiscard]] bool is_level() const { return ratio() <= kLevelMax; }
+};
+
+struct Verdict {
+    Counts total;
+    std::map<std::string, Counts> by_episode;  ///< Each kind that has occurred.
+    std::map<Score, Finding> first;
+    std::vector<Growth> growth;
+    std::uint64_t acknowledged = 0;
+    std::uint64_t requests = 0;
+    /// Failed because the caller asks for each request, and its own daemon gave no answer.
+    std::uint64_t unanswered = 0;
+    std::uint64_t pages = 0;
+    std::uint64_t trace_hash = 0;
+
+    [[nodiscard]] bool is_ok() const {
+        return total == Counts() && std::ranges::all_of(growth, &Growth::is_level);
+    }
+};
+
+[[nodiscard]] Verdict run_year(std::uint64_t seed);
+
+}  // namespace grapevine::sim::year
