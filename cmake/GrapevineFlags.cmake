@@ -25,7 +25,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # These passes take a tenth of the time to compile.
   list(APPEND GRAPEVINE_QUICK_FLAGS -fno-inline-functions-called-once -fno-tree-pta -fno-ipa-modref
        -fno-dse -fno-tree-dominator-opts)
-  # g++ 12 destroys temporaries of awaited expressions twice; see docs/decisions.
+  # g++ 12 destroys temporaries of awaited expressions twice; see docs/internals/daemon.md.
   target_compile_options(gv_flags INTERFACE -fno-coroutines)
   if(GRAPEVINE_DEVELOPER)
     # g++ frees its own memory only above a gigabyte, which saves a tenth of its time.

@@ -1,4 +1,4 @@
-# The programs of the packages (docs/decisions/0028). They have the objects of `grapevine`.
+# The programs of the packages (docs/internals/releases.md). They have the objects of `grapevine`.
 # packaging/package.py moves their symbols to files of their own.
 add_library(gv_portable OBJECT EXCLUDE_FROM_ALL src/cli/main.cpp cmake/portable_libraries.cpp)
 target_link_libraries(gv_portable PRIVATE gv_cli)

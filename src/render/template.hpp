@@ -14,7 +14,7 @@ namespace grapevine::render {
 /// of the delimiters. docs/reference/render.md describes them.
 ///
 /// Deviation: an unknown name is an error, values are escaped for a `Format` and not for HTML, and
-/// there are no partials and lambdas (docs/decisions/0024). Refusals begin with the line.
+/// there are no partials and lambdas (docs/internals/render.md). Refusals begin with the line.
 class Template {
 public:
     /// Drops a byte order mark, and reads CRLF as LF.

@@ -10,7 +10,7 @@
 #include "protocol/events/event.hpp"
 
 // The bridge between a native overlay and the overlay of the old protocol that it replaces, on one
-// host. Decision 43 has the reasons.
+// host. docs/internals/gossiperl.md has the reasons.
 //
 //  - A message of this host becomes an event first, whichever port it came to. The event then goes
 //    to the old overlay too, with its `envelope_id`. So both copies have one id.

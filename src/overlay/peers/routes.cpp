@@ -1,4 +1,4 @@
-// Which address of a member we write to: docs/decisions/0023-racing-addresses.md.
+// Which address of a member we write to: docs/internals/paths.md.
 
 #include "overlay/peers/routes.hpp"
 

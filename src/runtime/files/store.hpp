@@ -43,7 +43,7 @@ struct StoreEntry {
 /// Only one process at a time can use the folder (a lock on the file `lock`, which the kernel
 /// releases at the end of the process). It is created if it is missing: folder 0700, files 0600.
 /// Opening checks the whole database. One that is damaged, empty or without its table is refused
-/// and not changed. One with the first layout is converted if the disk has room (decision 26).
+/// and not changed. One with the first layout is converted if the disk has room.
 ///
 /// It has no size limit: each kind of data has its own. One thread at a time. Memory: about 300
 /// KiB, whatever the size of the database.
