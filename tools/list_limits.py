@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Lists the limits of the sources in docs/reference/limits.md, or checks that they are there.
+"""Checks the values in docs/reference/limits.md against the sources, or updates them.
 
 usage: tools/list_limits.py [--write]
 
-A limit is a constant whose comment ends with "At the limit: ...". Its row shows name, value,
-comment and what happens at the limit, under the folder that enforces it.
+The page is written by hand. A value in it is followed by the name of its constant, with its
+folder in src: `20,000 <!-- base/kMembersMax -->`. Write 0 for a new one.
 """
 
 import pathlib
@@ -14,119 +14,84 @@ from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs/reference/limits.md"
-TITLES = {
-    "base": "Used by several parts",
-    "wire": "Datagrams",
-    "protocol": "Members, events and the shared map",
-    "overlay": "Overlays and keys",
-    "discovery": "Finding members",
-    "client": "Clients of the old protocol, subscribers",
-    "gossiperl": "Overlays with the old protocol",
-    "control": "Settings and services",
-    "sql": "SQL",
-    "storage": "What is stored of an overlay",
-    "api": "HTTP API",
-    "daemon": "The daemon",
-    "runtime": "Sockets, HTTP and the store",
-    "dns": "DNS",
-    "xds": "xDS",
-    "render": "Templates and handlers",
-    "containers": "Containers",
-    "cli": "The command line",
-    "sim": "The simulator and the lab",
-}
-INTRODUCTION = """# Limits
-
-Everything has a limit, and each limit has a name. A request that exceeds a limit gets an error that
-names it. A datagram that exceeds a limit is dropped and counted. This page is made from the sources
-by `tools/list_limits.py --write`.
-"""
-CONSTANT = re.compile(
-    r"(?P<comment>(?:^ *///[^\n]*\n)*) *(?:(?:inline|static) )*constexpr [^=;{]*?\b(?P<name>k\w+)"
-    r"\s*(?:=\s*(?P<value>[^;]+)|\{(?P<braced>[^;]*)\});", re.MULTILINE)
+CONSTANT = re.compile(r"\bconstexpr [^=;{(]*?\b(k[A-Z]\w*)\s*(?:=\s*([^;]+)|\{([^;]*)\});")
+VALUE = re.compile(r"(?:\d[\d,.]*(?: (?:bytes|[KMG]iB|ms|s|min|h))? )?<!-- (\w+)/(\w+) -->")
 UNITS = {"milliseconds": "ms", "seconds": "s", "minutes": "min", "hours": "h"}
 
 
-class Limit(NamedTuple):
-    """One row."""
-    folder: str
+class Constant(NamedTuple):
+    path: pathlib.Path  # Below src.
     name: str
     expression: str
-    meaning: str
-    effect: str
 
 
-def find_constants(root: pathlib.Path) -> list[Limit]:
-    """All constants below src/ in their order; those without an `effect` are no limits."""
-    found = []
-    for path in sorted((root / "src").rglob("*.[ch]pp")):
-        if "_test." in path.name or "testing" in str(path):
-            continue
-        for match in CONSTANT.finditer(path.read_text()):
-            text = " ".join(line.strip().removeprefix("///").strip()
-                            for line in match["comment"].splitlines())
-            meaning, _, effect = text.partition("At the limit: ")
-            found.append(Limit(path.relative_to(root / "src").parts[0], match["name"],
-                               " ".join((match["value"] or match["braced"]).split()),
-                               meaning.strip(), effect.strip().rstrip(".")))
-    return found
+def find_constants(sources: pathlib.Path) -> list[Constant]:
+    return [Constant(path.relative_to(sources), name, " ".join((assigned or braced).split()))
+            for path in sorted(sources.rglob("*.[ch]pp"))
+            if not re.search(r"_test\.|testing", str(path.relative_to(sources)))
+            for name, assigned, braced in CONSTANT.findall(path.read_text())]
 
 
-def compute(constants: list[Limit]) -> dict[str, int]:
-    """The values of those that are whole numbers."""
-    values: dict[str, int] = {}
-    for _ in range(4):  # Constants refer to others that stand in later files.
-        for constant in constants:
-            text = re.sub(r"std::\w+\{(\d+)\}", r"\1", constant.expression)
-            text = re.sub(r"(?<=\d)(?:'(?=\d)|U?L{0,2}\b)", "", text)
-            text = re.sub(r"\bk\w+", lambda name: str(values.get(name[0], name[0])), text)
-            if re.fullmatch(r"(?!0\d)[\d\s+*/()<-]+", text):
-                number = eval(text.replace("/", "//"))  # pylint: disable=eval-used
-                values[constant.name] = int(number)
-    return values
+def only_one(found: list[Constant], name: str) -> Constant:
+    if not found:
+        raise ValueError(f"the sources have no constant {name}: give its new folder or name")
+    if len(found) > 1:
+        places = " and ".join(str(constant.path) for constant in found)
+        raise ValueError(f"{name} is defined in {places}: rename one")
+    return found[0]
 
 
-def value_of(limit: Limit, values: dict[str, int]) -> str:
-    """As people write it: 1,200, 64 KiB, 2 s. What cannot be computed stays an expression."""
-    duration = re.fullmatch(r"std::chrono::(\w+)[({]([\d']+)[)}]", limit.expression)
+def compute(constant: Constant, constants: list[Constant]) -> int:
+    """A name in its expression is that of the same file, or else that of a header."""
+    def resolve(name: re.Match[str]) -> str:
+        named = [other for other in constants if other.name == name[0]]
+        visible = ([other for other in named if other.path == constant.path]
+                   or [other for other in named if other.path.suffix == ".hpp"])
+        return str(compute(only_one(visible, name[0]), constants))
+
+    text = re.sub(r"std::\w+\{(\d+)\}", r"\1", constant.expression.replace("'", ""))
+    text = re.sub(r"\bk\w+", resolve, re.sub(r"(?<=\d)U?L{0,2}\b", "", text))
+    if not re.fullmatch(r"[\d\s+*/()<-]+", text):
+        raise ValueError(f"{constant.name} is `{constant.expression}`: "
+                         "only whole numbers and durations can be listed")
+    return int(eval(text.replace("/", "//")))  # pylint: disable=eval-used
+
+
+def value_of(constant: Constant, constants: list[Constant]) -> str:
+    """As people write it: 1,200, 64 KiB, 2 s."""
+    duration = re.fullmatch(r"(?:std::chrono::)?(\w+)[({](\d+)[)}]",
+                            constant.expression.replace("'", ""))
     if duration and duration[1] in UNITS:
-        return f"{int(duration[2].replace(chr(39), '')):,} {UNITS[duration[1]]}"
-    if limit.name not in values:
-        return f"`{limit.expression}`"
-    number = values[limit.name]
+        return f"{int(duration[2]):,} {UNITS[duration[1]]}"
+    number = compute(constant, constants)
+    if "Bytes" not in constant.name:
+        return f"{number:,}"
     for unit, size in (("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)):
-        if "Bytes" in limit.name and number >= size and number % (size // 2) == 0:
+        if number >= size and number % (size // 2) == 0:
             return f"{number / size:g} {unit}"
-    return f"{number:,}"
+    return f"{number:,} bytes"
 
 
-def render(constants: list[Limit]) -> str:
-    """The page."""
-    values = compute(constants)
-    limits = [constant for constant in constants if constant.effect]
-    page = INTRODUCTION
-    for folder, title in TITLES.items():
-        rows = [limit for limit in limits if limit.folder == folder]
-        if not rows:
-            continue
-        page += f"\n## {title}\n\n| name | value | what it is | at the limit |\n|---|---|---|---|\n"
-        for row in rows:
-            cells = (f"`{row.name}`", value_of(row, values), row.meaning, row.effect)
-            page += "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |\n"
-    return page
+def update(page: str, constants: list[Constant]) -> str:
+    """The page with the values of the sources. Raises ValueError if one is not certain."""
+    def replace(match: re.Match[str]) -> str:
+        folder, name = match.groups()
+        found = [each for each in constants if each.name == name and each.path.parts[0] == folder]
+        value = value_of(only_one(found, f"{folder}/{name}"), constants)
+        return f"{value} <!-- {folder}/{name} -->"
+
+    return VALUE.sub(replace, page)
 
 
 def main(arguments: list[str]) -> int:
-    """See the top."""
     if arguments not in ([], ["--write"]):
         print(__doc__)
         return 2
-    limits = find_constants(ROOT)
-    unknown = {limit.folder for limit in limits if limit.effect} - set(TITLES)
-    if unknown:
-        print(f"tools/list_limits.py: give a title to the folders {', '.join(sorted(unknown))}")
+    try:
+        page = update(PAGE.read_text(), find_constants(ROOT / "src"))
+    except ValueError as error:
+        print(f"{PAGE.relative_to(ROOT)}: {error}")
         return 1
-    page = render(limits)
     if arguments:
         PAGE.write_text(page)
     elif PAGE.read_text() != page:
