@@ -69,8 +69,8 @@ const std::array kOverlaySettings = {
         "creates the overlay lan, which is open to everyone.",
         {.default_text = "off", .alone = "on"}),
     row("overlay.profile", &Spec::profile, kProfileNames,
-        "How fast failures are detected: fast (well below a second, twice the traffic), lan, or "
-        "wan (for long and varying round trips).",
+        "How fast failures are detected: fast (well below a second, over three times the idle "
+        "traffic), lan, or wan (for long and varying round trips).",
         {.default_text = "lan", .rollout = 1}),
     row("overlay.cipher", &Spec::cipher, kCipherNames,
         "Set the same on all members. AES is faster on processors with AES instructions.",

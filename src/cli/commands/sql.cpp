@@ -133,7 +133,8 @@ void add_sql(Commands& commands) {
   grapevine sql "select value from records where key = ?" --parameter load --csv
   grapevine sql "select top(3, record_number('load'), name) from members" --json
 
-Tables: members, labels, records, events, metrics, state. See docs/reference/sql.md.)#");
+Tables: members, labels, records, events, metrics, state, zones, services, checks, history.
+See docs/reference/sql.md.)#");
 }
 
 }  // namespace grapevine::cli

@@ -63,8 +63,10 @@ void add_ui(Commands& commands) {
     commands.add<Ui>("ui", "Open the dashboard of the daemon in a browser.", R"(Examples:
   grapevine ui                                     opens the page, or prints its link
   grapevine ui --read-only                         for a screen on the wall
-  ssh -L 9470:127.0.0.1:9470 web-3 grapevine ui --print
-                                                   the page of another host, through a tunnel)",
+
+The dashboard of another host, from a laptop:
+  ssh -N -L 9470:127.0.0.1:9470 web-3              keep this tunnel open
+  ssh web-3 grapevine ui --print                   in another terminal; open the link here)",
                      "");
 }
 
@@ -74,12 +76,15 @@ void add_lab_detectors(Commands& lab);
 
 void add_lab(Commands& commands) {
     Commands lab = commands.add<Ui>(
-        "lab", "Open the lab of the daemon in a browser, or run one of the commands below.",
+        "lab", "Open the gossip simulator in a browser, or run one of the commands below.",
         R"(Examples:
   grapevine lab                                    opens the lab in a browser
   grapevine lab --print                            prints its link
   grapevine lab run 'experiment=rumor&members=1000&k=2'
-  grapevine lab detectors)",
+  grapevine lab detectors
+
+The daemon serves the page. With a packaged daemon, experiments run in the browser; with a build
+without WebAssembly, they run in the daemon. The two subcommands need no daemon.)",
         "/lab");
     add_lab_run(lab);
     add_lab_detectors(lab);

@@ -55,7 +55,7 @@ function CreateOverlay({ onClose }: { onClose: () => void }) {
       <TextField label="Address for UDP; port 0 means any free port" required value={bind} onText={setBind} />
       <Choice label="Speed of failure detection" value={profile} onChoose={setProfile} options={[
         ["lan", "lan: one network"],
-        ["fast", "fast: well below a second, twice the bytes"],
+        ["fast", "fast: well below a second, over three times the idle traffic"],
         ["wan", "wan: long and varying round trips"],
       ]} />
     </FormDialog>
