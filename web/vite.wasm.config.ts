@@ -4,8 +4,8 @@ import type { Plugin } from "vite";
 import { defineConfig, mergeConfig } from "vitest/config";
 import page from "./vite.config.ts";
 
-/** The Debian packages whose code is in lab.wasm. The licences of Boost and LLVM ask for no notice there. */
-const kLinkedIn = ["wasi-libc", "libfmt-dev"];
+/** The Debian packages whose code is in lab.wasm or the manual. The licences of Boost and LLVM ask for no notice there. */
+const kLinkedIn = ["wasi-libc", "libfmt-dev", "mkdocs", "mkdocs-material"];
 
 /** The site is published, so it has the licences of what it contains. */
 function licences(): string {

@@ -74,18 +74,20 @@ function linkOf({ name, settings, actions }: ExperimentDescription, variant: num
     `actions=${done.join(";")}`].join("&");
 }
 
-test("the site weighs at most 800 kB compressed", () => {
-  const files = readdirSync(kSite, { recursive: true, encoding: "utf8" }).filter((name) => extname(name) !== "");
+test("the lab weighs at most 800 kB compressed", () => {
+  const files = readdirSync(kSite, { recursive: true, encoding: "utf8" })
+    .filter((name) => extname(name) !== "" && !name.startsWith("manual/"));
   const total = files.reduce((sum, name) => sum + gzipSync(readFileSync(join(kSite, name)), { level: 9 }).length, 0);
-  console.log(`the site weighs ${(total / 1_000).toFixed(1)} kB compressed, in ${files.length} files`);
+  console.log(`the lab weighs ${(total / 1_000).toFixed(1)} kB compressed, in ${files.length} files`);
   expect(files.map((name) => extname(name))).toContain(".wasm");
   expect(total).toBeLessThanOrEqual(kWeightMaxBytes);
 });
 
-test("it opens with the walk, and has no page of a daemon", async () => {
+test("its opening leads to the walk, and it has no page of a daemon", async () => {
   const page = await visitor.open("");
+  await page.getByRole("link", { name: "Begin the walk" }).click();
   await page.locator("main.walk").waitFor();
-  expect(await page.locator(".places a").allTextContents()).toEqual(["Walk", "Lab"]);
+  expect(await page.locator(".places a").allTextContents()).toEqual(["Walk", "Lab", "Manual"]);
   await page.goto(`${site.url}#/o/demo`);
   await page.getByRole("heading", { name: "No such page" }).waitFor();
 });
@@ -139,7 +141,7 @@ test("ten tabs play at once", async () => {
 }, 900_000);
 
 test("every step of every story and chapter plays", async () => {
-  const page = await visitor.open("");
+  const page = await visitor.open("#/walk");
   const chapters = page.getByRole("navigation", { name: "Chapters" }).locator("a");
   await chapters.first().waitFor({ state: "attached" });
   const addresses = await chapters.evaluateAll((links) => links.map((link) => link.getAttribute("href")!));
