@@ -107,6 +107,16 @@ def navigation(folder: Path) -> Navigation:
     return parts
 
 
+def search_only_documents(site: Path) -> None:
+    """Removes the pages of source files from the search, where they would hide the manual."""
+    path = site / "search/search_index.json"
+    index = json.loads(path.read_text())
+    index["docs"] = [entry for entry in index["docs"]
+                     if (ROOT / re.sub(r"\.html.*", ".md", entry["location"])
+                         .replace("index.md", "README.md")).is_file()]
+    path.write_text(json.dumps(index))
+
+
 def main(arguments: list[str]) -> int:
     if len(arguments) != 1 or arguments[0].startswith("-"):
         print(__doc__)
@@ -129,7 +139,10 @@ def main(arguments: list[str]) -> int:
             "INHERIT": str(ROOT / "web/manual/mkdocs.yml"), "docs_dir": str(pages),
             "site_dir": str(site), "nav": navigation(pages),
             "theme": {"custom_dir": str(ROOT / "web/manual/theme")}}))
-        return subprocess.run(["mkdocs", "build", "--strict", "-f", config], check=False).returncode
+        if subprocess.run(["mkdocs", "build", "--strict", "-f", config], check=False).returncode:
+            return 1
+    search_only_documents(site)
+    return 0
 
 
 if __name__ == "__main__":

@@ -8,12 +8,16 @@ theme:
   font: false
   logo: icon.svg
   favicon: icon.svg
+  # One column of links less leaves room for wide tables.
+  features: [toc.integrate]
   palette:
     primary: white
     accent: deep purple
 extra_css: [manual.css]
 plugins:
-  - search
+  - search:
+      # Also find the parts of routes, addresses and dotted keys.
+      separator: '[^\w]+'
 markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences

@@ -35,7 +35,7 @@ const filesIn = (folder: string, ending: string) =>
 
 test("the opening leads to the manual, and the manual back", async () => {
   const page = await visitor.open("");
-  await page.getByRole("link", { name: "Read about Grapevine" }).click();
+  await page.getByRole("link", { name: "Read the manual" }).click();
   const navigation = page.locator(".md-nav--primary");
   await navigation.locator("label.md-nav__link", { hasText: "Reference" }).click();
   await navigation.getByRole("link", { name: "Limits", exact: true }).click();
@@ -48,7 +48,9 @@ test.each([["exit codes", "reference/cli.html"], ["ring_pause", "reference/confi
   "a search for %s leads to %s", async (words, file) => {
     const page = await visitor.open("manual/docs/internals/events.html");
     await page.getByText("Type to start searching").waitFor({ state: "attached" });
-    await page.getByRole("textbox", { name: "Search" }).pressSequentially(words);
+    await page.getByRole("textbox", { name: "Search" }).fill(words);
+    // The theme searches when a key is released.
+    await page.keyboard.press("End");
     await page.locator(`.md-search-result a[href*="${file}"]`).first().click();
     await page.waitForURL((url) => url.pathname.endsWith(file));
     await page.locator(".md-content").getByText(words).first().waitFor();

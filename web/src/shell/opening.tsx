@@ -17,8 +17,8 @@ export function Opening() {
           See three servers find each other and notice a crash, step by step.</li>
         <li class="card"><a href="#/lab">Open the lab</a>
           Spread a rumor among a thousand servers, kill some, or cut the network.</li>
-        <li class="card"><a href={kManual}>Read about Grapevine</a>
-          It is a daemon that uses gossip to find healthy services. The walk and the lab run its code in your browser.</li>
+        <li class="card"><a href={kManual}>Read the manual</a>
+          Grapevine uses gossip to find healthy services. The walk and the lab run its code in your browser.</li>
       </ul>
     </main>
   );
