@@ -98,6 +98,15 @@ def test_each_step_prints_what_the_page_shows() -> None:
         check("trace hash" in output_of([BINARY, "lab", "run", link]), f"the lab runs {link}")
 
 
+def test_the_tutorial_quotes_the_programs() -> None:
+    checkout = pathlib.Path(__file__).resolve().parents[2]
+    quotes = re.findall(r"```text\n([^`]*)```\s*```sh\n.*python3 (\S+)",
+                        (checkout / "docs/tutorial/build-your-own.md").read_text())
+    wrong = [part for code, file in quotes for part in code.split("    ...\n")
+             if part not in (checkout / file).read_text()]
+    check(len(quotes) == 5 and not wrong, "each step quotes its program", wrong)
+
+
 def test_steps_are_small() -> None:
     for language in LANGUAGES:
         files = [(FOLDER / f"{step}.{language}").read_text().splitlines() for step in STEPS]

@@ -79,7 +79,7 @@ class Clients(Case):
 
     def start_haproxy(self):
         self.write("haproxy.cfg", "global\n  maxconn 100\n  stats socket ipv4@127.0.0.1:9999\n"
-                   + example("dns.md", "resolvers"))
+                   + example("load-balancers.md", "resolvers"))
         self.launch("HAProxy", "haproxy", "-db", "-f", "haproxy.cfg")
 
         def look():

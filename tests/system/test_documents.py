@@ -1,11 +1,21 @@
 """Every example of the documents is run, as a reader would paste it.
 
     test_documents.py                           all pages
-    test_documents.py docs/guide/zones.md       one of them
+    test_documents.py docs/guide/hosts.md       one of them
 
 `pages.py` finds the examples, `hosts.py` makes the hosts on which they run, and `reading.py` does
 what a reader does. A new block runs by default. What cannot be run is in INSTEAD, with its reason
 and a weaker check.
+
+The tag of a block says what is done with it:
+
+    sh          Every command must succeed. `# on beta` behind it, or "On beta:" before the block,
+                names the host.
+    toml        It is saved in the file that the text before it names, or else added to the
+                configuration, and checked.
+    json, none  It must be in the output of the commands before it, or of the command that the text
+                or `<!-- shown by: COMMAND -->` names. Numbers and ids may differ; `...` omits text.
+    text        Nothing.
 """
 
 import concurrent.futures
@@ -57,14 +67,12 @@ INSTEAD = (
             r"build/dev/grapevine-maelstrom --mode direct"),
     Instead("docs/guide/maelstrom.md", r"(\S+ simulate)(.*)",
             "five runs in three modes are for a release build", r"\1 --seeds 1 --mode gathered\2"),
-    Instead("docs/guide/zero-configuration.md", r"nft add rule.*", "this host has no firewall",
-            r"nft add table inet filter && nft add chain inet filter input && \g<0>"),
     Instead("packaging/README.md", r"sudo grapevine (.*)", _INSTALLS, r"grapevine \1 --help"),
     Instead("packaging/README.md", r"sudo \S+/(\w+\.sh)", _INSTALLS,
             r"test -x ~/grapevine/packaging/\1"),
     Instead("packaging/README.md", r"(?:sudo )?(apt install|cmake --install|tar -xf|podman|"
             r"systemctl)", _INSTALLS, r"grep -r '\1' ~/grapevine/tests/packaging"),
-    Instead("docs/guide/alerts.md", r"cp /usr/share/doc/grapevine/(\S+) (\S+)", _INSTALLS,
+    Instead("docs/guide/.*", r"cp /usr/share/doc/grapevine/(\S+) (\S+)", _INSTALLS,
             r"install -D -t \2 ~/grapevine/\1"),
     Instead("docs/guide/containers.md", r"systemctl enable --now (\S+)", _INSTALLS,
             r"test -f ~/grapevine/packaging/\1.service"),
@@ -73,7 +81,7 @@ INSTEAD = (
             r"grep -F '\1' ~/grapevine/tests/containers/test_engines.py"),
     Instead("docs/guide/datacenters.md", r"GRAPEVINE_BINARY=\S+ (\S+/demo\.py)",
             "test_datacenters.py runs it", r"test -x \1"),
-    Instead("docs/guide/templates.md", r"\./examples/haproxy/demo\.py",
+    Instead("docs/guide/load-balancers.md", r"\./examples/haproxy/demo\.py",
             "test_render_examples.py runs it", r"test -x \g<0>"),
 )
 
@@ -82,28 +90,34 @@ _FOUR = (("alpha", 'region = "eu", dc = "fra"'), ("beta", 'region = "eu", dc = "
 _WEB = (("web-1", 'dc = "ams"'), ("web-2", 'dc = "ams"'), ("db-1", 'dc = "fra"'))
 # What the reader of a page has set up before its first example.
 BEFORE = {
+    "docs/guide/alerts.md": Before(),
     "docs/guide/configuration-management.md": Before(),
     "docs/guide/configuration-rollout.md": Before(has_operator=True),
     "docs/guide/dashboard.md": Before(),
     "docs/guide/datacenters.md": Before("demo", (("alpha", 'dc = "fra"'), ("beta", 'dc = "ams"')),
                                         'zone_label = "dc"'),
+    "docs/guide/deploys.md": Before(),
+    "docs/guide/events.md": Before(),
     "docs/guide/handlers.md": Before(),
+    "docs/guide/keys.md": Before("prod"),
     "docs/guide/lab.md": Before(),
+    "docs/guide/load-balancers.md": Before(),
     "docs/guide/operations.md": Before("prod", _WEB),
     "docs/guide/owners.md": Before("demo", (("alpha", 'rack = "a"'), ("beta", 'rack = "a"'),
                                             ("gamma", 'rack = "b"'))),
     "docs/guide/queries.md": Before("prod", _WEB),
     "docs/guide/security.md": Before("prod"),
-    "docs/guide/seeds.md": Before("prod"),
     "docs/guide/services.md": Before(),
     "docs/guide/state.md": Before(),
     "docs/guide/status.md": Before(),
     "docs/guide/summaries.md": Before("demo", _FOUR, 'summary_path = "region/dc"', True),
     "docs/guide/templates.md": Before(),
+    "docs/guide/troubleshooting.md": Before(),
     "docs/guide/upgrading.md": Before(),
     "docs/internals/traces.md": Before("demo", tuple((f"d{i}", "") for i in range(1, 6))),
     "docs/reference/api.md": Before(),
     "docs/reference/metrics.md": Before(),
+    "docs/reference/service.md": Before(),
     "docs/reference/sql.md": Before("demo", _WEB),
 }
 
