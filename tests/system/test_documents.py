@@ -41,7 +41,6 @@ _BUILDS = "it builds or tests for minutes, and is itself what runs this test"
 _MEASURES = "it measures for minutes"
 _INSTALLS = "./dev test install does it, on a system with an init"
 INSTEAD = (
-    Instead("README.md", r"\./dev run$", "it builds, and then starts this", "grapevine demo"),
     Instead("docs/benchmarks.md", r"GRAPEVINE_BINARY=\S+ (bench/peers/run .*)", _MEASURES,
             r"accepts \1"),
     Instead(".*", r"\./dev (\w+)", _BUILDS, r"./dev help | grep '^  \1 '"),
