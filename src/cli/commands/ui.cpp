@@ -65,8 +65,8 @@ void add_ui(Commands& commands) {
   grapevine ui --read-only                         for a screen on the wall
 
 The dashboard of another host, from a laptop:
-  ssh -N -L 9470:127.0.0.1:9470 web-3              keep this tunnel open
-  ssh web-3 grapevine ui --print                   in another terminal; open the link here)",
+  ssh -L 9470:127.0.0.1:9470 web-3                 log in with a tunnel, and stay logged in
+  sudo grapevine ui --print                        on web-3; open the link on the laptop)",
                      "");
 }
 
