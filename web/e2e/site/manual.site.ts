@@ -38,7 +38,7 @@ test("the opening leads to the manual, and the manual back", async () => {
   await page.getByRole("link", { name: "Read the manual" }).click();
   const navigation = page.locator(".md-nav--primary");
   await navigation.locator("label.md-nav__link", { hasText: "Reference" }).click();
-  await navigation.getByRole("link", { name: "Limits", exact: true }).click();
+  await navigation.getByRole("navigation", { name: "Reference" }).getByRole("link", { name: "Limits", exact: true }).click();
   await page.getByRole("cell", { name: "overlays of a daemon" }).waitFor();
   await page.getByRole("link", { name: "the walk and the lab" }).click();
   await page.getByRole("heading", { name: "Why gossip matters" }).waitFor();
