@@ -219,13 +219,15 @@ Outcome<ServiceCheck> check_of(const Setting& setting, const ServiceSpec& spec) 
     const std::string& value = setting.value;
     if (spec.port == 0 || spec.id.ends_with(":udp"))
         return bad_label(setting, "there is no TCP port to check", "give one in grapevine.port");
-    if (value == "tcp" || value == "grpc") return ServiceCheck{.type = value};
-    if (value.starts_with('/')) return ServiceCheck{.type = "http", .target = value};
+    if (value == "tcp") return ServiceCheck{.type = control::CheckType::tcp};
+    if (value == "grpc") return ServiceCheck{.type = control::CheckType::grpc};
+    if (value.starts_with('/'))
+        return ServiceCheck{.type = control::CheckType::http, .target = value};
     if (value.starts_with("https:/") && !value.starts_with("https://")) {
         const std::string server = control::address_of(
             {.address = spec.address.empty() ? "127.0.0.1" : spec.address, .port = spec.port});
         // No certificate names this address.
-        return ServiceCheck{.type = "http",
+        return ServiceCheck{.type = control::CheckType::http,
                             .target = "https://" + server + value.substr(value.find('/')),
                             .is_certificate_ignored = true};
     }

@@ -67,8 +67,10 @@ TEST(Labels, each_label_reaches_its_field) {
     EXPECT_EQ(spec.metadata, (control::Labels{{"container", "0123456789ab"},
                                               {"container_engine", "/engine"},
                                               {"path", "/api"}}));
-    const control::ServiceCheck check{
-        .type = "http", .target = "/health", .interval_ms = 5000, .timeout_ms = 1500};
+    const control::ServiceCheck check{.type = control::CheckType::http,
+                                      .target = "/health",
+                                      .interval_ms = 5000,
+                                      .timeout_ms = 1500};
     EXPECT_EQ(spec.checks, std::vector{check});
 }
 
@@ -151,7 +153,7 @@ TEST(Labels, those_of_registrator_work_as_labels_and_variables) {
     EXPECT_EQ(specs[0].metadata.back().first, "region");
     EXPECT_EQ(specs[0].checks.at(0).target, "/up");
     EXPECT_EQ(specs[0].checks.at(0).timeout_ms, 3000U);
-    EXPECT_EQ(specs[1].checks.at(0).type, "tcp");
+    EXPECT_EQ(specs[1].checks.at(0).type, control::CheckType::tcp);
     EXPECT_EQ(specs[2].tags, (Texts{"label", "udp"}));
     EXPECT_TRUE(specs[2].checks.empty());
 

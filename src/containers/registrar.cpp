@@ -39,7 +39,8 @@ json::object body_of(const control::ServiceSpec& spec, Duration linger) {
                                   {"ttl_ms", linger_ms},
                                   {"remove_after_ms", linger_ms}});
     for (const control::ServiceCheck& check : spec.checks) {
-        json::object made{{"type", check.type}, {"insecure", check.is_certificate_ignored}};
+        json::object made{{"type", to_string(check.type)},
+                          {"insecure", check.is_certificate_ignored}};
         if (!check.target.empty()) made["target"] = check.target;
         if (check.interval_ms != 0) made["interval_ms"] = check.interval_ms;
         if (check.timeout_ms != 0) made["timeout_ms"] = check.timeout_ms;

@@ -21,7 +21,7 @@ public:
     void take_from(ServiceCheck& check) {
         if (check.consul && check.consul->output_bytes_max != 0)
             cut_at_ = std::min<std::uint64_t>(cut_at_, check.consul->output_bytes_max);
-        if (check.type == "http") take_from_url(check.target);
+        if (check.type == CheckType::http) take_from_url(check.target);
         for (auto& [name, value] : check.headers) {
             note_with_value(value, " =");  // "Bearer TOKEN", "session=ID"
             value = kHiddenSecret;

@@ -16,7 +16,7 @@ CheckView shown(const ServiceCheck& check, const std::string& output = "") {
 }
 
 std::string shown_url(const std::string& url) {
-    return shown({.type = "http", .target = url}).check.target;
+    return shown({.type = CheckType::http, .target = url}).check.target;
 }
 
 TEST(CheckSecrets, a_url_keeps_its_host_and_path) {
@@ -24,7 +24,7 @@ TEST(CheckSecrets, a_url_keeps_its_host_and_path) {
     EXPECT_EQ(shown_url("/health?key=1"), "/health?***");
     EXPECT_EQ(shown_url("https://me:p@ss@db:1/up?key=1"), "https://***@db:1/up?***");
     EXPECT_EQ(shown_url("http://[::1]/@me?to=a@b"), "http://[::1]/@me?***");
-    EXPECT_FALSE(has_secrets({.type = "http", .target = "http://db:1/up"}));
+    EXPECT_FALSE(has_secrets({.type = CheckType::http, .target = "http://db:1/up"}));
 }
 
 TEST(CheckSecrets, a_password_that_is_not_encoded_hides_the_whole_url) {
@@ -33,25 +33,28 @@ TEST(CheckSecrets, a_password_that_is_not_encoded_hides_the_whole_url) {
 }
 
 TEST(CheckSecrets, headers_keep_their_names_and_a_script_its_program) {
-    EXPECT_EQ(shown({.type = "http", .headers = {{"X-Key", "k"}}}).check.headers,
+    EXPECT_EQ(shown({.type = CheckType::http, .headers = {{"X-Key", "k"}}}).check.headers,
               (Labels{{"X-Key", "***"}}));
     using Texts = std::vector<std::string>;
-    EXPECT_EQ(shown({.type = "script", .command = {"ping", "-p", "x"}}).check.command,
+    EXPECT_EQ(shown({.type = CheckType::script, .command = {"ping", "-p", "x"}}).check.command,
               (Texts{"ping", "***", "***"}));
-    EXPECT_EQ(shown({.type = "script", .command = {"ping -p x"}}).check.command, Texts{"ping ***"});
+    EXPECT_EQ(shown({.type = CheckType::script, .command = {"ping -p x"}}).check.command,
+              Texts{"ping ***"});
 }
 
 TEST(CheckSecrets, an_output_does_not_repeat_those_of_four_bytes) {
-    const ServiceCheck script{.type = "script", .command = {"db", "abc", "--key=abcd", "-pwxyz"}};
+    const ServiceCheck script{.type = CheckType::script,
+                              .command = {"db", "abc", "--key=abcd", "-pwxyz"}};
     EXPECT_EQ(shown(script, "abc abcd --key=abcd wxyz").output, "abc *** *** ***");
-    const ServiceCheck http{.type = "http", .target = "http://me:a%2Fbc@db/?key=wxyz"};
+    const ServiceCheck http{.type = CheckType::http, .target = "http://me:a%2Fbc@db/?key=wxyz"};
     EXPECT_EQ(shown(http, "a/bc bWU6YS9iYw== wxyz").output, "*** *** ***");
 }
 
 TEST(CheckSecrets, an_output_that_is_cut_does_not_end_with_the_start_of_one) {
     const std::string start(kCheckOutputBytesMax - 5, '.');
-    EXPECT_EQ(shown({.type = "script", .command = {"db", "password"}}, start + "passw").output,
-              start + "***");
+    EXPECT_EQ(
+        shown({.type = CheckType::script, .command = {"db", "password"}}, start + "passw").output,
+        start + "***");
 }
 
 TEST(CheckSecrets, administrators_and_the_registrant_may_see_them) {

@@ -133,13 +133,13 @@ bool is_host_and_port(std::string_view text) {
 /// A target that no run could connect to. It is not quoted, because it can have a password.
 Outcome<void> check_target(const ServiceCheck& check, const std::string& field) {
     std::string_view target = check.target;
-    if (check.type == "grpc") target = target.substr(0, target.find('/'));
-    const bool has_port = check.type == "tcp" || check.type == "grpc";
+    if (check.type == CheckType::grpc) target = target.substr(0, target.find('/'));
+    const bool has_port = check.type == CheckType::tcp || check.type == CheckType::grpc;
     if (has_port && !target.empty() && !is_port(target) && !is_host_and_port(target)) {
         return refuse(Refusal::Code::invalid, "is neither a port nor a host with a port",
                       "write it like 5432 or localhost:5432", field);
     }
-    if (check.type != "http" || target.starts_with('/')) return {};
+    if (check.type != CheckType::http || target.starts_with('/')) return {};
     target.remove_prefix(target.find("//") + 2);
     target = target.substr(0, target.find_first_of("/?#"));
     target.remove_prefix(target.rfind('@') + 1);
@@ -207,24 +207,19 @@ Outcome<void> complete_http(ServiceCheck& check, const ServiceSpec& spec, const 
 }
 
 Outcome<void> complete_type(ServiceCheck& check, const ServiceSpec& spec, const std::string& at) {
-    if (std::ranges::find(kCheckTypes, check.type) == std::ranges::end(kCheckTypes)) {
-        return refuse(Refusal::Code::invalid,
-                      fmt::format("\"{}\" is not a valid type of check", check.type),
-                      nearest_cure(check.type, kCheckTypes), at + ".type");
-    }
-    if (check.is_tls && check.type != "grpc") {
+    if (check.is_tls && check.type != CheckType::grpc) {
         return refuse(Refusal::Code::invalid, "is only for checks of the type grpc",
                       "leave it out; an http check takes a URL with https", at + ".tls");
     }
-    if (check.type == "http") return complete_http(check, spec, at);
+    if (check.type == CheckType::http) return complete_http(check, spec, at);
     const bool needs_port =
-        check.target.empty() || (check.type == "grpc" && check.target[0] == '/');
+        check.target.empty() || (check.type == CheckType::grpc && check.target[0] == '/');
     if (is_probe(check) && needs_port && spec.port == 0) {
         return refuse(Refusal::Code::invalid, "there is no port to connect to",
                       "give the service a port, or the check an address with a port",
                       at + ".target");
     }
-    if (check.type == "script" && check.command.empty()) {
+    if (check.type == CheckType::script && check.command.empty()) {
         return refuse(Refusal::Code::invalid, "a script needs a program",
                       "give the program and its arguments: [\"/usr/bin/check\", \"-v\"]",
                       at + ".command");
@@ -314,9 +309,9 @@ Outcome<void> name_checks(std::vector<ServiceCheck>& checks) {
     }
     for (ServiceCheck& check : checks) {
         if (!check.name.empty()) continue;
-        check.name = check.type;
+        check.name = to_string(check.type);
         for (int number = 2; !names.insert(check.name).second; ++number) {
-            check.name = fmt::format("{}-{}", check.type, number);
+            check.name = fmt::format("{}-{}", to_string(check.type), number);
         }
     }
     return {};
@@ -330,6 +325,14 @@ std::string dns_label(std::string_view text) {
         if (!is_letter_or_digit(letter)) letter = '-';
     }
     return label;
+}
+
+Outcome<CheckType> parse_check_type(std::string_view text) {
+    const auto found = std::ranges::find(kCheckTypes, text);
+    if (found != std::ranges::end(kCheckTypes))
+        return static_cast<CheckType>(found - std::ranges::begin(kCheckTypes));
+    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is not a valid type of check", text),
+                  nearest_cure(text, kCheckTypes), "type");
 }
 
 std::optional<ServiceStatus> parse_service_status(std::string_view text) {
@@ -373,10 +376,10 @@ ServiceCheck within_native_ranges(ServiceCheck check) {
 }
 
 ListedCheck listing_of(const ServiceCheck& check) {
-    const bool is_run = is_probe(check) || check.type == "script";
+    const bool is_run = is_probe(check) || check.type == CheckType::script;
     return {.id = check.name,
             .title = check.consul ? check.consul->title : check.name,
-            .type = check.type,
+            .type = std::string(to_string(check.type)),
             .notes = check.consul ? check.consul->notes : "",
             .interval_ms = is_run ? check.interval_ms : 0,
             .timeout_ms = is_run ? check.timeout_ms : 0,

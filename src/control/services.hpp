@@ -19,9 +19,20 @@
 // The services of an overlay: what runs where, and whether it works.
 namespace grapevine::control {
 
+/// process: the program that registered it over the Unix socket runs. connection: an application
+/// holds a connection open. ttl: an application reports in time. The names are stored.
+enum class CheckType : std::uint8_t { process, connection, http, tcp, ttl, script, grpc };
+inline constexpr std::string_view kCheckTypes[] = {"process", "connection", "http", "tcp",
+                                                   "ttl",     "script",     "grpc"};
+
+[[nodiscard]] constexpr std::string_view to_string(CheckType type) {
+    return kCheckTypes[static_cast<std::size_t>(type)];
+}
+[[nodiscard]] Outcome<CheckType> parse_check_type(std::string_view text);
+
 /// How the daemon of the host finds out whether an instance works.
 struct ServiceCheck {
-    std::string type;    ///< One of kCheckTypes.
+    CheckType type = CheckType::ttl;
     std::string name{};  ///< Unique among the checks of the service. Empty: the type.
     /// http: a path, or a URL. tcp: empty, a port, or an address with a port. grpc: as tcp, and
     /// then perhaps "/" and the name of a gRPC service. process: its id, if it is not the caller.
@@ -43,14 +54,10 @@ struct ServiceCheck {
     friend bool operator==(const ServiceCheck&, const ServiceCheck&) = default;
 };
 
-/// process: the program that registered it over the Unix socket runs. connection: an application
-/// holds a connection open. ttl: an application reports in time.
-inline constexpr std::string_view kCheckTypes[] = {"process", "connection", "http", "tcp",
-                                                   "ttl",     "script",     "grpc"};
-
 /// The daemon connects to a server for it.
 [[nodiscard]] inline bool is_probe(const ServiceCheck& check) {
-    return check.type == "http" || check.type == "tcp" || check.type == "grpc";
+    return check.type == CheckType::http || check.type == CheckType::tcp ||
+           check.type == CheckType::grpc;
 }
 
 /// While a check is in doubt, it runs four times as often.

@@ -31,9 +31,9 @@ TEST(ServiceSpec, needs_only_a_name) {
 TEST(ServiceSpec, checks_get_names_and_times) {
     ServiceSpec spec = web();
     spec.checks.resize(3);
-    spec.checks[0].type = "http";
-    spec.checks[1].type = "tcp";
-    spec.checks[2].type = "http";
+    spec.checks[0].type = CheckType::http;
+    spec.checks[1].type = CheckType::tcp;
+    spec.checks[2].type = CheckType::http;
     spec.checks[2].interval_ms = 500;
     const auto complete = completed(spec);
     ASSERT_TRUE(complete) << describe(complete.error());
@@ -54,7 +54,7 @@ TEST(ServiceSpec, refuses_what_would_surprise_later) {
     const auto check = [&](auto change) {
         return with([&](ServiceSpec& spec) {
             spec.checks.resize(1);
-            spec.checks[0].type = "http";
+            spec.checks[0].type = CheckType::http;
             change(spec.checks[0]);
         });
     };
@@ -66,15 +66,15 @@ TEST(ServiceSpec, refuses_what_would_surprise_later) {
     EXPECT_EQ(with([](auto& spec) { spec.port = 65'536; }), "port");
     EXPECT_EQ(with([](auto& spec) { spec.weight = 0; }), "weight");
     EXPECT_EQ(with([](auto& spec) { spec.tags = {"a\nb"}; }), "tags");
-    EXPECT_EQ(check([](auto& each) { each.type = "htp"; }), "checks[0].type");
+    EXPECT_EQ(parse_check_type("htp").error().field, "type");
     EXPECT_EQ(check([](auto& each) { each.target = "health"; }), "checks[0].target");
     EXPECT_EQ(check([](auto& each) { each.timeout_ms = 3000; }), "checks[0].timeout_ms");
     EXPECT_EQ(check([](auto& each) { each.rise = 0; }), "checks[0].rise");
-    EXPECT_EQ(check([](auto& each) { each.type = "script"; }), "checks[0].command");
+    EXPECT_EQ(check([](auto& each) { each.type = CheckType::script; }), "checks[0].command");
     EXPECT_EQ(with([](auto& spec) {
                   spec.port = 0;
                   spec.checks.resize(1);
-                  spec.checks[0].type = "tcp";
+                  spec.checks[0].type = CheckType::tcp;
               }),
               "checks[0].target");
 }
@@ -93,7 +93,7 @@ TEST(ServiceSpec, has_limits) {
     };
     const auto checks = [](std::size_t count) {
         std::vector<ServiceCheck> made(count);
-        for (ServiceCheck& check : made) check.type = "http";
+        for (ServiceCheck& check : made) check.type = CheckType::http;
         return made;
     };
     EXPECT_EQ(with([&](auto& spec) { spec.tags = tags(kServiceTagsMax); }), "");
@@ -128,7 +128,8 @@ TEST(ServiceSpec, an_address_is_an_ip_address_or_a_host_name) {
 TEST(ServiceSpec, a_target_that_no_run_could_reach_is_refused_unless_it_is_stored) {
     ServiceSpec spec = web();
     const auto set = [&](const std::string& target) {
-        spec.checks = {{.type = target.starts_with("http") ? "http" : "tcp", .target = target}};
+        spec.checks = {{.type = target.starts_with("http") ? CheckType::http : CheckType::tcp,
+                        .target = target}};
     };
     for (const char* target : {"80", "db:80", "[::1]:80", "http://db", "http://[::1]/a:b",
                                "https://a:b%2F@db:8443?c", "http://db:/"}) {
@@ -174,7 +175,7 @@ TEST(ServiceSpec, a_client_of_consul_has_its_rules_and_limits) {
         ServiceSpec spec = web();
         spec.name = "_app:v1";
         spec.consul.emplace();
-        spec.checks = {{.type = "http",
+        spec.checks = {{.type = CheckType::http,
                         .interval_ms = 1,
                         .timeout_ms = 3000,
                         .fall = 1000,
@@ -211,7 +212,7 @@ TEST(ServiceSpec, a_grpc_check_has_a_place_and_perhaps_a_service) {
     const auto with = [](const std::string& target, std::uint64_t port) {
         ServiceSpec spec = web();
         spec.port = port;
-        spec.checks = {{.type = "grpc", .target = target, .is_tls = true}};
+        spec.checks = {{.type = CheckType::grpc, .target = target, .is_tls = true}};
         return refusal_of(spec);
     };
     for (const char* target : {"", "/orders", "7000", "7000/orders", "[::1]:7000/a.B"})

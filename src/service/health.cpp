@@ -12,7 +12,7 @@ namespace grapevine::service {
 namespace {
 
 bool is_active(const control::ServiceCheck& check) {
-    return is_probe(check) || check.type == "script";
+    return is_probe(check) || check.type == control::CheckType::script;
 }
 
 int badness(Status status) {
@@ -67,7 +67,8 @@ void Health::add(Instant now, const std::string& name, std::vector<control::Serv
     // What is known of a process that has ended is not true of its successor.
     if (std::exchange(service.ended_at, std::nullopt)) before.clear();
     const bool is_program = std::ranges::any_of(checks, [](const control::ServiceCheck& check) {
-        return check.type == "process" || check.type == "connection";
+        return check.type == control::CheckType::process ||
+               check.type == control::CheckType::connection;
     });
     const auto has_no_result = [](const Memory& memory) {
         return memory.status == Status::starting;
@@ -102,9 +103,9 @@ Health::Check Health::begin_check(Instant now, control::ServiceCheck rule, const
     check.rule = std::move(rule);
     if (is_active(check.rule)) {
         check.due = memory != nullptr ? now + jittered(check.rule.interval_ms) / 2 : now;
-    } else if (check.rule.type == "ttl") {
+    } else if (check.rule.type == control::CheckType::ttl) {
         check.due = now + std::chrono::milliseconds(check.rule.ttl_ms);
-    } else if (check.rule.type == "connection") {
+    } else if (check.rule.type == control::CheckType::connection) {
         check.due = now + (memory != nullptr ? kReconnectMax : kConnectMax);
     } else {
         check.status = Status::passing;
@@ -121,7 +122,7 @@ Health::Check Health::begin_check(Instant now, control::ServiceCheck rule, const
     if (memory->result_at != kNever) check.result_at = memory->result_at;
     check.remove_at = std::min(memory->remove_at, removal_of(now, check.rule, check.status));
     if (check.is_ended && !is_active(check.rule)) check.due = kNever;
-    if (check.rule.type != "ttl" || GV_MUTANT(restart_ttl)) return check;
+    if (check.rule.type != control::CheckType::ttl || GV_MUTANT(restart_ttl)) return check;
     check.due = std::min(check.due, memory->expires_at);
     if (check.due <= now) expire(check.due, check);
     return check;
@@ -129,7 +130,7 @@ Health::Check Health::begin_check(Instant now, control::ServiceCheck rule, const
 
 void Health::expire(Instant now, Check& check) {
     check.due = kNever;
-    check.is_ended = check.rule.type == "connection";
+    check.is_ended = check.rule.type == control::CheckType::connection;
     set(now, check, Status::critical,
         check.is_ended
             ? "its application has not connected"
@@ -140,7 +141,7 @@ void Health::remove(const std::string& service) {
     services_.erase(service);
 }
 
-Health::Check* Health::find(const std::string& service, std::string_view type,
+Health::Check* Health::find(const std::string& service, control::CheckType type,
                             const std::string& name) {
     const auto found = services_.find(service);
     if (found == services_.end()) return nullptr;
@@ -233,7 +234,7 @@ void Health::set(Instant now, Check& check, Status status, std::string output) {
 }
 
 void Health::process_ended(Instant now, const std::string& service, std::string output) {
-    Check* const check = find(service, "process");
+    Check* const check = find(service, control::CheckType::process);
     if (check == nullptr || check->is_ended) return;
     check->is_ended = true;
     set(now, *check, Status::critical, std::move(output));
@@ -241,7 +242,7 @@ void Health::process_ended(Instant now, const std::string& service, std::string 
 }
 
 void Health::connected(Instant now, const std::string& service) {
-    Check* const check = find(service, "connection");
+    Check* const check = find(service, control::CheckType::connection);
     if (check == nullptr) return;
     check->is_ended = false;
     check->due = kNever;
@@ -250,7 +251,7 @@ void Health::connected(Instant now, const std::string& service) {
 }
 
 void Health::disconnected(Instant now, const std::string& service, std::string output) {
-    Check* const check = find(service, "connection");
+    Check* const check = find(service, control::CheckType::connection);
     if (check == nullptr) return;
     check->is_ended = true;
     check->due = kNever;
@@ -260,7 +261,7 @@ void Health::disconnected(Instant now, const std::string& service, std::string o
 
 bool Health::reported(Instant now, const std::string& service, const std::string& name,
                       Result result) {
-    Check* const check = find(service, "ttl", name);
+    Check* const check = find(service, control::CheckType::ttl, name);
     if (check == nullptr) return false;
     check->due = now + std::chrono::milliseconds(check->rule.ttl_ms);
     set(now, *check, result.status, std::move(result.output));
@@ -269,7 +270,7 @@ bool Health::reported(Instant now, const std::string& service, const std::string
 }
 
 void Health::withdraw(Instant now, const std::string& service, const std::string& name) {
-    Check* const check = find(service, "ttl", name);
+    Check* const check = find(service, control::CheckType::ttl, name);
     if (check == nullptr) return;
     set(now, *check, Status::starting, "the application that reported has ended");
     judge(now, service, services_.at(service));
@@ -415,13 +416,14 @@ std::optional<Instant> Health::ended_at(const std::string& service) const {
 std::vector<Health::Memory> Health::memories_of(const std::string& service) const {
     std::vector<Memory> memories;
     for (const Check& check : services_.at(service).checks) {
-        memories.push_back({.name = check.rule.name,
-                            .status = check.status,
-                            .output = check.output,
-                            .is_ended = check.is_ended,
-                            .result_at = check.result_at.value_or(kNever),
-                            .expires_at = check.rule.type == "ttl" ? check.due : kNever,
-                            .remove_at = check.remove_at});
+        memories.push_back(
+            {.name = check.rule.name,
+             .status = check.status,
+             .output = check.output,
+             .is_ended = check.is_ended,
+             .result_at = check.result_at.value_or(kNever),
+             .expires_at = check.rule.type == control::CheckType::ttl ? check.due : kNever,
+             .remove_at = check.remove_at});
     }
     return memories;
 }

@@ -185,7 +185,7 @@ private:
         Instant opening_until = kNever;  ///< kNever: it is not opening.
     };
 
-    Check* find(const std::string& service, std::string_view type, const std::string& name = {});
+    Check* find(const std::string& service, control::CheckType type, const std::string& name = {});
     [[nodiscard]] Check begin_check(Instant now, control::ServiceCheck rule, const Memory* memory);
     /// A check of type ttl or connection has waited in vain.
     void expire(Instant now, Check& check);

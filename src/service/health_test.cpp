@@ -12,14 +12,16 @@ using namespace std::chrono_literals;
 
 control::ServiceCheck http() {
     control::ServiceCheck check;
-    check.type = check.name = "http";
+    check.type = control::CheckType::http;
+    check.name = "http";
     check.interval_ms = 2000;
     check.timeout_ms = 1000;
     return check;
 }
-control::ServiceCheck of_type(const std::string& type) {
+control::ServiceCheck of_type(control::CheckType type) {
     control::ServiceCheck check;
-    check.type = check.name = type;
+    check.type = type;
+    check.name = to_string(type);
     check.ttl_ms = 3000;
     return check;
 }
@@ -166,7 +168,7 @@ TEST_F(HealthTest, intervals_vary_by_a_tenth) {
 }
 
 TEST_F(HealthTest, the_worst_check_counts) {
-    add("web", {http(), of_type("ttl")});
+    add("web", {http(), of_type(control::CheckType::ttl)});
     pass(2s);
     EXPECT_EQ(status("web"), "starting");
     EXPECT_TRUE(health.reported(now, "web", "ttl", {Status::warning, "slow"}));
@@ -178,7 +180,7 @@ TEST_F(HealthTest, the_worst_check_counts) {
 }
 
 TEST_F(HealthTest, silence_ends_a_lifetime) {
-    add("job", {of_type("ttl")});
+    add("job", {of_type(control::CheckType::ttl)});
     health.reported(now, "job", "", {Status::passing, ""});
     pass(2999ms);
     EXPECT_EQ(status("job"), "passing");
@@ -189,15 +191,15 @@ TEST_F(HealthTest, silence_ends_a_lifetime) {
 }
 
 TEST_F(HealthTest, the_successor_of_a_process_must_pass_its_checks_itself) {
-    add("web", {of_type("process"), http()});
+    add("web", {of_type(control::CheckType::process), http()});
     pass(2s);
     health.process_ended(now, "web", "process 7 has ended");
-    add("web", {of_type("process"), http()});
+    add("web", {of_type(control::CheckType::process), http()});
     EXPECT_EQ(status("web"), "starting");
 }
 
 TEST_F(HealthTest, the_end_of_a_process_counts_at_once) {
-    add("web", {of_type("process"), http()});
+    add("web", {of_type(control::CheckType::process), http()});
     pass(2s);
     EXPECT_EQ(status("web"), "passing");
     health.process_ended(now, "web", "process 7 has ended");
@@ -209,7 +211,7 @@ TEST_F(HealthTest, the_end_of_a_process_counts_at_once) {
 }
 
 TEST_F(HealthTest, an_application_must_connect_and_stay) {
-    add("web", {of_type("connection")});
+    add("web", {of_type(control::CheckType::connection)});
     EXPECT_EQ(status("web"), "starting");
     pass(9s);
     health.connected(now, "web");
@@ -225,11 +227,11 @@ TEST_F(HealthTest, an_application_must_connect_and_stay) {
 }
 
 TEST_F(HealthTest, to_register_again_changes_nothing) {
-    add("web", {of_type("connection"), http()});
+    add("web", {of_type(control::CheckType::connection), http()});
     health.connected(now, "web");
     pass(5s);
     changes.clear();
-    add("web", {of_type("connection"), http()});
+    add("web", {of_type(control::CheckType::connection), http()});
     EXPECT_EQ(status("web"), "passing");
     EXPECT_TRUE(changes.empty());
 }
@@ -237,7 +239,7 @@ TEST_F(HealthTest, to_register_again_changes_nothing) {
 TEST_F(HealthTest, after_a_restart_the_last_status_holds_until_there_is_a_result) {
     verdict = Status::critical;
     add("web", {http()}, Status::passing);
-    add("app", {of_type("connection")}, Status::passing);
+    add("app", {of_type(control::CheckType::connection)}, Status::passing);
     EXPECT_EQ(status("web"), "passing");
     EXPECT_EQ(status("app"), "passing");
     pass(9s);
@@ -248,7 +250,7 @@ TEST_F(HealthTest, after_a_restart_the_last_status_holds_until_there_is_a_result
 }
 
 TEST_F(HealthTest, a_service_that_flaps_is_held_and_longer_each_time) {
-    add("job", {of_type("ttl")});
+    add("job", {of_type(control::CheckType::ttl)});
     const auto flap = [&] {
         for (int round = 0; round < 10; ++round) {
             health.reported(now, "job", "", {Status::critical, ""});
@@ -291,7 +293,7 @@ TEST_F(HealthTest, results_of_old_runs_are_ignored) {
 }
 
 TEST_F(HealthTest, history_and_output_are_bounded) {
-    add("job", {of_type("ttl")});
+    add("job", {of_type(control::CheckType::ttl)});
     for (std::size_t round = 0; round < kCheckHistoryMax + 3; ++round) {
         health.reported(now, "job", "",
                         {round % 2 == 0 ? Status::critical : Status::passing,
@@ -303,7 +305,7 @@ TEST_F(HealthTest, history_and_output_are_bounded) {
 }
 
 TEST_F(HealthTest, a_service_is_forgotten_when_a_check_stays_critical_for_its_time) {
-    control::ServiceCheck check = of_type("ttl");
+    control::ServiceCheck check = of_type(control::CheckType::ttl);
     check.remove_after_ms = 60'000;
     add("job", {check});
     pass(62s);
@@ -316,7 +318,7 @@ TEST_F(HealthTest, a_service_is_forgotten_when_a_check_stays_critical_for_its_ti
 
 TEST_F(HealthTest, a_running_check_goes_on_when_one_before_it_is_removed) {
     duration = 500ms;
-    add("web", {of_type("ttl"), http()});
+    add("web", {of_type(control::CheckType::ttl), http()});
     pass(1ms);
     add("web", {http()});
     pass(10s);
@@ -380,7 +382,7 @@ TEST_F(HealthTest, by_consuls_rules_a_run_waits_a_second_or_more_for_the_last) {
 }
 
 TEST_F(HealthTest, by_consuls_rules_nothing_flaps) {
-    add("web", {of_consul(of_type("ttl"), {.first_status = "passing"})});
+    add("web", {of_consul(of_type(control::CheckType::ttl), {.first_status = "passing"})});
     for (std::size_t count = 0; count < 2 * Health::kFlapsMax; ++count) {
         EXPECT_EQ(status("web"), "passing");
         health.reported(now, "web", "", {Status::critical, ""});
@@ -389,14 +391,15 @@ TEST_F(HealthTest, by_consuls_rules_nothing_flaps) {
 }
 
 TEST_F(HealthTest, by_consuls_rules_a_changed_check_keeps_its_status) {
-    add("web", {of_consul(of_type("ttl"))});
+    add("web", {of_consul(of_type(control::CheckType::ttl))});
     health.reported(now, "web", "", {Status::warning, ""});
-    add("web", {of_consul(of_type("ttl"), {.notes = "new", .first_status = "passing"})});
+    add("web",
+        {of_consul(of_type(control::CheckType::ttl), {.notes = "new", .first_status = "passing"})});
     EXPECT_EQ(status("web"), "warning");
 }
 
 TEST_F(HealthTest, by_consuls_rules_the_time_to_a_removal_begins_without_a_result) {
-    control::ServiceCheck check = of_consul(of_type("ttl"));
+    control::ServiceCheck check = of_consul(of_type(control::CheckType::ttl));
     check.remove_after_ms = 60'000;
     add("web", {check});
     pass(60s - 1ms);

@@ -28,13 +28,14 @@ std::unexpected<Refusal> defined_by_file(const std::string& id, std::string cure
 }
 
 bool is_watched(const Registration& registration) {
-    return std::ranges::count(registration.spec.checks, "process", &control::ServiceCheck::type) >
-           0;
+    return std::ranges::count(registration.spec.checks, control::CheckType::process,
+                              &control::ServiceCheck::type) > 0;
 }
 
 bool needs_disk(const Registration& registration) {
-    return !registration.is_file && std::ranges::count(registration.spec.checks, "connection",
-                                                       &control::ServiceCheck::type) == 0;
+    return !registration.is_file &&
+           std::ranges::count(registration.spec.checks, control::CheckType::connection,
+                              &control::ServiceCheck::type) == 0;
 }
 
 /// The ids that an instance answers to, the most general one first.
@@ -441,7 +442,8 @@ Outcome<void> LocalServices::report(Moment moment, const std::string& id,
     Instance& instance = *GV_TRY(known(id));
     const auto& checks = instance.registration.spec.checks;
     const auto check = std::ranges::find_if(checks, [&](const control::ServiceCheck& each) {
-        return each.type == "ttl" && (report.check.empty() || each.name == report.check);
+        return each.type == control::CheckType::ttl &&
+               (report.check.empty() || each.name == report.check);
     });
     if (check == checks.end()) {
         return refuse(Refusal::Code::not_found, "the service has no such check of type ttl",
@@ -760,10 +762,11 @@ std::string LocalServices::reason_of(Instant now, const std::string& id) const {
         return check != own.checks.end() ? check->output : "";
     }
     // An end explains the failures of all other checks.
-    for (const std::string_view type : {"connection", "process", ""}) {
+    using Wanted = std::optional<control::CheckType>;
+    for (const Wanted type :
+         {Wanted(control::CheckType::connection), Wanted(control::CheckType::process), Wanted()}) {
         for (const control::CheckView& view : own.checks) {
-            if (view.status != Status::critical || (!type.empty() && view.check.type != type))
-                continue;
+            if (view.status != Status::critical || (type && view.check.type != type)) continue;
             if (!view.output.empty()) return view.output;
             return fmt::format("its check '{}' is critical", view.check.name);
         }

@@ -72,7 +72,8 @@ struct LocalServicesTest : testing::Test {
     static Registration registration(const std::string& id,
                                      const std::vector<std::string>& checks = {}) {
         control::ServiceSpec spec{.id = id, .name = "web", .port = 80};
-        for (const std::string& type : checks) spec.checks.push_back({.type = type});
+        for (const std::string& type : checks)
+            spec.checks.push_back({.type = control::parse_check_type(type).value()});
         return {.spec = control::completed(spec).value()};
     }
     void put(const std::string& id, const std::vector<std::string>& checks = {}) {
@@ -108,7 +109,7 @@ TEST_F(LocalServicesTest, every_field_of_a_registration_outlives_the_daemon) {
     wanted.spec.needs = 2;
     wanted.spec.policy = "near";
     wanted.spec.is_external = true;
-    wanted.spec.checks.push_back({"script",
+    wanted.spec.checks.push_back({control::CheckType::script,
                                   "own",
                                   "target",
                                   "PUT",
@@ -449,7 +450,7 @@ TEST_F(LocalServicesTest, a_row_of_the_last_release_stays_until_its_instance_cha
 Registration host_check(const std::string& name) {
     return {.spec =
                 control::completed(control::host_check_of(
-                                       {.type = "ttl",
+                                       {.type = control::CheckType::ttl,
                                         .name = name,
                                         .consul = control::ConsulCheck{.first_status = "passing"}}))
                     .value()};

@@ -51,7 +51,10 @@ struct NoteWriterTest : testing::Test {
     }
     void put(const std::string& type, const std::string& id = "web", std::uint64_t port = 80) {
         const control::ServiceSpec spec{
-            .id = id, .name = "web", .port = port, .checks = {{.type = type}}};
+            .id = id,
+            .name = "web",
+            .port = port,
+            .checks = {{.type = control::parse_check_type(type).value()}}};
         ASSERT_TRUE(local.put(moment, {.spec = control::completed(spec).value()}));
     }
     void report(Status status, const std::string& output) {
@@ -109,7 +112,9 @@ TEST_F(NoteWriterTest, a_crash_has_its_reason_and_a_clean_stop_is_none) {
 TEST_F(NoteWriterTest, a_crash_lasts_until_the_program_works_and_a_loop_of_crashes_flaps) {
     const auto run = [&](bool does_work) {
         const control::ServiceSpec spec{
-            .id = "web", .name = "web", .checks = {{.type = "process"}, {.type = "ttl"}}};
+            .id = "web",
+            .name = "web",
+            .checks = {{.type = control::CheckType::process}, {.type = control::CheckType::ttl}}};
         ASSERT_TRUE(local.put(moment, {.spec = control::completed(spec).value()}));
         if (does_work) report(Status::passing, "");
         pass(1s);
@@ -131,7 +136,10 @@ TEST_F(NoteWriterTest, a_crash_lasts_until_the_program_works_and_a_loop_of_crash
 
 TEST_F(NoteWriterTest, a_program_whose_port_is_still_closed_counts_as_starting_for_a_minute) {
     const control::ServiceSpec spec{
-        .id = "web", .name = "web", .port = 80, .checks = {{.type = "process"}, {.type = "tcp"}}};
+        .id = "web",
+        .name = "web",
+        .port = 80,
+        .checks = {{.type = control::CheckType::process}, {.type = control::CheckType::tcp}}};
     ASSERT_TRUE(local.put(moment, {.spec = control::completed(spec).value()}));
     const auto refuse_for = [&](Duration duration) {
         for (const Instant end = moment.now + duration; moment.now < end; pass(100ms)) {

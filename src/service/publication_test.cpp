@@ -92,8 +92,8 @@ control::ServiceSpec large_spec() {
         spec.consul->tags.push_back(std::to_string(count));
         spec.metadata.emplace_back(std::to_string(count), "v");
     }
-    spec.checks = {
-        {.type = "ttl", .consul = control::ConsulCheck{.title = "ready", .notes = "a\nb"}}};
+    spec.checks = {{.type = control::CheckType::ttl,
+                    .consul = control::ConsulCheck{.title = "ready", .notes = "a\nb"}}};
     return control::completed(spec).value();
 }
 

@@ -53,7 +53,8 @@ std::vector<std::pair<std::string, Refusal>> Registry::set_files(
     local_.keep_files(moment, ids);
     for (const control::ServiceSpec& spec : specs) {
         const auto put = [&]() -> Outcome<LocalServices::StoreNumber> {
-            if (std::ranges::count(spec.checks, "process", &control::ServiceCheck::type) > 0) {
+            if (std::ranges::count(spec.checks, control::CheckType::process,
+                                   &control::ServiceCheck::type) > 0) {
                 return refuse(Refusal::Code::forbidden,
                               "a file cannot name the process of a service",
                               "use another check, or 'grapevine service run'", "checks");

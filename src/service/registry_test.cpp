@@ -108,7 +108,8 @@ struct RegistryTest : testing::Test {
     }
     void put(std::uint16_t port, const std::string& check = "") {
         control::ServiceSpec spec{.id = "web", .name = "web", .port = port};
-        if (!check.empty()) spec.checks.push_back({.type = check});
+        if (!check.empty())
+            spec.checks.push_back({.type = control::parse_check_type(check).value()});
         ASSERT_TRUE(registry->local().put(moment, {.spec = control::completed(spec).value()}));
         drain();
     }

@@ -86,8 +86,12 @@ void numbers_fields(auto& coder, Of<control::ServiceCheck> auto& check) {
 }
 
 void check_fields(auto& coder, Of<control::ServiceCheck> auto& check) {
-    for (auto* text : {&check.type, &check.name, &check.target, &check.method})
-        text_field(coder, *text);
+    std::string type_name(to_string(check.type));
+    text_field(coder, type_name);
+    const auto type = control::parse_check_type(type_name);
+    coder.require("check.type", type.has_value());
+    if (type) coder.store(check.type, *type);
+    for (auto* text : {&check.name, &check.target, &check.method}) text_field(coder, *text);
     labels_field(coder, check.headers);
     coder.flag("check.insecure", check.is_certificate_ignored);
     texts_field(coder, check.command);
@@ -258,7 +262,8 @@ void hold_to_limits(StoredServices& stored) {
 
 bool Registration::is_program() const {
     return std::ranges::any_of(spec.checks, [](const control::ServiceCheck& check) {
-        return check.type == "process" || check.type == "connection";
+        return check.type == control::CheckType::process ||
+               check.type == control::CheckType::connection;
     });
 }
 

@@ -51,11 +51,12 @@ json::object member_of(const Call& call, const control::ServiceHost& host) {
 /// All values are texts. `consul info` prints them.
 json::object stats_of(const Call& call, const control::ServiceHost& own) {
     std::map<std::string, std::size_t> counts;
+    std::map<control::CheckType, std::size_t> checks;
     for (const OwnService& service : call.services->list_own()) {
         if (!service.spec.is_host_check) ++counts["services"];
         for (const ServiceCheck& check : service.spec.checks) {
             ++counts["checks"];
-            ++counts[check.type];
+            ++checks[check.type];
         }
     }
     for (const control::ServiceHost& host : call.lookup().hosts()) {
@@ -64,10 +65,11 @@ json::object stats_of(const Call& call, const control::ServiceHost& own) {
     }
     const auto count = [&](const char* name) { return std::to_string(counts[name]); };
     json::object stats;
-    stats["agent"] = object_of({{"check_monitors", count("script")},
-                                {"check_ttls", count("ttl")},
-                                {"checks", count("checks")},
-                                {"services", count("services")}});
+    stats["agent"] =
+        object_of({{"check_monitors", std::to_string(checks[control::CheckType::script])},
+                   {"check_ttls", std::to_string(checks[control::CheckType::ttl])},
+                   {"checks", count("checks")},
+                   {"services", count("services")}});
     stats["build"] =
         object_of({{"prerelease", ""}, {"revision", ""}, {"version", std::string(kConsulVersion)}});
     stats["consul"] = object_of({{"acl", "disabled"},
@@ -145,8 +147,9 @@ Attempt<OwnService> own_service(const Call& call, const std::string& id) {
 
 /// Grapevine has named it: "http", "http-2".
 bool has_default_name(const ServiceCheck& check) {
-    if (check.consul || !check.name.starts_with(check.type)) return false;
-    const std::string_view rest = std::string_view(check.name).substr(check.type.size());
+    const std::string_view type = to_string(check.type);
+    if (check.consul || !check.name.starts_with(type)) return false;
+    const std::string_view rest = std::string_view(check.name).substr(type.size());
     return rest.empty() || (rest.front() == '-' && parse_whole(rest.substr(1)));
 }
 
@@ -171,9 +174,9 @@ json::array own_checks(const Documents& documents, const OwnService& own) {
         listed.output = view.output;
         json::object check = documents.check(listed, service.spec.is_host_check ? nullptr : &row);
         if (is_probe(rule)) {
-            const char* const kind = rule.type == "http"  ? "HTTP"
-                                     : rule.type == "tcp" ? "TCP"
-                                                          : "GRPC";
+            const char* const kind = rule.type == control::CheckType::http  ? "HTTP"
+                                     : rule.type == control::CheckType::tcp ? "TCP"
+                                                                            : "GRPC";
             check["Definition"] = object_of({{kind, rule.target}, {"Method", rule.method}});
         }
         checks.push_back(std::move(check));

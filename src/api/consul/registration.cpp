@@ -24,6 +24,7 @@ enum class Author : std::uint8_t { request, file };
 
 /// Sets type, target and command. Of several kinds Consul runs the first, and so does this.
 void read_kind(Fields& fields, Author author, ServiceCheck& check) {
+    check.type = control::CheckType::ttl;  // Unless a field names something to run.
     if (author == Author::request) {
         fields.forbid({"Args", "ScriptArgs", "Script"},
                       "it runs no programs for clients of its API; define the service in a file of "
@@ -36,21 +37,22 @@ void read_kind(Fields& fields, Author author, ServiceCheck& check) {
         {"H2PING", "H2PingUseTLS", "UDP", "TCPUseTLS", "OSService", "AliasNode", "AliasService"},
         "it has no such check; use HTTP, TCP, GRPC or TTL");
     fields.take("Shell");  // Of Docker's checks only.
-    for (const auto& [field, type] :
-         {std::pair("HTTP", "http"), {"TCP", "tcp"}, {"GRPC", "grpc"}}) {
+    for (const auto& [field, type] : {std::pair("HTTP", control::CheckType::http),
+                                      {"TCP", control::CheckType::tcp},
+                                      {"GRPC", control::CheckType::grpc}}) {
         const std::string target = fields.text(field);
-        if (target.empty() || !check.type.empty()) continue;
+        if (target.empty() || check.type != control::CheckType::ttl) continue;
         check.type = type;
         // For Go an address without a host means this host.
         check.target = target.starts_with(':') ? "127.0.0.1" + target : target;
     }
     for (const std::string_view name : {"Args", "ScriptArgs"}) {
         std::vector<std::string> command = fields.texts(name);
-        if (command.empty() || !check.type.empty()) continue;
-        check.type = "script";
+        if (command.empty() || check.type != control::CheckType::ttl) continue;
+        check.type = control::CheckType::script;
         check.command = std::move(command);
     }
-    check.is_tls = fields.truth("GRPCUseTLS") && check.type == "grpc";
+    check.is_tls = fields.truth("GRPCUseTLS") && check.type == control::CheckType::grpc;
 }
 
 /// Reads all fields but those that name the check and its service.
@@ -82,7 +84,7 @@ Attempt<ServiceCheck> read_check(Fields& fields, Author author, std::string id, 
     fields.take_tenancy();
     GV_TRY_VOID(fields.end());
 
-    const bool is_run = !check.type.empty();
+    const bool is_run = check.type != control::CheckType::ttl;
     if (is_run == (ttl_ms != 0) || is_run == (check.interval_ms == 0)) {
         return refuse(Refusal::Code::invalid, "is not of exactly one kind",
                       "give HTTP, TCP or GRPC with an Interval, or only a TTL", "Check");
@@ -90,11 +92,11 @@ Attempt<ServiceCheck> read_check(Fields& fields, Author author, std::string id, 
     constexpr std::string_view kResults[] = {"passing", "warning", "critical"};
     if (!status.empty()) GV_TRY_VOID(check_choice("Status", status, kResults));
     if (!is_run) {
-        check.type = "ttl";
         check.ttl_ms = ttl_ms;
         check.timeout_ms = 0;
     } else if (check.timeout_ms == 0) {
-        check.timeout_ms = check.type == "script" ? kScriptTimeoutDefaultMs : kTimeoutDefaultMs;
+        check.timeout_ms =
+            check.type == control::CheckType::script ? kScriptTimeoutDefaultMs : kTimeoutDefaultMs;
     }
     return check;
 }

@@ -20,7 +20,7 @@ TEST(ConsulRegistration, takes_any_spelling_and_has_the_defaults_of_consul) {
     EXPECT_EQ(read.spec.consul->warning_weight, 0U);
     const std::string title = "Service 'web' check";
     const std::vector<control::ServiceCheck> checks = {
-        {.type = "http",
+        {.type = control::CheckType::http,
          .name = "service:w1:1",
          .target = "https://localhost/",
          .headers = {{"A", "1, 2"}},
@@ -31,13 +31,13 @@ TEST(ConsulRegistration, takes_any_spelling_and_has_the_defaults_of_consul) {
          .fall = 1,
          .remove_after_ms = 60'000,
          .consul = control::ConsulCheck{.title = title}},
-        {.type = "ttl",
+        {.type = control::CheckType::ttl,
          .name = "service:w1:2",
          .ttl_ms = 90'000,
          .rise = 1,
          .fall = 1,
          .consul = control::ConsulCheck{.title = title, .first_status = "passing"}},
-        {.type = "tcp",
+        {.type = control::CheckType::tcp,
          .name = "c",
          .target = "127.0.0.1:80",
          .interval_ms = 1000,

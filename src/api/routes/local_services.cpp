@@ -21,7 +21,9 @@ using control::ServiceSpec;
 
 void add_fields(BodyFields& from, ServiceCheck& check) {
     from.name("ServiceCheck");
-    from.add("type", check.type, {.one_of = control::kCheckTypes, .example = R"("http")"});
+    std::string type;
+    from.add("type", type, {.one_of = control::kCheckTypes, .example = R"("http")"});
+    from.set(check.type, control::parse_check_type(type));
     from.add_optional("name", check.name, {"Unique in the service. Default: the type."});
     from.add_optional("target", check.target,
                       {"http: a path or URL. tcp: a port, or an address with a port; default: the "
@@ -141,7 +143,7 @@ void add_fields(AnswerFields& to, const ServiceCheck& check) {
     to.name("ServiceCheckView",
             "The values of headers, the arguments of a script, and the password and query of a "
             "URL are shown as ***. Administrators of its host and its registrant see them.");
-    to.add("type", check.type, {.one_of = control::kCheckTypes});
+    to.add("type", to_string(check.type), {.one_of = control::kCheckTypes});
     to.add("name", check.name);
     to.add_optional("target", check.target);
     to.add_optional("method", check.method);
@@ -274,7 +276,7 @@ void handle_import_service(Service& service, const CallPointer& call) {
         return call->refuse(Refusal{Refusal::Code::invalid, read.error().text,
                                     "change it in Consul, or register it again", "registration"});
     }
-    if (body->has_tcp) read->spec.checks.push_back({.type = "tcp"});
+    if (body->has_tcp) read->spec.checks.push_back({.type = control::CheckType::tcp});
     const auto services = services_of(service, *call);
     if (!services) return;
     if (body->is_dry_run) return answer(call)(services->check_put(read->spec, registrar_of(*call)));

@@ -175,8 +175,9 @@ Outcome<std::shared_ptr<RegistrationPart>> read_registration(Service& service, c
         spec.id = spec.port == 0 ? spec.name : fmt::format("{}-{}", spec.name, spec.port);
     }
     if (!session->holds(spec.id)) spec.id = part->services->id_for_program(spec);
-    spec.checks.push_back({.type = "connection"});
-    spec.checks.push_back({.type = "ttl", .name = kApplicationCheck, .ttl_ms = kApplicationTtlMs});
+    spec.checks.push_back({.type = control::CheckType::connection});
+    spec.checks.push_back(
+        {.type = control::CheckType::ttl, .name = kApplicationCheck, .ttl_ms = kApplicationTtlMs});
     return part;
 }
 

@@ -98,7 +98,7 @@ public:
         control::OwnService service;
         service.spec.id = "web-1";
         service.spec.name = "web";
-        service.spec.checks = {{.type = "http", .name = "http", .target = "/"}};
+        service.spec.checks = {{.type = control::CheckType::http, .name = "http", .target = "/"}};
         service.status = control::ServiceStatus::passing;
         service.origin = "api";
         service.checks = {{service.spec.checks.front(),

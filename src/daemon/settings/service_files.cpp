@@ -89,7 +89,7 @@ Outcome<std::set<std::string>> convert_durations(toml::table& root, std::string_
     return made;
 }
 
-bool has_check(const ServiceFile& file, std::string_view type) {
+bool has_check(const ServiceFile& file, control::CheckType type) {
     return std::ranges::any_of(file.specs, [&](const control::ServiceSpec& spec) {
         return std::ranges::count(spec.checks, type, &control::ServiceCheck::type) > 0;
     });
@@ -122,7 +122,7 @@ bool is_safe(const std::string& path) {
 Outcome<ServiceFile> read_one(const std::string& path) {
     const std::string text = GV_TRY(read_drop_in_file(path, kFileBytesMax));
     ServiceFile file = GV_TRY(parse_service_file(text, path));
-    if (!has_check(file, "script") || is_safe(path)) return file;
+    if (!has_check(file, control::CheckType::script) || is_safe(path)) return file;
     return refuse_file(path, "checks",
                        "other users can change this file, so its program is not run",
                        fmt::format("chown root {} && chmod go-w {}", path, path));
@@ -343,7 +343,7 @@ bool ServiceFile::is_for(const std::string& overlay) const {
 Outcome<ServiceFile> parse_service_file(std::string_view text, std::string_view path) {
     ServiceFile file = GV_TRY(has_ending(path, ".json") ? parse_consul_file(text, path)
                                                         : parse_toml_file(text, path));
-    if (has_check(file, "process")) {
+    if (has_check(file, control::CheckType::process)) {
         return refuse_file(path, "checks", "a file cannot name the process of a service",
                            "use another check, or 'grapevine service run'");
     }
