@@ -81,7 +81,7 @@ void Registrar::update_conditions() {
     decltype(conditions_) found;
     const auto add = [&](const std::string& container, const Refusal& why) {
         const std::string label = why.field.empty() ? "" : fmt::format(", label {}", why.field);
-        found[{"container_failing", container}] = {
+        found[{control::ConditionKind::container_failing, container}] = {
             .message = fmt::format("container '{}'{}: {}", container, label, why.message),
             .cure = why.cure};
     };
@@ -94,18 +94,19 @@ void Registrar::update_conditions() {
              .cure = "rename the container, or deregister that instance"});
     }
     if (const auto& why = wanted_.engine_problem) {
-        found[{"container_engine_failing", engine_}] = {
+        found[{control::ConditionKind::container_engine_failing, engine_}] = {
             .message = fmt::format("cannot follow the container engine: {}", why->message),
             .cure = why->cure};
     }
     if (found == conditions_) return;
     for (const auto& [key, why] : found) {
         if (conditions_.contains(key) && conditions_.at(key) == why) continue;
-        outbox_.push(Line{fmt::format("{}: {}", key.first, describe(why)), true});
+        outbox_.push(Line{fmt::format("{}: {}", rule_of(key.first).name, describe(why)), true});
     }
     for (const auto& [key, why] : conditions_) {
         if (!found.contains(key))
-            outbox_.push(Line{fmt::format("{} ({}) has ended", key.first, key.second)});
+            outbox_.push(
+                Line{fmt::format("{} ({}) has ended", rule_of(key.first).name, key.second)});
     }
     conditions_ = std::move(found);
     conditions_at_ = {};
@@ -166,7 +167,7 @@ Registrar::Request Registrar::request_for(const Task& task) const {
     json::array list;
     for (const auto& [key, why] : conditions_) {
         if (list.size() == control::kReportedConditionsMax) break;
-        list.push_back(json::object{{"name", key.first},
+        list.push_back(json::object{{"name", rule_of(key.first).name},
                                     {"subject", reportable(key.second)},
                                     {"text", reportable(why.message)},
                                     {"cure", reportable(why.cure)}});

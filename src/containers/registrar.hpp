@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "containers/inventory.hpp"
+#include "control/conditions.hpp"
 
 namespace grapevine::containers {
 
@@ -83,7 +84,7 @@ private:
     std::map<std::string, Refusal> refused_;  ///< By the id of the instance.
     std::set<std::string> postponed_;         ///< Refused in this round.
     /// By name and subject.
-    std::map<std::pair<std::string, std::string>, Refusal> conditions_;
+    std::map<std::pair<control::ConditionKind, std::string>, Refusal> conditions_;
     std::optional<Task> running_;
     Outbox<Action> outbox_;
     std::optional<Instant> listed_at_;  ///< Nothing: `held_` may be wrong.

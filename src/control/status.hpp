@@ -8,13 +8,10 @@
 #include <vector>
 
 #include "base/error.hpp"
+#include "control/severity.hpp"
 
 // What is wrong in an overlay, and what has happened there. Times are milliseconds since 1970.
 namespace grapevine::control {
-
-/// The numbers are stored.
-enum class Severity : std::uint8_t { info, warning, error };
-inline constexpr std::array<std::string_view, 3> kSeverityNames = {"info", "warning", "error"};
 
 enum class ProblemKind : std::uint8_t {
     member_dead,
@@ -82,9 +79,6 @@ inline constexpr std::array<std::string_view, 20> kHistoryEventNames = {
 inline constexpr std::array<std::string_view, 7> kHistoryKindNames = {
     "member", "instance", "condition", "drain", "reconfiguration", "away", "failover"};
 
-[[nodiscard]] constexpr std::string_view to_string(Severity severity) {
-    return kSeverityNames.at(static_cast<std::size_t>(severity));
-}
 [[nodiscard]] constexpr std::string_view to_string(ProblemKind kind) {
     return kProblemKindNames.at(static_cast<std::size_t>(kind));
 }

@@ -103,13 +103,15 @@ void XdsListener::add_counters(Host::Counters& counters) const {
 void XdsListener::add_conditions(std::vector<control::Condition>& found) const {
     server_.add_conditions(found);
     if (sockets_->has_most_calls()) {
-        found.push_back({"xds_limit_reached", "streams", "error",
+        found.push_back({control::ConditionKind::xds_limit_reached,
+                         {.item = "streams"},
                          "gRPC clients have opened the most streams, so further names fail",
                          fmt::format("use at most {} names in one process, and {} in all together",
                                      runtime::kGrpcCallsMax, runtime::kGrpcAllCallsMax)});
     }
     if (!sockets_->is_full()) return;
-    found.push_back({"xds_limit_reached", "connections", "error",
+    found.push_back({control::ConditionKind::xds_limit_reached,
+                     {.item = "connections"},
                      fmt::format("all {} connections of xDS are taken, so further clients fail",
                                  sockets_->connections()),
                      "raise xds.connections_max and the limit of open files, and restart the "

@@ -32,14 +32,16 @@ std::vector<control::Condition> map_conditions(const std::string& overlay,
                                                const protocol::SharedMap& map) {
     std::vector<control::Condition> found;
     if (map.returned().count() > 0) {
-        found.push_back({"keys_returned", overlay, "warning",
+        found.push_back({control::ConditionKind::keys_returned,
+                         {overlay},
                          "a host that was away has brought keys that may have been deleted: " +
                              names_of(map.returned()),
                          "delete each key, or write it again to keep it; the log of this host "
                          "names all of them"});
     }
     if (map.damaged().count() > 0) {
-        found.push_back({"keys_damaged", overlay, "error",
+        found.push_back({control::ConditionKind::keys_damaged,
+                         {overlay},
                          "keys are damaged on this disk, and no other host has sent them: " +
                              names_of(map.damaged()),
                          "check the disk; then start a host that has these keys, load a dump, or "

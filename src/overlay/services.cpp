@@ -89,16 +89,15 @@ std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant
     const protocol::Node& node = overlay.node();
     const protocol::Clocks& clocks = node.clocks();
     std::vector<control::Condition> found;
-    const auto add = [&](const char* name, const char* severity, std::string text,
-                         const char* cure) {
-        found.push_back({name, overlay.settings().name, severity, std::move(text), cure});
+    const auto add = [&](control::ConditionKind kind, std::string text, const char* cure) {
+        found.push_back({kind, {overlay.settings().name}, std::move(text), cure});
     };
     const auto name_of = [&](MemberId id) {
         const protocol::Member* const member = node.membership().find(id);
         return member != nullptr ? member->record->name : control::id_text(id);
     };
     if (clocks.correction_ms() != 0) {
-        add("clock_wrong", "warning",
+        add(control::ConditionKind::clock_wrong,
             fmt::format(
                 "the clock of this host is {} the other members; the daemon uses their time",
                 distance_text(-clocks.correction_ms())),
@@ -106,7 +105,7 @@ std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant
     }
     if (!clocks.differing().empty()) {
         const auto& [member, offset_ms] = *clocks.differing().begin();
-        add("clock_differs", "warning",
+        add(control::ConditionKind::clock_differs,
             fmt::format("the clock of '{}' is {} the time here", name_of(member),
                         distance_text(offset_ms - clocks.correction_ms())),
             kSetClock);
@@ -117,7 +116,7 @@ std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant
         return member == nullptr || !member->is_present();
     });
     if (!members.empty()) {
-        add("writes_refused", "error",
+        add(control::ConditionKind::writes_refused,
             fmt::format("changes of services and of the shared map from '{}' are refused, because "
                         "they are dated ahead",
                         name_of(members.front())),
@@ -125,7 +124,7 @@ std::vector<control::Condition> clock_conditions(const Overlay& overlay, Instant
     }
     if (const auto date = node.state().wipe_ahead()) {
         const auto now_ms = static_cast<std::int64_t>(node.moment(now).unix_ms);
-        add("wipe_ahead", "error",
+        add(control::ConditionKind::wipe_ahead,
             fmt::format("a wipe of the shared map is dated {} the time here, so its keys cannot be "
                         "written",
                         distance_text(protocol::wall_of(*date).unix_ms - now_ms)),

@@ -96,7 +96,7 @@ private:
         if (waits_since_ == kNever) return;
         const std::string done = done_anywhere();
         if (done == fingerprint_) {
-            context_.reports.clear("handler_failing", spec_.id);
+            context_.reports.clear(control::ConditionKind::handler_failing, spec_.id);
             return accept();
         }
         // Another host is at work, though it is not up to date yet.
@@ -135,7 +135,7 @@ private:
             compared_lists(spec_.reads, handled_) == compared_lists(spec_.reads, present_);
         if (!is_start_owed_ && (handled_.is_null() || is_same)) {
             if (is_same && !spec_.is_serf) {
-                context_.reports.clear("handler_failing", spec_.id);
+                context_.reports.clear(control::ConditionKind::handler_failing, spec_.id);
             }
             accept();
             return false;

@@ -91,7 +91,7 @@ private:
             ++batch_;
         }
         if (batch_ > 0) {
-            context_.reports.clear("handler_failing", spec_.id);
+            context_.reports.clear(control::ConditionKind::handler_failing, spec_.id);
             return accept();
         }
         if (!is_due() || !is_ours(waiting_.front().since)) return;

@@ -229,14 +229,14 @@ void Feed::settle() {
     stage_ = Stage::settled;
     if (wants_problems_) problems_.advance(context_);
     failure_.reset();
-    context_.reports.clear("render_waiting", "daemon");
+    context_.reports.clear(control::ConditionKind::render_waiting, "daemon");
 }
 
 std::vector<Change> Feed::advance() {
     Moment& moment = context_.moment;
     if (const auto stepped = step(); !stepped) {
         failure_ = stepped.error();
-        context_.reports.raise("render_waiting", "daemon", *failure_);
+        context_.reports.raise(control::ConditionKind::render_waiting, "daemon", *failure_);
         stream_.reset();
         reading_.reset();
         choices_.reset();

@@ -37,7 +37,8 @@ Group::Group(Context& context, const GroupSpec& spec, Feed& feed, const json::va
     feed.want(reads_);
     if (context.options.show) return;
     if (const auto restored = installer_.restore(); !restored) {
-        context.reports.raise("template_failing", spec.name, restored.error());
+        context.reports.raise(control::ConditionKind::template_failing, spec.name,
+                              restored.error());
     }
     if (spec.turns.empty() || context.options.is_once) return;
     feed.want_keys(turn_.emplace(context, spec).prefix());
@@ -196,9 +197,10 @@ void Group::report_success() {
 
 void Group::report_omissions() {
     const std::optional<Refusal> summary = omissions_.summary();
-    if (!summary) return context_.reports.clear("template_incomplete", spec_.name);
+    if (!summary)
+        return context_.reports.clear(control::ConditionKind::template_incomplete, spec_.name);
     if (context_.options.show_omission) return context_.options.show_omission(*summary);
-    context_.reports.raise("template_incomplete", spec_.name, *summary);
+    context_.reports.raise(control::ConditionKind::template_incomplete, spec_.name, *summary);
 }
 
 void Group::finish(Outcome<void> outcome) {
@@ -207,15 +209,17 @@ void Group::finish(Outcome<void> outcome) {
         if (outcome) slots_ = planned_slots_;
     }
     Reports& reports = context_.reports;
-    if (outcome || is_held_) reports.clear("template_failing", spec_.name);
-    if (!is_held_) reports.clear("template_held", spec_.name);
+    if (outcome || is_held_) reports.clear(control::ConditionKind::template_failing, spec_.name);
+    if (!is_held_) reports.clear(control::ConditionKind::template_held, spec_.name);
     if (outcome) {
         report_omissions();
         pace_.note_success();
         pace_.note_done();
         causes_.forget_taken();
     } else {
-        reports.raise(is_held_ ? "template_held" : "template_failing", spec_.name, outcome.error());
+        reports.raise(is_held_ ? control::ConditionKind::template_held
+                               : control::ConditionKind::template_failing,
+                      spec_.name, outcome.error());
         if (is_short_) pace_.note_done(fmt::format("{}: {}", spec_.name, outcome.error().message));
         if (!is_short_) pace_.note_failure(context_.moment.now);
     }

@@ -65,7 +65,7 @@ void Handler::take_result(Outcome<std::string> result) {
     job_.reset();
     if (result) {
         context_.system.inform(fmt::format("{}: the handler ran", spec_.id));
-        context_.reports.clear("handler_failing", spec_.id);
+        context_.reports.clear(control::ConditionKind::handler_failing, spec_.id);
         pace_.note_success();
     } else {
         fail(result.error());
@@ -87,11 +87,12 @@ std::optional<json::object> Handler::lists() {
     auto found = lists_of(context_, spec_.reads, no_slots);
     is_held_ = !found && found.error().code == Refusal::Code::conflict;
     if (found) {
-        context_.reports.clear("handler_held", spec_.id);
+        context_.reports.clear(control::ConditionKind::handler_held, spec_.id);
         return *std::move(found);
     }
     const bool is_soon = found.error().code == Refusal::Code::busy;
-    if (!is_soon) context_.reports.raise("handler_held", spec_.id, found.error());
+    if (!is_soon)
+        context_.reports.raise(control::ConditionKind::handler_held, spec_.id, found.error());
     const Instant again = context_.moment.now + (is_soon ? kModelRetry : back_off(1));
     pace_.clear();
     if (is_held_) pace_.note_done(fmt::format("{}: {}", spec_.id, found.error().message));
@@ -114,7 +115,7 @@ bool Handler::is_due() {
 }
 
 void Handler::fail(const Refusal& why) {
-    context_.reports.raise("handler_failing", spec_.id, why);
+    context_.reports.raise(control::ConditionKind::handler_failing, spec_.id, why);
 }
 
 std::string Handler::saved_name() const {

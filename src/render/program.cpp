@@ -34,7 +34,7 @@ void Program::note_end(Context& context, int code, const Refusal& why) {
         return;
     }
     if (!restarted_) restarted_ = std::unexpected(why);
-    context.reports.raise("program_failing", "exec", why);
+    context.reports.raise(control::ConditionKind::program_failing, "exec", why);
     start_at_ = context.moment.now + back_off(++failures_);
     context.moment.wake_at(context.moment.now);
 }
@@ -72,7 +72,7 @@ void Program::advance(Context& context) {
     }
     if (failures_ > 0 && moment.has_come(start_at_ + kProgramSteady)) {
         failures_ = 0;
-        context.reports.clear("program_failing", "exec");
+        context.reports.clear(control::ConditionKind::program_failing, "exec");
     }
 }
 

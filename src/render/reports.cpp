@@ -32,7 +32,8 @@ bool has_same_subject(const Request& one, const Request& other) {
 Reports::Reports(System& system, std::string reporter,
                  const std::map<std::string, Refusal>& bad_files)
     : system_(system), reporter_(std::move(reporter)) {
-    for (const auto& [name, why] : bad_files) raise("render_file_failing", reportable(name), why);
+    for (const auto& [name, why] : bad_files)
+        raise(control::ConditionKind::render_file_failing, reportable(name), why);
 }
 
 void Reports::put(const std::string& key, const std::string& value, Duration lifetime) {
@@ -65,23 +66,24 @@ void Reports::send(Request request) {
     waiting_.push_back(std::move(request));
 }
 
-void Reports::raise(const std::string& name, const std::string& subject, const Refusal& why) {
-    Refusal& known = conditions_[{name, subject}];
+void Reports::raise(control::ConditionKind kind, const std::string& subject, const Refusal& why) {
+    Refusal& known = conditions_[{kind, subject}];
     if (known == why) return;
     known = why;
-    system_.warn(fmt::format("{} ({}): {}", name, subject, describe(why)));
+    system_.warn(fmt::format("{} ({}): {}", rule_of(kind).name, subject, describe(why)));
     report_at_ = {};
 }
 
-void Reports::clear(const std::string& name, const std::string& subject) {
-    if (conditions_.empty() || conditions_.erase({name, subject}) == 0) return;
-    system_.inform(fmt::format("{} ({}) has ended", name, subject));
+void Reports::clear(control::ConditionKind kind, const std::string& subject) {
+    if (conditions_.empty() || conditions_.erase({kind, subject}) == 0) return;
+    system_.inform(fmt::format("{} ({}) has ended", rule_of(kind).name, subject));
     report_at_ = {};
 }
 
 void Reports::watch_for_loop(Moment& moment, const Pace& pace, const std::string& subject) {
-    if (moment.has_come(pace.loops_until())) return clear("render_loop", subject);
-    raise("render_loop", subject,
+    if (moment.has_come(pace.loops_until()))
+        return clear(control::ConditionKind::render_loop, subject);
+    raise(control::ConditionKind::render_loop, subject,
           {.message = "it runs again and again, and is slowed down",
            .cure = "see whether its command writes the keys or records that it reads"});
 }
@@ -90,7 +92,7 @@ void Reports::send_conditions() {
     json::array list;
     for (const auto& [key, why] : conditions_) {
         if (list.size() == control::kReportedConditionsMax) break;
-        list.push_back(json::object{{"name", key.first},
+        list.push_back(json::object{{"name", rule_of(key.first).name},
                                     {"subject", key.second},
                                     {"text", reportable(why.message)},
                                     {"cure", reportable(why.cure)}});

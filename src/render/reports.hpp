@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "control/conditions.hpp"
 #include "render/pace.hpp"
 #include "render/system.hpp"
 
@@ -28,9 +29,9 @@ public:
     void announce(const std::string& topic, const json::value& self, std::string_view action,
                   std::string_view cause);
 
-    /// `name`: one of control::kReportedConditions. Logs what is new.
-    void raise(const std::string& name, const std::string& subject, const Refusal& why);
-    void clear(const std::string& name, const std::string& subject);
+    /// `kind` has the scope `client`. Logs what is new.
+    void raise(control::ConditionKind kind, const std::string& subject, const Refusal& why);
+    void clear(control::ConditionKind kind, const std::string& subject);
     void watch_for_loop(Moment& moment, const Pace& pace, const std::string& subject);
 
     void advance(Moment& moment);
@@ -44,7 +45,7 @@ private:
 
     System& system_;
     std::string reporter_;
-    std::map<std::pair<std::string, std::string>, Refusal> conditions_;
+    std::map<std::pair<control::ConditionKind, std::string>, Refusal> conditions_;
     Instant report_at_{};  ///< The first report ends those of an earlier run.
     std::list<Request> waiting_;
     Request sent_;

@@ -47,7 +47,7 @@ void Turn::enter(Stage stage) {
     context_.moment.wake_at(renew_at_);
     if (stage != Stage::none) return;
     context_.reports.erase(key_);
-    context_.reports.clear("turn_blocked", spec_.name);
+    context_.reports.clear(control::ConditionKind::turn_blocked, spec_.name);
 }
 
 void Turn::resume() {
@@ -88,7 +88,7 @@ void Turn::advance() {
         if (is_healthy() || GV_NAIVE(skip_health)) return enter(Stage::none);
         if (moment.has_come(paused + kTurnPatience)) {
             context_.reports.raise(
-                "turn_blocked", spec_.name,
+                control::ConditionKind::turn_blocked, spec_.name,
                 {.message = fmt::format("'{}' is not available here, so other hosts keep their "
                                         "old files",
                                         spec_.turns),

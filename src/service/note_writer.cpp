@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fmt/core.h>
+#include <tuple>
 
 #include "base/containers/most_frequent.hpp"
 #include "control/reported_conditions.hpp"
@@ -111,7 +112,8 @@ void NoteWriter::set_conditions(Instant now, const std::vector<control::Conditio
     }
     const bool is_starting = adopted_at_ && now < *adopted_at_ + kRediscovery;
     std::erase_if(ages_, [&](const auto& entry) {
-        const control::Condition key{entry.first.first, entry.first.second, {}, {}, {}};
+        control::Condition key;
+        std::tie(key.name, key.subject) = entry.first;
         return find_like(present_, key) == nullptr && !(is_starting && entry.second.adopted_ms);
     });
     if (!adopted_at_) return;
@@ -139,10 +141,8 @@ std::vector<control::Condition> NoteWriter::conditions() const {
 
 std::vector<control::Condition> NoteWriter::publishable() const {
     std::vector<control::Condition> wanted = conditions();
-    // These would reach the others only when they have ended.
     std::erase_if(wanted, [](const control::Condition& each) {
-        return each.name == "alone" || each.name == "overlay_failed" ||
-               each.name == "overlay_stopped";
+        return each.audience() != control::ConditionAudience::all_hosts;
     });
     if (wanted.size() <= kBulletinConditionsMax) return wanted;
     const std::string more =

@@ -12,7 +12,7 @@ constexpr MemberId kSelf(1);
 constexpr std::int64_t kStartMs = 1'800'000'000'000;
 
 control::Condition condition(const std::string& text, const std::string& subject = "") {
-    return {"template_failing", subject, "error", text, "correct it"};
+    return {control::ConditionKind::template_failing, {.item = subject}, text, "correct it"};
 }
 
 struct NoteWriterTest : testing::Test {
@@ -229,10 +229,10 @@ TEST_F(NoteWriterTest, one_condition_or_dismissal_beyond_the_limit_is_counted_or
 TEST_F(NoteWriterTest, many_conditions_of_one_name_do_not_hide_another) {
     for (std::size_t index = 0; index < kBulletinConditionsMax; ++index)
         conditions.push_back(condition("bad", std::to_string(index)));
-    conditions.push_back({"rare", "", "error", "text", ""});
+    conditions.push_back({control::ConditionKind::map_full, {}, "text", ""});
     pass(1s);
     EXPECT_EQ(bulletin().conditions.size(), kBulletinConditionsMax);
-    EXPECT_EQ(bulletin().conditions.back().name, "rare");
+    EXPECT_EQ(bulletin().conditions.back().name, "map_full");
 }
 
 // Every publication reaches every host, so the sum of all hosts is what each one receives.
@@ -280,11 +280,19 @@ TEST(Bulletins, a_field_or_a_sum_above_its_limit_is_not_encoded) {
     const std::string id(kServiceTextBytesMax, 'i');
     const std::string text(1024, 't');
     bulletin.dismissals.assign(kDismissalsMax, {kSelf, id, kStartMs});
-    bulletin.conditions.assign(kBulletinConditionsMax,
-                               {"container_engine_failing", id, "error", text, text, kStartMs});
+    bulletin.conditions.assign(
+        kBulletinConditionsMax,
+        {control::ConditionKind::container_engine_failing, {.item = id}, text, text, kStartMs});
     EXPECT_TRUE(encode(bulletin));
     for (control::Condition& condition : bulletin.conditions) condition.name = id;
     EXPECT_FALSE(encode(bulletin));
+}
+
+TEST(Bulletin, a_condition_of_a_later_release_keeps_its_name_and_severity) {
+    Bulletin sent{.conditions = {condition("known"), condition("new")}};
+    sent.conditions[1].kind = control::ConditionKind::unknown;
+    sent.conditions[1].name = "fan_failing";
+    EXPECT_EQ(decode_bulletin(encode(sent).value()).value(), sent);
 }
 
 }  // namespace

@@ -39,17 +39,19 @@ void fields(auto& coder, Of<InstanceNote> auto& note) {
 
 void fields(auto& coder, Of<Bulletin> auto& bulletin) {
     coder.constant("bulletin.format", kNotesFormat);
-    coder.long_list("bulletin.conditions", bulletin.conditions, kBulletinConditionsMax,
-                    [&](auto& condition) {
-                        coder.sized("condition.name", condition.name, kServiceTextBytesMax);
-                        coder.sized("condition.subject", condition.subject, kServiceTextBytesMax);
-                        bool is_error = condition.severity == "error";
-                        coder.flag("condition.is_error", is_error);
-                        coder.store(condition.severity, is_error ? "error" : "warning");
-                        for (auto* text : {&condition.text, &condition.cure})
-                            coder.sized("condition.text", *text, control::kConditionTextBytesMax);
-                        time_field(coder, condition.since_ms);
-                    });
+    coder.long_list(
+        "bulletin.conditions", bulletin.conditions, kBulletinConditionsMax, [&](auto& condition) {
+            coder.sized("condition.name", condition.name, kServiceTextBytesMax);
+            coder.store(condition.kind, control::condition_kind_of(condition.name));
+            coder.sized("condition.subject", condition.subject, kServiceTextBytesMax);
+            bool is_error = condition.severity == control::Severity::error;
+            coder.flag("condition.is_error", is_error);
+            coder.store(condition.severity,
+                        is_error ? control::Severity::error : control::Severity::warning);
+            for (auto* text : {&condition.text, &condition.cure})
+                coder.sized("condition.text", *text, control::kConditionTextBytesMax);
+            time_field(coder, condition.since_ms);
+        });
     bool is_drained = bulletin.drain.has_value();
     coder.flag("bulletin.is_drained", is_drained);
     if (is_drained) {

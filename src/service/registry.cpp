@@ -171,34 +171,40 @@ std::optional<Outcome<void>> Registry::publication_of(std::uint64_t version) con
 
 void Registry::add_conditions(Instant now, std::vector<control::Condition>& found) const {
     if (const auto& drain = local_.host_drain()) {
-        found.push_back({"host_in_maintenance", overlay_, "warning",
+        found.push_back({control::ConditionKind::host_in_maintenance,
+                         {overlay_},
                          "an operator has taken all services of this host out: " + drain->reason,
                          "grapevine service restore"});
     }
     if (const auto& failure = publisher_.failure(); failure && follower_.is_loaded()) {
         found.push_back(
-            {"services_unpublished", overlay_, "error",
+            {control::ConditionKind::services_unpublished,
+             {overlay_},
              "other hosts do not see the services of this host as they are: " + failure->message,
              failure->cure});
     } else if (unencoded_) {
-        found.push_back({"services_unpublished", overlay_, "error",
+        found.push_back({control::ConditionKind::services_unpublished,
+                         {overlay_},
                          "other hosts see an earlier state of this host: " + describe(*unencoded_),
                          "shorten or remove what is named here"});
     }
     for (const auto& [name, policy] : selector_.unmatched()) {
-        found.push_back({"policy_unmatched", overlay_ + "/" + name, "error",
+        found.push_back({control::ConditionKind::policy_unmatched,
+                         {overlay_, name},
                          fmt::format("lookups are empty, because no instance fits the policy {}",
                                      to_string(policy)),
                          "correct its zones or tags; see: grapevine service show " + name});
     }
     for (const std::string& id : damaged_) {
-        found.push_back({"service_damaged", overlay_ + "/" + id, "error",
+        found.push_back({control::ConditionKind::service_damaged,
+                         {overlay_, id},
                          "what was stored about this service is damaged, so it is not registered",
                          "register it again; deregister it then if it is no longer needed"});
     }
     for (const std::string& id : surplus_) {
         found.push_back(
-            {"service_damaged", overlay_ + "/" + id, "error",
+            {control::ConditionKind::service_damaged,
+             {overlay_, id},
              fmt::format("more than {} services are stored, so this one is not registered",
                          kServicesMax),
              "deregister others, then register it again or restart the daemon"});
@@ -214,8 +220,10 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
             std::ranges::find(own.checks, Status::critical, &control::CheckView::status);
         if (check != own.checks.end())
             text += fmt::format(": {}", check->output.substr(0, check->output.find('\n')));
-        found.push_back({own.spec.is_host_check ? "host_check_failing" : "service_failing",
-                         overlay_ + "/" + own.spec.id, "warning", std::move(text),
+        found.push_back({own.spec.is_host_check ? control::ConditionKind::host_check_failing
+                                                : control::ConditionKind::service_failing,
+                         {overlay_, own.spec.id},
+                         std::move(text),
                          fmt::format("grapevine service check {}", own.spec.id)});
     }
 }

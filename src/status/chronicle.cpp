@@ -212,8 +212,7 @@ void Chronicle::compare_bulletin(const Turn& turn) {
         record(turn, key,
                {.at_ms = std::max(condition.since_ms, turn.subjects[key].at_ms),
                 .event = Event::began,
-                .severity = condition.severity == "error" ? control::Severity::error
-                                                          : control::Severity::warning,
+                .severity = condition.severity,
                 .name = condition.name,
                 .text = headline_of(condition, host.name),
                 .reason = condition.text});
@@ -229,8 +228,9 @@ void Chronicle::end_absent(const Turn& turn) {
         const std::string name = key.substr(1);
         if (subject.event == Event::began && host.is_present() && !conditions.contains(key)) {
             const std::size_t blank = name.find(' ');
-            const control::Condition ended{
-                name.substr(0, blank), name.substr(blank + 1), {}, {}, {}};
+            control::Condition ended;
+            ended.name = name.substr(0, blank);
+            ended.subject = name.substr(blank + 1);
             record(turn, key,
                    {.event = Event::ended,
                     .name = ended.name,

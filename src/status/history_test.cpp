@@ -68,7 +68,7 @@ TEST_F(HistoryTest, what_works_at_the_start_and_states_that_pass_are_not_recorde
 
 TEST_F(HistoryTest, a_restart_repeats_nothing_and_finds_what_has_changed_meanwhile) {
     set(InstanceState::crashed);
-    host.bulletin.conditions = {{"disk_failing", "", "error", "full", "", now_ms + 1}};
+    host.bulletin.conditions = {{control::ConditionKind::disk_failing, {}, "full", "", now_ms + 1}};
     look();
     save();
     const auto before = entries();

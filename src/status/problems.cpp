@@ -283,11 +283,14 @@ void add_conditions(const Overview& overview, std::vector<ProblemView>& problems
                 {host.name, control::id_text(host.id), "", condition.text, condition.since_ms});
         }
     }
+    const auto key_for = [](control::ConditionKind kind) {
+        return std::pair(std::string(rule_of(kind).name), std::string());
+    };
     if (std::ranges::count(problems, ProblemKind::isolated, &ProblemView::kind) > 0)
-        groups.erase({"alone", ""});
+        groups.erase(key_for(control::ConditionKind::alone));
     std::vector<Consequence> of_wrong_clock;
-    if (const auto others = groups.find({"clock_differs", ""});
-        others != groups.end() && groups.contains({"clock_wrong", ""})) {
+    if (const auto others = groups.find(key_for(control::ConditionKind::clock_differs));
+        others != groups.end() && groups.contains(key_for(control::ConditionKind::clock_wrong))) {
         of_wrong_clock.push_back(
             {headline_of(*others->second.oldest, where_of(others->second.details))});
         groups.erase(others);
@@ -296,15 +299,15 @@ void add_conditions(const Overview& overview, std::vector<ProblemView>& problems
         const control::Condition& condition = *group.oldest;
         const std::string subject = condition.subject.empty() ? "" : ":" + condition.subject;
         std::string text = headline_of(condition, where_of(group.details));
-        problems.push_back(
-            {.id = "condition:" + condition.name + subject,
-             .kind = ProblemKind::condition,
-             .severity = condition.severity == "error" ? Severity::error : Severity::warning,
-             .text = std::move(text),
-             .cure = condition.cure,
-             .condition = condition.name,
-             .details = std::move(group.details)});
-        if (condition.name == "clock_wrong") problems.back().consequences = of_wrong_clock;
+        problems.push_back({.id = "condition:" + condition.name + subject,
+                            .kind = ProblemKind::condition,
+                            .severity = condition.severity,
+                            .text = std::move(text),
+                            .cure = condition.cure,
+                            .condition = condition.name,
+                            .details = std::move(group.details)});
+        if (condition.kind == control::ConditionKind::clock_wrong)
+            problems.back().consequences = of_wrong_clock;
     }
 }
 

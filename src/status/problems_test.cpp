@@ -122,7 +122,10 @@ TEST_F(ProblemsTest, a_service_that_needs_more_is_short_unless_the_others_are_dr
 
 TEST_F(ProblemsTest, a_thousand_hosts_with_one_condition_are_one_problem_with_the_oldest_details) {
     for (std::uint64_t number = 1; number <= 1000; ++number) {
-        host(number).bulletin.conditions = {{"disk_failing", "", "error", "full", "free it",
+        host(number).bulletin.conditions = {{control::ConditionKind::disk_failing,
+                                             {},
+                                             "full",
+                                             "free it",
                                              2000 - static_cast<std::int64_t>(number)}};
     }
     ASSERT_EQ(texts(), Texts{"disk_failing on 1000 hosts"});
@@ -142,9 +145,9 @@ TEST_F(ProblemsTest, one_consequence_more_than_the_limit_is_counted) {
 }
 
 TEST_F(ProblemsTest, the_conditions_of_a_dead_host_are_not_listed_and_a_wrong_clock_is_one_cause) {
-    host(1).bulletin.conditions = {{"clock_differs", "", "warning", "", ""}};
-    host(2).bulletin.conditions = {{"clock_wrong", "", "warning", "", ""}};
-    host(3).bulletin.conditions = {{"map_full", "", "error", "", ""}};
+    host(1).bulletin.conditions = {{control::ConditionKind::clock_differs, {}, "", ""}};
+    host(2).bulletin.conditions = {{control::ConditionKind::clock_wrong, {}, "", ""}};
+    host(3).bulletin.conditions = {{control::ConditionKind::map_full, {}, "", ""}};
     set(3, Presence::dead);
     EXPECT_EQ(texts(), (Texts{"clock_wrong on h2", "- clock_differs on h1", "h3 is dead"}));
 }

@@ -126,9 +126,9 @@ void Watch::follow_dismissals(service::Moment moment) {
 
 void Watch::add_conditions(Instant now, std::vector<control::Condition>& found) const {
     for (const std::string& service : history_.crowding(ms_of(now), registry_.self())) {
-        const std::string subject = service.empty() ? overlay_ : overlay_ + '/' + service;
         found.push_back(
-            {"history_crowded", subject, "warning",
+            {control::ConditionKind::history_crowded,
+             {overlay_, service},
              fmt::format(
                  "{} changes so often that the history is full, and loses its older entries",
                  service.empty() ? "this host" : "the service '" + service + "'"),
@@ -208,7 +208,8 @@ void Watch::add(Instant now, MemberId publisher, Chronicle::Reconfiguration reco
     if (!host) return;
     // The event has the time of its publisher's clock, which may be wrong.
     const bool has_wrong_clock =
-        std::ranges::count(host->bulletin.conditions, "clock_wrong", &control::Condition::name) > 0;
+        std::ranges::count(host->bulletin.conditions, control::ConditionKind::clock_wrong,
+                           &control::Condition::kind) > 0;
     if (has_wrong_clock || reconfiguration.at_ms > ms_of(now) + kClockToleranceMs)
         reconfiguration.at_ms = ms_of(now);
     chronicle_.add(ms_of(now), *host, reconfiguration);

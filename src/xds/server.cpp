@@ -196,19 +196,23 @@ void Server::add_conditions(std::vector<control::Condition>& found) const {
     };
     for (const auto& [name, followed] : targets_) {
         if (const std::string& failure = followed.target.failure(); !failure.empty()) {
-            add({"xds_name_unresolved", name, "warning",
+            add({control::ConditionKind::xds_name_unresolved,
+                 {.item = name},
                  "a gRPC client asks for this name, but " + failure,
                  "compare it with 'grapevine service list': a target is xds:///NAME, without a "
                  "port"});
         }
         if (!followed.target.unfit().empty()) {
-            add({"xds_instance_unfit", name, "warning", followed.target.unfit(),
+            add({control::ConditionKind::xds_instance_unfit,
+                 {.item = name},
+                 followed.target.unfit(),
                  "register it with an IP address and a port of its own, and a weight above 0"});
         }
     }
     for (const auto& [stream, client] : clients_) {
         if (std::ranges::count(client.is_over_limit, true) > 0) {
-            add({"xds_limit_reached", "names", "error",
+            add({control::ConditionKind::xds_limit_reached,
+                 {.item = "names"},
                  client.who + " gets no answer for a name that is too long, or one too many",
                  fmt::format("use names of at most {} bytes, {} in one client and {} on this host",
                              kXdsNameBytesMax, kXdsStreamNamesMax, kXdsTargetsMax)});
@@ -216,7 +220,8 @@ void Server::add_conditions(std::vector<control::Condition>& found) const {
         for (const Subscriptions& wanted : client.wanted) {
             for (const auto& [name, subscription] : wanted) {
                 if (subscription.rejection.empty()) continue;
-                add({"xds_update_rejected", name, "error",
+                add({control::ConditionKind::xds_update_rejected,
+                     {.item = name},
                      fmt::format("{} has rejected an update; {}", client.who,
                                  subscription.rejection),
                      "correct what the client names, or upgrade its gRPC library"});

@@ -60,10 +60,24 @@ void add_fields(AnswerFields& to, const Reload& reload) {
            {"Keys that have changed since the start, and take effect at the next one."});
 }
 
-struct ReportedCondition : control::Condition {};
+std::vector<std::string_view> reportable_names() {
+    std::vector<std::string_view> names;
+    for (const control::ConditionRule& rule : control::condition_table()) {
+        if (rule.scope == control::ConditionScope::client) names.push_back(rule.name);
+    }
+    return names;
+}
+
+struct ReportedCondition {
+    std::string name;
+    std::string subject;
+    std::string text;
+    std::string cure;
+};
 void add_fields(BodyFields& from, ReportedCondition& condition) {
+    static const std::vector<std::string_view> names = reportable_names();
     from.name("ReportedCondition");
-    from.add("name", condition.name, {.one_of = control::kReportedConditions});
+    from.add("name", condition.name, {.one_of = names});
     from.add("subject", condition.subject, {.max = control::kConditionTextBytesMax});
     from.add("text", condition.text, {.max = control::kConditionTextBytesMax});
     from.add("cure", condition.cure, {.max = control::kConditionTextBytesMax});
@@ -110,8 +124,9 @@ void add_fields(AnswerFields& to, const control::InfoView& info) {
 void add_fields(AnswerFields& to, const control::Condition& condition) {
     to.name("Condition", "Something that is wrong with the daemon, or with what it looks after.");
     to.add("name", condition.name, {"For programs, such as disk_failing."});
-    to.add_optional("subject", condition.subject, {"An overlay, overlay/service, or a file."});
-    to.add("severity", condition.severity, {.one_of = {"warning", "error"}});
+    to.add_optional("subject", condition.full_subject(),
+                    {"An overlay, overlay/service, or a file."});
+    to.add("severity", to_string(condition.severity), {.one_of = {"warning", "error"}});
     to.add("text", condition.text);
     to.add("cure", condition.cure);
     to.add("since_ms", condition.since_ms, {"Since 1970."});
@@ -158,8 +173,8 @@ void handle_ready(Service& service, const CallPointer& call) {
     }
     if (!may_read_all(service, *call)) return refuse_as_not_ready(*call, causes);
     for (const control::Condition& condition : info.conditions) {
-        if (condition.name != "members_missing") continue;
-        causes.push_back(fmt::format("'{}' waits for members", condition.subject));
+        if (condition.kind != control::ConditionKind::members_missing) continue;
+        causes.push_back(fmt::format("'{}' waits for members", condition.overlay));
     }
     service.control().list_overlays(
         [call, causes](const Outcome<std::vector<control::OverlayView>>& overlays) mutable {
@@ -207,13 +222,14 @@ Outcome<void> take_condition_report(Service& service, const Call& call) {
     GV_TRY_VOID(check_size("reporter", report.reporter.size(), kMax));
     const std::string& overlay = call.path_value("overlay");
     std::vector<control::Condition> conditions;
-    for (control::Condition& condition : report.conditions) {
+    for (const ReportedCondition& condition : report.conditions) {
         GV_TRY_VOID(check_size("conditions.subject", condition.subject.size(), kMax));
         GV_TRY_VOID(check_size("conditions.text", condition.text.size(), kMax));
         GV_TRY_VOID(check_size("conditions.cure", condition.cure.size(), kMax));
-        condition.subject = fmt::format("{}/{}", overlay, condition.subject);
-        condition.severity = condition.name.ends_with("_failing") ? "error" : "warning";
-        conditions.push_back(std::move(condition));
+        conditions.push_back({control::condition_kind_of(condition.name),
+                              {overlay, condition.subject},
+                              condition.text,
+                              condition.cure});
     }
     return service.control().report_conditions(overlay, report.reporter, std::move(conditions));
 }

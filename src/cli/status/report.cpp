@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cli/json.hpp"
+#include "control/conditions.hpp"
 #include "runtime/clock.hpp"
 
 namespace grapevine::cli {
@@ -101,8 +102,12 @@ Attempt<json::value> status_of_overlay(Remote& remote, const json::value& overla
         {"problems", problems}};
 }
 
-/// The subject is an overlay, "overlay/service", a file, or empty.
+/// Empty if it concerns the whole daemon.
 std::string overlay_of_condition(const json::value& condition) {
+    const control::ConditionKind kind = control::condition_kind_of(text_at(condition, "name"));
+    if (kind != control::ConditionKind::unknown &&
+        rule_of(kind).scope == control::ConditionScope::daemon)
+        return {};
     const std::string subject = text_at(condition, "subject");
     return subject.substr(0, subject.find('/'));
 }

@@ -12,7 +12,8 @@ namespace grapevine::daemon {
 namespace {
 
 std::string subject_text(const control::Condition& condition) {
-    return condition.subject.empty() ? std::string() : fmt::format(" ({})", condition.subject);
+    const std::string subject = condition.full_subject();
+    return subject.empty() ? subject : fmt::format(" ({})", subject);
 }
 
 }  // namespace
@@ -24,7 +25,7 @@ void ConditionBook::update(WallTime now, std::vector<control::Condition> present
     std::map<Key, control::Condition> next;
     for (control::Condition& condition : present) {
         if (next.size() == kConditionsMax) break;
-        const Key key(condition.name, condition.subject);
+        const Key key(condition.name, condition.full_subject());
         const auto known = conditions_.find(key);
         condition.since_ms = known == conditions_.end() ? now.unix_ms : known->second.since_ms;
         if (known == conditions_.end()) {
@@ -61,7 +62,7 @@ std::vector<control::Condition> ConditionBook::list() const {
     std::vector<control::Condition> list;
     for (const auto& [key, condition] : conditions_) list.push_back(condition);
     std::ranges::stable_sort(list, {}, [](const control::Condition& condition) {
-        return condition.severity != "error";
+        return condition.severity != control::Severity::error;
     });
     return list;
 }

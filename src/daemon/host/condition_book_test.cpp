@@ -9,8 +9,9 @@
 namespace grapevine::daemon::condition_book_test {
 namespace {
 
-control::Condition condition(std::string name, std::string severity = "warning") {
-    return {std::move(name), "", std::move(severity), "it is so", "change it", 0};
+control::Condition condition(std::string subject,
+                             control::ConditionKind kind = control::ConditionKind::alone) {
+    return {kind, {.item = std::move(subject)}, "it is so", "change it", 0};
 }
 
 TEST(ConditionBook, a_report_ends_unless_it_is_repeated) {
@@ -32,8 +33,8 @@ TEST(ConditionBook, reporters_are_limited_and_do_not_displace_the_daemon) {
     }
     EXPECT_FALSE(book.report(Instant(), "more", {condition("a")}));
     EXPECT_TRUE(book.report(Instant(), "r0", {condition("a")}));
-    book.update(WallTime{1000}, {condition("own", "error")});
-    EXPECT_EQ(book.list().front().name, "own");
+    book.update(WallTime{1000}, {condition("own", control::ConditionKind::map_full)});
+    EXPECT_EQ(book.list().front().subject, "own");
 }
 
 TEST(ConditionBook, remembers_since_when_a_condition_holds) {
@@ -51,8 +52,8 @@ TEST(ConditionBook, remembers_since_when_a_condition_holds) {
 
 TEST(ConditionBook, errors_come_first) {
     ConditionBook book;
-    book.update(WallTime{1}, {condition("a"), condition("b", "error")});
-    EXPECT_EQ(book.list().front().name, "b");
+    book.update(WallTime{1}, {condition("a"), condition("b", control::ConditionKind::map_full)});
+    EXPECT_EQ(book.list().front().subject, "b");
 }
 
 TEST(ConditionBook, has_a_limit) {

@@ -28,7 +28,8 @@ const OverlayPump& pump_of(const control::Overlay& overlay) {
 
 control::Condition bridge_missing(const std::string& native, const std::string& old) {
     return {
-        "bridge_missing", native, "warning",
+        control::ConditionKind::bridge_missing,
+        {native},
         fmt::format("it replaces the overlay \"{}\", which does not exist here, so their clients "
                     "do not hear each other",
                     old),
@@ -166,13 +167,16 @@ void Host::watch_conditions() {
 std::vector<control::Condition> Host::find_conditions() const {
     std::vector<control::Condition> found;
     if (store_.is_failing()) {
-        found.push_back({"disk_failing", "", "error", "the disk takes no writes",
+        found.push_back({control::ConditionKind::disk_failing,
+                         {},
+                         "the disk takes no writes",
                          "free space in the state folder, or look for errors of the disk"});
     }
     if (!reload_problems_.empty()) {
         const Refusal& first = reload_problems_.front();
         const std::size_t more = reload_problems_.size() - 1;
-        found.push_back({"reload_failed", "", "error",
+        found.push_back({control::ConditionKind::reload_failed,
+                         {},
                          fmt::format("the last reload was refused: {}{}", first.message,
                                      more == 0 ? "" : fmt::format(" (and {} more)", more)),
                          with_reload(first.cure)});
@@ -181,7 +185,8 @@ std::vector<control::Condition> Host::find_conditions() const {
     const auto add_if_ambiguous = [&](const char* table, const auto& listener) {
         if (listener.bind.empty() || overlays_.size() < 2) return;
         if (const auto name = served_overlay(table, listener.overlay); !name) {
-            found.push_back({"overlay_ambiguous", table, "error",
+            found.push_back({control::ConditionKind::overlay_ambiguous,
+                             {.item = table},
                              "questions that name no overlay fail: " + name.error().message,
                              name.error().cure});
         }
@@ -200,17 +205,21 @@ std::vector<control::Condition> Host::find_conditions() const {
         if (entry.state == OverlayState::running) {
             found.insert(found.end(), entry.conditions.begin(), entry.conditions.end());
             if (entry.obstacle)
-                found.push_back({"address_missing", name, "warning", entry.obstacle->message,
+                found.push_back({control::ConditionKind::address_missing,
+                                 {name},
+                                 entry.obstacle->message,
                                  entry.obstacle->cure});
         } else if (entry.obstacle) {
-            found.push_back({"overlay_failed", name, "error",
+            found.push_back({control::ConditionKind::overlay_failed,
+                             {name},
                              "the overlay could not be started: " + entry.obstacle->message,
                              cure_of_start(*entry.obstacle)});
         }
         const bool is_waiting =
             entry.state == OverlayState::running && !entry.company->is_complete();
         if (is_waiting) {
-            found.push_back({"members_missing", name, "warning",
+            found.push_back({control::ConditionKind::members_missing,
+                             {name},
                              fmt::format("fewer than {} members are there, as wait_for asks",
                                          entry.spec.wait_for.value_or(1)),
                              "look at the other hosts, and at the seeds of this overlay"});

@@ -181,8 +181,8 @@ std::string render_metrics(const std::vector<control::OverlayView>& views,
     for (const control::Condition& condition : info.conditions) {
         add(registry, "grapevine_condition", "1 for each condition that holds now",
             {{"name", condition.name},
-             {"subject", condition.subject},
-             {"severity", condition.severity}},
+             {"subject", condition.full_subject()},
+             {"severity", std::string(to_string(condition.severity))}},
             1);
     }
     for (const control::OverlayView& view : views) add_overlay(registry, view);

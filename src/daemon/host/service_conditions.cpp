@@ -86,8 +86,10 @@ std::vector<control::Condition> file_conditions(const std::vector<FileProblem>& 
     std::vector<control::Condition> found;
     found.reserve(problems.size());
     for (const auto& [path, why] : problems) {
-        found.push_back({"service_file_failing", std::filesystem::path(path).filename(), "error",
-                         why.message, with_reload(why.cure)});
+        found.push_back({control::ConditionKind::service_file_failing,
+                         {.item = std::filesystem::path(path).filename()},
+                         why.message,
+                         with_reload(why.cure)});
     }
     return within_limit(std::move(found));
 }
@@ -108,7 +110,8 @@ std::vector<control::Condition> loopback_conditions(
     found.reserve(instances.size());
     for (const control::ServiceInstance& instance : instances) {
         found.push_back(
-            {"service_on_loopback", overlay + "/" + instance.id, "warning",
+            {control::ConditionKind::service_on_loopback,
+             {overlay, instance.id},
              fmt::format("other machines, such as '{}', get the address {} and connect to "
                          "themselves",
                          *other, instance.address),

@@ -107,7 +107,8 @@ std::optional<control::Condition> find_alone(Instant now, const overlay::Overlay
     if (texts.empty()) return std::nullopt;  // An overlay's first daemon has no seeds.
     if (cures.empty()) cures.emplace_back("check that the network passes datagrams of 1,200 bytes");
     return control::Condition{
-        "alone", overlay.settings().name, "warning",
+        control::ConditionKind::alone,
+        {overlay.settings().name},
         fmt::format("no other member is in reach: {}", fmt::join(texts, "; ")),
         fmt::format("{}", fmt::join(cures, "; "))};
 }
@@ -118,7 +119,8 @@ control::Condition join_refused(const std::string& name,
                                    ? fmt::format("key {}, which this daemon does not have",
                                                  unsigned{hello.unknown_key->value()})
                                    : "another key, overlay name or cipher";
-    return {"join_refused", name, "warning",
+    return {control::ConditionKind::join_refused,
+            {name},
             fmt::format("{} tries to join with {}", to_string(hello.from), reason),
             "if that host belongs here, give it a new invitation: grapevine invite"};
 }
@@ -132,7 +134,8 @@ void add_flapping(Instant now, const overlay::Overlay& overlay,
             !membership.is_held_dead(now, member.record->member))
             return;
         const std::string& name = member.record->name;
-        present.push_back({"member_flapping", overlay.settings().name + "/" + name, "warning",
+        present.push_back({control::ConditionKind::member_flapping,
+                           {overlay.settings().name, name},
                            fmt::format("'{}' has died several times within five minutes, so its "
                                        "return is believed only up to a minute after its death",
                                        name),
@@ -148,7 +151,8 @@ void add_flood(Instant now, const overlay::Overlay& overlay,
     const MemberId publisher = flood->stream.publisher;
     const protocol::Member* const member = overlay.node().membership().find(publisher);
     present.push_back(
-        {"events_flooding", overlay.settings().name, "warning",
+        {control::ConditionKind::events_flooding,
+         {overlay.settings().name},
          fmt::format("'{}' publishes so much that its events are kept for seconds only",
                      member != nullptr ? member->record->name : control::id_text(publisher)),
          "publish less on that host, or raise retention_bytes"});
@@ -198,7 +202,8 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
     const std::uint64_t dropped = overlay.node().state().counters().dropped_full;
     if (std::exchange(dropped_cells_, dropped) != dropped) map_full_until_ = now + kRefusalLife;
     if (now < map_full_until_) {
-        present.push_back({"map_full", overlay.settings().name, "error",
+        present.push_back({control::ConditionKind::map_full,
+                           {overlay.settings().name},
                            "the shared map is full, so changes of other hosts are dropped",
                            "delete keys, or wipe a prefix: grapevine wipe"});
     }

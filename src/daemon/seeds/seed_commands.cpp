@@ -16,8 +16,9 @@ constexpr std::string_view kSeedsCommandCure =
     "run it by hand as the user of the daemon, or correct seeds_command";
 
 SeedList::Need need_of_seeds(const HostedOverlay* entry) {
-    const bool is_alone = entry != nullptr && std::ranges::count(entry->conditions, "alone",
-                                                                 &control::Condition::name) > 0;
+    const bool is_alone =
+        entry != nullptr && std::ranges::count(entry->conditions, control::ConditionKind::alone,
+                                               &control::Condition::kind) > 0;
     return is_alone ? SeedList::Need::alone : SeedList::Need::none;
 }
 
@@ -119,7 +120,8 @@ void SeedCommands::add_conditions(std::vector<control::Condition>& found) const 
         const auto& failure = source.list.failure();
         if (!failure || running(overlay) == nullptr) continue;
         found.push_back(
-            {"seeds_command_failing", overlay, "warning",
+            {control::ConditionKind::seeds_command_failing,
+             {overlay},
              fmt::format("seeds_command ({}) has failed{}: {}", printable(source.arguments.front()),
                          source.list.seeds().empty() ? "" : ", so its last seeds stay",
                          failure->message),

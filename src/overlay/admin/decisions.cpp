@@ -24,7 +24,8 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
     const auto unadopted =
         std::ranges::count_if(decisions_of(overlay), &control::DecisionView::needs_adoption);
     if (unadopted > 0) {
-        found.push_back({"decisions_unadopted", name, "warning",
+        found.push_back({control::ConditionKind::decisions_unadopted,
+                         {name},
                          fmt::format("no present operator has signed {} of the overlay's "
                                      "decisions; this host obeys them, but new members do not",
                                      unadopted),
@@ -33,7 +34,8 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
     }
     if (const auto id = overlay.rotation().ignored_first_key()) {
         found.push_back(
-            {"key_overruled", name, "warning",
+            {control::ConditionKind::key_overruled,
+             {name},
              fmt::format("key {} is the first of the configuration, but key {} of the last "
                          "rotation encrypts, and every host that has it stays a member",
                          id->value(), overlay.rotation().ring().front().id.value()),
@@ -41,7 +43,8 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
              "configuration; to exclude a stolen host, create a new overlay"});
     }
     if (overlay.rotation().has_no_valid_key()) {
-        found.push_back({"key_missing", name, "error",
+        found.push_back({control::ConditionKind::key_missing,
+                         {name},
                          "the key of the last rotation is not in the state folder any more, and "
                          "rotations have removed the configured keys",
                          "give this host a new invitation: grapevine invite, and grapevine join"});
@@ -54,7 +57,8 @@ std::optional<control::Condition> refusal_condition(Instant now, const Overlay& 
     if (refused == nullptr) return std::nullopt;
     const std::string& name = overlay.settings().name;
     return control::Condition{
-        "decisions_refused", name, "warning",
+        control::ConditionKind::decisions_refused,
+        {name},
         fmt::format("this host ignores decisions of the overlay, such as rotations and wipes, "
                     "because their signer {} is not one of its operators",
                     to_base64url(refused->author)),

@@ -25,20 +25,23 @@ std::vector<control::Condition> twin_conditions(Instant now, const std::string& 
     const auto& kept = twins.kept_from();
     const auto& contested = twins.contested_by();
     if (is_recent(kept) && (!contested || contested->at <= kept->at)) {
-        found.push_back({"identity_cloned", overlay, "warning",
+        found.push_back({control::ConditionKind::identity_cloned,
+                         {overlay},
                          fmt::format("the daemon at {} was started from a copy of this state "
                                      "folder, and has given up the identity; {}",
                                      kept->where, kTwinLoss),
                          kTwinCure});
     } else if (is_recent(contested)) {
-        found.push_back({"identity_cloned", overlay, "warning",
+        found.push_back({control::ConditionKind::identity_cloned,
+                         {overlay},
                          fmt::format("the daemon at {} has claimed the identity of this one, so "
                                      "one runs from a copy of the other's state folder; {}",
                                      contested->where, kTwinLoss),
                          kTwinCure});
     } else if (const auto at = twins.old_disk_at();
                at && now - *at >= kOldDiskPatience && now - *at < kTwinConditionLife) {
-        found.push_back({"state_restored", overlay, "warning",
+        found.push_back({control::ConditionKind::state_restored,
+                         {overlay},
                          "other members know a later state of this member than its state folder, "
                          "so that is an old copy, unless a clone runs elsewhere; record keys, "
                          "services and tokens that came after the copy are lost, and events "
@@ -47,7 +50,8 @@ std::vector<control::Condition> twin_conditions(Instant now, const std::string& 
                          "back from the other members"});
     }
     if (const auto& other = twins.of_other(); other && is_recent(other)) {
-        found.push_back({"identity_cloned", overlay + "/" + other->where, "warning",
+        found.push_back({control::ConditionKind::identity_cloned,
+                         {overlay, other->where},
                          fmt::format("two daemons have run as the member '{}', from copies of one "
                                      "state folder; {}",
                                      other->where, kTwinLoss),
@@ -58,7 +62,8 @@ std::vector<control::Condition> twin_conditions(Instant now, const std::string& 
 }
 
 control::Condition new_identity_condition(const std::string& overlay, const std::string& twin) {
-    return {"identity_cloned", overlay, "warning",
+    return {control::ConditionKind::identity_cloned,
+            {overlay},
             fmt::format("the daemon at {} runs from a copy of the same state folder, so this one "
                         "has taken a new identity; {}",
                         twin, kTwinLoss),
