@@ -119,6 +119,7 @@ Health::Check Health::begin_check(Instant now, control::ServiceCheck rule, const
     check.status = memory->status;
     check.output = memory->output;
     check.is_ended = memory->is_ended;
+    check.has_stopped = memory->has_stopped;
     if (memory->result_at != kNever) check.result_at = memory->result_at;
     check.remove_at = std::min(memory->remove_at, removal_of(now, check.rule, check.status));
     if (check.is_ended && !is_active(check.rule)) check.due = kNever;
@@ -233,30 +234,37 @@ void Health::set(Instant now, Check& check, Status status, std::string output) {
     if (check.history.size() > kCheckHistoryMax) check.history.pop_back();
 }
 
-void Health::process_ended(Instant now, const std::string& service, std::string output) {
-    Check* const check = find(service, control::CheckType::process);
-    if (check == nullptr || check->is_ended) return;
+void Health::end(Instant now, const std::string& service, control::CheckType type,
+                 std::optional<std::string> crash) {
+    Check* const check = find(service, type);
+    if (check == nullptr || (check->is_ended && type == control::CheckType::process)) return;
     check->is_ended = true;
-    set(now, *check, Status::critical, std::move(output));
+    check->has_stopped = !crash;
+    check->due = kNever;
+    set(now, *check, Status::critical, std::move(crash).value_or(std::string(kStoppedOutput)));
     judge(now, service, services_.at(service));
+}
+
+void Health::stopped(Instant now, const std::string& service, control::CheckType type) {
+    end(now, service, type, std::nullopt);
+    services_.at(service).changes.clear();
+}
+
+void Health::process_ended(Instant now, const std::string& service, std::string output) {
+    end(now, service, control::CheckType::process, std::move(output));
 }
 
 void Health::connected(Instant now, const std::string& service) {
     Check* const check = find(service, control::CheckType::connection);
     if (check == nullptr) return;
-    check->is_ended = false;
+    check->is_ended = check->has_stopped = false;
     check->due = kNever;
     set(now, *check, Status::passing, "its application is connected");
     judge(now, service, services_.at(service));
 }
 
 void Health::disconnected(Instant now, const std::string& service, std::string output) {
-    Check* const check = find(service, control::CheckType::connection);
-    if (check == nullptr) return;
-    check->is_ended = true;
-    check->due = kNever;
-    set(now, *check, Status::critical, std::move(output));
-    judge(now, service, services_.at(service));
+    end(now, service, control::CheckType::connection, std::move(output));
 }
 
 bool Health::reported(Instant now, const std::string& service, const std::string& name,
@@ -347,9 +355,8 @@ bool Health::is_held(Instant now, Service& service, bool is_good) {
 // -- Time --
 
 bool Health::has_stopped(const Service& service) {
-    return std::ranges::any_of(service.checks, [](const Check& check) {
-        return check.is_ended && check.output == kStoppedOutput;
-    });
+    return std::ranges::any_of(service.checks,
+                               [](const Check& check) { return check.has_stopped; });
 }
 
 Instant Health::forget_at(const Service& service) {
@@ -423,7 +430,8 @@ std::vector<Health::Memory> Health::memories_of(const std::string& service) cons
              .is_ended = check.is_ended,
              .result_at = check.result_at.value_or(kNever),
              .expires_at = check.rule.type == control::CheckType::ttl ? check.due : kNever,
-             .remove_at = check.remove_at});
+             .remove_at = check.remove_at,
+             .has_stopped = check.has_stopped});
     }
     return memories;
 }

@@ -62,7 +62,7 @@ public:
     static constexpr Duration kStoppedMax = std::chrono::minutes(10);
     /// A program that has not opened its port for this long does not count as starting any more.
     static constexpr Duration kOpeningMax = std::chrono::minutes(1);
-    /// The output of a check that ended after the service said so. It is stored with the check.
+    /// The output of a check that ended after the service said so. Part of the stored format.
     static constexpr std::string_view kStoppedOutput = "it has stopped";
 
     /// Run this check once, and report it with `ran` and this number.
@@ -97,6 +97,7 @@ public:
         Instant result_at = kNever;  ///< kNever: there is no result. So for the next two.
         Instant expires_at = kNever;
         Instant remove_at = kNever;
+        bool has_stopped = false;  ///< It has ended after the service said so.
         friend bool operator==(const Memory&, const Memory&) = default;
     };
 
@@ -122,8 +123,9 @@ public:
     bool reported(Instant now, const std::string& service, const std::string& check, Result result);
     /// The application that made the last report of this check has ended.
     void withdraw(Instant now, const std::string& service, const std::string& check);
-    /// It has ended after it said so: its changes so far are no sign of flapping.
-    void forget_changes(const std::string& service) { services_.at(service).changes.clear(); }
+    /// Its process or connection has ended after it said so. Its changes so far are no sign of
+    /// flapping.
+    void stopped(Instant now, const std::string& service, control::CheckType type);
     /// Runs all checks of a service at the next `advance`.
     void run_now(Instant now, const std::string& service);
 
@@ -169,6 +171,7 @@ private:
         std::uint64_t running = 0;         ///< Number of the run; 0: none.
         Instant run_at{};                  ///< When the last run began.
         bool is_ended = false;             ///< It cannot pass again.
+        bool has_stopped = false;          ///< It has ended after the service said so.
         Instant remove_at = kNever;        ///< If it stays critical.
         std::string output;
         std::optional<Instant> result_at;
@@ -192,6 +195,9 @@ private:
     [[nodiscard]] static bool has_stopped(const Service& service);
     [[nodiscard]] static Instant forget_at(const Service& service);
     Check* end_run(const Run& run);
+    /// `crash`: why it has ended; nothing if it had announced its stop.
+    void end(Instant now, const std::string& service, control::CheckType type,
+             std::optional<std::string> crash);
     [[nodiscard]] Duration jittered(std::uint64_t interval_ms);
     /// Takes a result into the status of the check.
     void take(Instant now, Check& check, Result result);

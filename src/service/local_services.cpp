@@ -378,8 +378,7 @@ void LocalServices::release(Moment moment, const std::string& id, HolderId holde
     if (instance.holders.empty()) {
         instance.reports.clear();
         if (released.mapped().is_stopping) {
-            health_.disconnected(moment.now, id, std::string(Health::kStoppedOutput));
-            health_.forget_changes(id);
+            health_.stopped(moment.now, id, control::CheckType::connection);
         } else if (const std::string& why = released.mapped().why_ended; !why.empty()) {
             health_.disconnected(moment.now, id, why);
         } else {
@@ -486,9 +485,11 @@ void LocalServices::process_ended(Moment moment, const std::string& id, std::str
         for (const auto& [number, holder] : instance.holders) {
             if (!holder.why_ended.empty()) output = holder.why_ended;
         }
-        if (is_stopping(instance)) output = Health::kStoppedOutput;
-        health_.process_ended(moment.now, id, std::move(output));
-        if (is_stopping(instance)) health_.forget_changes(id);
+        if (is_stopping(instance)) {
+            health_.stopped(moment.now, id, control::CheckType::process);
+        } else {
+            health_.process_ended(moment.now, id, std::move(output));
+        }
     } else {
         // If that one has ended too, this is called again.
         instance.registration.process = instance.earlier.back();

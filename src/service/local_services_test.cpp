@@ -501,5 +501,17 @@ TEST_F(LocalServicesTest, what_a_client_of_consul_gave_is_stored_and_each_check_
               (std::vector{Status::passing, Status::starting, Status::starting}));
 }
 
+TEST_F(ProgramsTest, a_crash_is_no_stop_whatever_its_words_are) {
+    start(81, 1);
+    start(82, 2);
+    ASSERT_TRUE(local->stop(moment, "web-82"));
+    for (const char* id : {"web", "web-82"}) local->process_ended(moment, id, "it has stopped");
+    for (int run = 0; run < 2; ++run) {
+        EXPECT_FALSE(local->health().has_stopped("web"));
+        EXPECT_TRUE(local->health().has_stopped("web-82"));
+        restart();
+    }
+}
+
 }  // namespace
 }  // namespace grapevine::service::local_services_test

@@ -148,6 +148,17 @@ void tls_and_consul_fields(auto& coder, Of<control::ServiceSpec> auto& spec) {
     }
 }
 
+/// The format marks a stop only by its output, so a crash with the same words gets a full stop.
+void output_fields(auto& coder, Of<Health::Memory> auto& check) {
+    std::string output = check.output;
+    const auto means_stop = [&] { return check.is_ended && output == Health::kStoppedOutput; };
+    if (means_stop() && !check.has_stopped) output += '.';
+    text_field(coder, output);
+    coder.flag("check.is_ended", check.is_ended);
+    coder.store(check.has_stopped, means_stop());
+    coder.store(check.output, std::move(output));
+}
+
 void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> auto& instance) {
     optional_field(coder, instance.registration,
                    [&](auto& registration) { registration_fields(coder, registration); });
@@ -158,8 +169,7 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
     coder.long_list("service.results", instance.checks, kServiceChecksMax, [&](auto& check) {
         text_field(coder, check.name);
         status_field(coder, check.status);
-        text_field(coder, check.output);
-        coder.flag("check.is_ended", check.is_ended);
+        output_fields(coder, check);
         for (auto* instant : {&check.result_at, &check.expires_at, &check.remove_at})
             instants.field(coder, *instant);
     });

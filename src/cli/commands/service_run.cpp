@@ -136,7 +136,8 @@ private:
             watched["checks"].as_array().push_back(json::object{{"type", "process"}});
             auto sent = send(watched);
             if (sent) is_watched_ = true;
-            if (sent || !sent.error().message.contains("which process")) return sent;
+            // If something else is forbidden, the request without this check is refused too.
+            if (sent || !sent.error().problem.ends_with(":forbidden")) return sent;
         } else if (is_watched_ && !is_lost_) {
             return {};  // A daemon that is starting has not named its socket yet.
         }
