@@ -38,13 +38,18 @@ bool needs_disk(const Registration& registration) {
                               &control::ServiceCheck::type) == 0;
 }
 
-/// The ids that an instance answers to, the most general one first.
-std::vector<std::string> addresses_of(const Registration& registration) {
+/// An id that is the name of its service has no port appended, whatever it ends with.
+ProgramIds program_ids_of(const Registration& registration) {
     const control::ServiceSpec& spec = registration.spec;
-    if (spec.port == 0 || !registration.is_program()) return {spec.id};
+    if (spec.port == 0 || !registration.is_program()) return {spec.id, spec.id};
     const std::string suffix = fmt::format("-{}", spec.port);
-    if (!spec.id.ends_with(suffix)) return {spec.id, spec.id + suffix};
-    return {spec.id.substr(0, spec.id.size() - suffix.size()), spec.id};
+    if (spec.id == spec.name || spec.id == suffix || !spec.id.ends_with(suffix))
+        return {spec.id, spec.id + suffix};
+    std::string shared = spec.id;
+    do {
+        shared.resize(shared.size() - suffix.size());
+    } while (shared != spec.name && shared != suffix && shared.ends_with(suffix));
+    return {std::move(shared), spec.id};
 }
 
 }  // namespace
@@ -84,7 +89,10 @@ void LocalServices::add(Instant now, Registration registration,
     const std::string id = registration.spec.id;
     Instance& instance = instances_[id];
     instance.registration = std::move(registration);
+    instance.ids = program_ids_of(instance.registration);
     const control::ServiceSpec& spec = instance.registration.spec;
+    if (const auto drain = drains_.find(id); drain != drains_.end())
+        drain->second.service = spec.name;
     // `room_for` or `ServiceStore::load` has refused what cannot be encoded.
     instance.published = encode(publication_of(spec, instance.registration.number)).value();
     instance.is_stopping = false;
@@ -291,14 +299,14 @@ void LocalServices::keep_files(Moment moment, const std::set<std::string>& ids) 
 Outcome<void> LocalServices::restore(const std::string& id) {
     std::set<std::string> decisions{id};
     for (const std::string& each : ids_of(id)) {
-        const std::vector<std::string> addresses = addresses_of(*find(each));
-        if (addresses.front() != id && drains_.contains(addresses.front())) {
+        const Instance& instance = instances_.at(each);
+        const auto& [shared, with_port] = instance.ids;
+        if (shared != id && drains_.contains(shared) && answers_to(instance, shared)) {
             return refuse(Refusal::Code::conflict,
-                          fmt::format("'{}' is taken out as a part of '{}'", id, addresses.front()),
-                          fmt::format("grapevine service restore {}", addresses.front()),
-                          "service");
+                          fmt::format("'{}' is taken out as a part of '{}'", id, shared),
+                          fmt::format("grapevine service restore {}", shared), "service");
         }
-        decisions.insert(addresses.back());
+        if (answers_to(instance, with_port)) decisions.insert(with_port);
     }
     for (const std::string& each : decisions) {
         if (drains_.erase(each) > 0) unstored_.insert(each);
@@ -325,6 +333,7 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     if (id.empty()) {
         host_drain_ = drain;
     } else if (drain) {
+        drain->service = service_of(id);
         drains_[id] = *drain;
     } else {
         GV_TRY_VOID(restore(id));
@@ -602,12 +611,27 @@ const Registration* LocalServices::find(const std::string& id) const {
     return found == instances_.end() ? nullptr : &found->second.registration;
 }
 
+std::string_view LocalServices::service_of(const std::string& id) const {
+    if (const Registration* const holder = find(id)) return holder->spec.name;
+    const auto drain = drains_.find(id);
+    if (drain != drains_.end() && !drain->second.service.empty()) return drain->second.service;
+    std::string_view first;
+    for (const auto& [each, instance] : instances_) {
+        const std::string& name = instance.registration.spec.name;
+        if (name == id) return name;
+        if (first.empty() && instance.ids.contains(id)) first = name;
+    }
+    return first;
+}
+
+bool LocalServices::answers_to(const Instance& instance, const std::string& id) const {
+    return instance.ids.contains(id) && service_of(id) == instance.registration.spec.name;
+}
+
 std::vector<std::string> LocalServices::ids_of(const std::string& id) const {
     std::vector<std::string> ids;
     for (const auto& [each, instance] : instances_) {
-        const bool is_near = each.starts_with(id) || id.starts_with(each);
-        if (is_near && std::ranges::count(addresses_of(instance.registration), id) > 0)
-            ids.insert(each == id ? ids.begin() : ids.end(), each);
+        if (answers_to(instance, id)) ids.insert(each == id ? ids.begin() : ids.end(), each);
     }
     return ids;
 }
@@ -621,6 +645,9 @@ std::string LocalServices::id_for_program(const control::ServiceSpec& spec) cons
     std::string id = spec.id.empty() ? spec.name : spec.id;
     if (spec.port == 0) return id;
     std::string second = fmt::format("{}-{}", id, spec.port);
+    // Another service may have that id, and must not be replaced.
+    while (find(second) != nullptr && find(second)->spec.name != spec.name)
+        second += fmt::format("-{}", spec.port);
     const Registration* const before = find(second);
     if (before != nullptr && before->is_program() && before->spec.port == spec.port) return second;
     const std::uint64_t taken =
@@ -636,8 +663,9 @@ bool LocalServices::is_stopping(const Instance& instance) {
 
 const Drain* LocalServices::own_drain_of(const Instance& instance) const {
     if (drains_.empty()) return nullptr;
-    for (const std::string& id : addresses_of(instance.registration)) {
-        if (const auto drain = drains_.find(id); drain != drains_.end()) return &drain->second;
+    for (const std::string* id : {&instance.ids.shared, &instance.ids.with_port}) {
+        const auto drain = drains_.find(*id);
+        if (drain != drains_.end() && answers_to(instance, *id)) return &drain->second;
     }
     return nullptr;
 }

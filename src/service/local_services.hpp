@@ -18,6 +18,16 @@
 
 namespace grapevine::service {
 
+/// The ids that an instance can answer to. One is its own; both are, unless it is a program.
+struct ProgramIds {
+    std::string shared;     ///< ID, which programs on several ports have in common.
+    std::string with_port;  ///< ID-PORT.
+
+    [[nodiscard]] bool contains(const std::string& id) const {
+        return id == shared || id == with_port;
+    }
+};
+
 /// The instances of this host and their states. Each state has one owner, and ends with it:
 ///
 ///     state                     belongs to     stored  ends
@@ -32,7 +42,8 @@ namespace grapevine::service {
 ///
 /// A *program* is an instance that a process or a connection keeps alive. Two that live on
 /// different ports and want one id get ID and ID-PORT. Each answers to ID, and to ID with its own
-/// port; an operator's decision about either covers it.
+/// port; an operator's decision about either covers it. An id belongs to one service, and no
+/// instance of another service answers to it.
 ///
 /// A *check of the host* is registered, checked and stored like an instance, but only its note is
 /// published. No instance has a better status than the worst of these checks.
@@ -145,6 +156,7 @@ private:
     };
     struct Instance {
         Registration registration;
+        ProgramIds ids{};
         Bytes published{};
         std::map<HolderId, Holder> holders{};
         /// It began to stop while nobody held it. That ends with its registration or process.
@@ -181,6 +193,10 @@ private:
     void forget_undos(const std::string& id);
     void tell(const Instance& instance, control::HoldNews news);
     void limit_drains();
+    /// The service that an id belongs to: that of the instance that has it, else the one that was
+    /// drained by it, else the one with that name, else that of the first program that can answer.
+    [[nodiscard]] std::string_view service_of(const std::string& id) const;
+    [[nodiscard]] bool answers_to(const Instance& instance, const std::string& id) const;
     [[nodiscard]] std::optional<std::string> predecessor_of(const Registration& wanted) const;
     [[nodiscard]] static bool is_stopping(const Instance& instance);
     [[nodiscard]] const Drain* own_drain_of(const Instance& instance) const;

@@ -513,5 +513,51 @@ TEST_F(ProgramsTest, a_crash_is_no_stop_whatever_its_words_are) {
     }
 }
 
+struct SimilarIdsTest : ProgramsTest {
+    void run(const std::string& name, const std::string& id, std::uint64_t port) {
+        Registration wanted = registration(id, {"process"});
+        wanted.spec.name = name;
+        wanted.spec.port = port;
+        ASSERT_TRUE(local->put(moment, wanted));
+    }
+};
+
+TEST_F(SimilarIdsTest, a_drain_spares_other_services_also_when_its_instance_is_gone) {
+    run("web-82", "web-82", 82);
+    EXPECT_TRUE(local->ids_of("web").empty());
+    run("cache", "web-83", 83);
+    start(81, 1);
+    start(84, 2);
+    EXPECT_EQ(local->ids_of("web"), (std::vector<std::string>{"web", "web-84"}));
+    take_out("web");
+    for (const char* id : {"web", "web-84"}) {
+        EXPECT_EQ(view(id).status, Status::maintenance);
+        ASSERT_TRUE(local->erase(moment, id));
+        restart();
+        EXPECT_EQ(view("web-82").status, Status::passing);
+        EXPECT_EQ(view("web-83").status, Status::passing);
+    }
+}
+
+TEST_F(SimilarIdsTest, a_drain_outlives_its_registration_and_the_restore_of_another_service) {
+    start(81, 1);
+    run("cache", "web-81", 90);
+    take_out("web-81");
+    EXPECT_EQ(status(), Status::passing);
+    ASSERT_TRUE(local->erase(moment, "web-81"));
+    restart();
+    ASSERT_TRUE(local->maintain(moment, "web", std::nullopt));
+    run("cache", "web-81", 90);
+    EXPECT_EQ(view("web-81").status, Status::maintenance);
+}
+
+TEST_F(SimilarIdsTest, a_second_program_does_not_replace_another_service) {
+    run("web-82", "web-82", 90);
+    start(81, 1);
+    const std::string second = start(82, 2);
+    EXPECT_EQ(view("web-82").spec.name, "web-82");
+    EXPECT_EQ(local->ids_of("web"), (std::vector<std::string>{"web", second}));
+}
+
 }  // namespace
 }  // namespace grapevine::service::local_services_test

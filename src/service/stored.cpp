@@ -173,7 +173,11 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
         for (auto* instant : {&check.result_at, &check.expires_at, &check.remove_at})
             instants.field(coder, *instant);
     });
-    if (!instance.registration) return;
+    if (!instance.registration) {
+        if (instance.drain && coder.has_rest(!instance.drain->service.empty()))
+            text_field(coder, instance.drain->service);
+        return;
+    }
     auto& by = instance.registration->by;
     auto& spec = instance.registration->spec;
     const bool has_wishes =

@@ -51,6 +51,8 @@ struct Process {
 struct Drain {
     std::string reason;
     WallTime at{};  ///< Zero if 0.2.0 stored it.
+    /// The service that its id belongs to. Empty for the whole host, or if it is not known.
+    std::string service{};
     friend bool operator==(const Drain&, const Drain&) = default;
 };
 

@@ -68,6 +68,16 @@ class Services(Base):
         self.ask("PUT", "agent/service/deregister/web/1", status=404)
         self.becomes(lambda: self.get("catalog/services"), {"consul": []})
 
+    def test_only_a_deregistration_through_this_api_ends_a_drain(self):
+        self.register("cron")
+        self.ask("PUT", "agent/service/maintenance/cron?enable=true")
+        self.ok(self.one, "service", "deregister", "cron")
+        self.register("cron")
+        self.assertIn("_service_maintenance:cron", self.get("agent/checks"))
+        self.ask("PUT", "agent/service/deregister/cron")
+        self.register("cron")
+        self.assertNotIn("_service_maintenance:cron", self.get("agent/checks"))
+
     def test_reports_and_maintenance_decide_the_status(self):
         self.register("job", Check={"TTL": "1h"})
         for path, body, health, status in (
