@@ -1,5 +1,3 @@
-// The facts of the catalogue: entries and members. See catalogue.hpp.
-
 #include "service/catalogue.hpp"
 
 #include <algorithm>
@@ -10,45 +8,34 @@
 #include "base/text.hpp"
 
 namespace grapevine::service {
-namespace {
-
-bool is_present(control::HostStatus status) {
-    return status && control::is_present(*status);
-}
-
-}  // namespace
 
 Catalogue::Catalogue(WallTime started, const std::map<MemberId, StoredHost>& remembered)
-    : index_(static_cast<std::uint64_t>(std::max<std::int64_t>(started.unix_ms, 1)) * 1000),
-      dropped_index_(index_) {
+    : lists_(started, table_), saved_(remembered) {
     for (const auto& [id, stored] : remembered) {
-        Host& host = hosts_[id];
+        HostRecord& host = table_.records()[id];
         // One that was there may have gone meanwhile, so it is unknown until it is a member again.
-        if (!is_present(stored.status)) {
+        if (!stored.status || !control::is_present(*stored.status)) {
             host.status = stored.status;
             host.since = stored.since;
         }
         show(id, host, {.description = stored.description, .status = host.status});
-        for (const auto& [number, standing] : stored.instances)
-            remembered_[{id, number}] = standing;
-        saved_.insert(id);
     }
 }
 
 void Catalogue::set_self(MemberId self) {
-    const auto former = hosts_.find(std::exchange(self_, self));
-    if (former == hosts_.end() || former->first == self) return;
+    const auto former = table_.records().find(table_.self());
+    table_.set_self(self);
+    if (former == table_.records().end() || former->first == self) return;
     ++own_version_;
     touched_.insert(former->first);
-    drop_rows(former->second);
-    for (auto& [id, instance] : former->second.instances)
-        instance.index = wake(*instance.name).index;
+    lists_.drop_rows(former->second);
+    for (auto& [id, instance] : former->second.instances) instance.index = wake(*instance.name);
 }
 
-Catalogue::Hosts::iterator Catalogue::host_at(Instant now, MemberId id) {
-    if (id == self_) ++own_version_;
+HostRecords::iterator Catalogue::host_at(Instant now, MemberId id) {
+    if (id == table_.self()) ++own_version_;
     touched_.insert(id);
-    const auto [found, is_new] = hosts_.try_emplace(id);
+    const auto [found, is_new] = table_.records().try_emplace(id);
     if (is_new) found->second.since = now;
     return found;
 }
@@ -58,12 +45,12 @@ Catalogue::Hosts::iterator Catalogue::host_at(Instant now, MemberId id) {
 void Catalogue::take_entry(Instant now, const Entry& entry) {
     const auto found = host_at(now, entry.name.host);
     if (entry.name.kind == EntryKind::instance) return take_instance(now, found, entry);
-    Host& host = found->second;
-    std::optional<Held> held;
+    HostRecord& host = found->second;
+    std::optional<HeldEntry> held;
     if (entry.content) {
-        held = Held{.content = Bytes(entry.content->begin(), entry.content->end()),
-                    .digest = entry.digest,
-                    .written = now - entry.age};
+        held = HeldEntry{.content = Bytes(entry.content->begin(), entry.content->end()),
+                         .digest = entry.digest,
+                         .written = now - entry.age};
     }
     if (entry.name.is_trouble()) {
         take_trouble(found, entry.name.id, std::move(held));
@@ -72,7 +59,7 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     if (entry.name.kind == EntryKind::host) {
         host.described = held && decode_host(held->content) ? held : std::nullopt;
         host.open_described = entry.open;
-        if (entry.open) host.described = Held{.content = {}, .digest = entry.digest};
+        if (entry.open) host.described = HeldEntry{.content = {}, .digest = entry.digest};
         return derive(now, found);
     }
     auto statuses = held ? decode_statuses(held->content) : Result<PublishedStatuses>();
@@ -84,7 +71,7 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
         std::exchange(host.statuses, held ? *std::move(statuses) : PublishedStatuses());
     std::ranges::sort(host.statuses.exceptions);
     std::ranges::sort(host.statuses.checks);
-    if (before.has_notes != host.statuses.has_notes) drop_rows(host);
+    if (before.has_notes != host.statuses.has_notes) lists_.drop_rows(host);
     for (auto& [id, instance] : host.instances) {
         if (instance.is_consul &&
             before.checks_of(instance.number) != host.statuses.checks_of(instance.number))
@@ -95,32 +82,33 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     derive(now, found);
 }
 
-void Catalogue::take_trouble(Hosts::iterator found, const std::string& id,
-                             std::optional<Held> held) {
-    Host& host = found->second;
+void Catalogue::take_trouble(HostRecords::iterator found, const std::string& id,
+                             std::optional<HeldEntry> held) {
+    HostRecord& host = found->second;
     const auto troubles = [&] {
         control::ServiceHost shown;
-        if (id.empty() || id.starts_with(control::kHostCheckPrefix)) add_troubles(host, shown);
+        if (id.empty() || id.starts_with(control::kHostCheckPrefix)) host.add_troubles(shown);
         return std::pair(shown.checks, shown.drain);
     };
     const auto before = troubles();
     const auto instance = host.instances.find(id);
     const bool is_listed = instance != host.instances.end();
-    const bool was_excused = is_listed && is_excused(found->first, id);
-    const auto note_before = is_listed ? note_of(host, id) : std::nullopt;
+    const bool was_excused = is_listed && table_.is_excused(found->first, id);
+    const auto note_before = is_listed ? host.note_of(id) : std::nullopt;
     host.notes.erase(id);
     if (held) host.notes.emplace(id, *std::move(held));
     // Its status is the same, but readers may have to fail over now.
-    if (is_listed && is_excused(found->first, id) != was_excused) wake(*instance->second.name);
-    if (is_listed && instance->second.is_consul && note_of(host, id) != note_before)
+    if (is_listed && table_.is_excused(found->first, id) != was_excused)
+        wake(*instance->second.name);
+    if (is_listed && instance->second.is_consul && host.note_of(id) != note_before)
         renew(instance->second);
     if (troubles() == before) return;
     host.shown.reset();
-    ++index_;
+    lists_.note_host_trouble();
     for (auto& [unused, each] : host.instances) renew(each);
 }
 
-void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& entry) {
+void Catalogue::take_instance(Instant now, HostRecords::iterator host, const Entry& entry) {
     const std::string& id = entry.name.id;
     auto& instances = host->second.instances;
     const auto published =
@@ -140,7 +128,7 @@ void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& en
         return;
     }
     const auto [found, is_new] = instances.try_emplace(id);
-    Instance& instance = found->second;
+    InstanceRecord& instance = found->second;
     instance.held.is_loaded = true;
     instance.held.digest = entry.digest;
     if (std::ranges::equal(instance.held.content, *entry.content)) return;
@@ -148,8 +136,8 @@ void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& en
         instance.external = external;
         instance.is_hidden = !external.empty();
         if (!instance.is_hidden) ++size_;
-        wake(published->name).instances[{host->first, found->first}] = &instance;
-        instance.name = &names_.find(published->name)->first;
+        wake(published->name);
+        lists_.add(published->name, {host->first, found->first}, instance);
     }
     instance.held.content = Bytes(entry.content->begin(), entry.content->end());
     instance.held.written = now - entry.age;
@@ -157,30 +145,31 @@ void Catalogue::take_instance(Instant now, Hosts::iterator host, const Entry& en
     instance.needs = published->needs;
     instance.is_consul = published->consul.has_value();
     derive(now, host, id, instance, /*is_changed=*/true);
-    registrations_index_ = index_;
+    lists_.note_registration();
 }
 
-void Catalogue::remove(Instant now, Hosts::iterator host, const std::string& id) {
+void Catalogue::remove(Instant now, HostRecords::iterator host, const std::string& id) {
     const auto found = host->second.instances.find(id);
-    const Instance& instance = found->second;
-    std::vector<Place> checkers =
-        instance.external.empty() ? std::vector<Place>() : checkers_of(instance);
-    std::erase(checkers, Place(host->first, id));
+    const InstanceRecord& instance = found->second;
+    std::vector<InstancePlace> checkers =
+        instance.external.empty() ? std::vector<InstancePlace>() : lists_.checkers_of(instance);
+    std::erase(checkers, InstancePlace(host->first, id));
     merge(now, checkers, &instance);
     if (!instance.is_hidden) {
-        outbox_.push(Removed{view_of(host->first, host->second, id, instance, now)});
+        outbox_.push(Removed{lists_.view_of(host->first, host->second, id, instance, now)});
         --size_;
     }
-    wake(*instance.name).instances.erase({host->first, id});
-    registrations_index_ = index_;
+    wake(*instance.name);
+    lists_.remove(*instance.name, {host->first, id});
+    lists_.note_registration();
     host->second.instances.erase(found);
-    unsaved_.insert(host->first);
+    saved_.note_change(host->first);
 }
 
 bool Catalogue::confirm(const EntryName& name, std::uint64_t digest) {
-    const auto host = hosts_.find(name.host);
-    if (host == hosts_.end()) return false;
-    Held* held = nullptr;
+    const auto host = table_.records().find(name.host);
+    if (host == table_.records().end()) return false;
+    HeldEntry* held = nullptr;
     if (name.kind == EntryKind::host && host->second.described) held = &*host->second.described;
     if (const auto found = host->second.instances.find(name.id);
         name.kind == EntryKind::instance && found != host->second.instances.end()) {
@@ -196,7 +185,7 @@ bool Catalogue::confirm(const EntryName& name, std::uint64_t digest) {
 }
 
 void Catalogue::begin_load() {
-    for (auto& [id, host] : hosts_) {
+    for (auto& [id, host] : table_.records()) {
         if (host.described) host.described->is_loaded = false;
         if (host.reported) host.reported->is_loaded = false;
         for (auto& [instance_id, instance] : host.instances) instance.held.is_loaded = false;
@@ -206,7 +195,7 @@ void Catalogue::begin_load() {
 
 void Catalogue::end_load(Instant now) {
     std::vector<EntryName> gone;
-    for (const auto& [id, host] : hosts_) {
+    for (const auto& [id, host] : table_.records()) {
         if (host.described && !host.described->is_loaded) gone.push_back({id, EntryKind::host});
         for (const auto& [instance_id, instance] : host.instances) {
             if (!instance.held.is_loaded) gone.push_back({id, EntryKind::instance, instance_id});
@@ -223,16 +212,16 @@ void Catalogue::end_load(Instant now) {
 
 void Catalogue::take_member(Instant now, const control::MemberView& member) {
     const auto found = host_at(now, member.id);
-    Host& host = found->second;
+    HostRecord& host = found->second;
     const bool is_here = control::is_present(member.status);
-    if (is_here != is_present(host.status) || !host.status) {
-        host.is_seen_going = is_present(host.status);
+    if (is_here != host.is_present() || !host.status) {
+        host.is_seen_going = host.is_present();
         host.is_refused = false;
         host.since = now;
     }
     // A list of the members can show a death before its report says how it was found.
     host.is_refused = host.is_refused || (member.is_refused && !is_here);
-    if (host.status != member.status) drop_rows(host);
+    if (host.status != member.status) lists_.drop_rows(host);
     host.status = member.status;
     host.is_member = true;
     host.is_forgotten = false;
@@ -241,11 +230,11 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
 }
 
 void Catalogue::forget_member(Instant now, MemberId member) {
-    if (!hosts_.contains(member)) return;
+    if (!table_.records().contains(member)) return;
     const auto found = host_at(now, member);
-    Host& host = found->second;
+    HostRecord& host = found->second;
     if (host.status) host.since = now;
-    host.is_forgotten = !is_present(host.status);
+    host.is_forgotten = !host.is_present();
     host.status.reset();
     host.is_member = host.is_seen_going = host.is_refused = false;
     derive(now, found);
@@ -254,12 +243,12 @@ void Catalogue::forget_member(Instant now, MemberId member) {
 void Catalogue::keep_members(Instant now, const std::set<MemberId>& members) {
     if (GV_MUTANT(keep_old_members)) return;
     std::vector<MemberId> others;
-    for (const auto& [id, host] : hosts_) {
+    for (const auto& [id, host] : table_.records()) {
         if (host.is_member && !members.contains(id)) others.push_back(id);
     }
     for (const MemberId id : others) {
-        const auto found = hosts_.find(id);
-        if (is_present(found->second.status)) {
+        const auto found = table_.records().find(id);
+        if (found->second.is_present()) {
             forget_member(now, id);
         } else {
             found->second.is_member = false;
@@ -268,113 +257,158 @@ void Catalogue::keep_members(Instant now, const std::set<MemberId>& members) {
     }
 }
 
-// -- Time --
+// -- What follows from the facts --
+
+void Catalogue::derive(Instant now, HostRecords::iterator found,
+                       const HostDescription* description) {
+    const MemberId id = found->first;
+    HostRecord& host = found->second;
+    touched_.insert(id);
+    if (!host.is_member || id == table_.self()) host.open_description();
+    if (!host.is_member && host.status && now >= host.since + kRememberedMax) {
+        host.status.reset();
+        host.is_forgotten = true;
+        host.since = now;
+    }
+    HostFace face{.description = description != nullptr ? *description : host.face.description,
+                  .status = host.status};
+    if (!host.is_member && host.described)
+        face.description = decode_host(host.described->content).value();
+    const bool is_there = host.status && control::is_present(*host.status);
+    if (is_there) face.status = control::MemberStatus::alive;
+    // Without a description there is no address to send requests to.
+    const bool is_in_grace =
+        !is_there && now < host.grace_until() && !face.description.addresses.empty();
+    face.is_up = is_there || is_in_grace;
+    const bool is_changed = face != host.face;
+    if (is_changed) show(id, host, std::move(face));
+    for (auto& [instance_id, instance] : host.instances)
+        derive(now, found, instance_id, instance, is_changed);
+
+    timers_.erase({host.due, id});
+    host.due = is_in_grace                      ? host.grace_until()
+               : host.status && !host.is_member ? host.since + kRememberedMax
+                                                : kNever;
+    if (host.due != kNever) timers_.emplace(host.due, id);
+    // Until the start is over, the entries of a remembered host may not have been read.
+    const bool has_entries =
+        !host.instances.empty() || host.reported || host.described || !host.notes.empty();
+    if (host.status || has_entries || !is_settled_) return;
+    saved_.note_change(id);
+    table_.records().erase(found);
+}
+
+void Catalogue::derive(Instant now, HostRecords::iterator host, const std::string& id,
+                       InstanceRecord& instance, bool is_changed) {
+    if (!instance.external.empty())
+        return merge(now, lists_.checkers_of(instance), is_changed ? &instance : nullptr);
+    const Status published = host->second.statuses.status_of(instance.number);
+    const bool is_lost = !host->second.face.is_up && published != Status::maintenance;
+    stand(now, host, id, instance, is_lost ? Status::critical : published, is_changed);
+}
+
+void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string& id,
+                      InstanceRecord& instance, Status status, bool is_changed) {
+    const HostRecord& facts = host->second;
+    Standing standing{.status = status, .since = now};
+    const auto is_like = [&](const Standing& other) { return other.status == standing.status; };
+    if (instance.index != 0 && is_like(instance.standing)) {
+        if (!is_changed) return;
+        standing.since = instance.standing.since;
+    } else if (!is_settled_) {
+        const Standing* const before = saved_.standing_of(host->first, instance.number);
+        const Instant reported = facts.reported ? facts.reported->written : instance.held.written;
+        standing.since = before != nullptr && is_like(*before) ? before->since
+                         : facts.face.is_up ? std::max(instance.held.written, reported)
+                                            : facts.since;
+    }
+    instance.standing = standing;
+    instance.row.reset();
+    instance.index = wake(*instance.name);
+    saved_.note_change(host->first);
+    if (is_settled_) outbox_.push(Changed{lists_.view_of(host->first, facts, id, instance, now)});
+}
+
+void Catalogue::merge(Instant now, const std::vector<InstancePlace>& checkers,
+                      const InstanceRecord* changed) {
+    if (checkers.empty()) return;
+    // All members choose the same: the first whose daemon runs, or else the first that is up.
+    const InstancePlace shown = std::ranges::min(checkers, {}, [&](const InstancePlace& place) {
+        const HostFace& face = table_.records().at(place.first).face;
+        return std::pair(face.status != control::MemberStatus::alive, !face.is_up);
+    });
+    const auto host = table_.records().find(shown.first);
+    auto& [id, instance] = *host->second.instances.find(shown.second);
+    // The new one first, so that no reader has a moment without it.
+    const bool was_hidden = std::exchange(instance.is_hidden, false);
+    if (was_hidden) ++size_;
+    stand(now, host, id, instance, lists_.vote_of(checkers), was_hidden || &instance == changed);
+    for (const InstancePlace& place : checkers) {
+        HostRecord& other_host = table_.records().at(place.first);
+        InstanceRecord& other = other_host.instances.find(place.second)->second;
+        if (&other == &instance || std::exchange(other.is_hidden, true)) continue;
+        --size_;
+        if (was_hidden && other.standing.status == instance.standing.status)
+            instance.standing.since = other.standing.since;
+        outbox_.push(Removed{lists_.view_of(place.first, other_host, place.second, other, now)});
+        wake(*other.name);
+        lists_.note_registration();
+    }
+    // The zones from which it is checked may have changed.
+    if (changed != nullptr) wake(*instance.name);
+}
+
+void Catalogue::show(MemberId id, HostRecord& host, HostFace face) {
+    wake_namesakes(host.face.description.name);
+    table_.set_face(id, std::move(face));
+    wake_namesakes(host.face.description.name);
+    lists_.note_host_change();
+    saved_.note_change(id);
+}
+
+void Catalogue::renew(InstanceRecord& instance) {
+    instance.row.reset();
+    instance.index = wake(*instance.name);
+}
+
+void Catalogue::wake_namesakes(std::string_view name) {
+    for (const MemberId id : table_.names().namesakes(name)) {
+        HostRecord& host = table_.records().at(id);
+        lists_.drop_rows(host);
+        for (auto& [unused, instance] : host.instances) instance.index = wake(*instance.name);
+    }
+}
+
+std::uint64_t Catalogue::wake(const std::string& name) {
+    if (lists_.renew(name)) outbox_.push(Woken{name});
+    return lists_.indexes().all;
+}
+
+// -- Time and output --
 
 void Catalogue::settle(Instant now) {
     if (is_settled_) return;
-    for (auto next = hosts_.begin(); next != hosts_.end();) derive(now, next++);
+    for (auto next = table_.records().begin(); next != table_.records().end();) derive(now, next++);
     is_settled_ = true;
-    remembered_.clear();
-    for (auto next = hosts_.begin(); next != hosts_.end();) derive(now, next++);
+    saved_.forget_standings();
+    for (auto next = table_.records().begin(); next != table_.records().end();) derive(now, next++);
     visit(now, [&](const control::ServiceInstance& instance) { outbox_.push(Changed{instance}); });
 }
 
 void Catalogue::advance(Instant now) {
-    while (deadline() <= now) derive(now, hosts_.find(timers_.begin()->second));
+    while (deadline() <= now) derive(now, table_.records().find(timers_.begin()->second));
 }
 
 std::optional<Catalogue::Action> Catalogue::poll() {
     auto action = outbox_.pop();
     const auto* const woken = action ? std::get_if<Woken>(&*action) : nullptr;
-    if (woken == nullptr) return action;
-    const auto found = names_.find(woken->name);
-    found->second.is_woken = false;
-    if (found->second.instances.empty()) {
-        dropped_index_ = std::max(dropped_index_, found->second.index);
-        labels_.erase({control::dns_label(found->first), found->first});
-        names_.erase(found);
-    }
+    if (woken != nullptr) lists_.note_woken(woken->name);
     return action;
 }
 
-// -- For the disk and for the publisher --
-
 std::map<MemberId, std::optional<StoredHost>> Catalogue::take_unsaved() {
-    std::map<MemberId, std::optional<StoredHost>> changes;
-    if (!is_settled_) return changes;
-    for (const MemberId id : std::exchange(unsaved_, {})) {
-        const auto found = hosts_.find(id);
-        const bool is_kept = found != hosts_.end() && !GV_MUTANT(forget_hosts) &&
-                             (!found->second.instances.empty() ||
-                              found->second.status == control::MemberStatus::dead);
-        if (!is_kept) {
-            if (saved_.erase(id) > 0) changes[id] = std::nullopt;
-            continue;
-        }
-        const Host& host = found->second;
-        StoredHost& stored = changes[id].emplace(StoredHost{
-            .description = host.face.description, .status = host.status, .since = host.since});
-        for (const auto& [instance_id, instance] : host.instances)
-            stored.instances.emplace_back(instance.number, instance.standing);
-        saved_.insert(id);
-    }
-    return changes;
-}
-
-std::vector<EntryName> Catalogue::abandoned(Instant now) const {
-    const auto first = std::ranges::find_if(
-        hosts_, [](const auto& entry) { return is_present(entry.second.status); });
-    if (first == hosts_.end() || first->first != self_) return {};
-    std::vector<EntryName> names;
-    for (const auto& [id, host] : hosts_) {
-        if (host.status || now < host.since + kAbandonedAge) continue;
-        for (const auto& [instance, unused] : host.instances)
-            names.push_back({id, EntryKind::instance, instance});
-        for (const auto& [instance, unused] : host.notes) names.push_back(note_name(id, instance));
-        if (host.reported) names.push_back({id, EntryKind::statuses});
-        if (host.described) names.push_back({id, EntryKind::host});
-        if (names.size() >= kAbandonedMax) break;
-    }
-    if (names.size() > kAbandonedMax) names.resize(kAbandonedMax);
-    return names;
-}
-
-Entries Catalogue::own_entries() const {
-    Entries entries;
-    const auto found = hosts_.find(self_);
-    if (found == hosts_.end()) return entries;
-    const Host& host = found->second;
-    if (host.described) entries[{self_, EntryKind::host}] = host.described->content;
-    for (const auto& [id, instance] : host.instances) {
-        entries.emplace_hint(entries.end(), EntryName{self_, EntryKind::instance, id},
-                             instance.held.content);
-    }
-    for (const auto& [id, note] : host.notes) entries[note_name(self_, id)] = note.content;
-    if (host.reported) entries[{self_, EntryKind::statuses}] = host.reported->content;
-    return entries;
-}
-
-const HostDescription* Catalogue::own_description() const {
-    const auto found = hosts_.find(self_);
-    const bool is_member = found != hosts_.end() && found->second.is_member;
-    return is_member ? &found->second.face.description : nullptr;
-}
-
-std::vector<MemberId> Catalogue::remembered_as(std::string_view name) const {
-    std::vector<MemberId> ids;
-    for (const auto& [id, host] : hosts_) {
-        const bool is_meant = host.face.description.name == name || control::id_text(id) == name;
-        if (is_meant && host.status && !host.is_member) ids.push_back(id);
-    }
-    return ids;
-}
-
-bool Catalogue::has_unknown_hosts() const {
-    return std::ranges::any_of(hosts_, [](const auto& entry) {
-        const Host& host = entry.second;
-        const bool has_readers = host.statuses.reads && !host.statuses.reads->empty();
-        return !host.status && (has_readers || !host.instances.empty());
-    });
+    if (!is_settled_) return {};
+    return saved_.take_unsaved(table_.records());
 }
 
 }  // namespace grapevine::service

@@ -289,15 +289,15 @@ TEST_F(CatalogueTest, the_first_living_host_removes_what_unknown_ones_have_left)
     serve(kOther);
     serve(MemberId(3));
     catalogue.forget_member(now, MemberId(3));
-    pass(Catalogue::kAbandonedAge - 1ms);
-    EXPECT_TRUE(catalogue.abandoned(now).empty());
+    pass(HostTable::kAbandonedAge - 1ms);
+    EXPECT_TRUE(catalogue.host_table().abandoned(now).empty());
     pass(1ms);
-    const auto names = catalogue.abandoned(now);
+    const auto names = catalogue.host_table().abandoned(now);
     ASSERT_EQ(names.size(), 2U);
     EXPECT_EQ(names.front().host, MemberId(3));
     EXPECT_EQ(names.front().id, "web-1");
     catalogue.set_self(kOther);
-    EXPECT_TRUE(catalogue.abandoned(now).empty()) << "another one does it";
+    EXPECT_TRUE(catalogue.host_table().abandoned(now).empty()) << "another one does it";
 }
 
 TEST_F(CatalogueTest, the_list_counts_and_joins_tags) {
@@ -367,7 +367,7 @@ TEST_F(CatalogueTest, a_host_is_listed_during_a_restart_that_it_announced_late) 
     EXPECT_TRUE(catalogue.host(kOther).value().is_listed());
     const std::uint64_t restarting = catalogue.indexes().hosts;
     EXPECT_GT(restarting, left);
-    pass(Catalogue::kRestartGrace);
+    pass(HostRecord::kRestartGrace);
     EXPECT_FALSE(catalogue.host(kOther).value().is_listed());
     EXPECT_GT(catalogue.indexes().hosts, restarting);
 }
@@ -420,7 +420,7 @@ TEST_F(CatalogueTest, a_dead_host_is_remembered_for_a_day_or_until_it_is_forgott
     Catalogue next(WallTime{2'000'000}, stored);
     next.settle(now + 1h);
     EXPECT_EQ(next.host(kOther).value().status, control::MemberStatus::dead);
-    ASSERT_EQ(next.remembered_as("host-3"), std::vector{MemberId(3)});
+    ASSERT_EQ(next.host_table().remembered_as("host-3"), std::vector{MemberId(3)});
     next.forget_member(now + 1h, MemberId(3));
     EXPECT_EQ(next.hosts().size(), 1U);
     EXPECT_EQ(next.deadline(), now + Catalogue::kRememberedMax);

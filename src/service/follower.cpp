@@ -180,7 +180,7 @@ void Follower::end_reading(Instant now, const EntryPage& last) {
 
 void Follower::advance(Instant now) {
     catalogue_.advance(now);
-    if (settling_) settling_->has_unknown_hosts = catalogue_.has_unknown_hosts();
+    if (settling_) settling_->has_unknown_hosts = catalogue_.host_table().has_unknown_hosts();
     if (settling_ && settling_->is_over(now)) {
         const bool has_old_members = settling_->has_old_members;
         settling_.reset();
@@ -197,7 +197,7 @@ void Follower::advance(Instant now) {
     if (!is_audit) return;
     catalogue_.drop_unread_lists();
     Erase erase;
-    for (EntryName& name : catalogue_.abandoned(now))
+    for (EntryName& name : catalogue_.host_table().abandoned(now))
         erase.entries.emplace_back(std::move(name), std::nullopt);
     if (!erase.entries.empty()) outbox_.push(std::move(erase));
 }

@@ -67,7 +67,7 @@ std::vector<std::pair<std::string, Refusal>> Registry::set_files(
 }
 
 bool Registry::forget_host(Instant now, const std::string& host) {
-    const std::vector<MemberId> ids = catalogue_.remembered_as(host);
+    const std::vector<MemberId> ids = catalogue_.host_table().remembered_as(host);
     for (const MemberId id : ids) catalogue_.forget_member(now, id);
     return !ids.empty();
 }
@@ -87,7 +87,7 @@ void Registry::advance(Moment moment) {
     selector_.advance(moment.now);
     time_.follow(moment);
     if (follower_.is_loaded() && !fed_.is_loaded)
-        notes_.adopt(moment.now, catalogue_.own_entries());
+        notes_.adopt(moment.now, catalogue_.host_table().own_entries());
     notes_.advance(moment.now);
     feed_publisher();
     publisher_.advance(moment.now);
@@ -121,7 +121,7 @@ void Registry::feed_publisher() {
             is_restarting_ && (local_.size() > 0 || (reads_ && !reads_->empty()));
         encoded[{self_, EntryKind::statuses}] = encode(statuses);
     }
-    Entries published = catalogue_.own_entries();
+    Entries published = catalogue_.host_table().own_entries();
     unencoded_.reset();
     for (auto& [name, content] : encoded) {
         if (content) {

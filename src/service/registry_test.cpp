@@ -218,7 +218,7 @@ TEST_F(RegistryTest, a_description_that_its_host_has_not_signed_is_never_used) {
               encode(HostDescription{"described"}).value());
         news.kind = control::MemberEvent::forgotten;
         registry->follower().note(moment.now, news);
-        EXPECT_EQ(registry->catalogue().description_of(other.member())->name,
+        EXPECT_EQ(registry->catalogue().host_table().description_of(other.member())->name,
                   signer == &other ? "described" : "member");
     }
 }

@@ -43,7 +43,7 @@ void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdic
     std::map<std::string, std::vector<Duration>> round_trips;
     for (const PathVerdict& verdict : verdicts) {
         is_silent[verdict.host] = verdict.is_silent;
-        const HostDescription* const host = catalogue_.description_of(verdict.host);
+        const HostDescription* const host = catalogue_.host_table().description_of(verdict.host);
         if (host == nullptr || !verdict.round_trip || zone_label_.empty()) continue;
         round_trips[std::string(control::zone_of(host->labels, zone_label_))].push_back(
             *verdict.round_trip);
@@ -126,12 +126,13 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
         const bool is_new_host = one.is_available && serving.insert(host).second;
         if (is_new_host && !one.is_own && !one.is_unwatched) interest.hosts.push_back(host);
         if (one.is_external)
-            outlook.external_zones[key()] = catalogue_.zones_checking(host, one.id, zone_label_);
+            outlook.external_zones[key()] =
+                catalogue_.lists().zones_checking(host, one.id, zone_label_);
         const auto doubt = doubt_of(host, one);
         if (doubt) outlook.doubts[one.host_id] = *doubt;
         const bool is_broken = one.status == Status::critical || one.status == Status::flapping;
-        if (is_broken &&
-            (retired_hosts_.contains(one.host_id) || catalogue_.is_excused(host, one.id))) {
+        if (is_broken && (retired_hosts_.contains(one.host_id) ||
+                          catalogue_.host_table().is_excused(host, one.id))) {
             outlook.retired.insert(key());
         } else if (is_broken || doubt) {
             troubles.emplace(key(), kNever);

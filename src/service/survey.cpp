@@ -16,7 +16,7 @@ Survey::Survey(Instant now, const Catalogue& catalogue, MemberId self,
 
 void Survey::begin(Instant now) {
     hosts_.clear();
-    for (Catalogue::Reading& reading : catalogue_.hosts_reading(inquiry_.name))
+    for (HostTable::Reading& reading : catalogue_.host_table().hosts_reading(inquiry_.name))
         hosts_.emplace(reading.host, Host{std::move(reading.name), reading.is_older});
     // What this host has published of its own readers may be a moment old.
     if (const auto own = catalogue_.host(self_)) hosts_[self_] = {own->name};
@@ -49,7 +49,8 @@ void Survey::advance(Instant now) {
             is_listing() ? 0 : fingerprint_of(*catalogue_.find(inquiry_.name), inquiry_.host);
         if (std::exchange(inquiry_.fingerprint, present) != present || is_first) begin(now);
     }
-    std::erase_if(hosts_, [&](const auto& entry) { return !catalogue_.is_up(entry.first); });
+    std::erase_if(hosts_,
+                  [&](const auto& entry) { return !catalogue_.host_table().is_up(entry.first); });
     std::vector<MemberId> awaited;
     Instant done_at = arrived_at_;
     for (const auto& [id, host] : hosts_) {

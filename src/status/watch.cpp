@@ -24,7 +24,7 @@ Watch::Watch(service::Moment moment, std::string overlay, service::Registry& reg
 // -- Hosts --
 
 std::optional<HostView> Watch::host_of(MemberId id) const {
-    auto facts = registry_.catalogue().facts_of(id);
+    auto facts = registry_.catalogue().host_table().facts_of(id);
     if (!facts) return std::nullopt;
     return view_of(*std::move(facts), registry_.time(), zone_label_);
 }
@@ -33,7 +33,7 @@ std::vector<HostView> Watch::hosts() const {
     std::vector<HostView> all;
     if (!is_settled_) all.push_back({.id = registry_.self(), .name = host_name_});
     if (is_settled_) {
-        for (service::HostFacts& facts : registry_.catalogue().facts())
+        for (service::HostFacts& facts : registry_.catalogue().lists().facts())
             all.push_back(view_of(std::move(facts), registry_.time(), zone_label_));
     }
     for (HostView& host : all) {
@@ -152,7 +152,7 @@ void Watch::begin(Instant now) {
 void Watch::settle(Instant now) {
     is_settled_ = is_view_old_ = are_dismissals_old_ = true;
     std::set<MemberId> known;
-    for (const service::HostFacts& facts : registry_.catalogue().facts()) {
+    for (const service::HostFacts& facts : registry_.catalogue().lists().facts()) {
         known.insert(facts.id);
         catching_up_.insert(facts.id);
         chronicle_.compare(ms_of(now), host_of(facts.id).value(), Chronicle::Look::first);
@@ -256,7 +256,7 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
     if (is_closed_) return;
     registry_.time().follow(moment);
     registry_.notes().set_conditions(now, surroundings.conditions,
-                                     registry_.catalogue().host_count());
+                                     registry_.catalogue().host_table().records().size());
     const auto take = [this](auto& kept, const auto& present) {
         if (std::exchange(kept, present) != present) is_view_old_ = true;
     };

@@ -35,7 +35,7 @@ void check(service::Catalogue& catalogue) {
         count += list->rows().size();
     }
     expect(count == catalogue.size());
-    for (const service::HostFacts& host : catalogue.facts()) count -= host.instances.size();
+    for (const service::HostFacts& host : catalogue.lists().facts()) count -= host.instances.size();
     expect(count == 0);
 }
 

@@ -1,0 +1,76 @@
+#include "service/host_record.hpp"
+
+#include <algorithm>
+
+#include "base/mutant.hpp"
+
+namespace grapevine::service {
+
+Instant HostRecord::grace_until() const {
+    if (is_seen_going) {
+        if (statuses.is_restarting) return since + kRestartGrace;
+        return is_refused ? since + kRefusedGrace : Instant::min();
+    }
+    const bool is_announced = statuses.is_restarting && !GV_MUTANT(grace_for_witnesses);
+    return is_announced && reported ? reported->written + kRestartGrace : Instant::min();
+}
+
+void HostRecord::open_description() {
+    if (!open_described || !described) return;
+    std::optional<Bytes> content = std::exchange(open_described, nullptr)();
+    if (content && decode_host(*content)) {
+        described->content = *std::move(content);
+    } else {
+        described.reset();
+    }
+}
+
+std::optional<InstanceNote> HostRecord::note_of(std::string_view id) const {
+    const auto held = notes.find(id);
+    if (held == notes.end() || !statuses.has_notes) return std::nullopt;
+    auto note = decode_note(held->second.content);
+    const std::uint32_t number = instances.find(id)->second.number;
+    if (!note || note->number != number || note->status != statuses.status_of(number))
+        return std::nullopt;
+    return *std::move(note);
+}
+
+void HostRecord::add_troubles(control::ServiceHost& view) const {
+    // An older daemon has left these entries as its successor wrote them.
+    if (reported && !statuses.has_notes) return;
+    if (const auto held = notes.find(""); held != notes.end()) {
+        const auto bulletin = decode_bulletin(held->second.content);
+        if (bulletin && bulletin->drain) view.drain = bulletin->drain->reason;
+    }
+    for (auto each = notes.lower_bound(control::kHostCheckPrefix);
+         each != notes.end() && each->first.starts_with(control::kHostCheckPrefix); ++each) {
+        auto note = decode_note(each->second.content);
+        if (!note || !note->check) continue;
+        note->check->status = note->status;
+        note->check->output = std::move(note->text);
+        view.checks.push_back(*std::move(note->check));
+    }
+}
+
+control::ConsulListing HostRecord::listing_of(std::string_view id,
+                                              const InstanceRecord& instance) const {
+    control::ConsulListing listing = decode_instance(instance.held.content).value().consul.value();
+    std::vector<Status> results = statuses.checks_of(instance.number);
+    // The instance and the statuses of its host may be of different times for a moment.
+    const bool is_reported = instance.number < statuses.next_number && results.empty();
+    if (results.size() != listing.checks.size())
+        results.assign(listing.checks.size(), is_reported ? Status::passing : Status::starting);
+    const auto note = note_of(id);
+    const bool is_drained = note && note->kind == NoteKind::drained;
+    if (is_drained) listing.drain = note->text;
+    // The note has the output of the first one with the status of the instance.
+    std::string output = note && !is_drained ? note->text : "";
+    for (std::size_t index = 0; index < results.size(); ++index) {
+        listing.checks[index].status = results[index];
+        if (note && results[index] == note->status)
+            listing.checks[index].output = std::exchange(output, {});
+    }
+    return listing;
+}
+
+}  // namespace grapevine::service

@@ -1,0 +1,95 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "control/service_list.hpp"
+#include "service/notes.hpp"
+#include "service/publication.hpp"
+#include "service/stored.hpp"
+
+namespace grapevine::service {
+
+/// An entry as it was published.
+struct HeldEntry {
+    Bytes content;  ///< Decoded when somebody reads it.
+    std::uint64_t digest = 0;
+    Instant written{};
+    bool is_loaded = true;  ///< Was in the load that runs.
+};
+
+struct InstanceRecord {
+    HeldEntry held;
+    std::uint32_t number = 0;
+    std::uint32_t needs = 0;
+    std::string external{};             ///< Its address and port, if it is external.
+    bool is_hidden = false;             ///< It is external, and listed under another host.
+    bool is_consul = false;             ///< Its row has its checks and its note.
+    const std::string* name = nullptr;  ///< Belongs to ServiceLists.
+    Standing standing;
+    std::uint64_t index = 0;  ///< 0 until it is first derived.
+    mutable std::shared_ptr<const control::ServiceRow> row;
+};
+
+/// What readers see of a host, apart from a suspicion.
+struct HostFace {
+    HostDescription description;
+    control::HostStatus status{};
+    bool is_up = false;
+    friend bool operator==(const HostFace&, const HostFace&) = default;
+
+    [[nodiscard]] bool is_known() const { return status || is_up; }
+};
+
+/// All that is known of one host.
+struct HostRecord {
+    static constexpr Duration kRefusedGrace = std::chrono::seconds(5);
+    static constexpr Duration kRestartGrace = std::chrono::seconds(30);
+
+    [[nodiscard]] bool is_present() const { return status && control::is_present(*status); }
+    /// Until when its instances stay although its daemon is gone.
+    [[nodiscard]] Instant grace_until() const;
+    void open_description();
+    /// Of one of its instances, if the note explains the present status.
+    [[nodiscard]] std::optional<InstanceNote> note_of(std::string_view id) const;
+    /// Fills in its checks and its drain.
+    void add_troubles(control::ServiceHost& view) const;
+    [[nodiscard]] control::ConsulListing listing_of(std::string_view id,
+                                                    const InstanceRecord& instance) const;
+
+    // Facts.
+    bool is_member = false;
+    control::HostStatus status{};  ///< Of the member; without one, how it went.
+    Instant since{};               ///< When it came, went, or became unknown.
+    bool is_seen_going = false;
+    bool is_refused = false;
+    bool is_forgotten = false;  ///< It is unknown because this daemon has dropped it.
+    std::optional<HeldEntry> described;
+    /// While this is set, `described` has no content yet. See `Catalogue::Entry::open`.
+    std::function<std::optional<Bytes>()> open_described;
+    std::optional<HeldEntry> reported;
+    Stamp reported_version{};
+    PublishedStatuses statuses;  ///< The content of `reported`.
+    std::map<std::string, InstanceRecord, std::less<>> instances;
+    /// By the id of their instance; the empty id has the bulletin.
+    std::map<std::string, HeldEntry, std::less<>> notes;
+    // Derived, but the description stays when the member and its entry are gone.
+    HostFace face;
+    Instant due = kNever;
+    mutable std::shared_ptr<const control::ServiceHost> shown;
+};
+
+/// A host and an id, whose text belongs to `HostRecord::instances`.
+using InstancePlace = std::pair<MemberId, std::string_view>;
+using HostRecords = std::map<MemberId, HostRecord>;
+
+[[nodiscard]] inline EntryName note_name(MemberId host, const std::string& id) {
+    return {host, id.empty() ? EntryKind::bulletin : EntryKind::note, id};
+}
+
+}  // namespace grapevine::service

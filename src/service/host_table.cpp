@@ -1,0 +1,186 @@
+#include "service/host_table.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "control/services_lookup.hpp"
+
+namespace grapevine::service {
+
+void HostTable::set_face(MemberId id, HostFace face) {
+    HostRecord& host = hosts_.at(id);
+    host_names_.remove(id, host.face.description.name);
+    host.face = std::move(face);
+    host.shown.reset();
+    if (host.face.is_known()) host_names_.add(id, host.face.description.name, host.face.is_up);
+}
+
+std::optional<control::ServiceHost> HostTable::host(MemberId id) const {
+    const auto found = hosts_.find(id);
+    if (found == hosts_.end() || !found->second.face.is_known()) return std::nullopt;
+    const HostFace& face = found->second.face;
+    control::ServiceHost shown{.id = control::id_text(id),
+                               .name = host_names_.unique_name(id, face.description.name),
+                               .status = found->second.status,
+                               .is_up = face.is_up,
+                               .addresses = face.description.addresses,
+                               .labels = face.description.labels,
+                               .is_older = found->second.reported && !found->second.statuses.reads};
+    found->second.add_troubles(shown);
+    return shown;
+}
+
+std::vector<control::ServiceHost> HostTable::hosts() const {
+    std::vector<control::ServiceHost> all;
+    for (const auto& [id, unused] : hosts_) {
+        if (auto found = host(id)) all.push_back(*std::move(found));
+    }
+    return all;
+}
+
+std::optional<control::ServiceHost> HostTable::host_named(std::string_view name) const {
+    const std::string label = control::dns_label(name);
+    for (const MemberId id : host_names_.candidates(label)) {
+        auto found = host(id);
+        if (found && control::dns_label(found->name) == label) return found;
+    }
+    return std::nullopt;
+}
+
+std::shared_ptr<const control::ServiceHost> HostTable::shown(MemberId id,
+                                                             const HostRecord& host) const {
+    if (host.shown) return host.shown;
+    if (auto known = this->host(id))
+        host.shown = std::make_shared<const control::ServiceHost>(*std::move(known));
+    return host.shown;
+}
+
+const HostDescription* HostTable::description_of(MemberId id) const {
+    const auto found = hosts_.find(id);
+    return found == hosts_.end() ? nullptr : &found->second.face.description;
+}
+
+bool HostTable::is_up(MemberId id) const {
+    const auto found = hosts_.find(id);
+    return found != hosts_.end() && found->second.face.is_up;
+}
+
+bool HostTable::is_excused(MemberId host, const std::string& id) const {
+    const auto note = hosts_.at(host).note_of(id);
+    return note && (note->kind == NoteKind::stopped || note->kind == NoteKind::starting);
+}
+
+std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
+    const auto found = hosts_.find(id);
+    if (found == hosts_.end()) return std::nullopt;
+    const HostRecord& host = found->second;
+    const auto presence = [&] {
+        using enum control::MemberStatus;
+        if (host.status == alive) return Presence::alive;
+        if (host.status == suspect) return Presence::suspect;
+        if (host.is_forgotten) return Presence::forgotten;
+        if (host.status == left || host.statuses.is_restarting || host.statuses.has_left)
+            return Presence::left;
+        if (host.status) return Presence::dead;
+        const bool has_name = !host.face.description.name.empty();
+        return has_name && !host.instances.empty() ? Presence::missing : Presence::forgotten;
+    };
+    HostFacts facts{.id = id,
+                    .name = host.face.description.name,
+                    .labels = host.face.description.labels,
+                    .presence = presence(),
+                    .is_up = host.face.is_up,
+                    .since = host.since,
+                    .is_seen_going = host.is_seen_going};
+    const bool is_older = host.reported && !host.statuses.has_notes;
+    if (const auto held = host.notes.find(""); held != host.notes.end() && !is_older)
+        facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
+    facts.instances.reserve(host.instances.size());
+    for (const auto& [instance_id, instance] : host.instances) {
+        auto note = host.note_of(instance_id);
+        if (note && note->kind == NoteKind::warning) note.reset();
+        facts.instances.push_back(InstanceFacts{instance_id, *instance.name, instance.needs,
+                                                host.statuses.status_of(instance.number),
+                                                instance.standing.since, std::move(note)});
+    }
+    return facts;
+}
+
+std::vector<HostTable::Reading> HostTable::hosts_reading(const std::string& name) const {
+    std::vector<Reading> found;
+    // Until an overlay has a service, no host says what is read there.
+    const auto own = hosts_.find(self_);
+    if (own == hosts_.end() || !own->second.statuses.reads) return found;
+    const std::array marks{read_mark(name), read_mark("*")};
+    for (const auto& [id, each] : hosts_) {
+        const auto& reads = each.statuses.reads;
+        if (!is_up(id) || (reads && std::ranges::find_first_of(*reads, marks) == reads->end()))
+            continue;
+        found.push_back({id, host_names_.unique_name(id, each.face.description.name), !reads});
+    }
+    return found;
+}
+
+std::vector<MemberId> HostTable::remembered_as(std::string_view name) const {
+    std::vector<MemberId> ids;
+    for (const auto& [id, host] : hosts_) {
+        const bool is_meant = host.face.description.name == name || control::id_text(id) == name;
+        if (is_meant && host.status && !host.is_member) ids.push_back(id);
+    }
+    return ids;
+}
+
+bool HostTable::has_unknown_hosts() const {
+    return std::ranges::any_of(hosts_, [](const auto& entry) {
+        const HostRecord& host = entry.second;
+        const bool has_readers = host.statuses.reads && !host.statuses.reads->empty();
+        return !host.status && (has_readers || !host.instances.empty());
+    });
+}
+
+std::vector<EntryName> HostTable::abandoned(Instant now) const {
+    const auto first =
+        std::ranges::find_if(hosts_, [](const auto& entry) { return entry.second.is_present(); });
+    if (first == hosts_.end() || first->first != self_) return {};
+    std::vector<EntryName> names;
+    for (const auto& [id, host] : hosts_) {
+        if (host.status || now < host.since + kAbandonedAge) continue;
+        for (const auto& [instance, unused] : host.instances)
+            names.push_back({id, EntryKind::instance, instance});
+        for (const auto& [instance, unused] : host.notes) names.push_back(note_name(id, instance));
+        if (host.reported) names.push_back({id, EntryKind::statuses});
+        if (host.described) names.push_back({id, EntryKind::host});
+        if (names.size() >= kAbandonedMax) break;
+    }
+    if (names.size() > kAbandonedMax) names.resize(kAbandonedMax);
+    return names;
+}
+
+Entries HostTable::own_entries() const {
+    Entries entries;
+    const auto found = hosts_.find(self_);
+    if (found == hosts_.end()) return entries;
+    const HostRecord& host = found->second;
+    if (host.described) entries[{self_, EntryKind::host}] = host.described->content;
+    for (const auto& [id, instance] : host.instances) {
+        entries.emplace_hint(entries.end(), EntryName{self_, EntryKind::instance, id},
+                             instance.held.content);
+    }
+    for (const auto& [id, note] : host.notes) entries[note_name(self_, id)] = note.content;
+    if (host.reported) entries[{self_, EntryKind::statuses}] = host.reported->content;
+    return entries;
+}
+
+const HostDescription* HostTable::own_description() const {
+    const auto found = hosts_.find(self_);
+    const bool is_member = found != hosts_.end() && found->second.is_member;
+    return is_member ? &found->second.face.description : nullptr;
+}
+
+std::vector<std::uint32_t> HostTable::own_reads() const {
+    const auto own = hosts_.find(self_);
+    if (own == hosts_.end()) return {};
+    return own->second.statuses.reads.value_or(std::vector<std::uint32_t>());
+}
+
+}  // namespace grapevine::service

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <vector>
+
+#include "service/host_facts.hpp"
+#include "service/host_names.hpp"
+#include "service/host_record.hpp"
+
+namespace grapevine::service {
+
+/// The hosts of a catalogue, by id and by name, and which of them is ours. Catalogue writes the
+/// records.
+class HostTable {
+public:
+    static constexpr Duration kAbandonedAge = std::chrono::hours(1);
+    static constexpr std::size_t kAbandonedMax = 100;
+
+    struct Reading {
+        MemberId host;
+        std::string name;
+        bool is_older = false;  ///< It does not say what is read there.
+    };
+
+    void set_self(MemberId self) { self_ = self; }
+    [[nodiscard]] MemberId self() const { return self_; }
+    [[nodiscard]] HostRecords& records() { return hosts_; }
+    [[nodiscard]] const HostRecords& records() const { return hosts_; }
+    [[nodiscard]] const HostNames& names() const { return host_names_; }
+    void set_face(MemberId id, HostFace face);
+
+    [[nodiscard]] std::optional<control::ServiceHost> host(MemberId id) const;
+    [[nodiscard]] std::vector<control::ServiceHost> hosts() const;
+    [[nodiscard]] std::optional<control::ServiceHost> host_named(std::string_view name) const;
+    [[nodiscard]] std::shared_ptr<const control::ServiceHost> shown(MemberId id,
+                                                                    const HostRecord& host) const;
+    [[nodiscard]] const HostDescription* description_of(MemberId id) const;
+    /// Alive or suspect, or its daemon restarts.
+    [[nodiscard]] bool is_up(MemberId id) const;
+    /// Its host says that it has ended on purpose, or has not opened its port yet.
+    [[nodiscard]] bool is_excused(MemberId host, const std::string& id) const;
+    /// With what this host says of the external instances that it checks.
+    [[nodiscard]] std::optional<HostFacts> facts_of(MemberId id) const;
+    /// The hosts that are up and may have readers of this service.
+    [[nodiscard]] std::vector<Reading> hosts_reading(const std::string& name) const;
+    /// The hosts with this name or id that have gone and are no members.
+    [[nodiscard]] std::vector<MemberId> remembered_as(std::string_view name) const;
+    /// Some instances or readers belong to hosts of which we do not know whether they are there.
+    [[nodiscard]] bool has_unknown_hosts() const;
+    /// Entries whose hosts have been unknown for kAbandonedAge, at most kAbandonedMax. Only one
+    /// host gets them, the living one with the lowest id: it removes them for all.
+    [[nodiscard]] std::vector<EntryName> abandoned(Instant now) const;
+    /// What the map has of our own host, and how it is described as a member.
+    [[nodiscard]] Entries own_entries() const;
+    [[nodiscard]] const HostDescription* own_description() const;
+    /// The marks of readers that the map has of our own host.
+    [[nodiscard]] std::vector<std::uint32_t> own_reads() const;
+
+private:
+    MemberId self_ = kNobody;
+    HostRecords hosts_;
+    HostNames host_names_;
+};
+
+}  // namespace grapevine::service

@@ -1,0 +1,275 @@
+#include "service/service_lists.hpp"
+
+#include <algorithm>
+
+#include "base/endpoint.hpp"
+#include "control/choice/choice.hpp"
+
+namespace grapevine::service {
+
+namespace {
+
+std::string_view reason_of_host(control::HostStatus status) {
+    if (!status) return "its host is not known here";
+    return status == control::MemberStatus::left ? "its host has left the overlay"
+                                                 : "its host is dead";
+}
+
+std::string_view reason_of(Status status) {
+    switch (status) {
+        case Status::passing:
+        case Status::warning:
+            return {};
+        case Status::critical:
+            return "its checks fail";
+        case Status::starting:
+            return "its checks have no result yet";
+        case Status::flapping:
+            return "it changed too often, and must work for a while first";
+        case Status::maintenance:
+            return "it is drained, or it is stopping";
+    }
+    return {};
+}
+
+}  // namespace
+
+ServiceLists::ServiceLists(WallTime started, const HostTable& table)
+    : table_(table),
+      index_(static_cast<std::uint64_t>(std::max<std::int64_t>(started.unix_ms, 1)) * 1000),
+      dropped_index_(index_) {}
+
+bool ServiceLists::renew(const std::string& name) {
+    Name& entry = names_[name];
+    if (entry.index == 0) labels_.emplace(control::dns_label(name), name);
+    entry.index = ++index_;
+    entry.list.reset();
+    return !std::exchange(entry.is_woken, true);
+}
+
+void ServiceLists::note_woken(const std::string& name) {
+    const auto found = names_.find(name);
+    found->second.is_woken = false;
+    if (!found->second.instances.empty()) return;
+    dropped_index_ = std::max(dropped_index_, found->second.index);
+    labels_.erase({control::dns_label(name), name});
+    names_.erase(found);
+}
+
+void ServiceLists::add(const std::string& name, InstancePlace place, InstanceRecord& instance) {
+    auto& [key, entry] = *names_.find(name);
+    entry.instances[place] = &instance;
+    instance.name = &key;
+}
+
+// Without a new index. A suspicion shows in the next answer, but is not worth waking readers.
+void ServiceLists::drop_rows(const HostRecord& host) {
+    host.shown.reset();
+    for (const auto& [id, instance] : host.instances) {
+        instance.row.reset();
+        names_.at(*instance.name).list.reset();
+    }
+}
+
+void ServiceLists::drop_unread_lists() {
+    for (auto& [name, entry] : names_) {
+        // A session holds the list that it sent last.
+        if (std::exchange(entry.is_read, false) || entry.list.use_count() > 1) continue;
+        entry.list.reset();
+        for (const auto& [key, instance] : entry.instances) instance->row.reset();
+    }
+}
+
+std::vector<control::ServiceSummary> ServiceLists::list() const {
+    std::vector<control::ServiceSummary> list;
+    for (const auto& [name, entry] : names_) {
+        if (entry.instances.empty()) continue;
+        control::ServiceSummary summary{name, entry.index, 0, 0, {}};
+        std::set<std::string> tags;
+        for (const auto& [key, instance] : entry.instances) {
+            if (instance->is_hidden) continue;
+            ++summary.instances;
+            if (is_available(instance->standing.status)) ++summary.available;
+            const auto published = decode_instance(instance->held.content).value();
+            tags.insert(published.tags.begin(), published.tags.end());
+        }
+        summary.tags.assign(tags.begin(), tags.end());
+        list.push_back(std::move(summary));
+    }
+    return list;
+}
+
+std::shared_ptr<const control::ServiceList> ServiceLists::find(const std::string& name) const {
+    const auto found = names_.find(name);
+    if (found == names_.end())
+        return std::make_shared<control::ServiceList>(name, dropped_index_, control::ServiceRows());
+    const Name& entry = found->second;
+    entry.is_read = true;
+    if (entry.list) return entry.list;
+    // The instances are in the order of their hosts' ids, so only the hosts must be sorted.
+    std::vector<std::pair<std::string_view, MemberId>> order;
+    for (const auto& [key, instance] : entry.instances) {
+        if (order.empty() || order.back().second != key.first)
+            order.emplace_back(table_.records().at(key.first).face.description.name, key.first);
+    }
+    std::ranges::sort(order);
+    control::ServiceRows rows;
+    rows.reserve(entry.instances.size());
+    for (const auto& [host_name, host_id] : order) {
+        for (auto each = entry.instances.lower_bound({host_id, ""});
+             each != entry.instances.end() && each->first.first == host_id; ++each) {
+            const InstanceRecord& instance = *each->second;
+            if (instance.is_hidden) continue;
+            instance.row = row_of(host_id, each->first.second, instance);
+            rows.push_back(instance.row);
+        }
+    }
+    entry.list = std::make_shared<control::ServiceList>(name, entry.index, std::move(rows));
+    return entry.list;
+}
+
+std::uint64_t ServiceLists::index_of(const std::string& name) const {
+    const auto found = names_.find(name);
+    return found == names_.end() ? dropped_index_ : found->second.index;
+}
+
+std::vector<std::string> ServiceLists::names_like(const std::string& label) const {
+    std::vector<std::string> names;
+    for (auto each = labels_.lower_bound({label, ""});
+         each != labels_.end() && each->first == label; ++each) {
+        names.push_back(each->second);
+    }
+    return names;
+}
+
+void ServiceLists::visit(Instant now,
+                         const std::function<void(const control::ServiceInstance&)>& visit) const {
+    for (const auto& [host_id, host] : table_.records()) {
+        for (const auto& [id, instance] : host.instances) {
+            if (!instance.is_hidden) visit(view_of(host_id, host, id, instance, now));
+        }
+    }
+}
+
+std::vector<control::ServiceInstance> ServiceLists::find_on(MemberId id, Instant now) const {
+    std::vector<control::ServiceInstance> all;
+    for (const auto& row : rows_on(id)) all.push_back(row->at(now));
+    return all;
+}
+
+control::ServiceRows ServiceLists::rows_on(MemberId id) const {
+    control::ServiceRows rows;
+    const auto found = table_.records().find(id);
+    if (found == table_.records().end()) return rows;
+    for (const auto& [instance_id, instance] : found->second.instances) {
+        if (!instance.is_hidden) rows.push_back(row_of(id, instance_id, instance));
+    }
+    return rows;
+}
+
+control::ServiceInstance ServiceLists::view_of(MemberId host_id, const HostRecord& host,
+                                               std::string_view id, const InstanceRecord& instance,
+                                               Instant now) const {
+    const HostDescription& description = host.face.description;
+    control::ServiceInstance view;
+    auto published = decode_instance(instance.held.content).value();
+    view.id = id;
+    view.name = std::move(published.name);
+    view.has_own_address = !published.address.empty();
+    view.address = std::move(published.address);
+    if (!view.has_own_address && !description.addresses.empty())
+        view.address = ip_to_string(description.addresses.front());
+    view.port = published.port;
+    view.tags = std::move(published.tags);
+    view.metadata = std::move(published.metadata);
+    view.weight = published.weight;
+    view.policy = std::move(published.policy);
+    view.is_external = published.is_external;
+    view.status = instance.standing.status;
+    view.status_age_ms =
+        std::max<std::int64_t>((now - instance.standing.since) / std::chrono::milliseconds(1), 0);
+    view.is_available = is_available(view.status);
+    view.is_unwatched = host.face.is_up && host.face.status != control::MemberStatus::alive;
+    view.reason = host.face.is_up ? reason_of(view.status) : reason_of_host(host.status);
+    view.host_id = control::id_text(host_id);
+    view.host = description.name;
+    view.host_status = host.status;
+    view.labels = description.labels;
+    view.is_own = host_id == table_.self();
+    return view;
+}
+
+std::vector<HostFacts> ServiceLists::facts() const {
+    std::vector<HostFacts> all;
+    all.reserve(table_.records().size());
+    for (const auto& [id, unused] : table_.records())
+        merge_facts(all.emplace_back(table_.facts_of(id).value()));
+    return all;
+}
+
+std::vector<ServiceLists::InstancePlace> ServiceLists::checkers_of(
+    const InstanceRecord& external) const {
+    std::vector<InstancePlace> checkers;
+    for (const auto& [place, instance] : names_.at(*external.name).instances) {
+        if (instance->external == external.external) checkers.push_back(place);
+    }
+    return checkers;
+}
+
+Status ServiceLists::vote_of(const std::vector<InstancePlace>& checkers) const {
+    std::map<Status, std::size_t> votes;
+    for (const auto& [host_id, id] : checkers) {
+        const HostRecord& host = table_.records().at(host_id);
+        if (host.face.is_up)
+            ++votes[host.statuses.status_of(host.instances.find(id)->second.number)];
+    }
+    const std::size_t good = votes[Status::passing] + votes[Status::warning];
+    const std::size_t bad = votes[Status::critical] + votes[Status::flapping];
+    if (good > 0 && good >= bad)
+        return votes[Status::passing] > 0 ? Status::passing : Status::warning;
+    if (bad > 0) return votes[Status::critical] > 0 ? Status::critical : Status::flapping;
+    if (votes[Status::starting] > 0) return Status::starting;
+    return votes[Status::maintenance] > 0 ? Status::maintenance : Status::critical;
+}
+
+std::set<std::string> ServiceLists::zones_checking(MemberId host, const std::string& id,
+                                                   std::string_view zone_label) const {
+    std::set<std::string> zones;
+    for (const InstancePlace& place : checkers_of(table_.records().at(host).instances.at(id)))
+        zones.emplace(
+            control::zone_of(table_.records().at(place.first).face.description.labels, zone_label));
+    return zones;
+}
+
+std::shared_ptr<const control::ServiceRow> ServiceLists::row_of(
+    MemberId host_id, std::string_view id, const InstanceRecord& instance) const {
+    if (instance.row) return instance.row;
+    const HostRecord& host = table_.records().at(host_id);
+    const Instant since = instance.standing.since;
+    control::ServiceRow row{.instance = view_of(host_id, host, id, instance, since),
+                            .host = table_.shown(host_id, host),
+                            .since = since,
+                            .index = instance.index};
+    if (instance.is_consul)
+        row.consul = std::make_shared<const control::ConsulListing>(host.listing_of(id, instance));
+    return std::make_shared<const control::ServiceRow>(std::move(row));
+}
+
+void ServiceLists::merge_facts(HostFacts& facts) const {
+    const HostRecord& host = table_.records().at(facts.id);
+    std::erase_if(facts.instances,
+                  [&](const InstanceFacts& each) { return host.instances.at(each.id).is_hidden; });
+    for (InstanceFacts& each : facts.instances) {
+        const InstanceRecord& instance = host.instances.at(each.id);
+        if (instance.external.empty()) continue;
+        each.status = instance.standing.status;
+        each.note.reset();
+        for (const auto& [checker, id] : checkers_of(instance)) {
+            const auto note = table_.records().at(checker).note_of(id);
+            if (note && note->status == each.status && !is_available(each.status) && !each.note)
+                each.note = note;
+        }
+    }
+}
+
+}  // namespace grapevine::service
