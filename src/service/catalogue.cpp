@@ -37,6 +37,7 @@ HostRecords::iterator Catalogue::host_at(Instant now, MemberId id) {
     touched_.insert(id);
     const auto [found, is_new] = table_.records().try_emplace(id);
     if (is_new) found->second.since = now;
+    if (is_new && is_settled_) found->second.known_since = now;
     return found;
 }
 
@@ -222,6 +223,11 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
     // A list of the members can show a death before its report says how it was found.
     host.is_refused = host.is_refused || (member.is_refused && !is_here);
     if (host.status != member.status) lists_.drop_rows(host);
+    if (member.status == control::MemberStatus::alive) {
+        host.silent_since = kNever;
+    } else if (host.status == control::MemberStatus::alive) {
+        host.silent_since = now;
+    }
     host.status = member.status;
     host.is_member = true;
     host.is_forgotten = false;

@@ -491,5 +491,51 @@ TEST_F(CatalogueTest, checks_of_consuls_clients_and_of_hosts_change_rows_but_no_
     EXPECT_FALSE(rises([&] { take(kOther, "", encode(statuses).value()); }));
 }
 
+TEST_F(CatalogueTest, only_a_namesake_that_appears_after_the_silence_replaces_a_host) {
+    using enum control::MemberStatus;
+    const auto is_replaced = [&] { return catalogue.host_table().facts_of(kOther)->is_replaced; };
+    serve(kOther);
+    named(MemberId(3), "host-2", alive);
+    pass(1s);
+    member(kOther, dead);
+    named(MemberId(3), "host-2", left);
+    pass(1s);
+    named(MemberId(3), "host-2", alive);
+    EXPECT_FALSE(is_replaced());
+    named(MemberId(4), "host-2", alive);
+    EXPECT_TRUE(is_replaced());
+    member(kOther, alive);
+    pass(1s);
+    member(kOther, dead);
+    EXPECT_FALSE(is_replaced()) << "they have lived side by side since";
+}
+
+TEST_F(CatalogueTest, after_a_restart_only_the_same_addresses_prove_a_replacement) {
+    serve(kOther);
+    member(kOther, control::MemberStatus::dead);
+    Catalogue next(WallTime{2'000'000}, {{kOther, catalogue.take_unsaved().at(kOther).value()}});
+    next.settle(now);
+    control::MemberView namesake{MemberId(3), "host-2"};
+    next.take_member(now + 1s, namesake);
+    EXPECT_FALSE(next.host_table().facts_of(kOther)->is_replaced);
+    namesake.addresses = next.host(kOther)->addresses;
+    next.take_member(now + 2s, namesake);
+    EXPECT_TRUE(next.host_table().facts_of(kOther)->is_replaced);
+}
+
+TEST_F(CatalogueTest, a_namesake_is_reported_while_it_lives_and_a_predecessor_is_not) {
+    using enum control::MemberStatus;
+    named(kSelf, "ubuntu", alive);
+    named(kOther, "ubuntu", alive);
+    EXPECT_FALSE(catalogue.host_table().own_namesake(now));
+    named(kOther, "ubuntu", suspect);
+    pass(HostTable::kNamesakePatience);
+    EXPECT_FALSE(catalogue.host_table().own_namesake(now));
+    for (const auto status : {alive, suspect, dead}) {
+        named(kOther, "ubuntu", status);
+        EXPECT_EQ(catalogue.host_table().own_namesake(now).has_value(), status != dead);
+    }
+}
+
 }  // namespace
 }  // namespace grapevine::service::catalogue_test

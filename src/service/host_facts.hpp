@@ -41,6 +41,7 @@ struct HostFacts {
     bool is_seen_going = false;
     Bulletin bulletin{};
     std::vector<InstanceFacts> instances{};  ///< By id.
+    bool is_replaced = false;                ///< See HostTable::is_replaced.
 };
 
 }  // namespace grapevine::service

@@ -66,6 +66,10 @@ struct HostRecord {
     bool is_member = false;
     control::HostStatus status{};  ///< Of the member; without one, how it went.
     Instant since{};               ///< When it came, went, or became unknown.
+    /// When this daemon first heard of it; the earliest instant if that was during its start.
+    Instant known_since = Instant::min();
+    /// When this daemon saw it cease to be alive. kNever: it is alive, or that was not seen.
+    Instant silent_since = kNever;
     bool is_seen_going = false;
     bool is_refused = false;
     bool is_forgotten = false;  ///< It is unknown because this daemon has dropped it.

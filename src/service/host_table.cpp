@@ -70,6 +70,32 @@ bool HostTable::is_excused(MemberId host, const std::string& id) const {
     return note && (note->kind == NoteKind::stopped || note->kind == NoteKind::starting);
 }
 
+bool HostTable::is_replaced(const HostRecord& gone) const {
+    if (gone.is_present()) return false;
+    const HostDescription& old = gone.face.description;
+    return std::ranges::any_of(host_names_.namesakes(old.name), [&](MemberId id) {
+        const HostRecord& other = hosts_.at(id);
+        if (!other.is_present() || other.face.description.name != old.name) return false;
+        return other.known_since > gone.silent_since ||
+               (!old.addresses.empty() && other.face.description.addresses == old.addresses);
+    });
+}
+
+std::optional<control::ServiceHost> HostTable::own_namesake(Instant now) const {
+    const auto own = hosts_.find(self_);
+    if (own == hosts_.end() || !own->second.is_present()) return std::nullopt;
+    for (const MemberId id : host_names_.namesakes(own->second.face.description.name)) {
+        const HostRecord& other = hosts_.at(id);
+        if (id == self_ || !other.is_present()) continue;
+        const bool was_alive =
+            other.status == control::MemberStatus::alive || other.silent_since != kNever;
+        const Instant met = std::max(own->second.since, other.since);
+        if (was_alive && std::min(now, other.silent_since) >= met + kNamesakePatience)
+            return host(id);
+    }
+    return std::nullopt;
+}
+
 std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
     const auto found = hosts_.find(id);
     if (found == hosts_.end()) return std::nullopt;
@@ -91,7 +117,8 @@ std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
                     .presence = presence(),
                     .is_up = host.face.is_up,
                     .since = host.since,
-                    .is_seen_going = host.is_seen_going};
+                    .is_seen_going = host.is_seen_going,
+                    .is_replaced = is_replaced(host)};
     const bool is_older = host.reported && !host.statuses.has_notes;
     if (const auto held = host.notes.find(""); held != host.notes.end() && !is_older)
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());

@@ -14,6 +14,8 @@ class HostTable {
 public:
     static constexpr Duration kAbandonedAge = std::chrono::hours(1);
     static constexpr std::size_t kAbandonedMax = 100;
+    /// A host that was just replaced counts as alive until a probe of it fails.
+    static constexpr Duration kNamesakePatience = std::chrono::seconds(10);
 
     struct Reading {
         MemberId host;
@@ -55,7 +57,14 @@ public:
     /// The marks of readers that the map has of our own host.
     [[nodiscard]] std::vector<std::uint32_t> own_reads() const;
 
+    /// Another host that has lived under the name of ours for kNamesakePatience.
+    [[nodiscard]] std::optional<control::ServiceHost> own_namesake(Instant now) const;
+
 private:
+    /// It is gone, and a living host of its name cannot have lived beside it: that one has its
+    /// addresses, or appeared after it fell silent. False if this daemon does not know.
+    [[nodiscard]] bool is_replaced(const HostRecord& gone) const;
+
     MemberId self_ = kNobody;
     HostRecords hosts_;
     HostNames host_names_;

@@ -195,6 +195,16 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
                                      to_string(policy)),
                          "correct its zones or tags; see: grapevine service show " + name});
     }
+    const HostDescription* const self = catalogue_.own_description();
+    if (const auto other = catalogue_.host_table().own_namesake(now);
+        other && self != nullptr && follower_.is_settled()) {
+        found.push_back({control::ConditionKind::name_shared,
+                         {overlay_, self->name},
+                         fmt::format("another living host has this name, so it does not resolve; "
+                                     "DNS knows the two as {} and {}",
+                                     catalogue_.host(self_).value().name, other->name),
+                         "give one of them another 'name', and restart its daemon"});
+    }
     for (const std::string& id : damaged_) {
         found.push_back({control::ConditionKind::service_damaged,
                          {overlay_, id},

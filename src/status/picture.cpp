@@ -1,7 +1,6 @@
 #include "status/picture.hpp"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "control/choice/choice.hpp"
@@ -77,7 +76,8 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
                   .presence = facts.presence,
                   .since_ms = time.ms_of(facts.since),
                   .is_seen_going = facts.is_seen_going,
-                  .bulletin = std::move(facts.bulletin)};
+                  .bulletin = std::move(facts.bulletin),
+                  .is_replaced = facts.is_replaced};
     host.zone = control::zone_of(facts.labels, zone_label);
     const auto& drain = host.bulletin.drain;
     for (service::InstanceFacts& each : facts.instances) {
@@ -110,13 +110,10 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
 }
 
 void apply_dismissals(std::vector<HostView>& hosts) {
-    std::set<std::string_view> living;
-    for (const HostView& host : hosts) {
-        if (host.is_present()) living.insert(host.name);
+    for (HostView& host : hosts) {
+        if (host.has_failed() && host.is_replaced) forget(host, "its host was installed again");
     }
     for (HostView& host : hosts) {
-        if (host.has_failed() && living.contains(host.name))
-            forget(host, "its host was installed again");
         for (const service::Dismissal& dismissal : host.bulletin.dismissals) {
             const auto meant = find_host(hosts, dismissal.host);
             if (meant == hosts.end()) continue;
@@ -129,6 +126,22 @@ void apply_dismissals(std::vector<HostView>& hosts) {
             }
         }
     }
+}
+
+std::vector<service::Dismissal> dismissals_of_replaced(const std::vector<HostView>& hosts) {
+    std::vector<service::Dismissal> found;
+    for (const HostView& gone : hosts) {
+        if (!gone.has_failed() || !gone.is_replaced) continue;
+        const auto is_of_it = [&](const service::Dismissal& each) {
+            return each.host == gone.id && each.instance.empty() && covers(each, gone);
+        };
+        const auto has_dismissed = [&](const HostView& host) {
+            return host.is_present() && std::ranges::any_of(host.bulletin.dismissals, is_of_it);
+        };
+        if (std::ranges::none_of(hosts, has_dismissed))
+            found.push_back({gone.id, "", gone.since_ms});
+    }
+    return found;
 }
 
 bool is_in_force(const service::Dismissal& dismissal, const std::vector<HostView>& hosts) {

@@ -34,6 +34,7 @@ struct HostView {
     bool is_seen_going = false;
     service::Bulletin bulletin{};
     std::vector<InstanceView> instances{};
+    bool is_replaced = false;
 
     [[nodiscard]] bool is_present() const { return presence <= service::Presence::suspect; }
     [[nodiscard]] bool has_failed() const {
@@ -44,9 +45,14 @@ struct HostView {
 [[nodiscard]] HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
                                std::string_view zone_label);
 
-/// A dead host that is dismissed, or whose name a living member has taken, becomes `forgotten`.
+/// A dead host that is dismissed, or that another one has replaced, becomes `forgotten`.
 /// Its instances, and crashed ones that are dismissed, become `stopped`.
 void apply_dismissals(std::vector<HostView>& hosts);
+
+/// Dismissals for the dead hosts that are replaced, and that no living host has dismissed yet. They
+/// inform the daemons that did not see the replacement, such as that of the new host.
+[[nodiscard]] std::vector<service::Dismissal> dismissals_of_replaced(
+    const std::vector<HostView>& hosts);
 
 /// Whether there is still something to which this dismissal applies. `hosts`: by id.
 [[nodiscard]] bool is_in_force(const service::Dismissal& dismissal,

@@ -192,7 +192,17 @@ TEST_F(ProblemsTest, a_host_that_was_installed_again_has_returned) {
     add(2, "db");
     set(2, Presence::dead);
     host(3).name = "h2";
+    EXPECT_EQ(texts(), (Texts{"h2 is dead", "- db has no available instance"})) << "a namesake";
+    host(2).is_replaced = true;
     EXPECT_EQ(texts(), Texts());
+
+    const auto to_publish = [&] {
+        return dismissals_of_replaced({view_of(host(1), time, ""), view_of(host(2), time, "")});
+    };
+    host(1).bulletin.dismissals = to_publish();
+    EXPECT_TRUE(to_publish().empty());
+    host(2).is_replaced = false;
+    EXPECT_EQ(texts(), Texts()) << "on a host that did not see it";
 }
 
 TEST_F(ProblemsTest, a_name_in_a_cure_is_one_word_of_the_shell) {

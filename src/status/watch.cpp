@@ -104,12 +104,15 @@ Outcome<std::vector<std::string>> Watch::dismiss(Instant now, const std::string&
     return std::move(dismissed.ids);
 }
 
-/// Withdraws the dismissals of this host that have done their job, and removes its instances whose
-/// crash any host has dismissed.
+/// Withdraws the dismissals of this host that have done their job, dismisses replaced hosts, and
+/// removes its instances whose crash any host has dismissed.
 void Watch::follow_dismissals(service::Moment moment) {
     const std::vector<HostView> all = hosts();
     std::vector<service::Dismissal> own = registry_.notes().dismissals();
     std::erase_if(own, [&](const service::Dismissal& each) { return !is_in_force(each, all); });
+    for (service::Dismissal& each : dismissals_of_replaced(all)) {
+        if (own.size() < kDismissalsMax) own.push_back(std::move(each));
+    }
     registry_.notes().set_dismissals(std::move(own));
     for (const HostView& host : all) {
         for (const service::Dismissal& each : host.bulletin.dismissals) {
@@ -194,6 +197,8 @@ void Watch::look_at(Instant now, MemberId id) {
     are_dismissals_old_ = are_dismissals_old_ || !registry_.notes().dismissals().empty() ||
                           (host && !host->bulletin.dismissals.empty());
     if (!host) return chronicle_.forget(id);
+    if (registry_.catalogue().host_table().names().namesakes(host->name).size() > 1)
+        are_dismissals_old_ = true;
     chronicle_.compare(ms_of(now), *host, Chronicle::Look::later);
     if (chronicle_.is_catching_up(ms_of(now), id)) catching_up_.insert(id);
 }
