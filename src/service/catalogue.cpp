@@ -144,6 +144,7 @@ void Catalogue::take_instance(Instant now, HostRecords::iterator host, const Ent
     instance.held.written = now - entry.age;
     instance.number = published->number;
     instance.needs = published->needs;
+    instance.policy = published->policy;
     instance.is_consul = published->consul.has_value();
     derive(now, host, id, instance, /*is_changed=*/true);
     lists_.note_registration();

@@ -27,6 +27,7 @@ struct InstanceRecord {
     HeldEntry held;
     std::uint32_t number = 0;
     std::uint32_t needs = 0;
+    std::string policy{};
     std::string external{};             ///< Its address and port, if it is external.
     bool is_hidden = false;             ///< It is external, and listed under another host.
     bool is_consul = false;             ///< Its row has its checks and its note.

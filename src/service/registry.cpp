@@ -195,6 +195,14 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
                                      to_string(policy)),
                          "correct its zones or tags; see: grapevine service show " + name});
     }
+    for (const auto& [name, dispute] : selector_.disputes(now)) {
+        found.push_back(
+            {control::ConditionKind::policy_disputed,
+             {overlay_, name},
+             fmt::format("an instance of this host has the policy {}, and one on {} has {}",
+                         dispute.own_policy, dispute.other_host, dispute.other_policy),
+             "register all instances with the same policy; see: grapevine service show " + name});
+    }
     const HostDescription* const self = catalogue_.own_description();
     if (const auto other = catalogue_.host_table().own_namesake(now);
         other && self != nullptr && follower_.is_settled()) {

@@ -12,6 +12,29 @@ MemberId host_of(const control::ServiceInstance& instance) {
     return MemberId(parse_number<std::uint64_t>(instance.host_id, 16).value_or(0));
 }
 
+/// Instances that are not available only break ties.
+struct PolicyVotes {
+    std::size_t of_available = 0;
+    std::size_t of_all = 0;
+    auto operator<=>(const PolicyVotes&) const = default;
+
+    void add(const control::ServiceInstance& instance) {
+        of_available += instance.is_available ? 1 : 0;
+        ++of_all;
+    }
+};
+
+bool has_vote(const control::ServiceRow& row) {
+    return row.host && row.host->is_listed() && row.instance.status != Status::maintenance;
+}
+
+bool has_tag_of(const control::Policy& policy, const control::ServiceInstance& instance) {
+    return std::ranges::any_of(policy.order, [&](const control::Policy::Tier& tier) {
+        return tier.by == control::Policy::Tier::By::tag &&
+               std::ranges::count(instance.tags, tier.name) > 0;
+    });
+}
+
 /// An order that fits no instance, whatever its status, is most likely misspelt.
 bool is_unmatched(const control::Outlook& outlook, const control::ServiceRows& rows) {
     if (outlook.policy.kind != control::Policy::Kind::order || rows.empty()) return false;
@@ -82,20 +105,29 @@ std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::s
 
 // -- One service --
 
-/// The one that most instances name, so that a deploy can change it.
+/// The one that most instances want, so that a deploy can change it and one instance cannot. An
+/// instance that names none wants that of the overlay, which also wins a tie. It abstains if the
+/// leading policy has one of its tags: a standby must not get the requests of its primary.
 control::Policy Selector::policy_of(const control::ServiceRows& rows) const {
-    std::map<std::string_view, std::pair<std::size_t, std::size_t>> votes;
+    std::map<std::string_view, PolicyVotes> votes;
     for (const auto& row : rows) {
-        if (row->instance.policy.empty() || !row->host || !row->host->is_listed()) continue;
-        auto& [of_available, of_all] = votes[row->instance.policy];
-        of_available += row->instance.is_available ? 1 : 0;
-        ++of_all;
+        if (!row->instance.policy.empty() && has_vote(*row))
+            votes[row->instance.policy].add(row->instance);
     }
     if (votes.empty()) return policy_;
     const auto most =
         std::ranges::max_element(votes, {}, [](const auto& vote) { return vote.second; });
     // A later release may know more policies.
-    return control::Policy::parse(most->first, "policy").value_or(policy_);
+    const control::Policy leading = control::Policy::parse(most->first, "policy").value_or(policy_);
+    const std::string of_overlay = to_string(policy_);
+    PolicyVotes against;
+    for (const auto& row : rows) {
+        const control::ServiceInstance& one = row->instance;
+        const bool objects =
+            one.policy.empty() ? !has_tag_of(leading, one) : one.policy == of_overlay;
+        if (objects && has_vote(*row)) against.add(one);
+    }
+    return most->second > against ? leading : policy_;
 }
 
 std::optional<control::Doubt> Selector::doubt_of(MemberId id,
@@ -246,6 +278,28 @@ std::vector<std::pair<std::string, control::Policy>> Selector::unmatched() const
         if (interest.is_unmatched) all.emplace_back(name, interest.outlook->policy);
     }
     return all;
+}
+
+std::map<std::string, Selector::Dispute> Selector::disputes(Instant now) const {
+    std::map<std::string, Dispute> found;
+    const HostRecords& hosts = catalogue_.host_table().records();
+    const auto self = hosts.find(catalogue_.host_table().self());
+    if (self == hosts.end()) return found;
+    const auto has_lasted = [now](const InstanceRecord& instance) {
+        return !instance.is_hidden && is_available(instance.standing.status) &&
+               now >= instance.held.written + kDisputePatience;
+    };
+    const std::string of_overlay = to_string(policy_);
+    for (const auto& [id, own] : self->second.instances) {
+        if (own.policy.empty() || !has_lasted(own)) continue;
+        for (const auto& [place, other] : catalogue_.lists().instances_of(*own.name)) {
+            const std::string& theirs = other->policy.empty() ? of_overlay : other->policy;
+            if (theirs == own.policy || !has_lasted(*other)) continue;
+            found[*own.name] = {own.policy, theirs, hosts.at(place.first).face.description.name};
+            break;
+        }
+    }
+    return found;
 }
 
 std::size_t Selector::silent_hosts() const {

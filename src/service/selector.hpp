@@ -37,6 +37,8 @@ public:
     static constexpr Duration kCalm = std::chrono::seconds(10);
     /// While nobody asks, changes of the catalogue are looked at together.
     static constexpr Duration kLookPause = std::chrono::milliseconds(100);
+    /// A deploy that changes the policy of a service has this time to reach all instances.
+    static constexpr Duration kDisputePatience = std::chrono::minutes(10);
 
     /// Watch these hosts, and no others. Pass the verdicts to `take_verdicts`.
     struct WatchPaths {
@@ -81,6 +83,14 @@ public:
     [[nodiscard]] std::vector<Failover> failovers() const;
     /// The services that have instances, but none in any tier of their policy; with that policy.
     [[nodiscard]] std::vector<std::pair<std::string, control::Policy>> unmatched() const;
+    struct Dispute {
+        std::string own_policy;
+        std::string other_policy;
+        std::string other_host;
+    };
+    /// By service: an instance of this host names a policy, and another one wants a different one.
+    /// Both are available, and were registered at least kDisputePatience ago.
+    [[nodiscard]] std::map<std::string, Dispute> disputes(Instant now) const;
     [[nodiscard]] std::uint64_t failovers_begun() const { return failovers_begun_; }
     [[nodiscard]] std::size_t silent_hosts() const;
 

@@ -32,14 +32,16 @@ struct SelectorTest : testing::Test {
                                     .addresses = {},
                                     .labels = {{"dc", host < 3 ? "fra" : "ams"}}});
     }
-    void put(std::uint64_t host, const std::string& name, const std::string& policy = "") {
+    void put(std::uint64_t host, const std::string& name, const std::string& policy = "",
+             const Texts& tags = {}, Status status = Status::passing) {
         PublishedInstance instance;
         instance.name = name;
         instance.policy = policy;
+        instance.tags = tags;
         catalogue.take_entry(
             now, {{MemberId(host), EntryKind::instance, name}, encode(instance).value()});
         PublishedStatuses statuses;
-        statuses.add(0, Status::passing);
+        statuses.add(0, status);
         catalogue.take_entry(now,
                              {{MemberId(host), EntryKind::statuses}, encode(statuses).value()});
     }
@@ -177,6 +179,34 @@ TEST(ZoneOrder, of_one_zone_more_than_the_limit_the_farthest_is_forgotten) {
     order.take({}, zones);
     EXPECT_EQ(order.names().size(), kOrderedZonesMax);
     EXPECT_NE(order.names().back(), "far");
+}
+
+TEST_F(SelectorTest, one_instance_does_not_set_the_policy_for_the_others) {
+    put(3, "web", "tag:test", {"test"});
+    EXPECT_EQ(used(), "h2") << "a tie";
+    put(1, "web");
+    EXPECT_EQ(used(), "h1h2");
+}
+
+TEST_F(SelectorTest, a_standby_follows_the_policy_of_its_primary_until_that_is_drained) {
+    put(1, "web", "", {"second"});
+    put(2, "web", "", {"third"});
+    put(3, "web", "tag:first,tag:second,tag:third", {"first"});
+    EXPECT_EQ(used(), "h3");
+    put(3, "web", "tag:first,tag:second,tag:third", {"first"}, Status::maintenance);
+    EXPECT_EQ(used(), "h1h2");
+}
+
+TEST_F(SelectorTest, a_disagreement_is_reported_when_it_lasts_and_ends_with_a_drain) {
+    put(1, "web", "near");
+    pass(Selector::kDisputePatience);
+    EXPECT_TRUE(selector.disputes(now).empty()) << "that is the policy of the overlay";
+    put(1, "web", "tag:test");
+    EXPECT_TRUE(selector.disputes(now).empty());
+    pass(Selector::kDisputePatience);
+    EXPECT_EQ(selector.disputes(now).at("web").other_policy, "near");
+    put(1, "web", "tag:test", {}, Status::maintenance);
+    EXPECT_TRUE(selector.disputes(now).empty());
 }
 
 }  // namespace

@@ -33,6 +33,11 @@ public:
     void drop_unread_lists();
 
     [[nodiscard]] bool contains(const std::string& name) const { return names_.contains(name); }
+    /// Of a name that it contains.
+    [[nodiscard]] const std::map<InstancePlace, const InstanceRecord*>& instances_of(
+        const std::string& name) const {
+        return names_.at(name).instances;
+    }
     [[nodiscard]] control::ServiceIndexes indexes() const {
         return {hosts_index_, registrations_index_, index_};
     }
