@@ -16,7 +16,8 @@ namespace {
 
 /// The process that a check names in the place of the caller.
 std::optional<std::int64_t> named_process(const control::ServiceSpec& spec) {
-    const auto check = std::ranges::find(spec.checks, "process", &control::ServiceCheck::type);
+    const auto check =
+        std::ranges::find(spec.checks, control::CheckType::process, &control::ServiceCheck::type);
     return check == spec.checks.end() ? std::nullopt : parse_number<std::int32_t>(check->target);
 }
 

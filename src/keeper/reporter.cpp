@@ -23,29 +23,6 @@ void log_change(Driver& driver, const std::string& overlay, const control::Histo
                            has_reason ? ": " + entry.reason : ""));
 }
 
-/// Those of `all` that are problems of this overlay, without its name in their subjects. Failing
-/// and drained instances are left out: the list of problems knows them better.
-std::vector<control::Condition> conditions_of_overlay(const std::vector<control::Condition>& all,
-                                                      const std::string& overlay) {
-    // The subjects of these are no overlays.
-    const auto is_of_the_daemon = [](const std::string& name) {
-        return name == "service_file_failing" || name == "overlay_ambiguous" ||
-               name.starts_with("xds_");
-    };
-    std::vector<control::Condition> found;
-    for (control::Condition condition : all) {
-        if (condition.name == "service_failing" || condition.name == "host_in_maintenance")
-            continue;
-        std::string& subject = condition.subject;
-        if (!subject.empty() && !is_of_the_daemon(condition.name)) {
-            if (subject != overlay && !subject.starts_with(overlay + '/')) continue;
-            subject.erase(0, overlay.size() + 1);
-        }
-        found.push_back(std::move(condition));
-    }
-    return found;
-}
-
 }  // namespace
 
 Reporter::Reporter(Driver& driver, std::string overlay, service::Registry& registry,
@@ -66,12 +43,13 @@ Reporter::Reporter(Driver& driver, std::string overlay, service::Registry& regis
 
 void Reporter::tick(const Surroundings& surroundings) {
     registry_.time().correct(surroundings.clock_correction_ms);
-    auto conditions = conditions_of_overlay(surroundings.conditions, overlay_);
+    auto conditions = control::conditions_of_overlay(surroundings.conditions, overlay_);
     const auto& obstacle = registry_.follower().obstacle();
-    const bool is_explained =
-        std::ranges::count(conditions, "overlay_failed", &control::Condition::name) > 0;
+    const bool is_explained = std::ranges::count(conditions, control::ConditionKind::overlay_failed,
+                                                 &control::Condition::kind) > 0;
     if (obstacle && !is_explained) {
-        conditions.push_back({"overlay_stopped", "", "error",
+        conditions.push_back({control::ConditionKind::overlay_stopped,
+                              {},
                               "nothing is known about the other hosts: " + obstacle->message,
                               obstacle->cure});
     }

@@ -15,7 +15,7 @@ namespace {
 using control::ServiceCheck;
 using control::ServiceSpec;
 
-bool has_check(const ServiceSpec& spec, std::string_view type) {
+bool has_check(const ServiceSpec& spec, control::CheckType type) {
     return std::ranges::any_of(spec.checks,
                                [type](const ServiceCheck& check) { return check.type == type; });
 }
@@ -23,7 +23,7 @@ bool has_check(const ServiceSpec& spec, std::string_view type) {
 /// The host that a check connects to. Empty: this one.
 Outcome<std::string> host_checked_by(const ServiceCheck& check, const ServiceSpec& spec,
                                      const CheckScope& scope) {
-    if (check.type == "http") {
+    if (check.type == control::CheckType::http) {
         if (check.target.starts_with('/')) return spec.address;
         return scope.host_of_url(check.target);
     }
@@ -106,11 +106,11 @@ Outcome<void> check_rights(const service::LocalServices& local, const ServiceSpe
     GV_TRY_VOID(check_name(spec.name, by));
     if (const service::Registration* const held = local.find(spec.id))
         GV_TRY_VOID(check_act(local, *held, by, control::ServiceAct::replace));
-    if (has_check(spec, "script")) {
+    if (has_check(spec, control::CheckType::script)) {
         return forbidden("checks", "programs are run for services of files only",
                          "define the service in a file of the folder services.d on the host");
     }
-    if (has_check(spec, "process") && !by.process) {
+    if (has_check(spec, control::CheckType::process) && !by.process) {
         return forbidden("checks", "the daemon does not know which process asks",
                          "register over the Unix socket, or use the check \"connection\"");
     }

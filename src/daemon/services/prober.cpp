@@ -193,14 +193,14 @@ void Prober::run(const control::ServiceCheck& check, const Target& target, Done 
         if (result.output.size() > limit) result.output.resize(limit);
         home.post([done, result = std::move(result)]() mutable { done(std::move(result)); });
     };
-    if (check.type == "script") return run_script(check, at_home);
+    if (check.type == control::CheckType::script) return run_script(check, at_home);
     const std::string own = join_port(target.address, target.port);
-    if (check.type == "tcp") return run_tcp(check, own, at_home);
+    if (check.type == control::CheckType::tcp) return run_tcp(check, own, at_home);
     const bool is_trusted =
         !target.registrant ||
         (listeners_.is_admin && listeners_.is_admin(*target.registrant, target.overlay));
     const Addresses closed = is_trusted ? Addresses() : listeners_.bound;
-    if (check.type == "grpc") return run_grpc(check, own, closed, at_home);
+    if (check.type == control::CheckType::grpc) return run_grpc(check, own, closed, at_home);
     const auto probe = http_probe_of(check, own);
     if (!probe) return at_home(failed(probe.error()));
     Visit visit{.probe = *probe,

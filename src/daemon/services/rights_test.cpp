@@ -9,7 +9,7 @@ namespace {
 
 TEST(Rights, an_application_has_its_own_address_and_the_configured_networks_checked) {
     const service::LocalServices local({}, {"demo", {}}, {}, 1);
-    const auto is_allowed = [&](const std::string& type, const std::string& target,
+    const auto is_allowed = [&](control::CheckType type, const std::string& target,
                                 const std::string& address = "") {
         const control::ServiceSpec spec{.id = "web",
                                         .name = "web",
@@ -20,20 +20,21 @@ TEST(Rights, an_application_has_its_own_address_and_the_configured_networks_chec
                                     check_scope_of({"203.0.113.0/24", "2001:db8::/32"}))
             .has_value();
     };
-    EXPECT_TRUE(is_allowed("http", "http://198.51.100.7/health"));
-    EXPECT_TRUE(is_allowed("http", "http://[2001:db8::1]:80/"));
-    EXPECT_TRUE(is_allowed("grpc", "/orders", "198.51.100.7"));
-    EXPECT_TRUE(is_allowed("tcp", "203.0.113.9:80"));
-    EXPECT_TRUE(is_allowed("tcp", "localhost:80", "db.example"));
-    EXPECT_FALSE(is_allowed("http", "http://198.51.100.8/", "198.51.100.7"));
-    EXPECT_FALSE(is_allowed("http", "/", "198.51.100.8"));
-    EXPECT_FALSE(is_allowed("grpc", "198.51.100.8:1/localhost:1"));
-    EXPECT_FALSE(is_allowed("tcp", "80", "db.example"));
+    EXPECT_TRUE(is_allowed(control::CheckType::http, "http://198.51.100.7/health"));
+    EXPECT_TRUE(is_allowed(control::CheckType::http, "http://[2001:db8::1]:80/"));
+    EXPECT_TRUE(is_allowed(control::CheckType::grpc, "/orders", "198.51.100.7"));
+    EXPECT_TRUE(is_allowed(control::CheckType::tcp, "203.0.113.9:80"));
+    EXPECT_TRUE(is_allowed(control::CheckType::tcp, "localhost:80", "db.example"));
+    EXPECT_FALSE(is_allowed(control::CheckType::http, "http://198.51.100.8/", "198.51.100.7"));
+    EXPECT_FALSE(is_allowed(control::CheckType::http, "/", "198.51.100.8"));
+    EXPECT_FALSE(is_allowed(control::CheckType::grpc, "198.51.100.8:1/localhost:1"));
+    EXPECT_FALSE(is_allowed(control::CheckType::tcp, "80", "db.example"));
 }
 
 TEST(Rights, a_token_for_some_services_registers_no_check_of_the_host) {
     const service::LocalServices local({}, {"demo", {}}, {}, 1);
-    const control::ServiceSpec spec = control::host_check_of({.type = "ttl", .name = "disk"});
+    const control::ServiceSpec spec =
+        control::host_check_of({.type = control::CheckType::ttl, .name = "disk"});
     EXPECT_TRUE(keeper::check_rights(local, spec, {}, {}));
     EXPECT_FALSE(keeper::check_rights(local, spec, {.names = {"*check"}}, {}));
 }

@@ -32,7 +32,7 @@ control::Labels old_labels(const boost::json::value& object, std::string_view ke
     return labels;
 }
 
-control::ServiceSpec old_spec(const boost::json::value& object) {
+Outcome<control::ServiceSpec> old_spec(const boost::json::value& object) {
     control::ServiceSpec spec{.id = string_at(object, "id"),
                               .name = string_at(object, "name"),
                               .address = string_at(object, "address"),
@@ -41,7 +41,8 @@ control::ServiceSpec old_spec(const boost::json::value& object) {
                               .metadata = old_labels(object, "metadata"),
                               .weight = old_number(object, "weight")};
     for (const boost::json::value& check : items_at(object, "checks")) {
-        spec.checks.push_back({.type = string_at(check, "type"),
+        const control::CheckType type = GV_TRY(control::parse_check_type(string_at(check, "type")));
+        spec.checks.push_back({.type = type,
                                .name = string_at(check, "name"),
                                .target = string_at(check, "target"),
                                .method = string_at(check, "method"),
@@ -55,7 +56,7 @@ control::ServiceSpec old_spec(const boost::json::value& object) {
                                .fall = old_number(check, "fall"),
                                .remove_after_ms = old_number(check, "remove_after_ms")});
     }
-    return spec;
+    return control::completed_as_stored(std::move(spec));
 }
 
 }  // namespace
@@ -71,7 +72,7 @@ service::ServiceStore service_store_of(const std::string& overlay, Instant now) 
 std::optional<service::StoredInstance> parse_old_service(const storage::Entry& entry,
                                                          const std::string& boot) {
     const boost::json::value row = json_or_null(as_text(entry.value));
-    auto spec = control::completed_as_stored(old_spec(value_at(row, "spec")));
+    auto spec = old_spec(value_at(row, "spec"));
     const auto status = control::parse_service_status(string_at(row, "status"));
     if (!spec || spec->id != entry.key || !status) return std::nullopt;
     service::StoredInstance instance;

@@ -17,8 +17,19 @@ constexpr std::string_view kRow = R"({"spec":{"id":"web-1","name":"web","address
 
 TEST(OldServices, a_row_of_the_last_release_is_read_whole) {
     const auto read = parse_old_service(row_of(kRow), "first").value();
-    const control::ServiceCheck check{
-        "http", "up", "https://localhost/", "HEAD", {{"x", "y"}}, true, {}, 900, 800, 700, 6, 5, 4};
+    const control::ServiceCheck check{control::CheckType::http,
+                                      "up",
+                                      "https://localhost/",
+                                      "HEAD",
+                                      {{"x", "y"}},
+                                      true,
+                                      {},
+                                      900,
+                                      800,
+                                      700,
+                                      6,
+                                      5,
+                                      4};
     const service::Registration expected{
         .spec = {"web-1", "web", "10.0.0.7", 80, {"blue"}, {{"path", "/api"}}, 3, {check}},
         .number = 9,

@@ -34,7 +34,8 @@ void add_service_rows(Instant now, keeper::Keeper& services, sql::TableSet table
     for (control::OwnService& own : services.list_own()) {
         own = control::without_secrets(std::move(own));
         for (const control::CheckView& view : own.checks) {
-            rows.checks.push_back({own.spec.id, view.check.name, view.check.type,
+            rows.checks.push_back({own.spec.id, view.check.name,
+                                   std::string(to_string(view.check.type)),
                                    std::string(to_string(view.status)), view.output, view.age_ms});
         }
     }

@@ -40,9 +40,11 @@ bool Shop::start_program(HostIndex host) {
     Machine& machine = machines_[host];
     control::Services& services = machine.daemon->services();
     // The hold needs no answer to the registration. One instance is within all limits.
-    services.put(
-        {.id = kShopService, .name = kShopService, .port = 80, .checks = {{.type = "connection"}}},
-        {}, [](const auto&) {});
+    services.put({.id = kShopService,
+                  .name = kShopService,
+                  .port = 80,
+                  .checks = {{.type = control::CheckType::connection}}},
+                 {}, [](const auto&) {});
     machine.holder = services.hold(kShopService, ++last_owner_, [](control::HoldNews) {}).value();
     return true;
 }

@@ -43,11 +43,12 @@ std::string service_of(const std::string& id) {
 control::ServiceSpec spec_of(const std::string& id, std::uint16_t port, ServiceWorld::Check check) {
     using enum ServiceWorld::Check;
     control::ServiceSpec spec{.id = id, .name = service_of(id), .port = port};
-    if (check == connection) spec.checks.push_back({.type = "connection"});
-    if (check == http) spec.checks.push_back({.type = "http", .target = "/"});
+    if (check == connection) spec.checks.push_back({.type = control::CheckType::connection});
+    if (check == http) spec.checks.push_back({.type = control::CheckType::http, .target = "/"});
     if (check == long_ttl || check == short_ttl) {
         const Duration ttl = check == long_ttl ? kLongTtl : ServiceWorld::kShortTtl;
-        spec.checks.push_back({.type = "ttl", .ttl_ms = static_cast<std::uint64_t>(ttl / 1ms)});
+        spec.checks.push_back(
+            {.type = control::CheckType::ttl, .ttl_ms = static_cast<std::uint64_t>(ttl / 1ms)});
     }
     return control::completed(spec).value();
 }

@@ -18,10 +18,11 @@ control::ServiceSpec spec_of(Service service) {
     control::ServiceSpec spec{.id = name_of(service),
                               .name = name_of(service),
                               .port = 8000 + static_cast<std::uint64_t>(service)};
-    if (service == Service::web) spec.checks.push_back({.type = "http", .target = "/health"});
-    if (service == Service::api) spec.checks.push_back({.type = "connection"});
+    if (service == Service::web)
+        spec.checks.push_back({.type = control::CheckType::http, .target = "/health"});
+    if (service == Service::api) spec.checks.push_back({.type = control::CheckType::connection});
     if (service == Service::db) {
-        spec.checks.push_back({.type = "process"});
+        spec.checks.push_back({.type = control::CheckType::process});
         spec.needs = 1;
     }
     return spec;
