@@ -25,21 +25,26 @@ constexpr unsigned kTooManyRequests = 429;
 Prober::Result failed(const Refusal& refusal) {
     const bool is_our_doing =
         refusal.code == Refusal::Code::forbidden || refusal.code == Refusal::Code::invalid;
-    return {Status::critical, is_our_doing ? describe(refusal) : refusal.message,
-            refusal.message.starts_with("nothing listens on")};
+    return {Status::critical, is_our_doing ? describe(refusal) : refusal.message};
+}
+
+Prober::Result probe_failed(const Refusal& refusal) {
+    Prober::Result result = failed(refusal);
+    result.is_port_closed = refusal.code == Refusal::Code::not_found;
+    return result;
 }
 
 /// `output`: of a success.
 std::function<void(Outcome<void>)> judge_with(const Prober::Done& done, const std::string& output) {
     return [done, output](const Outcome<void>& outcome) {
-        done(outcome ? Prober::Result{Status::passing, output} : failed(outcome.error()));
+        done(outcome ? Prober::Result{Status::passing, output} : probe_failed(outcome.error()));
     };
 }
 
 /// With a `consul_heading`, the output has Consul's form.
 Prober::Result result_of(const Outcome<runtime::HttpResponse>& answer,
                          const std::string& consul_heading) {
-    if (!answer) return failed(answer.error());
+    if (!answer) return probe_failed(answer.error());
     Prober::Result result;
     result.status = answer->status / 100 == 2            ? Status::passing
                     : answer->status == kTooManyRequests ? Status::warning

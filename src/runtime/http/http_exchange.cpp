@@ -246,7 +246,9 @@ private:
     [[nodiscard]] std::unexpected<Refusal> not_connected(const error_code& failure) const {
         const bool is_local = !options().socket.empty();
         if (failure == asio::error::connection_refused || (is_local && failure.value() == ENOENT)) {
-            return refuse(Refusal::Code::unavailable, fmt::format("nothing listens on {}", where()),
+            const auto code = wanted_.kind == Kind::request ? Refusal::Code::unavailable
+                                                            : Refusal::Code::not_found;
+            return refuse(code, fmt::format("nothing listens on {}", where()),
                           options().cure_when_absent);
         }
         return std::unexpected(

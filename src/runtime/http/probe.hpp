@@ -14,7 +14,7 @@
 // Attempts to reach a server, for health checks. They do not block: many run on one loop. `done` is
 // called once, at the latest after the timeout, never from within the call, and not at all if the
 // loop ends before. `to` has the addresses of the server, at least one: the first that accepts a
-// connection is judged.
+// connection is judged. A closed port is refused with `not_found`.
 namespace grapevine::runtime {
 
 struct HttpProbe {

@@ -83,6 +83,7 @@ TEST(Probe, a_port_without_a_listener_refuses) {
     const auto answer = ask(loop, gone);
     ASSERT_FALSE(answer);
     EXPECT_EQ(answer.error().message, "nothing listens on " + to_string(gone));
+    EXPECT_EQ(answer.error().code, Refusal::Code::not_found);
     std::optional<bool> is_open;
     probe_tcp(loop, {gone}, kTestPatience, [&](const Outcome<void>& outcome) {
         is_open = outcome.has_value();
