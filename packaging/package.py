@@ -32,8 +32,8 @@ LINKED_IN = ("libcli11-dev", "libfmt-dev", "libnghttp2-dev", "libprotozero-dev",
              "libthrift-dev", "libtomlplusplus-dev", "libyaml-dev")
 LINKED_INTO_STATIC = ("libc6-dev", "libssl-dev")
 # The folders of examples/ that the guides and tutorials name.
-EXAMPLES = ("alerts", "containers", "datacenters", "gossip", "haproxy", "nginx", "pipeline",
-            "prometheus", "rumor")
+EXAMPLES = ("alerts", "ansible", "chef", "containers", "datacenters", "gossip", "haproxy", "nginx",
+            "pipeline", "prometheus", "rumor")
 
 
 def output_of(*command: str | Path, **variables: str) -> str:

@@ -6,7 +6,7 @@ DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
 CHECK_STEPS=(format workflows lint sanitizers fuzz asan tsan mono libraries
     asan-simulated mutations determinism)
 NAMED_STEPS=(platforms install upgrades site consul-clients grpc-clients containers pipeline deploys
-    arm seeds)
+    provisioning arm seeds)
 WAITING_STEPS='unit web system clients asan tsan mono libraries'
 COMPUTING_STEPS='simulated heavy asan-simulated mutations determinism'
 
@@ -237,6 +237,7 @@ step_consul-clients() {
     GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} run_logged python3 -B tests/consul/test_programs.py
     run_logged python3 -B tests/consul/test_differences.py
     run_logged python3 -B tests/consul/test_suites.py
+    run_logged bench/peers/run --bad-day --rows crash
 }
 
 step_containers() {
@@ -288,6 +289,11 @@ step_install() {
 step_deploys() {
     [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
     run_logged tests/packaging/run.sh deploys
+}
+
+step_provisioning() {
+    [[ -n ${GRAPEVINE_BINARY:-} && -z $PACKAGED ]] || use_program
+    run_logged tests/packaging/run.sh provisioning
 }
 
 step_arm() {
@@ -359,6 +365,7 @@ need_for_steps() {
             containers | site) sections+=("$step") ;;
             upgrades) sections+=(released) ;;
             platforms) sections+=(site package roots platforms) ;;
+            provisioning) sections+=(roots provisioning) ;;
             deploys) sections+=(roots install) ;;
             install) sections+=(site package roots install) ;;
             arm) sections+=(site package roots install arm64 armhf) ;;

@@ -1,0 +1,19 @@
+all:
+  vars:
+    grapevine_package: grapevine.deb
+    grapevine_seeds: [alpha.example, beta.example]
+  hosts:
+    alpha.example:
+  children:
+    web:
+      hosts:
+        beta.example:
+      vars:
+        grapevine_services:
+          web: |
+            name = "web"
+            port = 8080
+
+            [[checks]]
+            type = "http"
+            target = "/"

@@ -1,0 +1,86 @@
+- name: Check the variables
+  ansible.builtin.assert:
+    that:
+      - grapevine_package | length > 0
+      - grapevine_key | length > 0
+      - grapevine_seeds | length > 0
+    fail_msg: Set grapevine_package, grapevine_key and grapevine_seeds.
+    quiet: true
+
+- name: Copy the package
+  ansible.builtin.copy:
+    src: "{{ grapevine_package }}"
+    dest: /var/cache/grapevine.deb
+    mode: "0644"
+
+- name: Install the package
+  ansible.builtin.apt:
+    deb: /var/cache/grapevine.deb
+
+- name: Configure the daemon
+  block:
+    - name: Write the configuration
+      ansible.builtin.template:
+        src: grapevine.toml.j2
+        dest: /etc/grapevine/grapevine.toml
+        owner: grapevine
+        group: root
+        mode: "0600"
+        # Without the service files, because a bad one is only corrected further down.
+        validate: grapevine agent --check --config %s --services /nonexistent
+      register: grapevine_configuration
+      no_log: true
+      diff: false
+  rescue:
+    # no_log hides the reason too. The errors of `agent --check` contain no key.
+    - name: Show why the configuration was not written
+      ansible.builtin.fail:
+        msg: "{{ grapevine_configuration.stderr | default(grapevine_configuration.msg) }}"
+
+# A reload would not apply settings such as dns.bind.
+- name: Run the daemon with this configuration
+  ansible.builtin.systemd:
+    name: grapevine
+    enabled: true
+    state: "{{ 'restarted' if grapevine_configuration is changed else 'started' }}"
+
+# A health check can contain a password.
+- name: Register services
+  ansible.builtin.copy:
+    content: "{{ grapevine_services[item] }}"
+    dest: /etc/grapevine/services.d/{{ item }}.toml
+    owner: grapevine
+    group: root
+    mode: "0600"
+  loop: "{{ grapevine_services | list }}"
+  when: grapevine_services[item] is truthy
+  no_log: true
+  diff: false
+  notify: Reload Grapevine
+
+- name: Deregister services
+  ansible.builtin.file:
+    path: /etc/grapevine/services.d/{{ item }}.toml
+    state: absent
+  loop: "{{ grapevine_services | list }}"
+  when: grapevine_services[item] is falsy
+  notify: Reload Grapevine
+
+- name: Apply the service files
+  ansible.builtin.meta: flush_handlers
+
+- name: Check the files that earlier runs have written
+  ansible.builtin.command: grapevine agent --check
+  changed_when: false
+
+- name: Wait until the host has joined; if it does not, see `grapevine status` there
+  ansible.builtin.command: >-
+    grapevine members --overlay {{ grapevine_overlay | quote }} --status alive --json
+  register: grapevine_alive
+  until: >-
+    grapevine_alive.rc == 0 and
+    (grapevine_alive.stdout | from_json).members | length >= grapevine_members_min | int
+  retries: "{{ grapevine_join_seconds }}"
+  delay: 1
+  changed_when: false
+  when: not ansible_check_mode

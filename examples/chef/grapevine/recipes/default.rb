@@ -1,0 +1,76 @@
+wanted = node['grapevine']
+%w[package seeds].each do |required|
+  raise "Set the attribute grapevine.#{required}." if wanted[required].empty?
+end
+
+# Not an attribute: the Chef server stores those unencrypted, and other nodes can search them.
+overlay_key = data_bag_item('grapevine', wanted['overlay'])['key']
+raise "Add 'key' to the item #{wanted['overlay']} of the data bag grapevine." unless overlay_key
+
+deb = '/var/cache/grapevine.deb'
+
+remote_file deb do
+  source wanted['package']
+  mode '0644'
+end
+
+dpkg_package 'grapevine' do
+  source deb
+  options '--force-confold'
+  action :upgrade
+end
+
+template '/etc/grapevine/grapevine.toml' do
+  source 'grapevine.toml.erb'
+  variables(settings: wanted['settings'], overlay: wanted['overlay'], key: overlay_key,
+            seeds: wanted['seeds'].to_a)
+  owner 'grapevine'
+  group 'root'
+  mode '0600'
+  sensitive true
+  backup false
+  # Without the service files, because a bad one is only corrected further down.
+  verify 'grapevine agent --check --config %{path} --services /nonexistent'
+  # A reload would not apply settings such as dns.bind.
+  notifies :restart, 'service[grapevine]', :immediately
+end
+
+service 'grapevine' do
+  action %i[enable start]
+end
+
+wanted['services'].each do |id, definition|
+  file "/etc/grapevine/services.d/#{id}.toml" do
+    content definition.to_s
+    owner 'grapevine'
+    group 'root'
+    mode '0600'
+    sensitive true # A health check can contain a password.
+    backup false
+    action definition.to_s.empty? ? :delete : :create
+    notifies :run, 'execute[grapevine reload]'
+  end
+end
+
+# Not through systemd, which would leave the reason of a failure in the journal.
+execute 'grapevine reload' do
+  action :nothing
+end
+
+# Fails each run while a file is bad. With the guard, a good run reports no change.
+execute 'grapevine agent --check' do
+  not_if 'grapevine agent --check'
+end
+
+has_joined = lambda do
+  alive = shell_out('grapevine', 'members', '--overlay', wanted['overlay'],
+                    '--status', 'alive', '--json')
+  !alive.error? && JSON.parse(alive.stdout)['members'].length >= wanted['members_min']
+end
+
+ruby_block 'wait until the host has joined' do
+  block { raise 'The host has not joined: see `grapevine status`.' unless has_joined.call }
+  not_if { has_joined.call }
+  retries wanted['join_seconds']
+  retry_delay 1
+end

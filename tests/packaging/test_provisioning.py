@@ -1,0 +1,151 @@
+"""The Ansible role on two hosts with systemd, and the Chef cookbook: `./dev test provisioning`.
+
+Each host runs Ansible for itself. Debian has no package of Chef, so its recipe is not run.
+"""
+
+import contextlib
+import functools
+import json
+import re
+import shlex
+import shutil
+import tempfile
+from pathlib import Path
+
+import roots
+from harness import BINARY, check, main, tell
+from hosts import Network
+from machines import Machine, booted, copy_libraries, copy_of
+from package import CHECKOUT, output_of
+from test_deploys import package_of_the_program
+
+CONFIG = "/etc/grapevine/grapevine.toml"
+PID = "systemctl show --value -p MainPID grapevine"
+COOKBOOK = CHECKOUT / "examples/chef/grapevine"
+KEY, OTHER_KEY = (output_of(BINARY, "keys", "generate") for _ in range(2))
+PASSWORD = "password-of-a-check"
+# Parts of the keys, so that a key that is cut short is found too.
+SECRETS = (KEY[2:22], OTHER_KEY[2:22], PASSWORD)
+RESOURCES = contextlib.ExitStack()
+
+
+def play(machine: Machine, *flags: str, **variables: object) -> tuple[int | None, str]:
+    """The number of changes, or None after a failure; and the most detailed output."""
+    (machine.root / "srv/ansible/test.json").write_text(
+        json.dumps({f"grapevine_{name}": value for name, value in variables.items()}))
+    done = machine.attempt(f"""cd /srv/ansible; export LC_ALL=C.UTF-8 ANSIBLE_PIPELINING=1
+        ansible-playbook -i inventory.yml site.yml -e @secrets.yml --vault-password-file password \
+            -e @test.json -c local --limit $HOSTNAME.example --diff -vvv {shlex.join(flags)}""")
+    logs = done.stdout + machine.run("journalctl --all --output export | tr -cd '[:print:]'")
+    check(not any(secret in logs for secret in SECRETS), "no secret is in output or journal")
+    changes = None if done.returncode else int(re.findall(r"changed=(\d+)", done.stdout)[-1])
+    return changes, done.stdout
+
+
+def check_changes(claim: str, machine: Machine, **variables: object) -> None:
+    changes, said = play(machine, **variables)
+    check(bool(changes), claim, said[-4000:])
+
+
+def check_fails(claim: str, reason: str, machine: Machine, **variables: object) -> None:
+    changes, said = play(machine, **variables)
+    check(changes is None and reason in said.rpartition("\nTASK [")[2], claim, said[-4000:])
+
+
+@functools.cache
+def site() -> tuple[Machine, Machine]:
+    """The hosts of the example's inventory, after their first run."""
+    work = RESOURCES.enter_context(tempfile.TemporaryDirectory(prefix="gv-package-"))
+    deb = package_of_the_program(Path(work))
+    template = roots.bootable(roots.own_suite(), "ansible-core", "python3-apt")
+    network = RESOURCES.enter_context(Network())
+    hosts = [network.host(name) for name in ("alpha", "beta")]
+    machines = []
+    for host in hosts:
+        root = RESOURCES.enter_context(copy_of(template))
+        copy_libraries(BINARY, root)
+        (root / "etc/hostname").write_text(f"{host.name}\n")
+        shutil.copy(f"/proc/{host.first_process}/root/etc/hosts", root / "etc/hosts")
+        example = root / "srv/ansible"
+        shutil.copytree(CHECKOUT / "examples/ansible", example)
+        shutil.copy(deb, example / "grapevine.deb")
+        (example / "key").write_text(f"{KEY}\n")
+        machine = RESOURCES.enter_context(booted(root, Path(f"/proc/{host.first_process}/ns/net")))
+        machine.run("""cd /srv/ansible; echo test > password
+            LC_ALL=C.UTF-8 ansible-vault encrypt_string --vault-password-file password \
+                --stdin-name grapevine_key < key > secrets.yml
+            systemd-run python3 -m http.server --directory /mnt 8080""")
+        machines.append(machine)
+    alpha, beta = machines
+    tell(alpha.run("dpkg-query --show ansible-core"))
+    check_changes("the first host is installed", alpha, members_min=1)
+    check_changes("the second host is installed", beta)
+    return alpha, beta
+
+
+def test_the_role_installs_joins_and_registers() -> None:
+    alpha, beta = site()
+    alpha.shows("both are members", "grapevine members --status alive | grep -c ' alive '", "2")
+    alpha.run("grapevine service wait web --timeout 60s")
+    beta.shows("the key is private", f"stat -c '%U %a' {CONFIG}", "grapevine 600")
+
+
+def test_a_second_run_changes_nothing() -> None:
+    _, beta = site()
+    pid = beta.run(PID)
+    for flags in ("", "--check"):
+        changes, said = play(beta, *flags.split())
+        check(changes == 0 and beta.run(PID) == pid, f"no change {flags}", said[-4000:])
+
+
+def test_services_change_without_a_restart() -> None:
+    alpha, beta = site()
+    pid = beta.run(PID)
+    for claim in ("a bad service file fails the run", "and the next run"):
+        check_fails(claim, "prot", beta, services={"shop": "name = 'shop'\nprot = 1\n"})
+    shop = ("name = 'shop'\nport = 8080\n[[checks]]\ntype = 'http'\n"
+            f"target = 'http://user:{PASSWORD}@127.0.0.1:8080/'\n")
+    check_changes("the file is corrected", beta, services={"shop": shop})
+    alpha.run("grapevine service wait shop --timeout 60s")
+    check_changes("the file is removed", beta, services={"shop": ""})
+    alpha.shows("only the other service is left",
+                "grapevine sql 'select * from services' |& grep -Eow 'web|shop' | sort -u", "web")
+    check(beta.run(PID) == pid, "the daemon was not restarted")
+
+
+def test_a_bad_key_fails_the_run() -> None:
+    _, beta = site()
+    state = f"{PID}; sha256sum {CONFIG}"
+    before = beta.run(state)
+    check_fails("a missing key is named", "grapevine_key", beta, key="")
+    check_fails("an invalid key is explained", "too short", beta, key=KEY[:-5])
+    check(beta.run(state) == before, "neither has changed anything")
+    check_fails("with another overlay's key it does not join", "has joined", beta,
+                key=OTHER_KEY, join_seconds=2)
+    check_changes("with the right key it joins again", beta)
+
+
+def test_the_cookbook_is_ruby_and_the_daemon_accepts_its_files() -> None:
+    for name in ("metadata.rb", "attributes/default.rb", "recipes/default.rb"):
+        output_of("ruby", "-c", COOKBOOK / name)
+    node = json.loads(COOKBOOK.with_name("node.json").read_text())["grapevine"]
+    render = """default = {'grapevine' => {}}
+        eval File.read('attributes/default.rb')
+        default['grapevine'].merge(JSON.parse(ENV['NODE'])).each do |name, value|
+          instance_variable_set("@#{name}", value)
+        end
+        puts ERB.new(File.read('templates/grapevine.toml.erb')).result(binding)"""
+    alpha, _ = site()
+    (alpha.root / "srv/chef.toml").write_text(output_of(
+        "ruby", "-C", COOKBOOK, "-rerb", "-rjson", "-e", render,
+        NODE=json.dumps({**node, "key": KEY})))
+    (alpha.root / "srv/chef.d").mkdir()
+    (alpha.root / "srv/chef.d/web.toml").write_text(node["services"]["web"])
+    shown = alpha.run("grapevine agent --check --config /srv/chef.toml --services /srv/chef.d")
+    check("beta.example" in shown, "the configuration has the seeds", shown)
+    tell("not run: Chef itself")
+
+
+if __name__ == "__main__":
+    with RESOURCES:
+        main(globals())
