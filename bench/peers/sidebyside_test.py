@@ -10,6 +10,8 @@ sys.path[:0] = [str(HERE), str(HERE.parent.parent / "tests" / "system")]
 
 # pylint: disable=wrong-import-position
 from sidebyside import calls, command, measures, msgpack, page, report, samples, web
+from sidebyside.bad_day import callers, day, judge, table
+from sidebyside.bad_day.judge import Absence, Caller, Outcome, Request
 from sidebyside.system import SERVICES, Deliveries, System, payload_of
 from sidebyside.systems import grapevine, nats, serf
 
@@ -259,6 +261,50 @@ class ReportTest(unittest.TestCase):
         whole = report.merged([one, two])
         self.assertEqual((whole["systems"], whole["results"], whole["load_at_end"]),
                          (["grapevine", "serf"], [1, 2], [2]))
+
+
+class BadDayTest(unittest.TestCase):
+    @staticmethod
+    def request(due: float, outcome: Outcome = Outcome.NOT_SERVED) -> Request:
+        return Request(Caller.API, due, due, due + 1, outcome)
+
+    @staticmethod
+    def result(**counts: tuple[int, int]) -> day.Result:
+        return day.Result({system: {caller.value: judge.Score(50, failed, apart, {}, [], 0)
+                                    for caller in Caller}
+                           for system, (failed, apart) in counts.items()}, [], 1.5, 0.5)
+
+    def test_a_request_counts_if_it_was_due_during_the_row(self) -> None:
+        requests = [*map(self.request, (9.9, 10, 19.9, 20)), self.request(15, Outcome.SERVED)]
+        score = judge.score(requests, [], 10, 20)
+        self.assertEqual((score.sent, score.failed, score.failed_at_seconds), (3, 2, [0, 9.9]))
+
+    def test_only_failures_during_an_absence_for_that_caller_are_apart(self) -> None:
+        requests = [*map(self.request, (3.9, 4.1, 7.9, 8.1, 9)), self.request(6, Outcome.SERVED)]
+        score = judge.score(requests, [Absence((Caller.API,), 5, 8), Absence((Caller.DNS,), 0)],
+                            0, 10)
+        self.assertEqual((score.failed, score.apart), (3, 2))
+
+    def test_an_error_of_dns_is_not_an_empty_list(self) -> None:
+        def read(code: int, *records: str) -> list[str] | None:
+            return callers.read_addresses(bytes.fromhex(
+                f"0001 858{code} 0001 000{len(records)} 0000 0000 03776562 00 0001 0001"
+                + "".join(records)))
+        self.assertIsNone(read(2))
+        self.assertEqual(read(3), [])
+        self.assertEqual(read(0, "c00c 0001 0001 00000000 0004 0a000004",
+                              "c00c 0010 0001 00000000 0002 0161",
+                              "03776562 00 0001 0001 00000000 0004 0a000005"),
+                         ["10.0.0.4", "10.0.0.5"])
+
+    def test_the_table_shows_lost_equal_and_missing_rows(self) -> None:
+        lost, equal, missing = table.markdown(
+            {"crash": [self.result(grapevine=(2, 0), consul=(1, 9))] * 2,
+             "calm": [self.result(grapevine=(0, 0), consul=(0, 0))], "plug": []},
+            ["grapevine", "consul"]).splitlines()[2:]
+        self.assertIn("| 100 | 4 / 4 / 4 | 2 (18) / 2 (18) / 2 (18) | Consul | 1.5 |", lost)
+        self.assertIn("| 0 / 0 / 0 | - |", equal)
+        self.assertIn("| not measured | not measured |", missing)
 
 
 if __name__ == "__main__":

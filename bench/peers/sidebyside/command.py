@@ -66,7 +66,9 @@ EPILOG = """\
 Everything runs on loopback in a network namespace of its own and is gone afterwards. Progress goes
 to standard error, the table to standard output. A measurement that fails is reported in its
 place, and the others go on; the exit code is then 1, and 3 when something to compare with is not
-installed."""
+installed.
+
+`bench/peers/run --bad-day` counts failed requests during faults. It has its own --help."""
 
 
 def parser():

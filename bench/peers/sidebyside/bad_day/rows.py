@@ -10,7 +10,7 @@ from sidebyside.bad_day.hosts import Host
 from sidebyside.bad_day.judge import Absence, Caller
 from sidebyside.bad_day.products import state_folder
 
-FAULT_SECONDS = 20  # Both systems declare a silent host dead in less than half of this.
+FAULT_SECONDS = 20  # Longer than both systems need to declare three silent hosts dead.
 STOPPED_SECONDS = 40  # Grapevine keeps the instances of a stopped daemon for 30 s.
 RESTART_SECONDS = 5
 PAUSES, PAUSE_SECONDS, BETWEEN_PAUSES_SECONDS = 5, 1.5, 2.5
