@@ -1,5 +1,5 @@
 # Tests that are not beside one module's sources: repository checks and system tests.
-foreach(tool check_layers check_layers_test list_limits_test wrap_comments_test)
+foreach(tool check_layers check_layers_test links_test list_limits_test wrap_comments_test)
   add_test(NAME tools/${tool} COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tools/${tool}.py)
   set_tests_properties(tools/${tool} PROPERTIES LABELS tools)
 endforeach()

@@ -4,11 +4,11 @@
 
 DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
 CHECK_STEPS=(format workflows lint sanitizers fuzz asan tsan mono libraries
-    asan-simulated mutations determinism)
+    year asan-simulated mutations determinism)
 NAMED_STEPS=(platforms install upgrades site consul-clients grpc-clients containers pipeline deploys
     provisioning arm seeds)
 WAITING_STEPS='unit web system clients asan tsan mono libraries'
-COMPUTING_STEPS='simulated heavy asan-simulated mutations determinism'
+COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism'
 
 # In `./dev test release`: the program from the package.
 PACKAGED=''
@@ -196,6 +196,13 @@ step_mutations() {
     build asan test_mutations
     skip_if_same_tests build/asan mutations
     ASAN_OPTIONS=$ASAN_LIGHT run_ctest --test-dir build/asan -j "$JOBS" -L mutations
+}
+
+# A simulated year has no bad score but those of known faults.
+step_year() {
+    build dev grapevine
+    skip_if_same_programs build/dev/grapevine tools/check_year.py
+    run_logged python3 -B tools/check_year.py build/dev/grapevine
 }
 
 step_determinism() {
