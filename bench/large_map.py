@@ -24,7 +24,7 @@ from state_files import disk_bytes
 
 CELLS_MAX = 2_000_000
 BYTES_MAX = 1 << 30
-# What docs/guide/state.md promises for a key of 11 and a value of 500 bytes.
+# What docs/benchmarks.md states for a key of 11 and a value of 500 bytes.
 MEMORY_PER_ENTRY = 800
 DISK_PER_ENTRY = 800
 PATIENCE = 600
