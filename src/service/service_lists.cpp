@@ -207,8 +207,7 @@ std::vector<HostFacts> ServiceLists::facts() const {
     return all;
 }
 
-std::vector<ServiceLists::InstancePlace> ServiceLists::checkers_of(
-    const InstanceRecord& external) const {
+std::vector<InstancePlace> ServiceLists::checkers_of(const InstanceRecord& external) const {
     std::vector<InstancePlace> checkers;
     for (const auto& [place, instance] : names_.at(*external.name).instances) {
         if (instance->external == external.external) checkers.push_back(place);

@@ -279,7 +279,8 @@ void KeeperDriver::tell_surroundings() {
                              overlay::twin_conditions(clock, settings.name, overlay.twins())})
         std::ranges::copy(some, std::back_inserter(found.conditions));
     if (has_write_failed_ && computer_.is_disk_full)
-        found.conditions.push_back({"disk_failing", "", "error", "the disk takes no writes", ""});
+        found.conditions.push_back(
+            {control::ConditionKind::disk_failing, {}, "the disk takes no writes", ""});
     keeper_.add_conditions(found.conditions);
     keeper_.tick(found);
 }

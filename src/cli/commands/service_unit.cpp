@@ -72,9 +72,10 @@ private:
         const json::object body = GV_TRY(options.body(*name));
         control::ServiceSpec spec{*options.id, *name, *options.address, *options.port,
                                   *options.tags};
-        for (const json::value& check : body.at("checks").as_array())
-            spec.checks.push_back(
-                {.type = text_at(check, "type"), .target = text_at(check, "target")});
+        for (const json::value& check : body.at("checks").as_array()) {
+            const auto type = GV_TRY(attempt(control::parse_check_type(text_at(check, "type"))));
+            spec.checks.push_back({.type = type, .target = text_at(check, "target")});
+        }
         return attempt(control::completed(std::move(spec)), ExitCode::usage);
     }
 
