@@ -25,7 +25,7 @@ struct PolicyVotes {
 };
 
 bool has_vote(const control::ServiceRow& row) {
-    return row.host && row.host->is_listed() && row.instance.status != Status::maintenance;
+    return row.host && row.host->is_listed();
 }
 
 bool has_tag_of(const control::Policy& policy, const control::ServiceInstance& instance) {
@@ -105,9 +105,9 @@ std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::s
 
 // -- One service --
 
-/// The one that most instances want, so that a deploy can change it and one instance cannot. An
-/// instance that names none wants that of the overlay, which also wins a tie. It abstains if the
-/// leading policy has one of its tags: a standby must not get the requests of its primary.
+/// The one that most instances name, so that a deploy can change it. If only one instance names it,
+/// those without a policy vote for that of the overlay, which wins a tie. They abstain if it has
+/// one of their tags: a standby must not get the requests of its primary.
 control::Policy Selector::policy_of(const control::ServiceRows& rows) const {
     std::map<std::string_view, PolicyVotes> votes;
     for (const auto& row : rows) {
@@ -119,6 +119,7 @@ control::Policy Selector::policy_of(const control::ServiceRows& rows) const {
         std::ranges::max_element(votes, {}, [](const auto& vote) { return vote.second; });
     // A later release may know more policies.
     const control::Policy leading = control::Policy::parse(most->first, "policy").value_or(policy_);
+    if (most->second.of_all > 1) return leading;
     const std::string of_overlay = to_string(policy_);
     PolicyVotes against;
     for (const auto& row : rows) {

@@ -186,15 +186,24 @@ TEST_F(SelectorTest, one_instance_does_not_set_the_policy_for_the_others) {
     EXPECT_EQ(used(), "h2") << "a tie";
     put(1, "web");
     EXPECT_EQ(used(), "h1h2");
+    put(3, "web", "tag:test", {"test"}, Status::maintenance);
+    EXPECT_EQ(used(), "h1h2");
 }
 
-TEST_F(SelectorTest, a_standby_follows_the_policy_of_its_primary_until_that_is_drained) {
+TEST_F(SelectorTest, a_standby_follows_the_policy_of_its_primary_also_when_that_is_drained) {
     put(1, "web", "", {"second"});
     put(2, "web", "", {"third"});
     put(3, "web", "tag:first,tag:second,tag:third", {"first"});
     EXPECT_EQ(used(), "h3");
     put(3, "web", "tag:first,tag:second,tag:third", {"first"}, Status::maintenance);
-    EXPECT_EQ(used(), "h1h2");
+    EXPECT_EQ(used(), "h1");
+}
+
+TEST_F(SelectorTest, the_drain_of_a_standby_sends_nothing_to_an_instance_outside_the_policy) {
+    put(1, "web", "tag:first,tag:second", {"first"});
+    put(2, "web", "tag:first,tag:second", {"second"}, Status::maintenance);
+    put(3, "web", "", {"reports"});
+    EXPECT_EQ(used(), "h1");
 }
 
 TEST_F(SelectorTest, a_disagreement_is_reported_when_it_lasts_and_ends_with_a_drain) {
