@@ -131,6 +131,15 @@ Outcome<std::vector<std::string>> LocalServices::room_for(const Registration& wa
     if (const Registration* const held = find(spec.id);
         held != nullptr && held->is_file && !wanted.is_file)
         return defined_by_file(spec.id, "change it there, or choose another id");
+    // The daemon has chosen such an id, so nobody means to replace that program.
+    if (const auto held = instances_.find(spec.id); held != instances_.end() && !wanted.is_file) {
+        const std::string& name = held->second.registration.spec.name;
+        if (name != spec.name && held->second.ids.shared != spec.id && is_living_program(spec.id)) {
+            return refuse(Refusal::Code::conflict,
+                          fmt::format("a program of the service '{}' runs as '{}'", name, spec.id),
+                          "choose another id, or end that program", "id");
+        }
+    }
     const auto published = encode(publication_of(spec, 0));
     if (!published) {
         return refuse(Refusal::Code::over_limit,

@@ -551,6 +551,14 @@ TEST_F(SimilarIdsTest, a_drain_outlives_its_registration_and_the_restore_of_anot
     EXPECT_EQ(view("web-81").status, Status::maintenance);
 }
 
+TEST_F(SimilarIdsTest, another_service_does_not_replace_a_second_program) {
+    start(81, 1);
+    Registration other = registration(start(82, 2), {"process"});
+    other.spec.name = "cache";
+    EXPECT_FALSE(local->put(moment, other));
+    EXPECT_EQ(view("web-82").spec.name, "web");
+}
+
 TEST_F(SimilarIdsTest, a_second_program_does_not_replace_another_service) {
     run("web-82", "web-82", 90);
     start(81, 1);
