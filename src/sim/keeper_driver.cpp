@@ -165,7 +165,7 @@ Outcome<keeper::Driver::Handle> KeeperDriver::watch_process(const service::Proce
     if (!computer_.processes.contains(process.pid) ||
         process.boot != std::to_string(computer_.boots))
         return refuse(Refusal::Code::not_found, "the process has ended", "");
-    const auto watch = std::make_shared<Task>(std::move(ended));
+    auto watch = std::make_shared<Task>(std::move(ended));
     watches_.emplace(process.pid, watch);
     return watch;
 }

@@ -41,7 +41,7 @@ protected:
     Names conditions(int host) {
         Names names;
         for (const auto& each : twin_conditions(wire_.now(), "web", wire_.at(host).twins()))
-            names.push_back(each.name + " " + each.subject);
+            names.push_back(each.name + " " + each.full_subject());
         return names;
     }
     const protocol::Member& seen_by(int viewer, int host) {
