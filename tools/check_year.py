@@ -29,6 +29,7 @@ KNOWN = {
         "the only database is stopped",
     },
     "needless": {
+        "a host with a namesake dies",
         "a rack loses power",
         "an autoscaler adds and ends hosts",
         "one host stays off after a blackout",
