@@ -2,8 +2,8 @@
 
 #include <cstddef>
 
-// The limits that several folders enforce. docs/reference/limits.md lists those with an "At the
-// limit:".
+// The limits that several folders enforce. docs/reference/limits.md lists those that users
+// can meet.
 namespace grapevine {
 
 /// What one datagram may carry, seal included. 1,280 (the least MTU of IPv6) less 40 (IPv6) and 8

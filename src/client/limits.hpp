@@ -4,8 +4,8 @@
 
 #include "base/limits.hpp"
 
-// The limits that this folder enforces. docs/reference/limits.md lists those with an "At the
-// limit:".
+// The limits that this folder enforces. docs/reference/limits.md lists those that users
+// can meet.
 namespace grapevine {
 
 /// Queries of others that applications here have not answered yet, per overlay; as many as the

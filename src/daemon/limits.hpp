@@ -4,8 +4,8 @@
 
 #include "base/limits.hpp"
 
-// The limits that this folder enforces. docs/reference/limits.md lists those with an "At the
-// limit:".
+// The limits that this folder enforces. docs/reference/limits.md lists those that users
+// can meet.
 namespace grapevine {
 
 /// Of all answers to one query: those of 20,000 members with 200 bytes each. Further answers are

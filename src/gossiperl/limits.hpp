@@ -2,8 +2,8 @@
 
 #include <cstddef>
 
-// The limits that this folder enforces. docs/reference/limits.md lists those with an "At the
-// limit:".
+// The limits that this folder enforces. docs/reference/limits.md lists those that users
+// can meet.
 namespace grapevine {
 
 /// Remote daemons of one overlay; more are ignored and counted. The original slows down long

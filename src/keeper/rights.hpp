@@ -8,7 +8,7 @@
 #include "control/services.hpp"
 #include "service/local_services.hpp"
 
-// Who may do what to the services of this host; docs/guide/security.md has the table.
+// Who may do what to the services of this host; docs/reference/service.md has the table.
 namespace grapevine::keeper {
 
 /// What is needed to tell where a check leads.

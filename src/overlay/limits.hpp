@@ -4,8 +4,8 @@
 
 #include "base/limits.hpp"
 
-// The limits that this folder enforces. docs/reference/limits.md lists those with an "At the
-// limit:".
+// The limits that this folder enforces. docs/reference/limits.md lists those that users
+// can meet.
 namespace grapevine {
 
 /// Members with whom we hold a key of the pair, 250 bytes each. If full, the oldest key is

@@ -6,8 +6,8 @@
 #include "base/limits.hpp"
 #include "wire/limits.hpp"
 
-// The limits that this folder enforces. docs/reference/limits.md lists those with an "At the
-// limit:".
+// The limits that this folder enforces. docs/reference/limits.md lists those that users
+// can meet.
 namespace grapevine {
 
 /// Pings on behalf of others that a detector remembers; the oldest is displaced. If a fraction f of

@@ -2,8 +2,8 @@
 
 #include <cstddef>
 
-// The limits that this folder enforces. docs/reference/limits.md lists those with an "At the
-// limit:".
+// The limits that this folder enforces. docs/reference/limits.md lists those that users
+// can meet.
 namespace grapevine {
 
 /// Members that a page of the lab draws one by one.

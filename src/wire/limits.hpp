@@ -5,8 +5,8 @@
 
 #include "base/limits.hpp"
 
-// The limits that this folder enforces. docs/reference/limits.md lists those with an "At the
-// limit:".
+// The limits that this folder enforces. docs/reference/limits.md lists those that users
+// can meet.
 namespace grapevine {
 
 /// The smallest sealed datagram: header 28 and tag 16.

@@ -16,7 +16,6 @@ struct AgentKeys {
     std::string_view cure;
 };
 
-/// docs/guide/consul.md has the same table.
 constexpr auto kAgentKeys = std::to_array<AgentKeys>({
     {"retry_join start_join retry_join_wan start_join_wan",
      "use seeds in [overlay.NAME]; a seed without a port gets 9471"},
