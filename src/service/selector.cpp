@@ -118,7 +118,7 @@ control::Policy Selector::policy_of(const control::ServiceRows& rows) const {
     const auto most =
         std::ranges::max_element(votes, {}, [](const auto& vote) { return vote.second; });
     // A later release may know more policies.
-    const control::Policy leading = control::Policy::parse(most->first, "policy").value_or(policy_);
+    control::Policy leading = control::Policy::parse(most->first, "policy").value_or(policy_);
     if (most->second.of_all > 1) return leading;
     const std::string of_overlay = to_string(policy_);
     PolicyVotes against;
