@@ -13,8 +13,8 @@ namespace grapevine {
 /// At the limit: further answers are left out, and their members listed as `too_large`.
 inline constexpr std::size_t kQueryTotalBytesMax = 4 * 1024 * 1024;
 /// Requests to publish that wait because a member cannot keep up. The newest is refused if their
-/// number or their bytes reach the limit. A request is also refused after a wait of more than two
-/// seconds.
+/// number or their bytes reach the limit. A request is also refused if it would wait more than two
+/// seconds, or has waited five.
 /// At the limit: refused with 429.
 inline constexpr std::size_t kPublishesWaitingMax = 128;
 /// Bytes of these events.

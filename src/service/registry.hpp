@@ -20,7 +20,7 @@
 
 namespace grapevine::service {
 
-/// Connects the machines for the services of one overlay. The daemon and the simulator drive it.
+/// Connects the machines for the services of one overlay. keeper::Keeper drives it.
 ///
 ///     applications -> LocalServices -> Publisher -> shared map -> Follower -> Catalogue -> readers
 ///                          |               ^                                     |   |
