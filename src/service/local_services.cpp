@@ -106,6 +106,13 @@ void LocalServices::add(Instant now, Registration registration,
 
 void LocalServices::remove(const std::string& id) {
     tell(instances_.at(id), control::HoldNews::removed);
+    const ProgramIds& ids = instances_.at(id).ids;
+    if (const auto drain = drains_.find(ids.with_port);
+        drain != drains_.end() && ids.shared != ids.with_port &&
+        answers_to(instances_.at(id), ids.with_port)) {
+        drain->second.part_of = ids.shared;
+        unstored_.insert(drain->first);
+    }
     outbox_.push(Watch{id, std::nullopt});
     unstored_.insert(id);
     health_.remove(id);
@@ -305,8 +312,19 @@ void LocalServices::keep_files(Moment moment, const std::set<std::string>& ids) 
     finish(moment);
 }
 
+std::set<std::string> LocalServices::drains_of_ended_parts(const std::string& id) const {
+    std::set<std::string> found;
+    const std::string_view service = service_of(id);
+    for (const auto& [each, drain] : drains_) {
+        const bool is_its_service = service.empty() || service == drain.service;
+        if (drain.part_of == id && is_its_service && !instances_.contains(each)) found.insert(each);
+    }
+    return found;
+}
+
 Outcome<void> LocalServices::restore(const std::string& id) {
-    std::set<std::string> decisions{id};
+    std::set<std::string> decisions = drains_of_ended_parts(id);
+    decisions.insert(id);
     for (const std::string& each : ids_of(id)) {
         const Instance& instance = instances_.at(each);
         const auto& [shared, with_port] = instance.ids;
@@ -326,7 +344,9 @@ Outcome<void> LocalServices::restore(const std::string& id) {
 Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     Moment moment, const std::string& id, const std::optional<control::Maintenance>& wanted) {
     const std::vector<std::string> meant = ids_of(id);
-    if (!id.empty() && meant.empty() && (wanted || !drains_.contains(id))) return no_instance(id);
+    const bool can_restore =
+        !wanted && (drains_.contains(id) || !drains_of_ended_parts(id).empty());
+    if (!id.empty() && meant.empty() && !can_restore) return no_instance(id);
     if (wanted && find(id) != nullptr && find(id)->spec.is_host_check) {
         return refuse(Refusal::Code::invalid,
                       fmt::format("'{}' is a check of the host, and no instance", id),

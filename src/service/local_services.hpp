@@ -183,6 +183,7 @@ private:
     };
 
     [[nodiscard]] Outcome<Instance*> known(const std::string& id);
+    [[nodiscard]] std::set<std::string> drains_of_ended_parts(const std::string& id) const;
     [[nodiscard]] Outcome<void> restore(const std::string& id);
     void add(Instant now, Registration registration, const std::vector<Health::Memory>& memories);
     void remove(const std::string& id);

@@ -174,8 +174,10 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
             instants.field(coder, *instant);
     });
     if (!instance.registration) {
-        if (instance.drain && coder.has_rest(!instance.drain->service.empty()))
-            text_field(coder, instance.drain->service);
+        if (!instance.drain || !coder.has_rest(!instance.drain->service.empty())) return;
+        text_field(coder, instance.drain->service);
+        if (coder.has_rest(!instance.drain->part_of.empty()))
+            text_field(coder, instance.drain->part_of);
         return;
     }
     auto& by = instance.registration->by;

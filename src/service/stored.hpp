@@ -53,6 +53,8 @@ struct Drain {
     WallTime at{};  ///< Zero if 0.2.0 stored it.
     /// The service that its id belongs to. Empty for the whole host, or if it is not known.
     std::string service{};
+    /// The id that its program shared with others, so that `restore` finds it after its end.
+    std::string part_of{};
     friend bool operator==(const Drain&, const Drain&) = default;
 };
 
