@@ -2,14 +2,10 @@
 
 #include <algorithm>
 #include <cassert>
-#include <iterator>
 #include <utility>
 
 #include "base/query_names.hpp"
-#include "overlay/admin/decisions.hpp"
-#include "overlay/map_conditions.hpp"
 #include "overlay/services.hpp"
-#include "overlay/twins/conditions.hpp"
 #include "protocol/query/query.hpp"
 #include "sim/dice.hpp"
 #include "sim/trace.hpp"
@@ -193,6 +189,8 @@ Duration KeeperDriver::reader_delay() const {
 
 void KeeperDriver::overlay_started() {
     told_.clear();
+    overlay_watch_ = overlay::OverlayWatch(world_.clock(host_));
+    overlay_conditions_.clear();
     paths_version_ = 0;
     is_overlay_running_ = true;
     post([this] {
@@ -273,11 +271,9 @@ void KeeperDriver::tell_surroundings() {
     const Instant clock = world_.clock(host_);
     keeper::Surroundings found{settings.member_name, settings.protocol.zone_label, computer_.policy,
                                overlay.node().clocks().correction_ms()};
-    for (const auto& some : {overlay::clock_conditions(overlay, clock),
-                             overlay::map_conditions(settings.name, overlay.node().state()),
-                             overlay::decision_conditions(overlay),
-                             overlay::twin_conditions(clock, settings.name, overlay.twins())})
-        std::ranges::copy(some, std::back_inserter(found.conditions));
+    if (auto present = overlay_watch_.look(clock, overlay, Network::endpoint_of(host_)))
+        overlay_conditions_ = *std::move(present);
+    found.conditions = overlay_conditions_;
     if (has_write_failed_ && computer_.is_disk_full)
         found.conditions.push_back(
             {control::ConditionKind::disk_failing, {}, "the disk takes no writes", ""});

@@ -11,6 +11,7 @@
 
 #include "base/lifetime.hpp"
 #include "keeper/keeper.hpp"
+#include "overlay/join_watch.hpp"
 #include "sim/world.hpp"
 
 namespace grapevine::sim {
@@ -125,6 +126,8 @@ private:
     std::multimap<std::int64_t, std::weak_ptr<Task>> watches_;
     std::map<std::uint64_t, std::weak_ptr<Question>> questions_;
     std::map<MemberId, wire::Status> told_;  ///< The last news of each member.
+    overlay::OverlayWatch overlay_watch_{Instant()};
+    std::vector<control::Condition> overlay_conditions_;
     Task on_current_;
     std::uint64_t paths_version_ = 0;
     std::size_t news_to_lose_ = 0;

@@ -466,7 +466,7 @@ void Pump::snapshot(sql::TableSet tables, control::Reply<sql::Snapshot> reply) {
 control::OverlayView Pump::view() const {
     control::OverlayView view = view_of(*overlay_);
     view.bind = to_string(bound());
-    view.seed_reports = seed_reports(loop_.now(), *overlay_, bound());
+    view.seed_reports = overlay::seed_reports(loop_.now(), *overlay_, bound());
     const auto& socket = socket_->counters();
     view.counters.emplace_back("socket_send_overflow_total", socket.send_overflow);
     view.counters.emplace_back("socket_send_failed_total", socket.send_failed);

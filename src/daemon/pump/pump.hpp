@@ -16,7 +16,6 @@
 #include "daemon/pump/admin/admin_requests.hpp"
 #include "daemon/pump/event_requests.hpp"
 #include "daemon/pump/group_sockets.hpp"
-#include "daemon/pump/join_watch.hpp"
 #include "daemon/pump/map/map_requests.hpp"
 #include "daemon/pump/overlay_pump.hpp"
 #include "daemon/pump/pump_context.hpp"
@@ -24,6 +23,7 @@
 #include "daemon/pump/queries/query_requests.hpp"
 #include "daemon/pump/queries/snapshot_reader.hpp"
 #include "overlay/gossiperl/statistics.hpp"
+#include "overlay/join_watch.hpp"
 #include "overlay/overlay.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/net/resolver.hpp"
@@ -156,7 +156,7 @@ private:
     std::optional<Writes> writes_;
     LongTasks long_tasks_{loop_};
     std::optional<Parts> parts_;  ///< Made by `open`, after all that they use.
-    OverlayWatch watch_{loop_.now()};
+    overlay::OverlayWatch watch_{loop_.now()};
     std::set<std::string> resolving_;  ///< Seeds whose lookup is under way.
     Lifetime lifetime_;
 };

@@ -1,4 +1,4 @@
-#include "daemon/pump/join_watch.hpp"
+#include "overlay/join_watch.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -12,7 +12,7 @@
 #include "overlay/twins/conditions.hpp"
 #include "protocol/find.hpp"
 
-namespace grapevine::daemon {
+namespace grapevine::overlay {
 namespace {
 
 using control::SeedReport;
@@ -81,7 +81,7 @@ SeedReport explain_seed(const Seeds::Report& seed, Obstacle obstacle) {
         "start the daemon there; `grapevine overlay list` on that host shows its address");
 }
 
-std::optional<control::Condition> find_alone(Instant now, const overlay::Overlay& overlay,
+std::optional<control::Condition> find_alone(Instant now, const Overlay& overlay,
                                              const Endpoint& bound) {
     constexpr std::size_t kNamedMax = 4;  // The view of the overlay lists all seeds.
     std::vector<std::string> texts;
@@ -113,8 +113,7 @@ std::optional<control::Condition> find_alone(Instant now, const overlay::Overlay
         fmt::format("{}", fmt::join(cures, "; "))};
 }
 
-control::Condition join_refused(const std::string& name,
-                                const overlay::Overlay::RefusedHello& hello) {
+control::Condition join_refused(const std::string& name, const Overlay::RefusedHello& hello) {
     const std::string reason = hello.unknown_key
                                    ? fmt::format("key {}, which this daemon does not have",
                                                  unsigned{hello.unknown_key->value()})
@@ -126,8 +125,7 @@ control::Condition join_refused(const std::string& name,
 }
 
 /// Without it, a member that runs again would be shown as one that does not answer.
-void add_flapping(Instant now, const overlay::Overlay& overlay,
-                  std::vector<control::Condition>& present) {
+void add_flapping(Instant now, const Overlay& overlay, std::vector<control::Condition>& present) {
     const protocol::Membership& membership = overlay.node().membership();
     membership.for_each([&](const protocol::Member& member) {
         if (member.status != wire::Status::dead ||
@@ -143,8 +141,7 @@ void add_flapping(Instant now, const overlay::Overlay& overlay,
     });
 }
 
-void add_flood(Instant now, const overlay::Overlay& overlay,
-               std::vector<control::Condition>& present) {
+void add_flood(Instant now, const Overlay& overlay, std::vector<control::Condition>& present) {
     auto flood = overlay.node().events().flood(now);
     if (!flood) flood = overlay.node().channels().flood(now);
     if (!flood) return;
@@ -160,9 +157,8 @@ void add_flood(Instant now, const overlay::Overlay& overlay,
 
 }  // namespace
 
-std::vector<SeedReport> seed_reports(Instant now, const overlay::Overlay& overlay,
-                                     const Endpoint& bound) {
-    const overlay::Settings& settings = overlay.settings();
+std::vector<SeedReport> seed_reports(Instant now, const Overlay& overlay, const Endpoint& bound) {
+    const Settings& settings = overlay.settings();
     const auto is_here = [&](const Endpoint& endpoint) {
         return endpoint.is_loopback() || endpoint.is_unspecified() ||
                std::ranges::any_of(settings.subnets, [&](const Subnet& own) {
@@ -193,12 +189,12 @@ std::vector<SeedReport> seed_reports(Instant now, const overlay::Overlay& overla
 }
 
 std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
-                                                                  const overlay::Overlay& overlay,
+                                                                  const Overlay& overlay,
                                                                   const Endpoint& bound) {
     if (now < next_look_) return std::nullopt;
     next_look_ = now + std::chrono::seconds(1);
     if (overlay.node().membership().peer_count() > 0) had_company_at_ = now;
-    std::vector<control::Condition> present = overlay::clock_conditions(overlay, now);
+    std::vector<control::Condition> present = clock_conditions(overlay, now);
     const std::uint64_t dropped = overlay.node().state().counters().dropped_full;
     if (std::exchange(dropped_cells_, dropped) != dropped) map_full_until_ = now + kRefusalLife;
     if (now < map_full_until_) {
@@ -207,14 +203,13 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
                            "the shared map is full, so changes of other hosts are dropped",
                            "delete keys, or wipe a prefix: grapevine wipe"});
     }
-    std::ranges::move(overlay::map_conditions(overlay.settings().name, overlay.node().state()),
+    std::ranges::move(map_conditions(overlay.settings().name, overlay.node().state()),
                       std::back_inserter(present));
     add_flapping(now, overlay, present);
-    std::ranges::move(overlay::decision_conditions(overlay), std::back_inserter(present));
-    if (auto refusal = overlay::refusal_condition(now, overlay))
-        present.push_back(*std::move(refusal));
+    std::ranges::move(decision_conditions(overlay), std::back_inserter(present));
+    if (auto refusal = refusal_condition(now, overlay)) present.push_back(*std::move(refusal));
     add_flood(now, overlay, present);
-    std::ranges::move(overlay::twin_conditions(now, overlay.settings().name, overlay.twins()),
+    std::ranges::move(twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));
     if (now - had_company_at_ >= kAlonePatience) {
         if (auto alone = find_alone(now, overlay, bound)) present.push_back(*std::move(alone));
@@ -226,4 +221,4 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
     return present;
 }
 
-}  // namespace grapevine::daemon
+}  // namespace grapevine::overlay

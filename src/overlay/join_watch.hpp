@@ -7,10 +7,10 @@
 #include "overlay/overlay.hpp"
 
 // Explains to users why joining does not work, on both sides.
-namespace grapevine::daemon {
+namespace grapevine::overlay {
 
 /// The result of contacting each seed. `bound`: where the overlay listens.
-std::vector<control::SeedReport> seed_reports(Instant now, const overlay::Overlay& overlay,
+std::vector<control::SeedReport> seed_reports(Instant now, const Overlay& overlay,
                                               const Endpoint& bound);
 
 /// Finds the conditions of one overlay that only its own thread can see.
@@ -24,8 +24,7 @@ public:
     explicit OverlayWatch(Instant now) : had_company_at_(now) {}
 
     /// The conditions that hold, once a second at most, and only if there are or were any.
-    std::optional<std::vector<control::Condition>> look(Instant now,
-                                                        const overlay::Overlay& overlay,
+    std::optional<std::vector<control::Condition>> look(Instant now, const Overlay& overlay,
                                                         const Endpoint& bound);
 
 private:
@@ -36,4 +35,4 @@ private:
     Instant map_full_until_{};
 };
 
-}  // namespace grapevine::daemon
+}  // namespace grapevine::overlay
