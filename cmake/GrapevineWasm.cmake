@@ -12,6 +12,8 @@ target_include_directories(gv_flags SYSTEM INTERFACE ${headers})
 target_compile_definitions(gv_flags INTERFACE BOOST_DISABLE_THREADS BOOST_SYSTEM_DISABLE_THREADS)
 # For size, because every visitor downloads it: -Os alone gives a third more.
 target_compile_options(gv_flags INTERFACE -Oz -flto -fomit-frame-pointer -fno-c++-static-destructors
+  -fvirtual-function-elimination -fwhole-program-vtables -fvisibility=hidden -fno-rtti
+  -fno-threadsafe-statics
   -mbulk-memory -mnontrapping-fptoint -include browser/missing_std.hpp
   # Asserts name their file, and the site is published.
   -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
@@ -19,7 +21,8 @@ target_compile_options(gv_flags INTERFACE -Oz -flto -fomit-frame-pointer -fno-c+
 # Both libraries offer their sources as headers.
 set(sources ${CMAKE_BINARY_DIR}/libraries.cpp)
 file(CONFIGURE OUTPUT ${sources} CONTENT "#include <boost/json/src.hpp>\n")
-target_compile_definitions(gv_flags INTERFACE FMT_HEADER_ONLY FMT_STATIC_THOUSANDS_SEPARATOR=',')
+target_compile_definitions(gv_flags INTERFACE FMT_HEADER_ONLY FMT_STATIC_THOUSANDS_SEPARATOR=','
+  FMT_USE_LONG_DOUBLE=0 FMT_USE_FLOAT=0 FMT_USE_INT128=0)
 
 # Whole modules: the linker drops what the lab does not call. Left out are tests, the old protocol,
 # what needs toml++, and what needs OpenSSL, for which src/browser/sodium.cpp stands in.
@@ -48,6 +51,7 @@ target_link_options(lab PRIVATE -flto -mexec-model=reactor
   LINKER:--stack-first,-z,stack-size=1048576,--strip-all,--compress-relocations)
 # Saves another 6 % of the download. The features are those that clang 19 uses with our options.
 find_program(WASM_OPT wasm-opt REQUIRED)
-add_custom_command(TARGET lab POST_BUILD COMMAND ${WASM_OPT} -Oz --enable-bulk-memory
+add_custom_command(TARGET lab POST_BUILD COMMAND ${WASM_OPT} --low-memory-unused
+  --zero-filled-memory -Oz --merge-similar-functions -Oz --enable-bulk-memory
   --enable-nontrapping-float-to-int --enable-sign-ext --enable-mutable-globals
   --enable-reference-types --enable-multivalue $<TARGET_FILE:lab> -o $<TARGET_FILE:lab>)
