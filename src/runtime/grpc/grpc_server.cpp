@@ -183,7 +183,8 @@ Outcome<GrpcServer> GrpcServer::listen(Loop& loop, Options options) {
         server->accept(make_plain_transport(std::move(socket)), from);
     };
     for (const Endpoint& address : state->options.bind)
-        state->listeners.push_back(GV_TRY(TcpListener::listen(loop, address, accept)));
+        state->listeners.push_back(
+            GV_TRY(TcpListener::listen(loop, address, accept, /*may_come_later=*/true)));
     return GrpcServer(std::move(state));
 }
 

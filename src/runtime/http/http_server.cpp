@@ -46,13 +46,15 @@ struct HttpServer::State {
         oldest->close_now();
     }
 
-    Outcome<void> listen(const Endpoint& bind) {
+    Outcome<void> listen(const Endpoint& bind, bool may_come_later) {
         listeners.push_back(GV_TRY(TcpListener::listen(
-            shared->loop, bind, [this](tcp::socket socket, const Endpoint& peer) {
+            shared->loop, bind,
+            [this](tcp::socket socket, const Endpoint& peer) {
                 admit(shared->tls ? make_tls_server_transport(std::move(socket), shared->tls)
                                   : make_plain_transport(std::move(socket)),
                       {peer, std::nullopt});
-            })));
+            },
+            may_come_later)));
         return {};
     }
 
@@ -86,8 +88,9 @@ Outcome<HttpServer> HttpServer::listen(Loop& loop, HttpServerOptions options, Ha
     if (shared.options.tls) shared.tls = GV_TRY(make_server_tls(*shared.options.tls));
     // Owned from here on, so that a refusal closes the listeners before it.
     HttpServer server(own(state));
-    GV_TRY_VOID(state->listen(shared.options.bind));
-    for (const Endpoint& bind : shared.options.further_binds) GV_TRY_VOID(state->listen(bind));
+    GV_TRY_VOID(state->listen(shared.options.bind, shared.options.may_come_later));
+    for (const Endpoint& bind : shared.options.further_binds)
+        GV_TRY_VOID(state->listen(bind, /*may_come_later=*/true));
     return server;
 }
 

@@ -105,9 +105,10 @@ struct HttpSocket {
 };
 
 struct HttpServerOptions {
-    Endpoint bind{};  ///< Port 0 takes a free one; [::] takes IPv4 too.
-    std::vector<Endpoint> further_binds{};
-    std::optional<HttpTls> tls{};  ///< TLS 1.2 or later instead of plain text, over TCP.
+    Endpoint bind{};                        ///< Port 0 takes a free one; [::] takes IPv4 too.
+    bool may_come_later = false;            ///< The host need not have that address yet.
+    std::vector<Endpoint> further_binds{};  ///< These may always come later.
+    std::optional<HttpTls> tls{};           ///< TLS 1.2 or later instead of plain text, over TCP.
 
     std::size_t header_bytes_max = kHttpHeaderBytesMax;  ///< Beyond: 431.
     std::size_t body_bytes_max = kHttpBodyBytesMax;      ///< Beyond: 413.

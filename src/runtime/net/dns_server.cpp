@@ -121,10 +121,13 @@ private:
 Outcome<void> DnsServer::State::open() {
     patience.emplace(loop, [this] { ask_again(); });
     tcp = GV_TRY(TcpListener::listen(
-        loop, options.bind, [this](boost::asio::ip::tcp::socket socket, const Endpoint& from) {
+        loop, options.bind,
+        [this](boost::asio::ip::tcp::socket socket, const Endpoint& from) {
             if (options.may_connect(from)) accept(make_plain_transport(std::move(socket)), from);
-        }));
+        },
+        /*may_come_later=*/true));
     UdpOptions wanted;
+    wanted.may_come_later = true;
     wanted.bind = tcp->bound();
     wanted.datagram_bytes_max = kDnsQuestionBytesMax;
     UdpSocket::Handlers handlers;

@@ -11,6 +11,7 @@
 
 #include "base/bytes.hpp"
 #include "runtime/files/file_descriptor.hpp"
+#include "runtime/net/socket_address.hpp"
 #include "runtime/system_refusal.hpp"
 
 // By rtnetlink(7), because getifaddrs knows neither the kind of an interface nor its ports.
@@ -155,6 +156,14 @@ Outcome<InterfaceWatch> InterfaceWatch::open(Loop& loop,
     auto state = std::make_shared<State>(loop, socket.release(), std::move(on_change));
     state->wait();
     return InterfaceWatch(own(std::move(state)));
+}
+
+bool is_address_missing(const Endpoint& address) {
+    const int family = address.is_v4() ? AF_INET : AF_INET6;
+    const FileDescriptor socket(::socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    const auto any_port = to_socket_address({address.ip, 0, address.scope}, family);
+    return any_port && ::bind(socket.value(), any_port->get(), any_port->length) != 0 &&
+           errno == EADDRNOTAVAIL;
 }
 
 }  // namespace grapevine::runtime

@@ -39,4 +39,7 @@ private:
     Handle<State> state_;
 };
 
+/// The kernel would refuse to bind a socket to it, because this host does not have it.
+[[nodiscard]] bool is_address_missing(const Endpoint& address);
+
 }  // namespace grapevine::runtime

@@ -71,4 +71,9 @@ std::optional<uid_t> server_owner(const Endpoint& server, const Endpoint& client
     return listener ? listener : owner;
 }
 
+bool is_listening(const Endpoint& server) {
+    const FileDescriptor kernel(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
+    return kernel.is_open() && ask(kernel.value(), server, std::nullopt);
+}
+
 }  // namespace grapevine::runtime

@@ -28,9 +28,10 @@ TcpListener::TcpListener(Loop& loop, Accepted on_accepted)
       retry_(loop, [this] { accept(); }) {}
 
 Outcome<std::shared_ptr<TcpListener>> TcpListener::listen(Loop& loop, const Endpoint& bind,
-                                                          Accepted on_accepted) {
+                                                          Accepted on_accepted,
+                                                          bool may_come_later) {
     std::shared_ptr<TcpListener> listener(new TcpListener(loop, std::move(on_accepted)));
-    if (const error_code failure = listener->open(bind)) {
+    if (const error_code failure = listener->open(bind, may_come_later)) {
         return std::unexpected(refuse_bind("TCP", bind, failure.value()));
     }
     const auto bound = local_endpoint(listener->acceptor_.native_handle());
@@ -40,7 +41,7 @@ Outcome<std::shared_ptr<TcpListener>> TcpListener::listen(Loop& loop, const Endp
     return listener;
 }
 
-error_code TcpListener::open(const Endpoint& bind) {
+error_code TcpListener::open(const Endpoint& bind, bool may_come_later) {
     const tcp::endpoint address = to_tcp(bind);
     error_code failure;
     acceptor_.open(address.protocol(), failure);
@@ -50,6 +51,9 @@ error_code TcpListener::open(const Endpoint& bind) {
     if (!bind.is_v4() && !failure) {
         acceptor_.set_option(asio::ip::v6_only(!bind.is_unspecified()), failure);
     }
+    // Also for IPv6. If the kernel refuses it, so does `bind` for a missing address.
+    if (const int on = 1; may_come_later)
+        ::setsockopt(acceptor_.native_handle(), IPPROTO_IP, IP_FREEBIND, &on, sizeof on);
     if (!failure) acceptor_.bind(address, failure);
     if (!failure) acceptor_.listen(kListenBacklog, failure);
     return failure;

@@ -27,9 +27,10 @@ public:
 
     /// Port 0 takes a free one. An IPv6 address takes IPv6 only, but [::] takes IPv4 as well.
     /// `on_accepted` gets each connection with the address of its other end, never from within this
-    /// call and never after `close`.
+    /// call and never after `close`. `may_come_later`: the host need not have the address yet.
     static Outcome<std::shared_ptr<TcpListener>> listen(Loop& loop, const Endpoint& bind,
-                                                        Accepted on_accepted);
+                                                        Accepted on_accepted,
+                                                        bool may_come_later = false);
 
     void close();
     [[nodiscard]] bool is_open() const { return acceptor_.is_open(); }
@@ -38,7 +39,7 @@ public:
 
 private:
     TcpListener(Loop& loop, Accepted on_accepted);
-    boost::system::error_code open(const Endpoint& bind);
+    boost::system::error_code open(const Endpoint& bind, bool may_come_later);
     void accept();
 
     Loop& loop_;

@@ -70,6 +70,7 @@ Outcome<FileDescriptor> open_bound(const UdpOptions& options) {
         set_option(socket.value(), is_v4 ? IPPROTO_IP : IPPROTO_IPV6,
                    is_v4 ? IP_PKTINFO : IPV6_RECVPKTINFO, 1);
     }
+    if (options.may_come_later) set_option(socket.value(), IPPROTO_IP, IP_FREEBIND, 1);
     set_buffer(socket.value(), SO_RCVBUFFORCE, SO_RCVBUF, options.receive_buffer_bytes);
     set_buffer(socket.value(), SO_SNDBUFFORCE, SO_SNDBUF, options.send_buffer_bytes);
     const auto address = to_socket_address(options.bind, family);

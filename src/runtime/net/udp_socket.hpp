@@ -42,6 +42,8 @@ struct UdpOptions {
     /// kReceiveBatchBytesMax. That is the memory it needs, as far as datagrams fill it.
     std::size_t datagram_bytes_max = kDatagramBytesMax;
 
+    bool may_come_later = false;  ///< The host need not have the address of `bind` yet.
+
     /// Joined after binding. A socket that is bound to a wildcard or an address of this host
     /// receives datagrams to that and to the group. One that is bound to the group receives only
     /// those to the group.
