@@ -11,20 +11,7 @@ import subprocess
 import sys
 
 KNOWN = {
-    "harmed": {
-        "a firewall drops a proxy's gossip",
-        "a host is off for days",
-        "a host reboots",
-        "a new host cannot reach its seeds",
-        "a program ends while its daemon restarts",
-        "a reader's daemon hangs during a deploy",
-        "all checks of a working service fail",
-        "the database's daemon pauses",
-        "the database's daemon stays stopped",
-        "the servers' daemons hang",
-    },
     "missed": {
-        "a firewall drops a proxy's gossip",
         "all instances stay drained",
         "the only database is stopped",
     },

@@ -72,6 +72,12 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::keys_returned, "keys_returned", Severity::warning, ConditionScope::overlay,
      "old keys of the shared map have arrived that may have been deleted",
      "delete each, or write it again to keep it"},
+    {ConditionKind::listener_waiting, "listener_waiting", Severity::warning, ConditionScope::daemon,
+     "this host has none of the addresses of `dns.bind`, `consul.bind` or `xds.bind`",
+     "bring the interface up, or correct the setting and restart the daemon"},
+    {ConditionKind::map_behind, "map_behind", Severity::error, ConditionScope::overlay,
+     "this host has asked for missing services or keys for 10 seconds, and they do not arrive",
+     "let the network carry packets of 1,280 bytes, or their fragments"},
     {ConditionKind::map_full, "map_full", Severity::error, ConditionScope::overlay,
      "in the last 45 seconds a change of another host was dropped because the shared map "
      "is full",
@@ -111,6 +117,9 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::reload_failed, "reload_failed", Severity::error, ConditionScope::daemon,
      "the last reload was refused, as a whole or for an overlay or the TLS certificate",
      "correct what the text names, and run `grapevine reload`"},
+    {ConditionKind::reserve_in_use, "reserve_in_use", Severity::warning, ConditionScope::overlay,
+     "requests go to instances whose daemon is silent, so nobody checks them",
+     "repair those daemons or their gossip; `grapevine service show NAME` names the hosts"},
     {ConditionKind::seeds_command_failing, "seeds_command_failing", Severity::warning,
      ConditionScope::overlay,
      "the last run of `seeds_command` has failed; the text has the end of its standard "

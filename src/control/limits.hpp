@@ -84,6 +84,9 @@ inline constexpr std::size_t kPolicyBytesMax = 256;
 /// At the limit: further ones follow their policy and what is known of the hosts, and return
 /// without a calm time.
 inline constexpr std::size_t kChosenServicesMax = 512;
+/// Connections that one host opens in a second to the instances of silent daemons.
+/// At the limit: the others are asked later.
+inline constexpr std::size_t kPortProbesPerSecondMax = 50;
 /// Zones whose distance one host remembers, for the policy `near`.
 /// At the limit: the farthest is forgotten, and comes after all others.
 inline constexpr std::size_t kOrderedZonesMax = 256;
@@ -131,5 +134,11 @@ inline constexpr std::size_t kSurveysMax = 1024;
 /// Questions of other hosts that wait for the readers of this one.
 /// At the limit: the answer is that this host has not confirmed.
 inline constexpr std::size_t kInquiriesMax = 1024;
+/// Hosts that a drain asks through another host in one round.
+/// At the limit: the others are asked in later rounds.
+inline constexpr std::size_t kRelayedHostsMax = 16;
+/// Inquiries that one host passes on at the same time.
+/// At the limit: further ones get an empty answer, and are repeated.
+inline constexpr std::size_t kRelaysMax = 8;
 
 }  // namespace grapevine

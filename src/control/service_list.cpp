@@ -15,6 +15,13 @@ ServiceInstance ServiceRow::at(Instant now) const {
     return aged;
 }
 
+ServiceList::ServiceList(std::string name, std::uint64_t index, ServiceRows rows)
+    : name_(std::move(name)),
+      index_(index),
+      rows_(std::move(rows)),
+      has_fallbacks_(std::ranges::any_of(
+          rows_, [](const auto& row) { return row->fallback != Fallback::none; })) {}
+
 ServiceList::Answer ServiceList::answer(Instant now, const std::string& question,
                                         const std::function<std::string()>& make) const {
     if (const auto kept = answers_.find(question); kept != answers_.end()) {
@@ -35,8 +42,8 @@ std::shared_ptr<const ServiceList> ServiceList::part(
     ServiceRows rows;
     auto next = rows_.begin();
     for (const ServiceRow* chosen : choose()) {
-        while (next->get() != chosen) ++next;
-        rows.push_back(*next);
+        while (next->get() != chosen && (*next)->stand_in.get() != chosen) ++next;
+        rows.push_back(next->get() == chosen ? *next : (*next)->stand_in);
     }
     auto made = std::make_shared<const ServiceList>(name_, index_, std::move(rows));
     parts_[key] = made;

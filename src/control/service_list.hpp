@@ -31,9 +31,19 @@ struct ServiceHost {
     bool is_older = false;               ///< Has published services with a release before 0.3.0.
     std::vector<ListedCheck> checks{};   ///< Of the whole host.
     std::optional<std::string> drain{};  ///< Why an operator has taken the whole host out.
+    bool has_reserve = false;  ///< Its daemon is gone, and this host may still use its instances.
 
     /// A dead host is listed as failing. One that has left is not listed.
-    [[nodiscard]] bool is_listed() const { return is_up || status == MemberStatus::dead; }
+    [[nodiscard]] bool is_listed() const {
+        return is_up || has_reserve || status == MemberStatus::dead;
+    }
+};
+
+/// Why an instance that is not available may serve requests all the same.
+enum class Fallback : std::uint8_t {
+    none,
+    silent_daemon,   ///< It was available when its daemon fell silent.
+    failing_checks,  ///< Its program runs, and only its checks exclude it.
 };
 
 /// One instance in a list.
@@ -57,6 +67,9 @@ struct ServiceRow {
     Instant since{};                            ///< When it got its status.
     std::uint64_t index = 0;                    ///< Of its last change.
     std::shared_ptr<const ConsulListing> consul{};  ///< Null for a native registration.
+    Fallback fallback = Fallback::none;
+    /// With a fallback: the same as an available instance, because clients use no others.
+    std::shared_ptr<const ServiceRow> stand_in{};
     mutable std::array<std::string, 4> texts{};
 };
 using ServiceRows = std::vector<std::shared_ptr<const ServiceRow>>;
@@ -75,19 +88,19 @@ public:
     };
 
     /// `rows`: by host name, host id and id.
-    ServiceList(std::string name, std::uint64_t index, ServiceRows rows)
-        : name_(std::move(name)), index_(index), rows_(std::move(rows)) {}
+    ServiceList(std::string name, std::uint64_t index, ServiceRows rows);
 
     [[nodiscard]] const std::string& name() const { return name_; }
     /// Rises with each change of this name. Never 0.
     [[nodiscard]] std::uint64_t index() const { return index_; }
     [[nodiscard]] const ServiceRows& rows() const { return rows_; }
+    [[nodiscard]] bool has_fallbacks() const { return has_fallbacks_; }
 
     /// The answer to `question`, which must name all that it depends on. It is kept only while a
     /// connection sends it, so lists hold no memory for answers.
     [[nodiscard]] Answer answer(Instant now, const std::string& question,
                                 const std::function<std::string()>& make) const;
-    /// A list of the rows that `choose` returns, in their order. Callers with the same `key` share
+    /// A list of the rows or stand-ins that `choose` returns, in their order. Callers with the same `key` share
     /// it while one of them holds it.
     [[nodiscard]] std::shared_ptr<const ServiceList> part(
         const std::vector<std::string>& key,
@@ -104,6 +117,7 @@ private:
     std::string name_;
     std::uint64_t index_;
     ServiceRows rows_;
+    bool has_fallbacks_;
     mutable std::map<std::string, Kept> answers_;
     mutable std::map<std::vector<std::string>, std::weak_ptr<const ServiceList>> parts_;
     mutable std::weak_ptr<const ServiceList> compared_;

@@ -9,6 +9,7 @@
 #include "base/nearest.hpp"
 #include "base/text.hpp"
 #include "control/choice/policy.hpp"
+#include "control/choice/wishes.hpp"
 #include "control/services_lookup.hpp"
 
 namespace grapevine::control {
@@ -396,6 +397,7 @@ Outcome<ServiceSpec> completed(ServiceSpec spec) {
     }
     GV_TRY_VOID(check_address(spec.address));
     if (!spec.policy.empty()) spec.policy = to_string(GV_TRY(Policy::parse(spec.policy, "policy")));
+    GV_TRY_VOID(read_wishes(spec.metadata));
     if (spec.is_external && spec.address.empty()) {
         return refuse(Refusal::Code::invalid, "an external service has no address",
                       "give the address at which it runs, the same on all hosts that check it",

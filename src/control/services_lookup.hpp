@@ -27,9 +27,17 @@ struct ServiceIndexes {
     std::uint64_t all = 0;
 };
 
+/// The answer while `ServiceLookup::is_partial`.
+[[nodiscard]] inline Refusal partial_view() {
+    return {Refusal::Code::unavailable,
+            "this host has not joined its overlay yet, so it knows only its own services and keys",
+            "see why with 'grapevine status'; the first host needs no seeds, or itself among them",
+            "overlay"};
+}
+
 /// Answers from memory, on the thread of the API. `Services::on_change` without a name reports
-/// every change of an answer. With or without one, it reports changes of `is_settled` and
-/// `obstacle`.
+/// every change of an answer. With or without one, it reports changes of `is_settled`,
+/// `is_partial` and `obstacle`.
 class ServiceLookup {
 public:
     virtual ~ServiceLookup() = default;
@@ -37,6 +45,11 @@ public:
     /// Whether the lists may be shown. They are too short in the first moments after the start
     /// (service::Settling), and are not kept up to date while the overlay does not run.
     [[nodiscard]] virtual bool is_settled() const = 0;
+    /// This host has seeds, and has never had the data of the overlay. So it must not say that
+    /// something does not exist.
+    [[nodiscard]] virtual bool is_partial() const = 0;
+    /// The lists are settled, and they are complete or this service is available on this host.
+    [[nodiscard]] virtual bool knows(const std::string& name) const = 0;
     /// Why the lists will not settle: the overlay was left, or could not be started.
     [[nodiscard]] virtual std::optional<Refusal> obstacle() const = 0;
     [[nodiscard]] virtual ServiceIndexes indexes() const = 0;

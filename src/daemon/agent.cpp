@@ -20,6 +20,7 @@
 #include "api/auth/token_book.hpp"
 #include "base/size.hpp"
 #include "crypto/hash.hpp"
+#include "daemon/awaited_addresses.hpp"
 #include "daemon/consul_listener.hpp"
 #include "daemon/dns_listener.hpp"
 #include "daemon/gossiperl/name_suffix.hpp"
@@ -29,6 +30,7 @@
 #include "daemon/http_adapter.hpp"
 #include "daemon/named_files.hpp"
 #include "daemon/page_assets.hpp"
+#include "daemon/run_file.hpp"
 #include "daemon/token_store.hpp"
 #include "daemon/xds_listener.hpp"
 #include "runtime/files/files.hpp"
@@ -166,8 +168,7 @@ public:
         loop_.run();
         // The loop no longer handles signals: from here on a signal ends the process at once.
         for (const int number : {SIGTERM, SIGINT}) ::signal(number, [](int) { ::_exit(1); });
-        std::error_code ignored;  // A stale file is overwritten at the next start.
-        std::filesystem::remove(std::filesystem::path(config_.state_folder) / "run.json", ignored);
+        withdraw_run_file(config_.state_folder);
         return exit_code_;
     }
 
@@ -226,10 +227,12 @@ private:
         if (!config_.dns.bind.empty()) dns_ = GV_TRY(DnsListener::open(loop_, host_, config_.dns));
         if (!config_.xds.bind.empty()) {
             xds_ = GV_TRY(XdsListener::open(loop_, host_, config_, xds_connections));
-            host_.watch_also([this](std::vector<control::Condition>& found) {
-                if (xds_) xds_->add_conditions(found);
-            });
         }
+        host_.watch_also([this, awaited = AwaitedAddresses(config_)](
+                             std::vector<control::Condition>& found) mutable {
+            awaited.add_conditions(found);
+            if (xds_) xds_->add_conditions(found);
+        });
         host_.count_also([this](Host::Counters& counters) {
             if (consul_) consul_->add_counters(counters);
             if (dns_) dns_->add_counters(counters);
@@ -312,9 +315,7 @@ private:
         }
         if (xds_) run["xds"] = to_string(xds_->bound());
         run["overlays"] = std::move(overlays);
-        const std::string text = boost::json::serialize(run) + "\n";
-        return runtime::write_file_atomic(std::filesystem::path(config_.state_folder) / "run.json",
-                                          as_bytes(text));
+        return publish_run_file(config_.state_folder, boost::json::serialize(run) + "\n");
     }
 
     void on_started(const std::vector<Refusal>& refusals) {
@@ -342,13 +343,21 @@ private:
         });
     }
 
+    /// The daemon serves without the file too, so a full disk is only waited for.
+    Outcome<void> keep_writing_run_file() {
+        auto written = write_run_file();
+        if (written || (!run_file_timer_ && !is_passing(written.error()))) return written;
+        if (!run_file_timer_) {
+            runtime::log::error("agent", "{}", describe(written.error()));
+            run_file_timer_.emplace(loop_, [this] { (void)keep_writing_run_file(); });
+        }
+        run_file_timer_->arm(loop_.now() + StartPatience::kPause);
+        return {};
+    }
+
     void on_ready() {
         if (is_stopping_) return;
-        if (auto written = write_run_file(); !written) {
-            if (patience_.waits_for(written.error())) {
-                if (!run_file_timer_) run_file_timer_.emplace(loop_, [this] { on_ready(); });
-                return run_file_timer_->arm(loop_.now() + StartPatience::kPause);
-            }
+        if (auto written = keep_writing_run_file(); !written) {
             fail(written.error());
             return stop(1);
         }
@@ -449,12 +458,12 @@ private:
         runtime::log::info("agent", "leaving all overlays");
         if (server_) server_->stop_accepting();
         if (old_rest_) old_rest_->stop_accepting();
-        if (consul_) consul_->stop();
-        dns_.reset();
-        xds_.reset();
         // Must precede closing the connections that applications hold: their end is now no sign of
         // a failure.
         host_.announce_restart();
+        if (consul_) consul_->stop();
+        dns_.reset();
+        xds_.reset();
         if (api_) api_->close_streams();
         stop_timer_.emplace(loop_, [this] { loop_.stop(); });
         stop_timer_->arm(loop_.now() + kStopMax);

@@ -42,6 +42,7 @@ Outcome<std::unique_ptr<ConsulListener>> ConsulListener::open(runtime::Loop& loo
     for (const std::string& address : std::span(config.consul.bind).subspan(1)) {
         http.further_binds.push_back(*Endpoint::parse(address));
     }
+    http.may_come_later = true;
     http.connections_max = connections_max;
     auto server = runtime::HttpServer::listen(
         loop, http,

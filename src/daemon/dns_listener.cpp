@@ -71,9 +71,6 @@ Outcome<void> DnsListener::listen(const Endpoint& address) {
     auto server = DnsServer::listen(loop_, std::move(options));
     if (!server) {
         server.error().field = "dns.bind";
-        // The usual cure suggests a wildcard address, which `dns.bind` does not accept.
-        if (server.error().code == Refusal::Code::invalid)
-            server.error().cure = "bind to one that `ip address` shows, or to 127.0.0.1";
         return std::unexpected(server.error());
     }
     runtime::log::info("dns", "answering for {} on {}", domains_.front(),

@@ -59,9 +59,6 @@ Outcome<void> XdsListener::listen(const XdsConfig& config, std::size_t connectio
     auto sockets = runtime::GrpcServer::listen(loop_, std::move(options));
     if (!sockets) {
         sockets.error().field = "xds.bind";
-        // The usual cure suggests a wildcard address, which `xds.bind` does not accept.
-        if (sockets.error().code == Refusal::Code::invalid)
-            sockets.error().cure = "bind to one that `ip address` shows, or to 127.0.0.1";
         return std::unexpected(sockets.error());
     }
     sockets_.emplace(*std::move(sockets));

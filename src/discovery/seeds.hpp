@@ -90,6 +90,8 @@ public:
     [[nodiscard]] Instant deadline() const;
 
     [[nodiscard]] std::vector<std::string> names() const;
+    /// It had peers before the last restart.
+    [[nodiscard]] bool has_cache() const { return !cached_.empty(); }
 
 private:
     struct Seed {

@@ -20,7 +20,8 @@ std::expected<Place, Code> place_in_zone(const Source& source, Subject subject,
     const control::ServiceLookup& lookup = (*services)->lookup();
     if (!lookup.is_settled()) return std::unexpected(Code::server_failure);
     const auto zone = std::ranges::find(lookup.zones(), label, control::dns_label);
-    if (zone == lookup.zones().end()) return std::unexpected(Code::no_such_name);
+    if (zone == lookup.zones().end())
+        return std::unexpected(lookup.is_partial() ? Code::server_failure : Code::no_such_name);
     subject.policy = control::Policy::of_zone(*zone);
     return Place{std::move(subject), *std::move(services)};
 }
@@ -41,9 +42,9 @@ std::expected<Place, Code> overlay_of(const Source& source, const Name& name, st
     // An overlay wins over a zone or a word of the same name, as before these had a meaning.
     const Subject subject = subject_of(name, labels);
     if (auto place = in_its_overlay(subject); is_decided(place)) return place;
-    if (auto place = place_in_zone(source, subject, labels); is_decided(place)) return place;
+    auto in_zone = place_in_zone(source, subject, labels);
     const auto with_policy = subject_with_policy(name, labels);
-    if (!with_policy) return std::unexpected(Code::no_such_name);
+    if (in_zone || !with_policy) return in_zone;
     return in_its_overlay(*with_policy);
 }
 

@@ -74,6 +74,12 @@ std::optional<Code> Responder::resolve(Instant now, const Question& question, co
         records = &(zone_records_ = *std::move(own));
     } else if (const auto place = place_of(question.name, labels)) {
         records = find(now, *place, question);
+        const bool is_empty =
+            records == nullptr || (records->all.empty() && !records->has_addresses);
+        // A name such as service.DOMAIN exists without records, and resolvers ask for it first.
+        if (is_empty && place->subject.kind != Subject::Kind::parent &&
+            place->services->lookup().is_partial())
+            return Code::server_failure;
     } else if (place.error() == Code::server_failure) {
         return Code::server_failure;
     }
@@ -141,7 +147,8 @@ std::expected<Place, Code> Responder::place_of(const Name& name, std::size_t lab
     if (place.subject.kind != Subject::Kind::service) return place;
     const std::string label = control::dns_label(place.subject.label);
     const std::vector<std::string> alike = lookup.names_like(label);
-    if (alike.empty()) return std::unexpected(Code::no_such_name);
+    if (alike.empty())
+        return std::unexpected(lookup.is_partial() ? Code::server_failure : Code::no_such_name);
     if (alike.size() > 1 && clashes_.size() < kDnsClashesMax && clashes_.insert(label).second)
         options_.on_clash(alike);
     const std::string* const meant = service_meant(alike, place.subject.label);
@@ -149,6 +156,7 @@ std::expected<Place, Code> Responder::place_of(const Name& name, std::size_t lab
         ++counters_.ambiguous;
         return std::unexpected(Code::server_failure);
     }
+    if (!lookup.knows(*meant)) return std::unexpected(Code::server_failure);
     place.service = *meant;
     place.outlook = place.services->outlook(*meant);
     place.services->readers().note({.kind = control::ReaderKind::dns, .name = *meant});

@@ -11,6 +11,7 @@
 #include "control/log.hpp"
 #include "control/status.hpp"
 #include "keeper/rights.hpp"
+#include "service/port_probes.hpp"
 #include "service/publication.hpp"
 #include "storage/batch.hpp"
 
@@ -47,6 +48,12 @@ public:
     virtual bool run_check(const service::Registration& instance, std::size_t check,
                            const std::string& address,
                            std::function<void(service::Health::Result)> done) = 0;
+    /// False as above.
+    virtual bool connect(const service::PortProbes::Connect& to,
+                         std::function<void(service::PortAnswer)> done) = 0;
+    /// Whether a program on this host listens there with TCP. It opens no connection.
+    [[nodiscard]] virtual bool is_listening(const std::string& address,
+                                            std::uint64_t port) const = 0;
     [[nodiscard]] virtual service::Process identify_process(std::int64_t pid) const = 0;
     /// Refuses a process that has ended.
     [[nodiscard]] virtual Outcome<Handle> watch_process(const service::Process& process,
@@ -64,6 +71,8 @@ public:
     virtual void read_entries(const std::string& after, Reply<service::EntryPage> done) = 0;
     virtual void write_entries(service::EntryWrites entries, Reply<void> done) = 0;
     virtual void watch_paths(std::vector<MemberId> hosts) = 0;
+    virtual void try_addresses(std::vector<MemberId> hosts,
+                               Reply<service::AnsweredAddresses> done) = 0;
 
     /// A query with the name kReadersQuery.
     struct Question {

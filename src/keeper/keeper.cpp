@@ -28,7 +28,8 @@ Keeper::Keeper(Driver& driver, const Start& start)
       overlay_(start.overlay),
       registry_(moment(), overlay_, start.layout, start.stored, start.seed),
       readers_(
-          driver_, registry_, [this] { advance(); }, start.reader_return_time),
+          driver_, registry_, [this] { advance(); }, start.reader_return_time,
+          start.stored.readers),
       status_(
           driver_, overlay_, registry_, start.history, [this] { advance(); },
           [this] { waiting_.wake(std::string(control::kStatusChanges)); }) {}
@@ -56,7 +57,18 @@ void Keeper::stop(Refusal reason) {
 
 void Keeper::announce_restart() {
     status_.close();
-    registry_.announce_restart(moment());
+    readers_.close();
+    const auto asks_its_port = [](const control::ServiceCheck& check) {
+        return is_probe(check) && (check.target.empty() || check.target.starts_with('/'));
+    };
+    std::vector<std::uint32_t> listening;
+    for (const OwnService& own : list_own()) {
+        const control::ServiceSpec& spec = own.spec;
+        if (spec.port != 0 && (std::ranges::any_of(spec.checks, asks_its_port) ||
+                               driver_.is_listening(address_of(spec), spec.port)))
+            listening.push_back(registry_.local().find(spec.id)->number);
+    }
+    registry_.announce_restart(moment(), std::move(listening));
     advance();
 }
 
@@ -93,6 +105,14 @@ void Keeper::set_files(const std::vector<control::ServiceSpec>& specs) {
 void Keeper::tick(const Surroundings& surroundings) {
     service::Selector& selector = registry_.selector();
     selector.configure(surroundings.zone_label, surroundings.policy);
+    selector.set_reserve_time(surroundings.reserve_time);
+    registry_.follower().set_expects_others(
+        std::ranges::any_of(surroundings.conditions, [&](const control::Condition& each) {
+            return each.overlay == overlay_ &&
+                   (each.kind == control::ConditionKind::members_missing ||
+                    each.kind == control::ConditionKind::seeds_command_failing);
+        }));
+    readers_.save();
     for (const std::string& name : selector.names()) {
         if (waiting_.has(name)) (void)selector.read(driver_.now(), name);
     }
@@ -155,10 +175,13 @@ void Keeper::put(control::ServiceSpec spec, const control::Registrar& by, Reply<
     }();
     if (!storing) return reply(std::unexpected(storing.error()));
     // It is published while the disk writes, and only the answer waits for both.
-    commands_.push_back({*storing, registry_.local().version(),
-                         [this, id, reply = std::move(reply)](const Outcome<void>& done) {
-                             reply(done ? find_own(id) : std::unexpected(done.error()));
-                         }});
+    commands_.push_back({.storing = *storing,
+                         .version = registry_.local().version(),
+                         .reply =
+                             [this, id, reply = std::move(reply)](const Outcome<void>& done) {
+                                 reply(done ? find_own(id) : std::unexpected(done.error()));
+                             },
+                         .needs_disk = registry_.local().find(id)->needs_disk()});
     advance();
 }
 
@@ -188,7 +211,7 @@ void Keeper::maintain(const std::string& id, std::optional<control::Maintenance>
                       Reply<void> reply) {
     const auto storing = registry_.local().maintain(moment(), id, wanted);
     if (!storing) return reply(std::unexpected(with_hint(storing.error(), id)));
-    commands_.push_back({*storing, 0, std::move(reply)});
+    commands_.push_back({*storing, 0, std::move(reply), !wanted});
     advance();
 }
 
@@ -250,6 +273,7 @@ void Keeper::add_counters(std::vector<std::pair<std::string, std::uint64_t>>& co
     counters.emplace_back("service_repairs_total", publisher.repairs);
     counters.emplace_back("service_catalogue_repairs_total", registry_.follower().repairs());
     counters.emplace_back("service_failovers_total", registry_.selector().failovers_begun());
+    counters.emplace_back("service_port_probes_total", registry_.selector().probes_begun());
     counters.emplace_back("paths_silent", registry_.selector().silent_hosts());
     counters.emplace_back("history_entries", status_.stored().size());
     counters.emplace_back("history_bytes", status_.stored().bytes());

@@ -121,6 +121,8 @@ private:
         std::optional<StoreNumber> storing;
         std::uint64_t version = 0;
         Reply<void> reply;
+        bool is_restore = false;  ///< It also waits for the checks of restored instances.
+        bool needs_disk = true;   ///< Otherwise it succeeds although its write has failed.
     };
     /// A request that waits for the results of checks.
     struct Checking {
@@ -137,6 +139,8 @@ private:
     void store(const service::LocalServices::Store& store);
     void watch(const service::LocalServices::Watch& watch);
     void run_check(const service::Health::Run& run);
+    void connect(const service::PortProbes::Connect& to);
+    [[nodiscard]] std::string address_of(const control::ServiceSpec& spec) const;
     void log(const service::LocalServices::Judged& judged);
     void answer_waiting();
 

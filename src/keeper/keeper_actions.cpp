@@ -38,57 +38,68 @@ void Keeper::perform(service::Registry::Action action) {
         driver_.publish({std::move(kind),
                          std::make_shared<const control::ServiceInstance>(std::move(instance))});
     };
-    std::visit(Overloaded{
-                   [&](const LocalServices::Store& wanted) { store(wanted); },
-                   [&](const LocalServices::Watch& wanted) { watch(wanted); },
-                   [&](const Health::Run& run) { run_check(run); },
-                   [&](const LocalServices::Tell& tell) {
-                       const auto found = holders_.find(tell.holder);
-                       if (found == holders_.end()) return;
-                       if (const auto holder = found->second.lock()) (*holder)(tell.news);
-                   },
-                   [&](const LocalServices::Judged& judged) { log(judged); },
-                   [&](service::Publisher::Write& write) {
-                       driver_.write_entries(std::move(write.entries),
-                                             lifetime_.guard([this](const Outcome<void>& written) {
-                                                 registry_.publisher().written(driver_.now(),
-                                                                               written);
-                                                 advance();
-                                             }));
-                   },
-                   [&](const Follower::ReadMembers& read) {
-                       driver_.read_members(lifetime_.guard(
-                           [this, read](const Outcome<std::vector<control::MemberView>>& all) {
-                               registry_.follower().take_members(driver_.now(), read.reading, all);
-                               advance();
-                           }));
-                   },
-                   [&](const Follower::ReadEntries& read) {
-                       driver_.read_entries(
-                           read.after,
-                           lifetime_.guard([this, read](const Outcome<service::EntryPage>& page) {
-                               registry_.follower().take_page(driver_.now(), read.reading, page);
-                               advance();
-                           }));
-                   },
-                   [&](Follower::Erase& erase) {
-                       // What is refused is still there at the next audit.
-                       driver_.write_entries(std::move(erase.entries), ignore_outcome);
-                   },
-                   [&](const Follower::Turned&) { waiting_.wake_all(); },
-                   [&](Catalogue::Changed& changed) { report("changed", changed.instance); },
-                   [&](Catalogue::Removed& removed) { report("removed", removed.instance); },
-                   [&](const Catalogue::Woken& woken) { waiting_.wake(woken.name); },
-                   [&](service::Selector::WatchPaths& wanted) {
-                       driver_.watch_paths(std::move(wanted.hosts));
-                   },
-                   [&](const service::Selector::Shift& shift) { status_.note(shift); },
-                   [&](const service::Registry::Remember& remember) {
-                       // A failure shows as the condition disk_failing.
-                       driver_.store(remember.batch, ignore_outcome);
-                   },
-               },
-               action);
+    std::visit(
+        Overloaded{
+            [&](const LocalServices::Store& wanted) { store(wanted); },
+            [&](const LocalServices::Watch& wanted) { watch(wanted); },
+            [&](const Health::Run& run) { run_check(run); },
+            [&](const LocalServices::Tell& tell) {
+                const auto found = holders_.find(tell.holder);
+                if (found == holders_.end()) return;
+                if (const auto holder = found->second.lock()) (*holder)(tell.news);
+            },
+            [&](const LocalServices::Judged& judged) { log(judged); },
+            [&](service::Publisher::Write& write) {
+                driver_.write_entries(std::move(write.entries),
+                                      lifetime_.guard([this](const Outcome<void>& written) {
+                                          registry_.publisher().written(driver_.now(), written);
+                                          advance();
+                                      }));
+            },
+            [&](const Follower::ReadMembers& read) {
+                driver_.read_members(lifetime_.guard(
+                    [this, read](const Outcome<std::vector<control::MemberView>>& all) {
+                        registry_.follower().take_members(driver_.now(), read.reading, all);
+                        advance();
+                    }));
+            },
+            [&](const Follower::ReadEntries& read) {
+                driver_.read_entries(
+                    read.after,
+                    lifetime_.guard([this, read](const Outcome<service::EntryPage>& page) {
+                        registry_.follower().take_page(driver_.now(), read.reading, page);
+                        advance();
+                    }));
+            },
+            [&](Follower::Erase& erase) {
+                // What is refused is still there at the next audit.
+                driver_.write_entries(std::move(erase.entries), ignore_outcome);
+            },
+            [&](const Follower::Turned&) { waiting_.wake_all(); },
+            [&](Catalogue::Changed& changed) { report("changed", changed.instance); },
+            [&](Catalogue::Removed& removed) { report("removed", removed.instance); },
+            [&](const Catalogue::Woken& woken) { waiting_.wake(woken.name); },
+            [&](service::Selector::WatchPaths& wanted) {
+                driver_.watch_paths(std::move(wanted.hosts));
+            },
+            [&](const service::Selector::Shift& shift) { status_.note(shift); },
+            [&](const service::PortProbes::Connect& to) { connect(to); },
+            [&](service::AddressFinder::Try& wanted) {
+                driver_.try_addresses(
+                    std::move(wanted.hosts),
+                    lifetime_.guard([this](const Outcome<service::AnsweredAddresses>& answered) {
+                        // What is refused is tried again in the next round.
+                        if (!answered) return;
+                        registry_.addresses().take(driver_.now(), *answered);
+                        advance();
+                    }));
+            },
+            [&](const service::Registry::Remember& remember) {
+                // A failure shows as the condition disk_failing.
+                driver_.store(remember.batch, ignore_outcome);
+            },
+        },
+        action);
 }
 
 void Keeper::log(const LocalServices::Judged& judged) {
@@ -109,8 +120,9 @@ void Keeper::store(const LocalServices::Store& store) {
             std::erase_if(commands_, [&](Command& command) {
                 if (command.storing != number) return false;
                 command.storing.reset();
-                if (!written) refused.push_back(std::move(command.reply));
-                return !written;
+                if (written || !command.needs_disk) return false;
+                refused.push_back(std::move(command.reply));
+                return true;
             });
             advance();
             for (const Reply<void>& reply : refused) reply(written);
@@ -132,23 +144,32 @@ void Keeper::watch(const LocalServices::Watch& watch) {
     watches_.emplace(watch.id, *std::move(opened));
 }
 
+std::string Keeper::address_of(const control::ServiceSpec& spec) const {
+    if (!spec.address.empty()) return spec.address;
+    const service::HostDescription* const own = catalogue().own_description();
+    const bool is_known = own != nullptr && !own->addresses.empty();
+    return is_known ? ip_to_string(own->addresses.front()) : "127.0.0.1";
+}
+
+void Keeper::connect(const service::PortProbes::Connect& to) {
+    const auto done = lifetime_.guard([this, to](service::PortAnswer answer) {
+        registry_.selector().take_answer(driver_.now(), to, answer);
+        advance();
+    });
+    if (!driver_.connect(to, done))
+        registry_.selector().take_answer(driver_.now(), to, std::nullopt);
+}
+
 void Keeper::run_check(const Health::Run& run) {
     const service::Registration* const registration = registry_.local().find(run.service);
     const bool is_there = registration != nullptr && run.check < registration->spec.checks.size();
     if (!is_there) return registry_.local().ran(moment(), run, std::nullopt);
-    const control::ServiceSpec& spec = registration->spec;
-    std::string address = spec.address;
-    if (address.empty()) {
-        const service::HostDescription* const own = catalogue().own_description();
-        const bool is_known = own != nullptr && !own->addresses.empty();
-        address = is_known ? ip_to_string(own->addresses.front()) : "127.0.0.1";
-    }
     const auto done = lifetime_.guard([this, run](Health::Result result) {
         if (result.status == service::Status::critical) ++checks_failed_;
         registry_.local().ran(moment(), run, std::move(result));
         advance();
     });
-    if (!driver_.run_check(*registration, run.check, address, done))
+    if (!driver_.run_check(*registration, run.check, address_of(registration->spec), done))
         return registry_.local().ran(moment(), run, std::nullopt);
     ++checks_;
 }
@@ -157,6 +178,7 @@ void Keeper::answer_waiting() {
     // First collected, because an answer can lead to the next request.
     std::vector<std::function<void()>> answers;
     std::erase_if(commands_, [&](const Command& command) {
+        if (command.is_restore && registry_.local().is_restoring()) return false;
         const auto outcome =
             command.storing ? std::nullopt : registry_.publication_of(command.version);
         if (outcome)

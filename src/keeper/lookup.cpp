@@ -1,10 +1,20 @@
 #include "keeper/lookup.hpp"
 
+#include <algorithm>
 #include <set>
 
 #include "base/text.hpp"
 
 namespace grapevine::keeper {
+
+bool Lookup::knows(const std::string& name) const {
+    if (!is_settled()) return false;
+    if (!is_partial()) return true;
+    const auto list = catalogue().find(name);
+    return std::ranges::any_of(list->rows(), [](const auto& row) {
+        return row->instance.is_own && row->instance.is_available;
+    });
+}
 
 const std::vector<std::string>& Lookup::zones() const {
     const std::pair source(indexes().hosts, zone_label());

@@ -18,6 +18,8 @@ public:
     explicit Lookup(const service::Registry& registry) : registry_(registry) {}
 
     [[nodiscard]] bool is_settled() const override { return registry_.follower().is_settled(); }
+    [[nodiscard]] bool is_partial() const override { return registry_.follower().is_partial(); }
+    [[nodiscard]] bool knows(const std::string& name) const override;
     [[nodiscard]] std::optional<Refusal> obstacle() const override {
         return registry_.follower().obstacle();
     }

@@ -31,7 +31,7 @@ Readers::Attachment Readers::attach(control::AttachedReader reader,
     advance_soon();
     return {number, {nullptr, lifetime_.guard([this, number](void*) {
                          demands_.erase(number);
-                         book_.detach(driver_.now(), number);
+                         if (!is_closed_) book_.detach(driver_.now(), number);
                          advance_soon();
                      })}};
 }
@@ -47,13 +47,29 @@ void Readers::note(const control::PassingReader& reader) {
     advance_soon();
 }
 
+void Readers::save() {
+    if (is_closed_) return;
+    service::StoredReaders present = book_.holders(driver_.now());
+    if (present == stored_) return;
+    stored_ = std::move(present);
+    registry_.remember(driver_.moment(), stored_);
+}
+
+void Readers::close() {
+    save();
+    is_closed_ = true;
+}
+
 void Readers::asked(MemberId from, std::uint64_t number, const Bytes& payload, Duration patience) {
     auto inquiry = service::decode_inquiry(payload);
     // Without an answer, the asker names this host as one that it knows nothing about.
-    if (!inquiry) return;
+    if (!inquiry || is_closed_) return;
     patience = std::min<Duration>(patience, std::chrono::milliseconds(kReaderWaitMsMax));
-    const Instant until = driver_.now() + patience - std::min(patience / 2, kAnswerTravel);
-    book_.inquire(from, number, *std::move(inquiry), until, driver_.reader_delay());
+    patience -= std::min(patience / 2, kAnswerTravel);
+    if (!inquiry->onward.empty())
+        return relays_.pass_on(from, number, *std::move(inquiry), patience);
+    book_.inquire(from, number, *std::move(inquiry), driver_.now() + patience,
+                  driver_.reader_delay());
     advance_all_();
 }
 
@@ -104,6 +120,24 @@ void Readers::take(Running& running, MemberId host, const std::optional<Bytes>& 
     advance_soon();
 }
 
+void Readers::ask_through_others(Running& running, service::Survey::Ask ask) {
+    const auto take_all = [this, &running](MemberId /*relay*/, const std::optional<Bytes>& answer) {
+        // A host without a readable answer stays awaited.
+        const auto relayed = service::decode_relayed(answer.value_or(Bytes()));
+        for (const auto& [host, bytes] : relayed.value_or(service::RelayedAnswers())) {
+            if (auto readers = service::decode_readers(bytes))
+                running.survey.relayed(driver_.now(), host, *std::move(readers));
+        }
+        advance_soon();
+    };
+    running.relayed_query.reset();
+    running.relayed_query = driver_.ask_hosts({.hosts = std::move(ask.hosts),
+                                               .payload = service::encode(ask.inquiry).value(),
+                                               .patience = ask.patience,
+                                               .answered = take_all,
+                                               .ended = [] {}});
+}
+
 std::optional<Outcome<control::ReadersView>> Readers::step(Running& running) {
     const Instant now = driver_.now();
     const auto published = registry_.publication_of(running.version);
@@ -121,6 +155,7 @@ std::optional<Outcome<control::ReadersView>> Readers::step(Running& running) {
                           "list the names with: grapevine service list", "service");
         }
         running.query.reset();
+        running.relayed_query.reset();  // Its answers may be about an earlier list.
         // The query ends with `running`, and nothing is passed on after that.
         running.query = driver_.ask_hosts(
             {.hosts = std::move(ask->hosts),
@@ -135,6 +170,7 @@ std::optional<Outcome<control::ReadersView>> Readers::step(Running& running) {
                      advance_soon();
                  }});
     }
+    if (auto ask = running.survey.poll_relay()) ask_through_others(running, *std::move(ask));
     if (running.survey.result()) return *running.survey.result();
     return std::nullopt;
 }

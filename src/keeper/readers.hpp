@@ -9,6 +9,7 @@
 
 #include "base/lifetime.hpp"
 #include "keeper/driver.hpp"
+#include "keeper/relays.hpp"
 #include "service/reader_book.hpp"
 #include "service/registry.hpp"
 #include "service/survey.hpp"
@@ -21,17 +22,24 @@ class Readers final : public control::ServiceReaders {
 public:
     /// `advance_all` is Keeper::advance. `return_time`: see service::ReaderBook::start.
     Readers(Driver& driver, service::Registry& registry, Driver::Task advance_all,
-            Duration return_time)
+            Duration return_time, service::StoredReaders stored)
         : driver_(driver),
           registry_(registry),
           advance_all_(std::move(advance_all)),
-          return_time_(return_time) {}
+          return_time_(return_time),
+          stored_(std::move(stored)) {
+        book_.expect(driver_.now(), stored_);
+    }
     ~Readers() override;
     Readers(const Readers&) = delete;
     Readers& operator=(const Readers&) = delete;
 
     /// Another host has sent this with Driver::ask_hosts.
     void asked(MemberId from, std::uint64_t number, const Bytes& payload, Duration patience);
+    /// Has the readers stored, if they have changed.
+    void save();
+    /// The daemon ends. Its readers lose their connections, and keep their lists.
+    void close();
     /// After each input of the registry.
     void advance();
     [[nodiscard]] Instant deadline() const { return deadline_; }
@@ -54,6 +62,7 @@ private:
         std::uint64_t version = 0;
         Instant until{};
         std::shared_ptr<void> query{};
+        std::shared_ptr<void> relayed_query{};
     };
 
     /// Inputs come from within streams that `advance` writes to, so it runs in the next turn.
@@ -62,11 +71,15 @@ private:
     /// Nothing while it is not over.
     std::optional<Outcome<control::ReadersView>> step(Running& running);
     void take(Running& running, MemberId host, const std::optional<Bytes>& answer);
+    void ask_through_others(Running& running, service::Survey::Ask ask);
 
     Driver& driver_;
     service::Registry& registry_;
     Driver::Task advance_all_;
     Duration return_time_;
+    service::StoredReaders stored_;
+    bool is_closed_ = false;
+    Relays relays_{driver_};
     service::ReaderBook book_{registry_.catalogue()};
     std::uint64_t published_version_ = 0;  ///< Of the book.
     std::map<Number, std::function<void(const control::ListDemand&)>> demands_;

@@ -21,6 +21,7 @@ struct Surroundings {
     control::Policy policy{};  ///< For services that name none.
     std::int64_t clock_correction_ms = 0;
     std::vector<control::Condition> conditions{};  ///< All of this host.
+    Duration reserve_time = service::Catalogue::kRememberedMax;
 };
 
 /// The part of a Keeper that reports problems and the history.

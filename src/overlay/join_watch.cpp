@@ -155,19 +155,36 @@ void add_flood(Instant now, const Overlay& overlay, std::vector<control::Conditi
          "publish less on that host, or raise retention_bytes"});
 }
 
+bool is_this_host(const Settings& settings, const Endpoint& endpoint) {
+    return endpoint.is_loopback() || endpoint.is_unspecified() ||
+           std::ranges::any_of(settings.subnets,
+                               [&](const Subnet& own) { return own.address.ip == endpoint.ip; });
+}
+
+bool is_this_member(const Settings& settings, const Endpoint& bound, const Endpoint& endpoint) {
+    return endpoint == bound || contains(settings.addresses, endpoint) ||
+           (bound.is_unspecified() && endpoint.port == bound.port &&
+            is_this_host(settings, endpoint));
+}
+
 }  // namespace
+
+bool may_be_first(Instant now, const Overlay& overlay, const Endpoint& bound) {
+    const std::vector<Seeds::Report> seeds = overlay.seeds().reports(now);
+    if (seeds.empty()) return true;
+    if (overlay.node().membership().peer_count() > 0) return false;
+    return std::ranges::any_of(seeds, [&](const Seeds::Report& seed) {
+        return std::ranges::any_of(seed.endpoints, [&](const Endpoint& endpoint) {
+            return is_this_member(overlay.settings(), bound, endpoint);
+        });
+    });
+}
 
 std::vector<SeedReport> seed_reports(Instant now, const Overlay& overlay, const Endpoint& bound) {
     const Settings& settings = overlay.settings();
-    const auto is_here = [&](const Endpoint& endpoint) {
-        return endpoint.is_loopback() || endpoint.is_unspecified() ||
-               std::ranges::any_of(settings.subnets, [&](const Subnet& own) {
-                   return own.address.ip == endpoint.ip;
-               });
-    };
+    const auto is_here = [&](const Endpoint& endpoint) { return is_this_host(settings, endpoint); };
     const auto is_self = [&](const Endpoint& endpoint) {
-        return endpoint == bound || contains(settings.addresses, endpoint) ||
-               (bound.is_unspecified() && endpoint.port == bound.port && is_here(endpoint));
+        return is_this_member(settings, bound, endpoint);
     };
     std::vector<SeedReport> reports;
     for (const Seeds::Report& seed : overlay.seeds().reports(now)) {
@@ -205,6 +222,14 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
     }
     std::ranges::move(map_conditions(overlay.settings().name, overlay.node().state()),
                       std::back_inserter(present));
+    if (overlay.node().state().repairs().is_stuck(now)) {
+        present.push_back(
+            {control::ConditionKind::map_behind,
+             {overlay.settings().name},
+             "services or keys are missing or out of date here, because the answers "
+             "that carry them do not arrive",
+             "a tunnel or firewall probably drops large datagrams; try: ping -s 1200 HOST"});
+    }
     add_flapping(now, overlay, present);
     std::ranges::move(decision_conditions(overlay), std::back_inserter(present));
     if (auto refusal = refusal_condition(now, overlay)) present.push_back(*std::move(refusal));

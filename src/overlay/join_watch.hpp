@@ -13,6 +13,9 @@ namespace grapevine::overlay {
 std::vector<control::SeedReport> seed_reports(Instant now, const Overlay& overlay,
                                               const Endpoint& bound);
 
+/// See service::EntryPage::may_be_first.
+[[nodiscard]] bool may_be_first(Instant now, const Overlay& overlay, const Endpoint& bound);
+
 /// Finds the conditions of one overlay that only its own thread can see.
 class OverlayWatch {
 public:

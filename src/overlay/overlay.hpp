@@ -258,6 +258,10 @@ public:
     [[nodiscard]] Summaries& summaries() { return summaries_; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
     [[nodiscard]] const discovery::Seeds& seeds() const { return seeds_; }
+    /// An input. Returns the addresses of a member that have answered since the last call, and says
+    /// hello to those of the family of its first one again. It sends nothing if the first one is
+    /// known to work.
+    [[nodiscard]] std::vector<Endpoint> try_addresses(Instant now, MemberId member);
     /// Empty again when a hello from that address was accepted.
     [[nodiscard]] const std::optional<RefusedHello>& refused_hello() const {
         return refused_hello_;
@@ -285,6 +289,7 @@ private:
         Bytes sections;
         Bytes datagram{};  ///< As it was sent, if `at` is a guess.
         bool is_race = false;
+        bool is_trial = false;  ///< Of `try_addresses`.
     };
     /// Of the datagram that a challenge answers: random for a hello, a counter for data.
     enum class Nonce : std::uint8_t { random, guessable };

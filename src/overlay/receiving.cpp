@@ -228,7 +228,7 @@ void Overlay::confirm(MemberId member, Boot boot) {
     peer.is_confirmed = true;
     peer.cookie.reset();
     const auto is_answered = [member](const Unanswered& sent) {
-        return sent.to == member && !sent.is_race;
+        return sent.to == member && !sent.is_race && !sent.is_trial;
     };
     for (Unanswered& sent : unanswered_) {
         if (is_answered(sent)) give_back(std::move(sent.sections));
@@ -292,6 +292,12 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
     if (!is_hello && (sent->to != header.sender || sent->boot != header.boot))
         return drop_input(counters_.dropped_unproven);
     if (is_hello) seeds_.note(now, sent->at, discovery::Seeds::Reaction::answered);
+    if (sent->is_trial) {
+        Peer* const tried = sent->to == header.sender ? sessions_.find(header.sender) : nullptr;
+        if (tried != nullptr && !is_among(tried->answered_at, sent->at))
+            tried->answered_at.push_back(sent->at);
+        return;
+    }
     if (sent->is_race) {
         if (sent->to != header.sender) return;  // Here that address leads to another member.
         Peer* raced = sessions_.find(header.sender);

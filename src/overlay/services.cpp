@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "crypto/signed_bytes.hpp"
+#include "overlay/join_watch.hpp"
 
 namespace grapevine::overlay {
 namespace {
@@ -62,7 +63,8 @@ Outcome<void> write_services(Overlay& overlay, Instant now, const service::Entry
     return write_entries(*overlay.node(now)->state(now).operator->(), moment, overlay, entries);
 }
 
-service::EntryPage read_services(const Overlay& overlay, Instant now, const std::string& after) {
+service::EntryPage read_services(const Overlay& overlay, Instant now, const Endpoint& bound,
+                                 const std::string& after) {
     constexpr std::size_t kPageBytes = std::size_t{64} * 1024;
     const protocol::SharedMap& map = overlay.node().state();
     const protocol::Moment moment = overlay.node().moment(now);
@@ -72,6 +74,10 @@ service::EntryPage read_services(const Overlay& overlay, Instant now, const std:
                             .next = std::move(listed.next),
                             .is_reloading = map.is_reloading(),
                             .is_synced = map.has_synced()};
+    // An empty map does not store that it was in sync.
+    page.is_complete = map.has_caught_up() || map.floor().view().synced != Stamp() ||
+                       (overlay.seeds().has_cache() && map.cells().count() == 0);
+    page.may_be_first = may_be_first(now, overlay, bound);
     for (protocol::StateEntry& entry : listed.entries)
         page.entries.push_back(service_entry(std::move(entry), moment));
     return page;
@@ -145,6 +151,13 @@ std::optional<std::vector<service::PathVerdict>> path_verdicts(const Overlay& ov
     for (const protocol::PathWatch::Verdict& each : watch.verdicts())
         verdicts.push_back({each.member, each.is_silent, each.round_trip});
     return verdicts;
+}
+
+service::AnsweredAddresses try_addresses(Overlay& overlay, Instant now,
+                                         const std::vector<MemberId>& hosts) {
+    service::AnsweredAddresses answered;
+    for (const MemberId host : hosts) answered[host] = overlay.try_addresses(now, host);
+    return answered;
 }
 
 }  // namespace grapevine::overlay

@@ -17,7 +17,7 @@ namespace grapevine::overlay {
 /// be published even if the disk is full.
 Outcome<void> write_services(Overlay& overlay, Instant now, const service::EntryWrites& entries);
 [[nodiscard]] service::EntryPage read_services(const Overlay& overlay, Instant now,
-                                               const std::string& after);
+                                               const Endpoint& bound, const std::string& after);
 /// The report that this key of a service has changed.
 [[nodiscard]] control::LogItem::State service_news(const Overlay& overlay, Instant now,
                                                    const std::string& key);
@@ -30,5 +30,9 @@ void watch_paths(Overlay& overlay, Instant now, const std::vector<MemberId>& hos
 /// Nothing if they have not changed since `version`, which it updates.
 [[nodiscard]] std::optional<std::vector<service::PathVerdict>> path_verdicts(
     const Overlay& overlay, std::uint64_t& version);
+
+/// For service::AddressFinder.
+[[nodiscard]] service::AnsweredAddresses try_addresses(Overlay& overlay, Instant now,
+                                                       const std::vector<MemberId>& hosts);
 
 }  // namespace grapevine::overlay

@@ -20,6 +20,7 @@ struct Choice {
     std::string service;
     Texts tags{};
     Texts labels{};  ///< Of the hosts, as "KEY=VALUE".
+    bool fails_open = false;
     friend auto operator<=>(const Choice&, const Choice&) = default;
 };
 

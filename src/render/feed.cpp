@@ -11,6 +11,8 @@ namespace {
 
 constexpr Duration kDaemonYoung = std::chrono::seconds(10);
 constexpr Duration kViewCalm = std::chrono::seconds(2);
+/// An isolated host takes all others for dead within this time.
+constexpr Duration kLossSpan = std::chrono::seconds(30);
 /// The API takes so many services and prefixes for one stream. With more, we follow all.
 constexpr std::size_t kStreamFilters = 32;
 /// Both lists, with three letters for each byte, fit into the 8 KiB of a request line.
@@ -234,6 +236,10 @@ void Feed::settle() {
 
 std::vector<Change> Feed::advance() {
     Moment& moment = context_.moment;
+    // Hosts that died long before an isolation stay out during it.
+    if (moment.now >= lost_at_ + kLossSpan && !context_.view.is_isolated())
+        context_.view.forget_lost();
+    const std::size_t lost_before = context_.view.lost_count();
     if (const auto stepped = step(); !stepped) {
         failure_ = stepped.error();
         context_.reports.raise(control::ConditionKind::render_waiting, "daemon", *failure_);
@@ -250,6 +256,7 @@ std::vector<Change> Feed::advance() {
     if (wants_problems_ && stage_ == Stage::settled) problems_.advance(context_);
     if (stage_ == Stage::settled) choices_.advance(context_);
     std::vector<Change> changes = context_.view.take_changes();
+    if (context_.view.lost_count() > lost_before) lost_at_ = moment.now;
     if (stage_ == Stage::settled) return changes;
     if (stage_ != Stage::settling) return {};
     for (const Change& change : changes) {

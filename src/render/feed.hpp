@@ -69,6 +69,7 @@ private:
     std::string overlay_;
     bool expects_others_ = false;
     Instant young_until_{};
+    Instant lost_at_{};  ///< When the view last lost an instance with its host.
     Instant news_at_{};
     std::uint64_t services_hash_ = 0;  ///< Of the last reading; it covers their indexes.
     bool is_second_reading_ = false;

@@ -65,6 +65,9 @@ void Group::note_view() {
 void Group::note(const Change& change) {
     const bool is_self = change.kind == Kind::members && change.record_key.empty() &&
                          value_at(change.after, "is_self") == true;
+    const bool is_isolated = context_.view.lost_count() > 0 && context_.view.is_isolated();
+    if (std::exchange(was_isolated_, is_isolated) != is_isolated)
+        pace_.note_change(context_.moment.now);
     if (!is_self && !concerns(change, reads_)) return;
     pace_.note_change(context_.moment.now);
     if (change.is_shift()) pace_.hurry();
@@ -77,14 +80,15 @@ Outcome<std::string> Group::text_of(const TemplateSpec& spec, const Frame& frame
     // Each round leaves out at least one more instance.
     for (;;) {
         json::object slots = table_at(slots_, spec.target.path);
-        auto lists = lists_of(context_, spec.reads, slots, left_out);
+        auto lists = lists_of(context_, spec.reads, slots, left_out, Losses::hidden);
         if (!lists && lists.error().code == Refusal::Code::conflict) {
             // If the list is too short only without these, their fault is the cause to name.
             const auto first = std::ranges::find_if(left_out, [&](const auto& fault) {
                 return selects_instance(spec.reads, view.find(Kind::service, fault.first));
             });
             is_short_ = true;
-            is_held_ = first == left_out.end() || !lists_of(context_, spec.reads, slots);
+            is_held_ = first == left_out.end() ||
+                       !lists_of(context_, spec.reads, slots, {}, Losses::hidden);
             if (!is_held_) {
                 return refuse(Refusal::Code::invalid,
                               fmt::format("{} cannot be written, and without such instances {}: {}",

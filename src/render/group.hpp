@@ -49,6 +49,7 @@ private:
     std::optional<Turn> turn_;
     json::value slots_;  ///< By target, as in the files.
     json::object planned_slots_;
+    bool was_isolated_ = false;
     bool is_held_ = false;   ///< A list is too short or too long.
     bool is_short_ = false;  ///< The same, perhaps only without the instances that are left out.
     Omissions omissions_;

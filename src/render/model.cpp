@@ -129,7 +129,8 @@ json::array arranged(const Selection& read, json::array list, json::object& slot
     return read.is_grouped ? by_service(std::move(list)) : list;
 }
 
-Outcome<json::array> list_of(Context& context, const Selection& read, const Faults& left_out) {
+Outcome<json::array> list_of(Context& context, const Selection& read, const Faults& left_out,
+                             Losses losses) {
     if (read.kind == Kind::problems) GV_TRY_VOID(Outcome<void>(context.view.problems_known()));
     std::string prefix = read.subject;
     if (read.kind == Kind::service) prefix = prefix == "*" ? std::string() : prefix + '/';
@@ -137,7 +138,10 @@ Outcome<json::array> list_of(Context& context, const Selection& read, const Faul
     std::size_t minimum = read.minimum;
     const View::Rows rows = read.choice ? GV_TRY(context.view.rows_of(*read.choice))
                                         : context.view.rows(read.kind, prefix);
+    const bool keeps_lost = losses == Losses::hidden && read.kind == Kind::service &&
+                            !read.choice && context.view.is_isolated();
     for (const json::value* row : rows) {
+        if (keeps_lost) row = &context.view.before_loss(*row);
         if (!selects(read, *row)) continue;
         if (read.kind == Kind::service && left_out.contains(id_of(read.kind, *row))) {
             // If no instance fits, the template is more likely at fault than all of them.
@@ -193,10 +197,10 @@ bool concerns_list(const Change& change, const Selection& read) {
 }  // namespace
 
 Outcome<json::object> lists_of(Context& context, const Selections& reads, json::object& slots,
-                               const Faults& left_out) {
+                               const Faults& left_out, Losses losses) {
     json::object lists;
     for (const Selection& read : reads)
-        lists[read.name] = arranged(read, GV_TRY(list_of(context, read, left_out)), slots);
+        lists[read.name] = arranged(read, GV_TRY(list_of(context, read, left_out, losses)), slots);
     return lists;
 }
 

@@ -4,6 +4,9 @@
 
 namespace grapevine::render {
 
+/// Whether lists drop the instances that this host has lost while it is isolated.
+enum class Losses : std::uint8_t { shown, hidden };
+
 /// After `busy`.
 inline constexpr Duration kModelRetry = std::chrono::milliseconds(250);
 
@@ -13,7 +16,7 @@ inline constexpr Duration kModelRetry = std::chrono::milliseconds(250);
 /// Refuses as `conflict` if a list is shorter than its minimum or longer than its maximum, and as
 /// `busy` while numbers are being assigned. A list that `left_out` empties counts as too short.
 Outcome<json::object> lists_of(Context& context, const Selections& reads, json::object& slots,
-                               const Faults& left_out = {});
+                               const Faults& left_out = {}, Losses losses = Losses::shown);
 
 /// What the template sees: these lists, `self` and `env`.
 json::value model_of(const TemplateSpec& spec, json::object lists, const View& view);

@@ -96,7 +96,29 @@ void View::put_member(const json::value& member) {
 }
 
 void View::put_instance(const json::value& instance) {
-    set_instance(instance_row(instance));
+    json::value row = instance_row(instance);
+    const std::string id = id_of(Kind::service, row);
+    const json::value& before = find(Kind::service, id);
+    if (value_at(instance, "host_status") != "dead" || value_at(row, "is_available") == true) {
+        lost_.erase(id);
+    } else if (value_at(before, "is_available") == true) {
+        lost_[id] = before;
+    }
+    set_instance(std::move(row));
+}
+
+bool View::is_isolated() const {
+    std::size_t dead = 0;
+    for (const auto& [id, member] : table(Kind::members)) {
+        if (id != self_id_ && value_at(member, "is_alive") == true) return false;
+        if (value_at(member, "status") == "dead") ++dead;
+    }
+    return dead >= 2;
+}
+
+const json::value& View::before_loss(const json::value& row) const {
+    const auto found = lost_.find(id_of(Kind::service, row));
+    return found == lost_.end() ? row : found->second;
 }
 
 /// The last report of a host that is gone says nothing about the present.

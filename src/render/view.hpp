@@ -50,6 +50,14 @@ public:
     /// Refuses as `busy` before the first answer of the daemon, and after a failure with that.
     [[nodiscard]] Outcome<Rows> rows_of(const Choice& choice) const;
 
+    /// The instances whose hosts have died since `forget_lost`.
+    [[nodiscard]] std::size_t lost_count() const { return lost_.size(); }
+    void forget_lost() { lost_.clear(); }
+    /// No other member lives, and two or more are dead. Then the fault is more likely ours.
+    [[nodiscard]] bool is_isolated() const;
+    /// The row of an instance as it was before it was lost, or else `row`.
+    [[nodiscard]] const json::value& before_loss(const json::value& row) const;
+
     /// Since the last call.
     std::vector<Change> take_changes() { return std::exchange(changes_, {}); }
 
@@ -74,6 +82,7 @@ private:
     void set_instance(json::value row);
 
     std::array<Table, 4> tables_;
+    Table lost_;
     std::map<Choice, Outcome<Table>> choices_;
     Outcome<void> problems_known_ =
         refuse(Refusal::Code::busy, "the problems are not read yet", "");

@@ -18,6 +18,7 @@ Catalogue::Catalogue(WallTime started, const std::map<MemberId, StoredHost>& rem
             host.status = stored.status;
             host.since = stored.since;
         }
+        host.detour = stored.detour;
         show(id, host, {.description = stored.description, .status = host.status});
     }
 }
@@ -137,7 +138,11 @@ void Catalogue::take_instance(Instant now, HostRecords::iterator host, const Ent
         instance.external = external;
         instance.is_hidden = !external.empty();
         if (!instance.is_hidden) ++size_;
-        wake(published->name);
+        const std::uint64_t index = wake(published->name);
+        if (is_settled_ && host->second.removed_at < now - kReaderLife) {
+            instance.first_index = index;
+            instance.first_at = now;
+        }
         lists_.add(published->name, {host->first, found->first}, instance);
     }
     instance.held.content = Bytes(entry.content->begin(), entry.content->end());
@@ -164,6 +169,7 @@ void Catalogue::remove(Instant now, HostRecords::iterator host, const std::strin
     wake(*instance.name);
     lists_.remove(*instance.name, {host->first, id});
     lists_.note_registration();
+    host->second.removed_at = now;
     host->second.instances.erase(found);
     saved_.note_change(host->first);
 }
@@ -223,7 +229,10 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
     }
     // A list of the members can show a death before its report says how it was found.
     host.is_refused = host.is_refused || (member.is_refused && !is_here);
-    if (host.status != member.status) lists_.drop_rows(host);
+    if (host.status != member.status) {
+        lists_.drop_rows(host);
+        ++members_version_;
+    }
     if (member.status == control::MemberStatus::alive) {
         host.silent_since = kNever;
     } else if (host.status == control::MemberStatus::alive) {
@@ -264,6 +273,21 @@ void Catalogue::keep_members(Instant now, const std::set<MemberId>& members) {
     }
 }
 
+void Catalogue::set_detour(Instant now, MemberId id, std::optional<Endpoint> detour) {
+    const auto found = table_.records().find(id);
+    if (found == table_.records().end()) return;
+    if (std::exchange(found->second.detour, detour) != detour) derive(now, found);
+}
+
+void Catalogue::set_has_reserve(MemberId id, bool has_reserve) {
+    const auto found = table_.records().find(id);
+    if (found == table_.records().end()) return;
+    HostRecord& host = found->second;
+    if (std::exchange(host.has_reserve, has_reserve) == has_reserve) return;
+    lists_.drop_rows(host);
+    if (host.status == control::MemberStatus::left) lists_.note_host_change();
+}
+
 // -- What follows from the facts --
 
 void Catalogue::derive(Instant now, HostRecords::iterator found,
@@ -278,7 +302,8 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
         host.since = now;
     }
     HostFace face{.description = description != nullptr ? *description : host.face.description,
-                  .status = host.status};
+                  .status = host.status,
+                  .detour = host.detour};
     if (!host.is_member && host.described)
         face.description = decode_host(host.described->content).value();
     const bool is_there = host.status && control::is_present(*host.status);
@@ -319,7 +344,10 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
     const HostRecord& facts = host->second;
     Standing standing{.status = status, .since = now};
     const auto is_like = [&](const Standing& other) { return other.status == standing.status; };
+    const control::Fallback fallback = facts.fallback_of(instance, status);
+    const bool has_other_fallback = std::exchange(instance.fallback, fallback) != fallback;
     if (instance.index != 0 && is_like(instance.standing)) {
+        if (!is_changed && has_other_fallback) renew(instance);
         if (!is_changed) return;
         standing.since = instance.standing.since;
     } else if (!is_settled_) {

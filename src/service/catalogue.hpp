@@ -65,6 +65,9 @@ public:
     /// How long a dead host is remembered that is no member here: as long as members keep their
     /// dead.
     static constexpr Duration kRememberedMax = std::chrono::hours(24);
+    /// How long a reader counts after the last sign of it: longer than the usual intervals of
+    /// pollers, and than the caches of resolvers.
+    static constexpr Duration kReaderLife = std::chrono::minutes(5);
 
     /// An instance has appeared, or changed in a way that readers see.
     struct Changed {
@@ -108,6 +111,11 @@ public:
     /// Other hosts than these are no members. Those that had gone stay so.
     void keep_members(Instant now, const std::set<MemberId>& members);
 
+    /// The address that works from here, if the first one of the host does not.
+    void set_detour(Instant now, MemberId id, std::optional<Endpoint> detour);
+    void set_has_reserve(MemberId id, bool has_reserve);
+    void set_dismissed(std::set<MemberId> ids) { table_.set_dismissed(std::move(ids)); }
+
     /// The entries that are taken until `end_load` are all that there are.
     void begin_load();
     void end_load(Instant now);
@@ -128,6 +136,8 @@ public:
     [[nodiscard]] std::size_t size() const { return size_; }
     /// Rises whenever the entries or the description of our own host may have changed.
     [[nodiscard]] std::uint64_t own_version() const { return own_version_; }
+    /// Rises with each new status of a member, also a suspicion, for which no index rises.
+    [[nodiscard]] std::uint64_t members_version() const { return members_version_; }
 
     /// The hosts whose facts may have changed since the last call.
     [[nodiscard]] std::set<MemberId> take_touched() { return std::exchange(touched_, {}); }
@@ -174,7 +184,7 @@ private:
     void stand(Instant now, HostRecords::iterator host, const std::string& id,
                InstanceRecord& instance, Status status, bool is_changed);
     void show(MemberId id, HostRecord& host, HostFace face);
-    /// Its row has changed, in a part that only clients of Consul see.
+    /// Its row has changed, in a part that events do not show.
     void renew(InstanceRecord& instance);
     void wake_namesakes(std::string_view name);
     /// Returns the new index of the name.
@@ -188,6 +198,7 @@ private:
     ServiceLists lists_;
     SavedHosts saved_;
     std::uint64_t own_version_ = 0;
+    std::uint64_t members_version_ = 0;
     std::size_t size_ = 0;                           ///< Without those that are hidden.
     std::set<std::pair<Instant, MemberId>> timers_;  ///< `HostRecord::due`, unless that is never.
     bool is_settled_ = false;

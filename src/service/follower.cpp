@@ -24,6 +24,8 @@ auto opening_of(MemberId host, std::string place, std::string value) {
 
 void Follower::start(Instant now, bool has_seeds) {
     is_running_ = true;
+    has_seeds_ = has_seeds;
+    started_at_ = now;
     is_loaded_ = false;
     settling_ = Settling{.started_at = now,
                          .has_seeds = has_seeds,
@@ -175,7 +177,19 @@ void Follower::end_reading(Instant now, const EntryPage& last) {
         settling_->is_synced = last.is_synced && !last.is_reloading;
         if (settling_->has_steady_view) next_reading_ = now + kRereadPause;
     }
+    is_complete_ = is_complete_ || (last.is_complete && !last.is_reloading);
+    may_be_first_ = last.may_be_first;
     is_loaded_ = true;
+}
+
+void Follower::follow_completeness(Instant now) {
+    if (!is_loaded_) return;
+    const bool is_first = may_be_first_ && !expects_others_;
+    // The first member stays complete when others join it.
+    if (!has_seeds_ || (is_first && now >= started_at_ + Settling::kWaitMax)) is_complete_ = true;
+    if (!is_complete_ && !reading_) next_reading_ = std::min(next_reading_, now + kRereadPause);
+    const bool was_partial = std::exchange(is_partial_, !is_complete_ && !is_first);
+    if (was_partial != is_partial_) outbox_.push(Turned{});
 }
 
 void Follower::advance(Instant now) {
@@ -191,8 +205,9 @@ void Follower::advance(Instant now) {
         is_settled_ = true;
         outbox_.push(Turned{});
     }
+    follow_completeness(now);
     if (now < next_reading_) return;
-    const bool is_audit = !is_due_ && !settling_;
+    const bool is_audit = !is_due_ && !settling_ && is_complete_;
     read(is_audit);
     if (!is_audit) return;
     catalogue_.drop_unread_lists();

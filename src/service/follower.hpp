@@ -47,7 +47,7 @@ public:
     struct Erase {
         EntryWrites entries;
     };
-    /// `is_settled` or `obstacle` has changed.
+    /// `is_settled`, `is_partial` or `obstacle` has changed.
     struct Turned {};
     using Action = std::variant<ReadMembers, ReadEntries, Erase, Turned>;
 
@@ -62,6 +62,8 @@ public:
     void stop(Refusal reason);
     /// True: it is an entry of services, and of no use to others.
     bool note(Instant now, const control::LogItem::What& news);
+    /// Its settings say that other members exist, so it is not the first one.
+    void set_expects_others(bool expects) { expects_others_ = expects; }
     /// Some of what the overlay reported was lost.
     void read_again();
     void take_members(Instant now, std::uint64_t number,
@@ -75,6 +77,7 @@ public:
 
     /// See control::ServiceLookup.
     [[nodiscard]] bool is_settled() const { return is_settled_; }
+    [[nodiscard]] bool is_partial() const { return is_partial_; }
     [[nodiscard]] const std::optional<Refusal>& obstacle() const { return obstacle_; }
     /// The catalogue has had all entries since the overlay last started.
     [[nodiscard]] bool is_loaded() const { return is_loaded_; }
@@ -100,12 +103,19 @@ private:
     void take_entry(Instant now, const std::string& key, const control::StateEntryView* entry);
     void take_member(Instant now, const control::MemberView& member, control::MemberEvent kind);
     void end_reading(Instant now, const EntryPage& last);
+    void follow_completeness(Instant now);
 
     std::string overlay_;
     Catalogue& catalogue_;
     bool is_running_ = false;
     bool is_loaded_ = false;
     bool is_settled_ = false;
+    bool is_partial_ = true;
+    bool is_complete_ = false;  ///< For good.
+    bool may_be_first_ = false;
+    bool expects_others_ = false;
+    bool has_seeds_ = false;
+    Instant started_at_{};
     std::optional<Refusal> obstacle_;
     std::optional<Settling> settling_;
     std::optional<Reading> reading_;

@@ -166,7 +166,9 @@ Health::Check* Health::end_run(const Run& run) {
 }
 
 void Health::not_ran(const Run& run) {
-    end_run(run);
+    Check* const check = end_run(run);
+    if (check != nullptr && std::exchange(check->is_distrusted, false))
+        outbox_.push(Changed{.service = run.service, .is_only_check = true});
 }
 
 void Health::ran(Instant now, const Run& run, Result result) {
@@ -174,14 +176,28 @@ void Health::ran(Instant now, const Run& run, Result result) {
     if (ended == nullptr) return;
     Check& check = *ended;
     if (result.status == Status::critical && !result.is_port_closed) end_opening(run.service);
+    const bool was_distrusted = std::exchange(check.is_distrusted, false);
+    const bool has_turned =
+        std::exchange(check.is_port_closed, result.is_port_closed) != result.is_port_closed;
+    if (was_distrusted || (has_turned && check.status == Status::critical))
+        outbox_.push(Changed{.service = run.service, .is_only_check = true});
+    if (was_distrusted && result.status == Status::critical) {
+        // It is the successor, which has not come up yet, so this is no sign of flapping.
+        set(now, check, Status::starting, result.output);
+        services_.at(run.service).changes.clear();
+    }
     if (check.rule.consul) {
         take_by_consul(now, check, std::move(result));
     } else {
         take(now, check, std::move(result));
     }
     // The time of the next run was set when this one began.
-    if (check.count > 0)
-        check.due = std::min(check.due, check.run_at + doubt_interval(check.rule, check.status));
+    if (check.count > 0) {
+        const bool has_closed = check.is_port_closed && is_available(check.status);
+        const Duration pause =
+            has_closed ? kDoubtIntervalMin : doubt_interval(check.rule, check.status);
+        check.due = std::min(check.due, check.run_at + pause);
+    }
     judge(now, run.service, services_.at(run.service));
 }
 
@@ -281,6 +297,23 @@ void Health::withdraw(Instant now, const std::string& service, const std::string
     Check* const check = find(service, control::CheckType::ttl, name);
     if (check == nullptr) return;
     set(now, *check, Status::starting, "the application that reported has ended");
+    judge(now, service, services_.at(service));
+}
+
+void Health::distrust(Instant now, const std::string& service) {
+    for (Check& check : services_.at(service).checks) {
+        if (!is_probe(check.rule) || check.rule.consul || !is_available(check.status)) continue;
+        check.is_distrusted = true;
+        check.running = 0;
+        check.due = now;
+    }
+}
+
+void Health::holder_ended(Instant now, const std::string& service) {
+    Check* const check = find(service, control::CheckType::connection);
+    if (check == nullptr || check->due == kNever) return;
+    // No crash yet: a program that has forked connects again from another process.
+    set(now, *check, Status::starting, "the process that registered it has ended");
     judge(now, service, services_.at(service));
 }
 
@@ -391,6 +424,9 @@ void Health::advance(Instant now, const std::string& name, Service& service) {
             outbox_.push(Run{name, index, check.running});
             continue;
         }
+        // Its status stays, but it no longer seems to run.
+        if (check.status == Status::critical)
+            outbox_.push(Changed{.service = name, .is_only_check = true});
         expire(now, check);
         is_changed = true;
     }
@@ -414,6 +450,18 @@ Instant Health::deadline() const {
 
 Status Health::status_of(const std::string& service) const {
     return services_.at(service).status;
+}
+
+bool Health::is_distrusted(const std::string& service) const {
+    return std::ranges::any_of(services_.at(service).checks, &Check::is_distrusted);
+}
+
+bool Health::seems_to_run(const std::string& service) const {
+    return std::ranges::none_of(services_.at(service).checks, [](const Check& check) {
+        const bool has_expired = check.rule.type == control::CheckType::ttl && check.due == kNever;
+        const bool is_closed = check.is_port_closed && check.status == Status::critical;
+        return check.is_ended || has_expired || is_closed || check.status == Status::starting;
+    });
 }
 
 std::optional<Instant> Health::ended_at(const std::string& service) const {

@@ -24,8 +24,8 @@ namespace grapevine::service {
 /// When the checks of this host's services run, and what their results mean.
 ///
 /// - *Rise and fall.* A status changes after `rise` good or `fall` bad results in a row. While a
-///   result differs from the status, the check runs four times as often, so that with the default
-///   interval a death is known after three seconds and a single failure changes nothing.
+///   result differs from the status, the check runs four times as often, so that a single failure
+///   changes nothing. A port that has just closed is asked again after kDoubtIntervalMin.
 /// - *Jitter.* Intervals vary by a tenth, so that checks of many services spread.
 /// - *One at a time.* A check runs again only after its last run has ended.
 /// - *Flaps.* A service that has changed kFlapsMax times in kFlapWindow must work for a while
@@ -126,6 +126,10 @@ public:
     /// Its process or connection has ended after it said so. Its changes so far are no sign of
     /// flapping.
     void stopped(Instant now, const std::string& service, control::CheckType type);
+    /// Its program may have been replaced: runs its good probes now, and a failure counts at once.
+    void distrust(Instant now, const std::string& service);
+    /// The process that held its connection before this daemon started has ended.
+    void holder_ended(Instant now, const std::string& service);
     /// Runs all checks of a service at the next `advance`.
     void run_now(Instant now, const std::string& service);
 
@@ -148,6 +152,10 @@ public:
     [[nodiscard]] bool is_opening(const std::string& service) const {
         return services_.at(service).opening_until != kNever;
     }
+    /// A check has had no result since `distrust`.
+    [[nodiscard]] bool is_distrusted(const std::string& service) const;
+    /// Each check has a result, and none suggests that the program is gone.
+    [[nodiscard]] bool seems_to_run(const std::string& service) const;
     /// It has ended after it said so.
     [[nodiscard]] bool has_stopped(const std::string& service) const {
         return has_stopped(services_.at(service));
@@ -172,7 +180,9 @@ private:
         Instant run_at{};                  ///< When the last run began.
         bool is_ended = false;             ///< It cannot pass again.
         bool has_stopped = false;          ///< It has ended after the service said so.
-        Instant remove_at = kNever;        ///< If it stays critical.
+        bool is_port_closed = false;       ///< At the last run.
+        bool is_distrusted = false;
+        Instant remove_at = kNever;  ///< If it stays critical.
         std::string output;
         std::optional<Instant> result_at;
         std::deque<Change> history;

@@ -6,6 +6,28 @@
 
 namespace grapevine::service {
 
+std::vector<Endpoint> HostFace::addresses() const {
+    std::vector<Endpoint> all = description.addresses;
+    const auto found = detour ? std::ranges::find(all, *detour) : all.end();
+    if (found != all.end()) std::rotate(all.begin(), found, found + 1);
+    return all;
+}
+
+bool HostRecord::is_gone_for_good() const {
+    return is_forgotten || statuses.has_left ||
+           (status == control::MemberStatus::left && !statuses.is_restarting);
+}
+
+control::Fallback HostRecord::fallback_of(const InstanceRecord& instance, Status shown_as) const {
+    using enum control::Fallback;
+    if (is_available(shown_as)) return none;
+    if (face.is_up)
+        return std::ranges::count(statuses.failing, instance.number) > 0 ? failing_checks : none;
+    const bool may_serve = is_available(statuses.status_of(instance.number)) &&
+                           !is_gone_for_good() && !face.description.addresses.empty();
+    return may_serve ? silent_daemon : none;
+}
+
 Instant HostRecord::grace_until() const {
     if (is_seen_going) {
         if (statuses.is_restarting) return since + kRestartGrace;

@@ -33,6 +33,10 @@ struct InstanceRecord {
     bool is_consul = false;             ///< Its row has its checks and its note.
     const std::string* name = nullptr;  ///< Belongs to ServiceLists.
     Standing standing;
+    control::Fallback fallback = control::Fallback::none;
+    /// A reader whose list is older than these has never had it, or a predecessor at its address.
+    std::uint64_t first_index = 0;
+    Instant first_at = Instant::min();
     std::uint64_t index = 0;  ///< 0 until it is first derived.
     mutable std::shared_ptr<const control::ServiceRow> row;
 };
@@ -42,9 +46,12 @@ struct HostFace {
     HostDescription description;
     control::HostStatus status{};
     bool is_up = false;
+    std::optional<Endpoint> detour{};  ///< See AddressFinder.
     friend bool operator==(const HostFace&, const HostFace&) = default;
 
     [[nodiscard]] bool is_known() const { return status || is_up; }
+    /// Those of the description, with the one first that works from here.
+    [[nodiscard]] std::vector<Endpoint> addresses() const;
 };
 
 /// All that is known of one host.
@@ -55,6 +62,10 @@ struct HostRecord {
     [[nodiscard]] bool is_present() const { return status && control::is_present(*status); }
     /// Until when its instances stay although its daemon is gone.
     [[nodiscard]] Instant grace_until() const;
+    /// It has left the overlay on purpose, or this daemon has dropped it.
+    [[nodiscard]] bool is_gone_for_good() const;
+    [[nodiscard]] control::Fallback fallback_of(const InstanceRecord& instance,
+                                                Status shown_as) const;
     void open_description();
     /// Of one of its instances, if the note explains the present status.
     [[nodiscard]] std::optional<InstanceNote> note_of(std::string_view id) const;
@@ -74,6 +85,9 @@ struct HostRecord {
     bool is_seen_going = false;
     bool is_refused = false;
     bool is_forgotten = false;  ///< It is unknown because this daemon has dropped it.
+    std::optional<Endpoint> detour{};
+    bool has_reserve = false;             ///< See control::ServiceHost.
+    Instant removed_at = Instant::min();  ///< When it last removed an instance.
     std::optional<HeldEntry> described;
     /// While this is set, `described` has no content yet. See `Catalogue::Entry::open`.
     std::function<std::optional<Bytes>()> open_described;

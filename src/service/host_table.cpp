@@ -23,9 +23,10 @@ std::optional<control::ServiceHost> HostTable::host(MemberId id) const {
                                .name = host_names_.unique_name(id, face.description.name),
                                .status = found->second.status,
                                .is_up = face.is_up,
-                               .addresses = face.description.addresses,
+                               .addresses = face.addresses(),
                                .labels = face.description.labels,
                                .is_older = found->second.reported && !found->second.statuses.reads};
+    shown.has_reserve = found->second.has_reserve;
     found->second.add_troubles(shown);
     return shown;
 }
@@ -63,6 +64,25 @@ const HostDescription* HostTable::description_of(MemberId id) const {
 bool HostTable::is_up(MemberId id) const {
     const auto found = hosts_.find(id);
     return found != hosts_.end() && found->second.face.is_up;
+}
+
+bool HostTable::has_company() const {
+    return std::ranges::any_of(hosts_, [&](const auto& entry) {
+        return entry.first != self_ && entry.second.status == control::MemberStatus::alive;
+    });
+}
+
+bool HostTable::is_isolated(Instant now) const {
+    if (has_company()) return false;
+    std::vector<Instant> losses;
+    for (const auto& [id, host] : hosts_) {
+        if (id == self_ || host.is_gone_for_good() || host.statuses.is_restarting ||
+            host.is_refused)
+            continue;
+        losses.push_back(host.is_present() ? now : host.since);
+    }
+    std::ranges::sort(losses, std::ranges::greater());
+    return losses.size() >= 2 && losses[0] - losses[1] <= kLossSpan;
 }
 
 bool HostTable::is_excused(MemberId host, const std::string& id) const {
@@ -141,11 +161,27 @@ std::vector<HostTable::Reading> HostTable::hosts_reading(const std::string& name
     const std::array marks{read_mark(name), read_mark("*")};
     for (const auto& [id, each] : hosts_) {
         const auto& reads = each.statuses.reads;
-        if (!is_up(id) || (reads && std::ranges::find_first_of(*reads, marks) == reads->end()))
+        if (reads ? std::ranges::find_first_of(*reads, marks) == reads->end() : !is_up(id))
             continue;
-        found.push_back({id, host_names_.unique_name(id, each.face.description.name), !reads});
+        const std::string& given = each.face.description.name;
+        const std::string called =
+            each.face.is_known() ? host_names_.unique_name(id, given) : given;
+        found.push_back({id, called.empty() ? control::id_text(id) : called, !reads});
     }
     return found;
+}
+
+bool HostTable::are_all_instances(MemberId host, const std::string& name,
+                                  const std::function<bool(const InstanceRecord&)>& holds) const {
+    const auto found = hosts_.find(host);
+    if (found == hosts_.end()) return false;
+    bool has_any = false;
+    for (const auto& [id, instance] : found->second.instances) {
+        if (*instance.name != name) continue;
+        if (!holds(instance)) return false;
+        has_any = true;
+    }
+    return has_any;
 }
 
 std::vector<MemberId> HostTable::remembered_as(std::string_view name) const {

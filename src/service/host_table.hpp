@@ -1,5 +1,6 @@
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "service/host_facts.hpp"
@@ -16,6 +17,7 @@ public:
     static constexpr std::size_t kAbandonedMax = 100;
     /// A host that was just replaced counts as alive until a probe of it fails.
     static constexpr Duration kNamesakePatience = std::chrono::seconds(10);
+    static constexpr Duration kLossSpan = std::chrono::seconds(30);
 
     struct Reading {
         MemberId host;
@@ -29,6 +31,9 @@ public:
     [[nodiscard]] const HostRecords& records() const { return hosts_; }
     [[nodiscard]] const HostNames& names() const { return host_names_; }
     void set_face(MemberId id, HostFace face);
+    /// Dead hosts that a person has dismissed, or that were installed again.
+    void set_dismissed(std::set<MemberId> ids) { dismissed_ = std::move(ids); }
+    [[nodiscard]] const std::set<MemberId>& dismissed() const { return dismissed_; }
 
     [[nodiscard]] std::optional<control::ServiceHost> host(MemberId id) const;
     [[nodiscard]] std::vector<control::ServiceHost> hosts() const;
@@ -38,12 +43,21 @@ public:
     [[nodiscard]] const HostDescription* description_of(MemberId id) const;
     /// Alive or suspect, or its daemon restarts.
     [[nodiscard]] bool is_up(MemberId id) const;
+    /// Another host is alive, and not suspected.
+    [[nodiscard]] bool has_company() const;
+    /// This host has lost all others, and two or more of them within kLossSpan. Then the fault is
+    /// more likely its own.
+    [[nodiscard]] bool is_isolated(Instant now) const;
     /// Its host says that it has ended on purpose, or has not opened its port yet.
     [[nodiscard]] bool is_excused(MemberId host, const std::string& id) const;
     /// With what this host says of the external instances that it checks.
     [[nodiscard]] std::optional<HostFacts> facts_of(MemberId id) const;
-    /// The hosts that are up and may have readers of this service.
+    /// The hosts that may have readers of this service, also those whose daemon is silent.
     [[nodiscard]] std::vector<Reading> hosts_reading(const std::string& name) const;
+    /// Whether the host has instances of this service, and `holds` is true for all of them.
+    [[nodiscard]] bool are_all_instances(
+        MemberId host, const std::string& name,
+        const std::function<bool(const InstanceRecord&)>& holds) const;
     /// The hosts with this name or id that have gone and are no members.
     [[nodiscard]] std::vector<MemberId> remembered_as(std::string_view name) const;
     /// Some instances or readers belong to hosts of which we do not know whether they are there.
@@ -68,6 +82,7 @@ private:
     MemberId self_ = kNobody;
     HostRecords hosts_;
     HostNames host_names_;
+    std::set<MemberId> dismissed_;
 };
 
 }  // namespace grapevine::service

@@ -22,11 +22,23 @@ struct Inquiry {
     control::ReaderQuestion::Purpose purpose = control::ReaderQuestion::Purpose::list;
     MemberId host = kNobody;  ///< Whose instances count; kNobody: all.
     std::uint64_t fingerprint = 0;
+    std::uint64_t failing = 0;  ///< See `fingerprint_of_failing`.
+    /// Ask these hosts in turn, which the asker does not reach, and answer with RelayedAnswers.
+    /// Daemons up to 0.3.0 do not answer such an inquiry.
+    std::vector<MemberId> onward{};
     friend bool operator==(const Inquiry&, const Inquiry&) = default;
 };
 
 /// Of the available instances on `host`, or on all. Equal on daemons that agree about them.
+/// Those of `host` also count while its daemon is silent, because readers may use them then.
 [[nodiscard]] std::uint64_t fingerprint_of(const control::ServiceList& list, MemberId host);
+/// Of the instances on `host` that readers may use because they fail open.
+[[nodiscard]] std::uint64_t fingerprint_of_failing(const control::ServiceList& list, MemberId host);
+
+/// The encoded answers of other hosts.
+using RelayedAnswers = std::vector<std::pair<MemberId, Bytes>>;
+[[nodiscard]] Result<Bytes> encode(const RelayedAnswers& answers);
+Result<RelayedAnswers> decode_relayed(ByteView bytes);
 
 [[nodiscard]] Result<Bytes> encode(const Inquiry& inquiry);
 Result<Inquiry> decode_inquiry(ByteView bytes);

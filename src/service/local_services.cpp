@@ -32,12 +32,6 @@ bool is_watched(const Registration& registration) {
                               &control::ServiceCheck::type) > 0;
 }
 
-bool needs_disk(const Registration& registration) {
-    return !registration.is_file &&
-           std::ranges::count(registration.spec.checks, control::CheckType::connection,
-                              &control::ServiceCheck::type) == 0;
-}
-
 /// An id that is the name of its service has no port appended, whatever it ends with.
 ProgramIds program_ids_of(const Registration& registration) {
     const control::ServiceSpec& spec = registration.spec;
@@ -70,6 +64,10 @@ LocalServices::LocalServices(Instant now, ServiceStore store, const StoredServic
         if (!numbers.insert(registration.number).second) registration.number = next_number_++;
         add(now, std::move(registration), instance.checks);
         instances_.at(id).is_stopping = instance.is_stopping;
+        // Its connection has ended with the last daemon, so only its process can show its end.
+        const Registration& added = *instance.registration;
+        if (added.is_program() && added.process && !is_watched(added))
+            outbox_.push(Watch{id, added.process});
     }
     // To learn the stored statuses is no change.
     while (health_.poll()) {
@@ -235,7 +233,7 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
     if (is_same && wanted.is_file) return finish(moment);
     wanted.has_old_row = wanted.has_old_row && is_same;
     if (!wanted.is_file || !GV_MUTANT(store_keeps_replaced)) unstored_.insert(id);
-    const bool can_be_taken_back = needs_disk(wanted);
+    const bool can_be_taken_back = wanted.needs_disk();
     add(moment.now, std::move(wanted), {});
     const StoreNumber number = finish(moment, Durability::flush);
     if (can_be_taken_back) {
@@ -357,6 +355,10 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
                       fmt::format("it has {} bytes", wanted->reason.size()),
                       fmt::format("give at most {}", kDrainReasonBytesMax), "reason");
     }
+    std::vector<std::string> were_out;
+    for (const auto& [each, instance] : instances_) {
+        if (!wanted && drain_of(instance)) were_out.push_back(each);
+    }
     std::optional<Drain> drain;
     if (wanted) drain = Drain{wanted->reason, moment.wall};
     if (id.empty()) {
@@ -378,6 +380,9 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
         if (std::exchange(instance.registration.has_old_row, false)) unstored_.insert(each);
         // A stop that no connection owns may have been given up.
         if (!wanted && std::exchange(instance.is_stopping, false)) unstored_.insert(each);
+    }
+    for (const std::string& each : were_out) {
+        if (!drain_of(instances_.at(each))) health_.distrust(moment.now, each);
     }
     unstored_.insert(id);
     ++version_;
@@ -511,15 +516,21 @@ void LocalServices::tell(const Instance& instance, control::HoldNews news) {
 
 void LocalServices::ran(Moment moment, const Health::Run& run,
                         std::optional<Health::Result> result) {
-    if (!result || is_frozen_) return health_.not_ran(run);
-    health_.ran(moment.now, run, *std::move(result));
+    if (is_frozen_) return health_.not_ran(run);
+    if (result) {
+        health_.ran(moment.now, run, *std::move(result));
+    } else {
+        health_.not_ran(run);
+    }
     finish(moment);
 }
 
 void LocalServices::process_ended(Moment moment, const std::string& id, std::string output) {
     if (is_frozen_ || !instances_.contains(id)) return;
     Instance& instance = instances_.at(id);
-    if (instance.earlier.empty()) {
+    if (!is_watched(instance.registration)) {
+        health_.holder_ended(moment.now, id);
+    } else if (instance.earlier.empty()) {
         for (const auto& [number, holder] : instance.holders) {
             if (!holder.why_ended.empty()) output = holder.why_ended;
         }
@@ -665,6 +676,11 @@ std::vector<std::string> LocalServices::ids_of(const std::string& id) const {
     return ids;
 }
 
+bool LocalServices::is_restoring() const {
+    return std::ranges::any_of(instances_,
+                               [&](const auto& each) { return health_.is_distrusted(each.first); });
+}
+
 bool LocalServices::is_living_program(const std::string& id) const {
     const Registration* const registration = find(id);
     return registration != nullptr && registration->is_program() && !health_.ended_at(id);
@@ -709,6 +725,8 @@ std::optional<Drain> LocalServices::drain_of(const Instance& instance) const {
 
 Status LocalServices::status_of(const std::string& id, const Instance& instance) const {
     if (drain_of(instance)) return Status::maintenance;
+    // A restored instance stays out until its checks have seen the program that runs now.
+    if (health_.is_distrusted(id)) return Status::maintenance;
     const std::string* const check =
         instance.registration.spec.is_host_check ? nullptr : worst_host_check();
     return worse_of(health_.status_of(id), check ? health_.status_of(*check) : Status::passing);
@@ -740,7 +758,7 @@ Outcome<control::OwnService> LocalServices::view_of(Instant now, const std::stri
         view.maintenance = drain->reason;
         view.maintenance_at_ms = drain->at.unix_ms;
         view.is_drained_with_host = host_drain_ && own_drain_of(instance) == nullptr;
-    } else if (view.status != health_.status_of(id)) {
+    } else if (view.status != health_.status_of(id) && !health_.is_distrusted(id)) {
         view.reason = fmt::format("the check '{}' of its host is {}",
                                   find(*worst_host_check())->spec.checks.front().name,
                                   to_string(view.status));
@@ -770,13 +788,17 @@ PublishedStatuses LocalServices::statuses() const {
     for (const auto& [id, instance] : instances_) {
         const Registration& registration = instance.registration;
         if (registration.spec.is_host_check) continue;
-        statuses.add(registration.number, status_of(id, instance));
+        const Status status = status_of(id, instance);
+        statuses.add(registration.number, status);
+        if ((status == Status::critical || status == Status::flapping) && health_.seems_to_run(id))
+            statuses.failing.push_back(registration.number);
         if (!registration.spec.consul) continue;
         std::vector<Status> checks = health_.statuses_of(id);
         if (std::ranges::count(checks, Status::passing) < std::ssize(checks))
             statuses.checks.emplace_back(registration.number, std::move(checks));
     }
     std::ranges::sort(statuses.checks);
+    std::ranges::sort(statuses.failing);
     return statuses;
 }
 
@@ -789,7 +811,7 @@ std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instan
         if (const control::ServiceSpec& spec = instance.registration.spec; spec.is_host_check) {
             note.check = control::listing_of(spec.checks.front());
             note.check->status = {};
-        } else if (own_drain_of(instance) != nullptr) {
+        } else if (own_drain_of(instance) != nullptr || health_.is_distrusted(id)) {
             note.kind = NoteKind::drained;
         } else if (spec.consul && note.status == Status::warning) {
             note.kind = NoteKind::warning;

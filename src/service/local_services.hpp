@@ -130,6 +130,8 @@ public:
     [[nodiscard]] std::vector<std::string> ids_of(const std::string& id) const;
     /// See control::Services::id_for_program.
     [[nodiscard]] std::string id_for_program(const control::ServiceSpec& spec) const;
+    /// An instance was restored, and waits for the result of a check.
+    [[nodiscard]] bool is_restoring() const;
     [[nodiscard]] bool is_living_program(const std::string& id) const;
     [[nodiscard]] Outcome<control::OwnService> view_of(Instant now, const std::string& id) const;
     [[nodiscard]] std::vector<control::OwnService> list(Instant now) const;

@@ -567,5 +567,57 @@ TEST_F(SimilarIdsTest, a_second_program_does_not_replace_another_service) {
     EXPECT_EQ(local->ids_of("web"), (std::vector<std::string>{"web", second}));
 }
 
+TEST_F(LocalServicesTest, restore_of_a_shared_id_covers_its_programs_that_have_ended) {
+    put("web-80", {"connection"});
+    take_out("web-80");
+    ASSERT_TRUE(local->erase(moment, "web-80"));
+    restart();
+    ASSERT_TRUE(local->maintain(moment, "web", std::nullopt));
+    put("web-80", {"connection"});
+    EXPECT_FALSE(view("web-80").maintenance);
+}
+
+TEST_F(LocalServicesTest, a_restored_instance_needs_a_new_result_and_a_closed_port_never_fails_open) {
+    const auto check = [&](const Health::Result& result, int times) {
+        for (; times > 0; --times) {
+            local->run_checks(moment, "web");
+            while (const auto action = local->poll()) {
+                if (const auto* run = std::get_if<Health::Run>(&*action)) local->ran(moment, *run, result);
+            }
+        }
+        return status();
+    };
+    const auto drain_and_restore = [&] {
+        take_out("web");
+        EXPECT_TRUE(local->maintain(moment, "web", std::nullopt));
+        EXPECT_EQ(status(), Status::maintenance);
+    };
+    put("web", {"http"});
+    EXPECT_EQ(check({Status::passing, ""}, 2), Status::passing);
+    drain_and_restore();
+    EXPECT_EQ(check({Status::passing, ""}, 1), Status::passing);
+    drain_and_restore();
+    EXPECT_EQ(check({Status::critical, "503"}, 1), Status::starting);
+    EXPECT_TRUE(local->statuses().failing.empty());
+    EXPECT_EQ(check({Status::critical, "503"}, 2), Status::critical);
+    EXPECT_EQ(local->statuses().failing.size(), 1U);
+    check({.output = "refused", .is_port_closed = true}, 1);
+    EXPECT_TRUE(local->statuses().failing.empty());
+}
+
+TEST_F(LocalServicesTest, a_holder_whose_process_has_ended_is_not_listed_after_a_restart) {
+    Registration wanted = registration("web", {"connection"});
+    wanted.process = Process{42, 7, "first"};
+    ASSERT_TRUE(local->put(moment, wanted));
+    ASSERT_TRUE(local->hold(moment, "web", 1));
+    restart();
+    EXPECT_EQ(status(), Status::passing);
+    local->process_ended(moment, "web", "");
+    EXPECT_EQ(status(), Status::starting);
+    ASSERT_TRUE(local->hold(moment, "web", 2));
+    local->process_ended(moment, "web", "");
+    EXPECT_EQ(status(), Status::passing) << "its child has connected";
+}
+
 }  // namespace
 }  // namespace grapevine::service::local_services_test

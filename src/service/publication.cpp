@@ -101,17 +101,23 @@ void fields(auto& coder, Of<PublishedStatuses> auto& published) {
         coder.varint("services.number", entry.first);
         published_status_field(coder, entry.second);
     });
-    if (!coder.has_rest(published.reads || !published.checks.empty())) return;
+    const bool has_numbers = !published.failing.empty() || !published.listening.empty();
+    if (!coder.has_rest(published.reads || !published.checks.empty() || has_numbers)) return;
     std::vector<std::uint32_t> reads = published.reads.value_or(std::vector<std::uint32_t>());
     coder.long_list("services.reads", reads, kReadNamesMax,
                     [&](auto& mark) { coder.fixed("services.read", mark); });
     coder.store(published.reads, std::move(reads));
-    if (!coder.has_rest(!published.checks.empty())) return;
+    if (!coder.has_rest(!published.checks.empty() || has_numbers)) return;
     coder.long_list("services.checks", published.checks, kServicesMax, [&](auto& entry) {
         coder.varint("services.number", entry.first);
         coder.list("services.checks", entry.second, kServiceChecksMax,
                    [&](auto& status) { published_status_field(coder, status); });
     });
+    if (!coder.has_rest(has_numbers)) return;
+    for (auto* numbers : {&published.failing, &published.listening}) {
+        coder.long_list("services.numbers", *numbers, kServicesMax,
+                        [&](auto& number) { coder.varint("services.number", number); });
+    }
 }
 
 void fields(auto& coder, Of<HostDescription> auto& host) {

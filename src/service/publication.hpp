@@ -70,6 +70,10 @@ struct PublishedStatuses {
     /// The status of each check, for the instances of Consul's clients whose checks do not all
     /// pass. By number.
     std::vector<std::pair<std::uint32_t, std::vector<Status>>> checks{};
+    /// The numbers of the instances that run, and that only their checks exclude; sorted.
+    std::vector<std::uint32_t> failing{};
+    /// While it restarts: those whose port is one of TCP, so that a refusal means their end.
+    std::vector<std::uint32_t> listening{};
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 
     void add(std::uint32_t number, Status status);
@@ -85,6 +89,9 @@ struct HostDescription {
     control::Labels labels{};
     friend bool operator==(const HostDescription&, const HostDescription&) = default;
 };
+
+/// For each host, the addresses at which it has answered this one.
+using AnsweredAddresses = std::map<MemberId, std::vector<Endpoint>>;
 
 /// Stands for the name of a service, or for "*". If two have one mark, a host is asked in vain.
 [[nodiscard]] std::uint32_t read_mark(std::string_view name);
@@ -132,6 +139,10 @@ struct EntryPage {
     bool is_reloading = false;
     /// The map was found equal to that of another member since the overlay started.
     bool is_synced = false;
+    /// The map has had what another member had, also in an earlier run.
+    bool is_complete = false;
+    /// The overlay has no seeds, or this host is one of them and no other member has answered.
+    bool may_be_first = true;
 };
 
 [[nodiscard]] std::string key_of(const EntryName& name);

@@ -28,7 +28,7 @@ std::vector<ReaderView> merged(std::vector<ReaderView> all) {
     std::vector<ReaderView> rows;
     for (ReaderView& one : all) {
         if (!rows.empty() && key(rows.back()) == key(one)) {
-            ++rows.back().count;
+            rows.back().count += one.count;
         } else if (rows.size() < kReadersNamedMax) {
             rows.push_back(std::move(one));
         }
@@ -42,6 +42,47 @@ void ReaderBook::start(Instant now, std::vector<std::uint32_t> marks, Duration r
     for (const std::uint32_t each : marks) keep_mark(now, each);
     earlier_marks_ = std::move(marks);
     returned_at_ = now + return_time;
+}
+
+void ReaderBook::expect(Instant now, const StoredReaders& readers) {
+    for (const StoredReader& reader : readers) {
+        const Duration time = reader.kind == ReaderKind::query ? kQueryReturnTime : kPassingLife;
+        absent_[{reader.name, reader.kind, reader.who}] = {reader.count, now + time};
+        mark(now, reader.name);
+    }
+}
+
+void ReaderBook::note_return(const Key& key) {
+    const auto found = absent_.find(key);
+    if (found != absent_.end() && found->second.count-- <= 1) absent_.erase(found);
+}
+
+StoredReaders ReaderBook::holders(Instant now) const {
+    // A client asks again right after each answer.
+    constexpr Duration kBetweenRequests = std::chrono::seconds(2);
+    std::map<Key, std::uint64_t> counts;
+    for (const auto& [key, absent] : absent_) {
+        if (now < absent.until) counts[key] = absent.count;
+    }
+    for (const auto& [number, attached] : attached_) {
+        const control::AttachedReader& reader = attached.reader;
+        if (!can_confirm(reader.kind)) continue;
+        for (const std::string& name : reader.names) ++counts[{name, reader.kind, reader.who}];
+    }
+    for (const auto& [key, passing] : passing_) {
+        const ReaderKind kind = std::get<ReaderKind>(key);
+        const bool is_waiting = now < passing.until - kPassingLife + kBetweenRequests;
+        if (kind == ReaderKind::renderer || (kind == ReaderKind::query && is_waiting))
+            counts[key] = 1;
+    }
+    StoredReaders all;
+    for (const auto& [key, count] : counts) {
+        const auto& [name, kind, who] = key;
+        // A renderer can have two connections for a moment.
+        if (all.size() < kPassingReadersMax)
+            all.push_back({name, kind, who, kind == ReaderKind::renderer ? 1 : count});
+    }
+    return all;
 }
 
 bool ReaderBook::awaits_readers(Instant now, const std::string& name) const {
@@ -59,6 +100,7 @@ ReaderBook::Number ReaderBook::attach(Instant now, control::AttachedReader reade
         mark(now, name);
         // It has returned.
         passing_.erase({name, reader.kind, reader.who});
+        note_return({name, reader.kind, reader.who});
     }
     attached_.emplace(++last_reader_, Attached{std::move(reader)});
     return last_reader_;
@@ -73,7 +115,8 @@ void ReaderBook::detach(Instant now, Number reader) {
         return other.second.reader.kind == gone.kind && other.second.reader.who == gone.who;
     });
     if (has_returned) return;
-    for (const std::string& name : gone.names) note(now, {gone.kind, gone.who, name});
+    for (const std::string& name : gone.names)
+        note(now, {gone.kind, gone.who, name, catalogue_.indexes().all});
 }
 
 void ReaderBook::has_list(Number reader, const std::string& name, std::uint64_t index,
@@ -92,6 +135,7 @@ void ReaderBook::note(Instant now, const control::PassingReader& reader) {
     const auto key_of = [&](std::string_view who) {
         return std::tuple(reader.name, reader.kind, who.substr(0, kServiceTextBytesMax));
     };
+    if (!absent_.empty() && reader.kind == ReaderKind::query) note_return(Key(key_of(reader.who)));
     auto found = passing_.find(key_of(reader.who));
     if (found == passing_.end()) {
         // At the limit, one nameless poller of all services stands for the further readers.
@@ -117,6 +161,7 @@ void ReaderBook::keep_mark(Instant now, std::uint32_t mark) {
 
 void ReaderBook::expire(Instant now) {
     std::erase_if(passing_, [&](const auto& entry) { return entry.second.until <= now; });
+    std::erase_if(absent_, [&](const auto& entry) { return entry.second.until <= now; });
     const auto keep = [&](std::string_view name) {
         const auto found = marks_.find(read_mark(name));
         if (found == marks_.end()) return mark(now, name);
@@ -156,7 +201,10 @@ void ReaderBook::compare(Instant now, Open& open) const {
     const Inquiry& inquiry = open.inquiry;
     const std::uint64_t index = catalogue_.index_of(inquiry.name);
     if (std::exchange(open.compared, index) == index) return;
-    if (fingerprint_of(*catalogue_.find(inquiry.name), inquiry.host) != inquiry.fingerprint) return;
+    const auto list = catalogue_.find(inquiry.name);
+    if (fingerprint_of(*list, inquiry.host) != inquiry.fingerprint ||
+        fingerprint_of_failing(*list, inquiry.host) != inquiry.failing)
+        return;
     open.index = index;
     open.assumed_at = now + open.delay;
 }
@@ -170,6 +218,12 @@ void ReaderBook::demand(Open& open) {
         if (open.demanded.insert(number).second)
             outbox_.push(Demand{number, {inquiry.name, open.index, is_urgent}});
     }
+}
+
+bool ReaderBook::may_have_had(std::uint64_t index, const Inquiry& inquiry) const {
+    return !catalogue_.host_table().are_all_instances(
+        inquiry.host, inquiry.name,
+        [&](const InstanceRecord& instance) { return instance.first_index > index; });
 }
 
 std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) const {
@@ -210,7 +264,15 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
     }
     for (const auto& [key, passing] : passing_) {
         const auto& [read, kind, who] = key;
-        if (read == name || read == "*") add(kind, who, {passing.index}, nullptr);
+        if (read != name && read != "*") continue;
+        if (kind != ReaderKind::renderer || may_have_had(passing.index, open.inquiry))
+            add(kind, who, {passing.index}, nullptr);
+    }
+    for (const auto& [key, absent] : absent_) {
+        const auto& [read, kind, who] = key;
+        if ((read != name && read != "*") || now >= absent.until) continue;
+        all.push_back({kind, who, is_listing ? ReaderState::reading : ReaderState::behind,
+                       "it has not returned since its daemon started", absent.count});
     }
     return merged(std::move(all));
 }

@@ -20,20 +20,23 @@ namespace grapevine::service {
 ///
 /// A reader with a connection says which list it has. One without is remembered for kPassingLife
 /// after its last request. So is a renderer whose connection has ended: its files stay as they are,
-/// so it is behind until it returns.
+/// so it is behind until it returns. The same holds for all readers that held a list when the last
+/// daemon ended.
 /// Those that cannot confirm a list count as having it `delay` after this host had it.
 ///
 /// A machine (protocol/machine.hpp), without randomness.
 class ReaderBook {
 public:
     using Number = control::ServiceReaders::Number;
-    /// Longer than the usual intervals of pollers, and than the caches of resolvers.
-    static constexpr Duration kPassingLife = std::chrono::minutes(5);
+    static constexpr Duration kPassingLife = Catalogue::kReaderLife;
     /// After a start of the daemon. Renderers and libraries try to connect at least every second.
     static constexpr Duration kReturnTime = std::chrono::seconds(3);
     /// The same with xDS. gRPC tries again after 1 s, and then after pauses that grow by 60 %, with
     /// 20 % of jitter. So this covers a daemon that was away for 10 s.
     static constexpr Duration kGrpcReturnTime = std::chrono::seconds(10);
+    /// consul-template waits up to a minute between two attempts. The end of a waiting request is
+    /// not noticed, so its client may be long gone.
+    static constexpr Duration kQueryReturnTime = std::chrono::seconds(70);
 
     /// Ask this reader to confirm a list.
     struct Demand {
@@ -53,6 +56,8 @@ public:
     /// `marks`: those of before the daemon started. Until this call nobody can be confirmed, and
     /// for `return_time` after it nobody who reads one of these.
     void start(Instant now, std::vector<std::uint32_t> marks, Duration return_time = kReturnTime);
+    /// What `holders` gave before the daemon started.
+    void expect(Instant now, const StoredReaders& readers);
     Number attach(Instant now, control::AttachedReader reader);
     void detach(Instant now, Number reader);
     /// See control::ServiceReaders.
@@ -72,6 +77,8 @@ public:
     /// The marks (see `read_mark`) of the names that were read within kPassingLife, sorted. They
     /// outlive their readers, so that programs that come and go cause no writes to the map.
     [[nodiscard]] std::vector<std::uint32_t> marks() const;
+    /// The readers that would keep their lists if the daemon ended now; kPassingReadersMax at most.
+    [[nodiscard]] StoredReaders holders(Instant now) const;
     /// Rises whenever `marks` may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 
@@ -86,6 +93,11 @@ private:
     };
     struct Passing {
         std::uint64_t index = 0;
+        Instant until{};
+    };
+    using Key = std::tuple<std::string, control::ReaderKind, std::string>;  ///< Name, kind and who.
+    struct Absent {
+        std::uint64_t count = 0;
         Instant until{};
     };
     struct Open {
@@ -103,6 +115,9 @@ private:
     void mark(Instant now, std::string_view name);
     void keep_mark(Instant now, std::uint32_t mark);
     [[nodiscard]] bool awaits_readers(Instant now, const std::string& name) const;
+    void note_return(const Key& key);
+    /// Whether a list with this index can have had an instance that the inquiry is about.
+    [[nodiscard]] bool may_have_had(std::uint64_t index, const Inquiry& inquiry) const;
     void expire(Instant now);
     void compare(Instant now, Open& open) const;
     void demand(Open& open);
@@ -111,10 +126,9 @@ private:
     const Catalogue& catalogue_;
     std::map<Number, Attached> attached_;
     Number last_reader_ = 0;
-    /// By name, kind and who; at most kPassingReadersMax.
-    std::map<std::tuple<std::string, control::ReaderKind, std::string>, Passing, std::less<>>
-        passing_;
-    std::map<std::uint32_t, Instant> marks_;  ///< Until when; at most kReadNamesMax and "*".
+    std::map<Key, Passing, std::less<>> passing_;  ///< At most kPassingReadersMax.
+    std::map<Key, Absent> absent_;                 ///< Since the last daemon ended.
+    std::map<std::uint32_t, Instant> marks_;       ///< Until when; at most kReadNamesMax and "*".
     std::uint64_t version_ = 0;
     std::vector<std::uint32_t> earlier_marks_;
     Instant returned_at_ = kNever;  ///< When the readers of these have connected again.

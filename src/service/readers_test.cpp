@@ -247,7 +247,7 @@ struct SurveyTest : Hosts {
 
 TEST_F(SurveyTest, asks_only_the_living_hosts_with_readers) {
     publish(kOther, Status::passing, "web");
-    set_member(MemberId{4}, control::MemberStatus::dead);
+    catalogue.take_member(now - 1min, {MemberId{4}, "m4", control::MemberStatus::dead});
     publish(MemberId{4}, Status::passing, "*");
     EXPECT_EQ(asked().hosts, (std::vector{kSelf, kOther}));
     survey.answered(now, kSelf, {});
@@ -256,15 +256,15 @@ TEST_F(SurveyTest, asks_only_the_living_hosts_with_readers) {
     EXPECT_EQ(now - begun, Survey::kUnderWay);
 }
 
-TEST_F(SurveyTest, a_silent_host_is_named_and_a_dead_one_is_not_waited_for) {
+TEST_F(SurveyTest, a_silent_host_is_named_also_if_it_is_declared_dead) {
     for (const MemberId id : {kOther, kThird}) publish(id, Status::passing, "web");
     asked();
     survey.answered(now, kSelf, {});
     set_member(kThird, control::MemberStatus::dead);
     const control::ReadersView view = result();
     EXPECT_FALSE(view.is_confirmed());
-    ASSERT_EQ(view.readers.size(), 1U);
-    EXPECT_EQ(view.readers[0].host, "m2");
+    ASSERT_EQ(view.readers.size(), 2U);
+    EXPECT_EQ(view.readers[0].host + view.readers[1].host, "m2m3");
     EXPECT_EQ(now - begun, 30s);
 }
 
@@ -294,6 +294,75 @@ TEST_F(SurveyTest, after_a_query_has_ended_only_the_missing_are_asked_again) {
     EXPECT_TRUE(asked().hosts.empty());
     now = survey.deadline();
     EXPECT_EQ(asked().hosts, std::vector{kOther});
+}
+
+TEST_F(SurveyTest, a_dead_host_is_asked_when_it_returns) {
+    publish(kThird, Status::passing, "web");
+    set_member(kThird, control::MemberStatus::dead);
+    EXPECT_EQ(asked().hosts, std::vector{kSelf});
+    survey.answered(now, kSelf, {});
+    set_member(kThird, control::MemberStatus::alive);
+    EXPECT_EQ(asked().hosts, std::vector{kThird});
+}
+
+TEST_F(SurveyTest, a_dead_host_counts_for_five_minutes_and_only_for_instances_that_it_had) {
+    const auto is_confirmed = [&](const std::string& name) {
+        Survey once(now, catalogue, kSelf, {name, Purpose::drain, 1s}, 2s);
+        once.advance(now);
+        once.answered(now, kSelf, {});
+        once.advance(now += 1s);
+        return once.result().value().is_confirmed();
+    };
+    publish(kThird, Status::passing, "*");
+    set_member(kThird, control::MemberStatus::dead);
+    now += Catalogue::kReaderLife - 3s;
+    take({kSelf, EntryKind::instance, "new"}, encode(PublishedInstance{2, "new"}).value());
+    EXPECT_TRUE(is_confirmed("new"));
+    EXPECT_FALSE(is_confirmed("web"));
+    EXPECT_TRUE(is_confirmed("web"));
+}
+
+TEST_F(SurveyTest, hosts_that_do_not_answer_are_asked_through_others_a_few_at_a_time) {
+    for (std::uint64_t host = 10; host <= 10 + kRelayedHostsMax; ++host) {
+        set_member(MemberId(host), control::MemberStatus::alive);
+        publish(MemberId(host), Status::passing, "web");
+    }
+    asked();
+    survey.answered(now, kSelf, {});
+    EXPECT_FALSE(survey.poll_relay());
+    for (const std::size_t count : {kRelayedHostsMax, std::size_t{1}}) {
+        survey.advance(now = survey.deadline());
+        const Inquiry inquiry = survey.poll_relay().value().inquiry;
+        EXPECT_EQ(decode_inquiry(encode(inquiry).value()).value(), inquiry);
+        ASSERT_EQ(inquiry.onward.size(), count);
+        for (const MemberId host : inquiry.onward) survey.relayed(now, host, {});
+    }
+    EXPECT_TRUE(result().is_confirmed());
+}
+
+TEST_F(ReaderBookTest, readers_of_the_last_daemon_are_behind_until_each_has_returned) {
+    const StoredReaders before{{"web", ReaderKind::session, "app", 2}};
+    book.expect(now, before);
+    publish(kOther, Status::maintenance);
+    inquire();
+    for (int reader = 0; reader < 2; ++reader) {
+        EXPECT_FALSE(answer);
+        const auto number = book.attach(now, {ReaderKind::session, "app", {"web"}});
+        book.has_list(number, "web", catalogue.index_of("web"), "");
+        EXPECT_EQ(book.holders(now), before);
+        step();
+    }
+    EXPECT_EQ(worst(), ReaderState::confirmed);
+}
+
+TEST_F(ReaderBookTest, an_instance_that_may_fail_open_is_not_drained_yet) {
+    const auto number = book.attach(now, {ReaderKind::session, "app", {"web"}});
+    PublishedStatuses statuses{.failing = {1}};
+    statuses.add(1, Status::critical);
+    take({kOther, EntryKind::statuses}, encode(statuses).value());
+    book.has_list(number, "web", catalogue.index_of("web"), "");
+    inquire();
+    EXPECT_FALSE(answer);
 }
 
 }  // namespace

@@ -31,8 +31,9 @@ void Registry::start(Instant now, MemberId self, bool has_seeds) {
     published_at_start_ = publisher_.counters().publications;
 }
 
-void Registry::announce_restart(Moment moment) {
+void Registry::announce_restart(Moment moment, std::vector<std::uint32_t> listening) {
     if (std::exchange(is_restarting_, true)) return;
+    listening_ = std::move(listening);
     local_.freeze(moment);
     // The overlay ends before a write that is under way can be answered. Writes keep their order.
     publisher_.written(moment.now, {});
@@ -84,6 +85,7 @@ void Registry::advance(Moment moment) {
         if (publisher_.counters().publications > *published_at_start_) publisher_.repeat();
         published_at_start_.reset();
     }
+    addresses_.advance(moment.now);
     selector_.advance(moment.now);
     time_.follow(moment);
     if (follower_.is_loaded() && !fed_.is_loaded)
@@ -116,9 +118,10 @@ void Registry::feed_publisher() {
         PublishedStatuses statuses = local_.statuses();
         statuses.reads = reads_;
         statuses.has_notes = true;
-        statuses.has_left = has_left_ && local_.size() > 0;
-        statuses.is_restarting =
-            is_restarting_ && (local_.size() > 0 || (reads_ && !reads_->empty()));
+        const bool is_missed = local_.size() > 0 || (reads_ && !reads_->empty());
+        statuses.has_left = has_left_ && is_missed;
+        statuses.is_restarting = is_restarting_ && is_missed;
+        statuses.listening = listening_;
         encoded[{self_, EntryKind::statuses}] = encode(statuses);
     }
     Entries published = catalogue_.host_table().own_entries();
@@ -144,7 +147,7 @@ void Registry::save_hosts(Moment moment) {
 
 Instant Registry::deadline() const {
     return std::min({local_.deadline(), follower_.deadline(), publisher_.deadline(),
-                     notes_.deadline(), selector_.deadline(), save_at_});
+                     notes_.deadline(), selector_.deadline(), addresses_.deadline(), save_at_});
 }
 
 std::optional<Registry::Action> Registry::poll() {
@@ -157,6 +160,7 @@ std::optional<Registry::Action> Registry::poll() {
     if (auto action = catalogue_.poll()) return widen(*std::move(action));
     if (auto action = follower_.poll()) return widen(*std::move(action));
     if (auto action = selector_.poll()) return widen(*std::move(action));
+    if (auto wanted = addresses_.poll()) return *std::move(wanted);
     if (!to_remember_.writes.empty()) return Remember{std::exchange(to_remember_, {})};
     return std::nullopt;
 }
@@ -194,6 +198,13 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
                          fmt::format("lookups are empty, because no instance fits the policy {}",
                                      to_string(policy)),
                          "correct its zones or tags; see: grapevine service show " + name});
+    }
+    for (const std::string& name : selector_.reserves_in_use(now)) {
+        found.push_back(
+            {control::ConditionKind::reserve_in_use,
+             {overlay_, name},
+             "its requests go to instances whose daemon is silent, so nobody checks them",
+             "repair those daemons or their gossip; see: grapevine service show " + name});
     }
     for (const auto& [name, dispute] : selector_.disputes(now)) {
         found.push_back(

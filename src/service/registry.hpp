@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "control/conditions.hpp"
+#include "service/address_finder.hpp"
 #include "service/catalogue.hpp"
 #include "service/follower.hpp"
 #include "service/local_services.hpp"
@@ -37,11 +38,12 @@ public:
     struct Remember {
         storage::Batch batch;
     };
-    using Action = std::variant<LocalServices::Store, LocalServices::Watch, LocalServices::Tell,
-                                LocalServices::Judged, Health::Run, Publisher::Write,
-                                Follower::ReadMembers, Follower::ReadEntries, Follower::Erase,
-                                Follower::Turned, Catalogue::Changed, Catalogue::Removed,
-                                Catalogue::Woken, Selector::WatchPaths, Selector::Shift, Remember>;
+    using Action =
+        std::variant<LocalServices::Store, LocalServices::Watch, LocalServices::Tell,
+                     LocalServices::Judged, Health::Run, Publisher::Write, Follower::ReadMembers,
+                     Follower::ReadEntries, Follower::Erase, Follower::Turned, Catalogue::Changed,
+                     Catalogue::Removed, Catalogue::Woken, Selector::WatchPaths, Selector::Shift,
+                     PortProbes::Connect, AddressFinder::Try, Remember>;
 
     Registry(Moment moment, std::string overlay, const ServiceStore& store,
              const StoredServices& stored, std::uint64_t seed);
@@ -51,7 +53,8 @@ public:
     /// The overlay runs (again), as this member.
     void start(Instant now, MemberId self, bool has_seeds);
     /// The daemon will end now and be started again: other hosts keep our services meanwhile.
-    void announce_restart(Moment moment);
+    /// `listening`: see PublishedStatuses.
+    void announce_restart(Moment moment, std::vector<std::uint32_t> listening = {});
     /// This host leaves the overlay now, on purpose.
     void announce_leave(Moment moment);
     /// The services that files define; others of files are removed. Returns those that are refused.
@@ -60,6 +63,9 @@ public:
     /// The marks of the services that have readers on this host; see ReaderBook. Until the first
     /// call, those of the last run stay.
     void set_reads(std::vector<std::uint32_t> marks) { reads_ = std::move(marks); }
+    void remember(Moment moment, const StoredReaders& readers) {
+        store_.save(moment, readers, to_remember_);
+    }
     /// See control::Services::forget_host.
     bool forget_host(Instant now, const std::string& host);
 
@@ -67,6 +73,7 @@ public:
     [[nodiscard]] Follower& follower() { return follower_; }
     [[nodiscard]] Publisher& publisher() { return publisher_; }
     [[nodiscard]] Selector& selector() { return selector_; }
+    [[nodiscard]] AddressFinder& addresses() { return addresses_; }
     [[nodiscard]] NoteWriter& notes() { return notes_; }
     [[nodiscard]] OverlayTime& time() { return time_; }
     /// See Catalogue::take_touched.
@@ -115,9 +122,11 @@ private:
     Catalogue catalogue_;
     Follower follower_{overlay_, catalogue_};
     Selector selector_{catalogue_};
+    AddressFinder addresses_{catalogue_};
     Publisher publisher_;
     MemberId self_ = kNobody;
     bool is_restarting_ = false;
+    std::vector<std::uint32_t> listening_;
     bool has_left_ = false;
     std::optional<std::vector<std::uint32_t>> reads_;
     /// The overlay has had a service since the daemon started. Until then, nothing is published

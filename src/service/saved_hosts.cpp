@@ -28,8 +28,10 @@ std::map<MemberId, std::optional<StoredHost>> SavedHosts::take_unsaved(const Hos
             continue;
         }
         const HostRecord& host = found->second;
-        StoredHost& stored = changes[id].emplace(StoredHost{
-            .description = host.face.description, .status = host.status, .since = host.since});
+        StoredHost& stored = changes[id].emplace(StoredHost{.description = host.face.description,
+                                                            .status = host.status,
+                                                            .since = host.since,
+                                                            .detour = host.detour});
         for (const auto& [instance_id, instance] : host.instances)
             stored.instances.emplace_back(instance.number, instance.standing);
         saved_.insert(id);

@@ -3,14 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/text.hpp"
-
 namespace grapevine::service {
 namespace {
-
-MemberId host_of(const control::ServiceInstance& instance) {
-    return MemberId(parse_number<std::uint64_t>(instance.host_id, 16).value_or(0));
-}
 
 /// Instances that are not available only break ties.
 struct PolicyVotes {
@@ -24,8 +18,24 @@ struct PolicyVotes {
     }
 };
 
-bool has_vote(const control::ServiceRow& row) {
-    return row.host && row.host->is_listed();
+/// The answers to probes that began together are looked at together.
+constexpr Duration kAnswerPause = std::chrono::milliseconds(20);
+/// Opinions also end with time.
+constexpr Duration kOpinionLife = std::chrono::seconds(1);
+
+std::optional<control::Opinion> opinion_in(const control::Outlook& outlook,
+                                           const control::ServiceInstance& one) {
+    if (outlook.opinions.empty()) return std::nullopt;
+    const auto found = outlook.opinions.find({one.host_id, one.id});
+    return found == outlook.opinions.end() ? std::nullopt : std::optional(found->second);
+}
+
+bool may_work(std::optional<control::Opinion> opinion) {
+    return opinion && opinion < control::Opinion::refuses;
+}
+
+bool has_vote(const control::ServiceRow& row, const control::Outlook& outlook) {
+    return (row.host && row.host->is_listed()) || may_work(opinion_in(outlook, row.instance));
 }
 
 bool has_tag_of(const control::Policy& policy, const control::ServiceInstance& instance) {
@@ -77,8 +87,16 @@ void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdic
     if (std::exchange(is_silent_, is_silent) != is_silent) are_all_old_ = true;
 }
 
-void Selector::set_retired_hosts(std::set<std::string> ids) {
-    if (ids == retired_hosts_) return;
+void Selector::take_answer(Instant now, const PortProbes::Connect& connect,
+                           std::optional<PortAnswer> answer) {
+    probes_.answered(now, connect, answer);
+    if (const auto found = interests_.find(connect.service); found != interests_.end())
+        found->second.renew_at = std::min(found->second.renew_at, now + kAnswerPause);
+}
+
+void Selector::set_retired_hosts(std::set<std::string> ids, std::set<MemberId> dismissed) {
+    if (ids == retired_hosts_ && dismissed == catalogue_.host_table().dismissed()) return;
+    catalogue_.set_dismissed(std::move(dismissed));
     retired_hosts_ = std::move(ids);
     are_all_old_ = true;
 }
@@ -90,7 +108,8 @@ std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::s
         const auto list = catalogue_.find(name);
         if (interests_.size() >= kChosenServicesMax || list->rows().empty()) {
             Interest passing;
-            return std::make_shared<const control::Outlook>(look(now, *list, passing));
+            return std::make_shared<const control::Outlook>(
+                look(now, *list, opinions_.judge(now, *list, is_silent_).opinions, passing));
         }
         found = interests_.try_emplace(name).first;
     }
@@ -108,10 +127,11 @@ std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::s
 /// The one that most instances name, so that a deploy can change it. If only one instance names it,
 /// those without a policy vote for that of the overlay, which wins a tie. They abstain if it has
 /// one of their tags: a standby must not get the requests of its primary.
-control::Policy Selector::policy_of(const control::ServiceRows& rows) const {
+control::Policy Selector::policy_of(const control::ServiceRows& rows,
+                                    const control::Outlook& outlook) const {
     std::map<std::string_view, PolicyVotes> votes;
     for (const auto& row : rows) {
-        if (!row->instance.policy.empty() && has_vote(*row))
+        if (!row->instance.policy.empty() && has_vote(*row, outlook))
             votes[row->instance.policy].add(row->instance);
     }
     if (votes.empty()) return policy_;
@@ -126,7 +146,7 @@ control::Policy Selector::policy_of(const control::ServiceRows& rows) const {
         const control::ServiceInstance& one = row->instance;
         const bool objects =
             one.policy.empty() ? !has_tag_of(leading, one) : one.policy == of_overlay;
-        if (objects && has_vote(*row)) against.add(one);
+        if (objects && has_vote(*row, outlook)) against.add(one);
     }
     return most->second > against ? leading : policy_;
 }
@@ -143,15 +163,17 @@ std::optional<control::Doubt> Selector::doubt_of(MemberId id,
 }
 
 control::Outlook Selector::look(Instant now, const control::ServiceList& list,
+                                std::map<PortProbes::Key, control::Opinion> opinions,
                                 Interest& interest) const {
     control::Outlook outlook{
-        .policy = policy_of(list.rows()), .zone_label = zone_label_, .zones = zone_order_.names()};
+        .zone_label = zone_label_, .zones = zone_order_.names(), .opinions = std::move(opinions)};
+    outlook.policy = policy_of(list.rows(), outlook);
     if (const HostDescription* const own = catalogue_.own_description())
         outlook.own_zone = control::zone_of(own->labels, zone_label_);
     std::map<control::Outlook::Key, Instant> troubles;
     std::set<MemberId> serving;
     interest.hosts.clear();
-    interest.calm_at = kNever;
+    interest.renew_at = kNever;
     for (const auto& row : list.rows()) {
         const control::ServiceInstance& one = row->instance;
         const MemberId host = host_of(one);
@@ -163,6 +185,9 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
                 catalogue_.lists().zones_checking(host, one.id, zone_label_);
         const auto doubt = doubt_of(host, one);
         if (doubt) outlook.doubts[one.host_id] = *doubt;
+        const auto opinion = opinion_in(outlook, one);
+        if (may_work(opinion)) interest.renew_at = std::min(interest.renew_at, now + kOpinionLife);
+        if (opinion == control::Opinion::vouched) continue;
         const bool is_broken = one.status == Status::critical || one.status == Status::flapping;
         if (is_broken && (retired_hosts_.contains(one.host_id) ||
                           catalogue_.host_table().is_excused(host, one.id))) {
@@ -175,7 +200,7 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
             const Instant calm_at =
                 one.is_available ? std::min(before->second, now + kCalm) : kNever;
             troubles.emplace(key(), calm_at);
-            interest.calm_at = std::min(interest.calm_at, calm_at);
+            interest.renew_at = std::min(interest.renew_at, calm_at);
             outlook.recovering.insert(key());
         }
     }
@@ -187,21 +212,40 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
 void Selector::refresh(Instant now, const std::string& name, Interest& interest) {
     const auto list = catalogue_.find(name);
     const std::vector<MemberId> hosts = interest.hosts;
-    auto outlook = std::make_shared<const control::Outlook>(look(now, *list, interest));
+    SecondOpinions::Verdicts verdicts = opinions_.judge(now, *list, is_silent_);
+    probes_.want(now, name, verdicts.targets);
+    auto outlook = std::make_shared<const control::Outlook>(
+        look(now, *list, std::move(verdicts.opinions), interest));
+    interest.list = list;
     are_hosts_old_ = are_hosts_old_ || hosts != interest.hosts;
     std::vector<const control::ServiceRow*> rows;
     rows.reserve(list->rows().size());
     for (const auto& row : list->rows()) rows.push_back(row.get());
-    follow_failover(now, name, interest,
-                    control::Choice(*outlook, outlook->policy, rows).failover());
+    const control::Choice choice(*outlook, outlook->policy, rows);
+    follow_failover(now, name, interest, choice.failover());
+    follow_reserve(now, interest, choice);
     interest.is_unmatched = is_unmatched(*outlook, list->rows());
     // Somebody may have an answer with this index and another choice.
     const bool is_outdated = interest.outlook
                                  ? interest.index == list->index() && *outlook != *interest.outlook
-                                 : !outlook->doubts.empty();
+                                 : !outlook->doubts.empty() || !outlook->opinions.empty();
     if (is_outdated) catalogue_.renew_index(name);
     if (!interest.outlook || *outlook != *interest.outlook) interest.outlook = std::move(outlook);
     interest.index = catalogue_.index_of(name);
+}
+
+void Selector::follow_reserve(Instant now, Interest& interest, const control::Choice& choice) {
+    std::set<MemberId> hosts;
+    for (std::size_t at = 0; at < choice.rows().size(); ++at) {
+        const control::ServiceRow& row = *choice.rows()[at];
+        if (row.fallback != control::Fallback::silent_daemon || !is_used(choice.pick(at))) continue;
+        hosts.insert(host_of(row.instance));
+        // It has served all the time, so it needs no time to recover.
+        if (choice.is_reserve(at)) interest.troubles.erase({row.instance.host_id, row.instance.id});
+    }
+    interest.reserve_since = hosts.empty() ? kNever : std::min(interest.reserve_since, now);
+    are_hosts_old_ = are_hosts_old_ || hosts != interest.reserve_hosts;
+    interest.reserve_hosts = std::move(hosts);
 }
 
 void Selector::follow_failover(Instant now, const std::string& name, Interest& interest,
@@ -221,28 +265,40 @@ void Selector::follow_failover(Instant now, const std::string& name, Interest& i
 
 void Selector::advance(Instant now) {
     const bool is_look = now >= look_at_;
+    if (opinions_.follow_isolation(now)) are_all_old_ = true;
     for (auto each = interests_.begin(); each != interests_.end();) {
         auto& [name, interest] = *each;
         if (now >= interest.until) {
             if (interest.failover)
                 outbox_.push(Shift{name, false, "it is no longer looked up here"});
             are_hosts_old_ = true;
+            probes_.want(now, name, {});
             each = interests_.erase(each);
             continue;
         }
-        const bool is_old = is_look && interest.index != catalogue_.index_of(name);
-        if (is_old || are_all_old_ || now >= interest.calm_at) refresh(now, name, interest);
+        const bool is_old = is_look && interest.list.lock() != catalogue_.find(name);
+        if (is_old || are_all_old_ || now >= interest.renew_at) refresh(now, name, interest);
         ++each;
     }
     are_all_old_ = has_news_ = false;
     if (now >= look_at_) look_at_ = kNever;
-    const std::uint64_t index = catalogue_.indexes().all;
+    const std::uint64_t index = catalogue_.indexes().all + catalogue_.members_version();
     if (std::exchange(looked_index_, index) != index && !is_look && !interests_.empty())
         look_at_ = std::min(look_at_, now + kLookPause);
-    if (!std::exchange(are_hosts_old_, false)) return;
+    for (PortProbes::Connect& connect : probes_.advance(now)) outbox_.push(std::move(connect));
+    if (std::exchange(are_hosts_old_, false)) follow_hosts();
+}
+
+void Selector::follow_hosts() {
     std::set<MemberId> hosts;
-    for (const auto& [name, interest] : interests_)
+    std::set<MemberId> in_reserve;
+    for (const auto& [name, interest] : interests_) {
         hosts.insert(interest.hosts.begin(), interest.hosts.end());
+        in_reserve.insert(interest.reserve_hosts.begin(), interest.reserve_hosts.end());
+    }
+    reserve_hosts_.insert(in_reserve.begin(), in_reserve.end());
+    for (const MemberId id : std::exchange(reserve_hosts_, in_reserve))
+        catalogue_.set_has_reserve(id, in_reserve.contains(id));
     if (std::ranges::equal(hosts, watched_)) return;
     watched_.assign(hosts.begin(), hosts.end());
     outbox_.push(WatchPaths{watched_});
@@ -250,9 +306,9 @@ void Selector::advance(Instant now) {
 
 Instant Selector::deadline() const {
     if (has_news_) return Instant();
-    Instant due = look_at_;
+    Instant due = std::min(look_at_, probes_.deadline());
     for (const auto& [name, interest] : interests_)
-        due = std::min({due, interest.until, interest.calm_at});
+        due = std::min({due, interest.until, interest.renew_at});
     return due;
 }
 
@@ -301,6 +357,14 @@ std::map<std::string, Selector::Dispute> Selector::disputes(Instant now) const {
         }
     }
     return found;
+}
+
+std::vector<std::string> Selector::reserves_in_use(Instant now) const {
+    std::vector<std::string> all;
+    for (const auto& [name, interest] : interests_) {
+        if (interest.reserve_since <= now - kReservePatience) all.push_back(name);
+    }
+    return all;
 }
 
 std::size_t Selector::silent_hosts() const {

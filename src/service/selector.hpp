@@ -13,6 +13,7 @@
 #include "base/outbox.hpp"
 #include "control/choice/choice.hpp"
 #include "service/catalogue.hpp"
+#include "service/second_opinions.hpp"
 #include "service/zone_order.hpp"
 
 namespace grapevine::service {
@@ -26,7 +27,8 @@ struct PathVerdict {
 
 /// Keeps the control::Outlook of each service that is read on this host, and has the paths to the
 /// hosts of these services watched. A service counts as read for kInterest after the last time. One
-/// whose instances are all on one host leaves nothing to choose, and costs no pings.
+/// whose instances are all on one host leaves nothing to choose, and costs no pings. The instances
+/// of silent daemons are asked themselves (SecondOpinions).
 ///
 /// When an outlook changes, the service gets a new index in the catalogue, so its readers are woken
 /// as by any other change. A machine (protocol/machine.hpp), without randomness.
@@ -39,6 +41,8 @@ public:
     static constexpr Duration kLookPause = std::chrono::milliseconds(100);
     /// A deploy that changes the policy of a service has this time to reach all instances.
     static constexpr Duration kDisputePatience = std::chrono::minutes(10);
+    /// A reserve that is used for a shorter time is not reported.
+    static constexpr Duration kReservePatience = std::chrono::seconds(3);
 
     /// Watch these hosts, and no others. Pass the verdicts to `take_verdicts`.
     struct WatchPaths {
@@ -50,7 +54,7 @@ public:
         bool is_failover = false;
         std::string reason;
     };
-    using Action = std::variant<WatchPaths, Shift>;
+    using Action = std::variant<WatchPaths, Shift, PortProbes::Connect>;
     struct Failover {
         std::string service;
         std::string reason;
@@ -64,8 +68,12 @@ public:
     void start();
     void configure(const std::string& zone_label, const control::Policy& policy);
     void take_verdicts(Instant now, const std::vector<PathVerdict>& verdicts);
-    /// Dead hosts that an operator has dismissed, or that were installed again.
-    void set_retired_hosts(std::set<std::string> ids);
+    void set_reserve_time(Duration time) { opinions_.set_reserve_time(time); }
+    /// See PortProbes::answered.
+    void take_answer(Instant now, const PortProbes::Connect& connect,
+                     std::optional<PortAnswer> answer);
+    /// Hosts that are not missed. `dismissed`: those of them that will not return (HostTable).
+    void set_retired_hosts(std::set<std::string> ids, std::set<MemberId> dismissed = {});
     /// The service is read now. Call it before you read its index, which may rise.
     [[nodiscard]] std::shared_ptr<const control::Outlook> read(Instant now,
                                                                const std::string& name);
@@ -91,6 +99,9 @@ public:
     /// By service: an instance of this host names a policy, and another one wants a different one.
     /// Both are available, and were registered at least kDisputePatience ago.
     [[nodiscard]] std::map<std::string, Dispute> disputes(Instant now) const;
+    /// The services whose requests have gone to instances of silent daemons for kReservePatience.
+    [[nodiscard]] std::vector<std::string> reserves_in_use(Instant now) const;
+    [[nodiscard]] std::uint64_t probes_begun() const { return probes_.begun(); }
     [[nodiscard]] std::uint64_t failovers_begun() const { return failovers_begun_; }
     [[nodiscard]] std::size_t silent_hosts() const;
 
@@ -101,22 +112,32 @@ private:
         std::shared_ptr<const control::Outlook> outlook{};
         /// Until when an instance recovers; kNever while it is broken or in doubt.
         std::map<control::Outlook::Key, Instant> troubles{};
-        Instant calm_at = kNever;  ///< The earliest of these.
+        Instant renew_at = kNever;  ///< When the outlook may change without a change of the list.
+        /// Suspicions make a new list with the same index.
+        std::weak_ptr<const control::ServiceList> list{};
+        std::set<MemberId> reserve_hosts{};  ///< Their daemons are silent, and they get requests.
+        Instant reserve_since = kNever;
         std::vector<MemberId> hosts{};
         std::optional<Failover> failover{};
         bool is_unmatched = false;
     };
 
-    [[nodiscard]] control::Policy policy_of(const control::ServiceRows& rows) const;
+    [[nodiscard]] control::Policy policy_of(const control::ServiceRows& rows,
+                                            const control::Outlook& outlook) const;
     [[nodiscard]] std::optional<control::Doubt> doubt_of(MemberId id,
                                                          const control::ServiceInstance& one) const;
     [[nodiscard]] control::Outlook look(Instant now, const control::ServiceList& list,
+                                        std::map<PortProbes::Key, control::Opinion> opinions,
                                         Interest& interest) const;
     void refresh(Instant now, const std::string& name, Interest& interest);
+    void follow_reserve(Instant now, Interest& interest, const control::Choice& choice);
+    void follow_hosts();
     void follow_failover(Instant now, const std::string& name, Interest& interest,
                          std::string reason);
 
     Catalogue& catalogue_;
+    PortProbes probes_;
+    SecondOpinions opinions_{catalogue_, probes_};
     std::string zone_label_;
     control::Policy policy_;
     std::map<MemberId, bool> is_silent_;
@@ -124,8 +145,9 @@ private:
     ZoneOrder zone_order_;
     std::map<std::string, Interest, std::less<>> interests_;  ///< At most kChosenServicesMax.
     std::vector<MemberId> watched_;
+    std::set<MemberId> reserve_hosts_;
     bool are_all_old_ = false;    ///< Something has changed that all outlooks depend on.
-    bool are_hosts_old_ = false;  ///< `Interest::hosts` has changed.
+    bool are_hosts_old_ = false;  ///< The hosts of an interest have changed.
     bool has_news_ = false;
     std::uint64_t looked_index_ = 0;
     Instant look_at_ = kNever;

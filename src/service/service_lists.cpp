@@ -32,6 +32,33 @@ std::string_view reason_of(Status status) {
     return {};
 }
 
+/// Clients of Consul go by the checks of the instance and of its host, so all of these must pass.
+control::ServiceRow stand_in_for(control::ServiceRow row, const HostRecord& record,
+                                 Status reported) {
+    const auto let_pass = [](std::vector<control::ListedCheck>& checks) {
+        for (control::ListedCheck& check : checks) {
+            if (!is_available(check.status)) check.status = Status::passing;
+        }
+    };
+    control::ServiceInstance& instance = row.instance;
+    instance.is_available = true;
+    instance.status = reported;
+    instance.is_unwatched = !record.is_present();
+    auto host = row.host ? *row.host
+                         : control::ServiceHost{.id = instance.host_id,
+                                                .name = instance.host,
+                                                .addresses = record.face.addresses(),
+                                                .labels = instance.labels};
+    host.is_up = true;
+    let_pass(host.checks);
+    row.host = std::make_shared<const control::ServiceHost>(std::move(host));
+    if (!row.consul) return row;
+    control::ConsulListing listing = *row.consul;
+    let_pass(listing.checks);
+    row.consul = std::make_shared<const control::ConsulListing>(std::move(listing));
+    return row;
+}
+
 }  // namespace
 
 ServiceLists::ServiceLists(WallTime started, const HostTable& table)
@@ -178,7 +205,7 @@ control::ServiceInstance ServiceLists::view_of(MemberId host_id, const HostRecor
     view.has_own_address = !published.address.empty();
     view.address = std::move(published.address);
     if (!view.has_own_address && !description.addresses.empty())
-        view.address = ip_to_string(description.addresses.front());
+        view.address = ip_to_string(host.face.addresses().front());
     view.port = published.port;
     view.tags = std::move(published.tags);
     view.metadata = std::move(published.metadata);
@@ -251,6 +278,11 @@ std::shared_ptr<const control::ServiceRow> ServiceLists::row_of(
                             .index = instance.index};
     if (instance.is_consul)
         row.consul = std::make_shared<const control::ConsulListing>(host.listing_of(id, instance));
+    if (instance.fallback != control::Fallback::none) {
+        row.stand_in = std::make_shared<const control::ServiceRow>(
+            stand_in_for(row, host, host.statuses.status_of(instance.number)));
+        row.fallback = instance.fallback;
+    }
     return std::make_shared<const control::ServiceRow>(std::move(row));
 }
 

@@ -213,6 +213,21 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& h
         status_field(coder, instance.second.status);
         instants.field(coder, instance.second.since);
     });
+    if (!coder.has_rest(host.detour.has_value())) return;
+    optional_field(coder, host.detour, [&](auto& address) {
+        coder.fixed("host.address", address.ip);
+        coder.fixed("host.port", address.port);
+    });
+}
+
+void stored_fields(auto& coder, const Instants& /*instants*/, Of<StoredReaders> auto& readers) {
+    coder.long_list("readers", readers, kPassingReadersMax, [&](auto& reader) {
+        text_field(coder, reader.name);
+        coder.fixed("reader.kind", reader.kind);
+        coder.require("reader.kind", reader.kind <= control::ReaderKind::daemon);
+        coder.sized("reader.who", reader.who, kServiceTextBytesMax);
+        coder.varint("reader.count", reader.count);
+    });
 }
 
 storage::Write stored_write(const TimeBase& base, Moment moment, std::string bucket,
@@ -283,6 +298,11 @@ bool Registration::is_program() const {
     });
 }
 
+bool Registration::needs_disk() const {
+    return !is_file && std::ranges::count(spec.checks, control::CheckType::connection,
+                                          &control::ServiceCheck::type) == 0;
+}
+
 void ServiceStore::save(Moment moment, const std::string& id, const StoredInstance& instance,
                         storage::Batch& batch) const {
     if (instance.registration || instance.drain) {
@@ -311,6 +331,10 @@ void ServiceStore::save(const std::optional<Drain>& host_drain, storage::Batch& 
     write(kSinceKey, std::to_string(host_drain->at.unix_ms));
 }
 
+void ServiceStore::save(Moment moment, const StoredReaders& readers, storage::Batch& batch) const {
+    batch.writes.push_back(stored_write(base_, moment, readers_bucket(), "all", readers));
+}
+
 StoredServices ServiceStore::load(Moment moment, Buckets buckets) const {
     StoredServices stored;
     for (const storage::Entry& entry : buckets.instances) {
@@ -337,6 +361,14 @@ StoredServices ServiceStore::load(Moment moment, Buckets buckets) const {
         if (entry.key == kReasonKey) stored.host_drain = Drain{std::string(text)};
         if (entry.key == kSinceKey && stored.host_drain)
             stored.host_drain->at.unix_ms = parse_number<std::int64_t>(text).value_or(0);
+    }
+    for (const storage::Entry& entry : buckets.readers) {
+        // If the row is damaged, readers still get ReaderBook::kReturnTime.
+        const auto is_same_boot = read_stored(base_, moment, entry, stored.readers);
+        std::erase_if(stored.readers, [&](const StoredReader& reader) {
+            return !is_same_boot ||
+                   (!*is_same_boot && reader.kind != control::ReaderKind::renderer);
+        });
     }
     hold_to_limits(stored);
     return stored;

@@ -10,6 +10,7 @@
 #include "base/error.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "control/service_readers.hpp"
 #include "control/services.hpp"
 #include "service/health.hpp"
 #include "service/publication.hpp"
@@ -19,10 +20,11 @@
 //
 //     instances/OVERLAY      by id: an instance of this host, or an operator's decision about an id
 //     service-hosts/OVERLAY  by member: a host that has instances or is dead
+//     readers/OVERLAY        who on this host holds a list of which service
 //     maintenance/OVERLAY    why and since when all instances of this host are taken out
 //     services/OVERLAY       by id: an instance as 0.2.0 stored it; the daemon reads these
 //
-// The first two have a checksum and begin with the number of their format. Later releases may add
+// The first three have a checksum and begin with the number of their format. Later releases may add
 // fields at the end.
 namespace grapevine::service {
 
@@ -70,6 +72,8 @@ struct Registration {
 
     /// A process or a connection keeps it alive.
     [[nodiscard]] bool is_program() const;
+    /// Nobody would register it again after a restart of the daemon.
+    [[nodiscard]] bool needs_disk() const;
 };
 
 /// All that belongs to one id on this host.
@@ -94,8 +98,19 @@ struct StoredHost {
     control::HostStatus status{};
     Instant since{};
     std::vector<std::pair<std::uint32_t, Standing>> instances{};  ///< By number.
+    std::optional<Endpoint> detour{};
     friend bool operator==(const StoredHost&, const StoredHost&) = default;
 };
+
+/// Readers that are alike, and that keep their list while the daemon is away.
+struct StoredReader {
+    std::string name;  ///< Of the service, or "*".
+    control::ReaderKind kind = control::ReaderKind::session;
+    std::string who{};
+    std::uint64_t count = 1;
+    friend bool operator==(const StoredReader&, const StoredReader&) = default;
+};
+using StoredReaders = std::vector<StoredReader>;
 
 /// All instants are in the time of this run, and can be negative.
 struct StoredServices {
@@ -104,6 +119,7 @@ struct StoredServices {
     std::optional<Drain> host_drain;
     std::vector<std::string> damaged;    ///< Ids of instances that cannot be read.
     std::vector<std::string> surplus{};  ///< Ids of those above kServicesMax. Their rows stay.
+    StoredReaders readers{};  ///< After a reboot of the machine only renderers, whose files stay.
 };
 
 /// Makes the writes for one overlay, and reads them.
@@ -115,6 +131,7 @@ public:
     [[nodiscard]] std::string instances_bucket() const { return "instances/" + overlay_; }
     [[nodiscard]] std::string hosts_bucket() const { return "service-hosts/" + overlay_; }
     [[nodiscard]] std::string drain_bucket() const { return "maintenance/" + overlay_; }
+    [[nodiscard]] std::string readers_bucket() const { return "readers/" + overlay_; }
     [[nodiscard]] std::string old_bucket() const { return "services/" + overlay_; }
     [[nodiscard]] const TimeBase& base() const { return base_; }
 
@@ -125,6 +142,7 @@ public:
     void save(Moment moment, MemberId id, const std::optional<StoredHost>& host,
               storage::Batch& batch) const;
     void save(const std::optional<Drain>& host_drain, storage::Batch& batch) const;
+    void save(Moment moment, const StoredReaders& readers, storage::Batch& batch) const;
 
     struct Buckets {
         std::vector<storage::Entry> instances{};
@@ -133,6 +151,7 @@ public:
         /// The rows of 0.2.0, as the daemon has read them. They are newer than ours, because each
         /// change of ours removes the row.
         std::map<std::string, StoredInstance> old{};
+        std::vector<storage::Entry> readers{};
     };
     /// Damaged hosts are left out: other members know them. The result keeps the limits of this
     /// release, whichever release wrote the rows: long reasons of drains are cut.

@@ -22,6 +22,8 @@ void Survey::begin(Instant now) {
     if (const auto own = catalogue_.host(self_)) hosts_[self_] = {own->name};
     ask_at_ = now;
     assumed_at_ = now + delay_;
+    relay_at_ = (is_listing() ? now : assumed_at_) + kRelayAfter;
+    relay_rounds_ = 0;
 }
 
 void Survey::answered(Instant now, MemberId host, std::vector<control::ReaderView> readers) {
@@ -33,8 +35,46 @@ void Survey::answered(Instant now, MemberId host, std::vector<control::ReaderVie
     found->second.readers = std::move(readers);
 }
 
+void Survey::relayed(Instant now, MemberId host, std::vector<control::ReaderView> readers) {
+    // Its readers had only the time of one round, unless that was the last.
+    const bool is_behind =
+        std::ranges::count(readers, control::ReaderState::behind, &control::ReaderView::state) > 0;
+    if (!is_behind || relay_at_ >= until_) answered(now, host, std::move(readers));
+}
+
 void Survey::not_served(MemberId host) {
-    if (const auto found = hosts_.find(host); found != hosts_.end()) found->second.is_older = true;
+    const auto found = hosts_.find(host);
+    if (found != hosts_.end() && is_present(host)) found->second.is_older = true;
+}
+
+bool Survey::is_present(MemberId id) const {
+    const HostRecords& hosts = catalogue_.host_table().records();
+    return hosts.contains(id) && hosts.at(id).is_present();
+}
+
+Instant Survey::counts_until(MemberId id) const {
+    // The news that a member has left can arrive before the entry that says that it restarts.
+    constexpr Duration kAnnouncementDelay = std::chrono::seconds(2);
+    // After that, the others would have told us of a living member.
+    constexpr Duration kDiscoveryTime = std::chrono::seconds(5);
+    const HostTable& table = catalogue_.host_table();
+    if (table.is_up(id)) return kNever;
+    const auto found = table.records().find(id);
+    if (found == table.records().end() ||
+        inquiry_.purpose == control::ReaderQuestion::Purpose::confirm)
+        return Instant::min();
+    const HostRecord& host = found->second;
+    if (host.is_forgotten || host.statuses.has_left || !host.statuses.reads ||
+        (host.status && table.dismissed().contains(id)))
+        return Instant::min();
+    if (host.is_gone_for_good()) return host.since + kAnnouncementDelay;
+    const bool is_dated = host.is_seen_going || (host.status && !host.is_member);
+    if (!is_dated && host.statuses.is_restarting && host.reported)
+        return host.reported->written + Catalogue::kReaderLife;
+    if (!is_dated && table.has_company()) return host.since + kDiscoveryTime;
+    const auto is_newer = [&](const InstanceRecord& each) { return each.first_at > host.since; };
+    if (table.are_all_instances(inquiry_.host, inquiry_.name, is_newer)) return Instant::min();
+    return host.since + Catalogue::kReaderLife;
 }
 
 void Survey::ended(Instant now) {
@@ -45,26 +85,63 @@ void Survey::advance(Instant now) {
     if (result_) return;
     if (const std::uint64_t index = catalogue_.index_of(inquiry_.name); index != index_) {
         const bool is_first = std::exchange(index_, index) == 0;
-        const std::uint64_t present =
-            is_listing() ? 0 : fingerprint_of(*catalogue_.find(inquiry_.name), inquiry_.host);
-        if (std::exchange(inquiry_.fingerprint, present) != present || is_first) begin(now);
+        const Inquiry before = inquiry_;
+        if (!is_listing()) {
+            const auto list = catalogue_.find(inquiry_.name);
+            inquiry_.fingerprint = fingerprint_of(*list, inquiry_.host);
+            inquiry_.failing = fingerprint_of_failing(*list, inquiry_.host);
+        }
+        if (inquiry_ != before || is_first) begin(now);
     }
-    std::erase_if(hosts_,
-                  [&](const auto& entry) { return !catalogue_.host_table().is_up(entry.first); });
+    std::erase_if(hosts_, [&](const auto& entry) { return now >= counts_until(entry.first); });
     std::vector<MemberId> awaited;
     Instant done_at = arrived_at_;
-    for (const auto& [id, host] : hosts_) {
+    for (auto& [id, host] : hosts_) {
         if (host.is_older && !is_listing()) done_at = std::max(done_at, assumed_at_);
-        if (!host.is_older && !host.readers) awaited.push_back(id);
+        if (host.is_older || host.readers) continue;
+        if (is_present(id)) {
+            awaited.push_back(id);
+        } else {
+            host.is_asked = false;
+            if (!is_listing()) done_at = std::max(done_at, counts_until(id));
+        }
     }
     deadline_ = awaited.empty() ? std::min(until_, done_at) : until_;
     if (now >= deadline_) return finish(now);
     if (awaited.empty()) return;
-    if (now >= ask_at_) {
-        ask_ = Ask{std::move(awaited), inquiry_, until_ - now};
-        ask_at_ = kNever;
+    ask(now, awaited);
+    if (now >= relay_at_) ask_through_others(now, std::move(awaited));
+    deadline_ = std::min({deadline_, ask_at_, relay_at_});
+}
+
+void Survey::ask(Instant now, const std::vector<MemberId>& awaited) {
+    bool is_due = now >= ask_at_;
+    for (const MemberId id : awaited) {
+        if (!std::exchange(hosts_.at(id).is_asked, true)) is_due = true;
     }
-    deadline_ = std::min(deadline_, ask_at_);
+    if (!is_due) return;
+    ask_ = Ask{awaited, inquiry_, until_ - now};
+    ask_at_ = kNever;
+}
+
+void Survey::ask_through_others(Instant now, std::vector<MemberId> awaited) {
+    // The readers there may need longer than ours, so each round has more time.
+    const auto round = static_cast<std::int64_t>(++relay_rounds_);
+    const Duration patience = std::min(until_ - now, (delay_ + 2 * kRelayAfter) * round);
+    relay_at_ = now + patience;
+    std::erase(awaited, self_);
+    // Those that have answered come first, because we know that we reach them.
+    std::vector<MemberId> others;
+    for (const auto& [id, host] : catalogue_.host_table().records()) {
+        if (id == self_ || !host.is_present() || std::ranges::binary_search(awaited, id)) continue;
+        others.insert(hosts_.contains(id) ? others.begin() : others.end(), id);
+    }
+    if (awaited.empty() || others.empty()) return;
+    if (awaited.size() > kRelayedHostsMax) awaited.resize(kRelayedHostsMax);
+    Ask& relay = relay_.emplace(Ask{{}, inquiry_, patience});
+    relay.inquiry.onward = std::move(awaited);
+    for (std::size_t at = 0; at < std::min(kRelaysPerRound, others.size()); ++at)
+        relay.hosts.push_back(others[((relay_rounds_ - 1) * kRelaysPerRound + at) % others.size()]);
 }
 
 void Survey::finish(Instant now) {
@@ -75,6 +152,9 @@ void Survey::finish(Instant now) {
             const auto state = is_listing() ? reading : now >= assumed_at_ ? assumed : behind;
             host.readers = {{control::ReaderKind::daemon, "", state,
                              "its release is older, and does not name its readers"}};
+        } else if (!host.readers && !catalogue_.host_table().is_up(id)) {
+            host.readers = {{control::ReaderKind::daemon, "", behind,
+                             "it is silent, and its programs may still use the old list"}};
         } else if (!host.readers) {
             host.readers = {{control::ReaderKind::daemon, "", behind, "it does not answer"}};
         }

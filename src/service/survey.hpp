@@ -12,8 +12,12 @@
 
 namespace grapevine::service {
 
-/// Asks the hosts that are up and have readers of a service, until those have our list.
+/// Asks the hosts that have readers of a service, until those have our list.
 /// It begins again when that list changes, because no reader would get the old one any more.
+///
+/// The readers of a silent daemon keep what they had. So a drain waits for that daemon, unless it
+/// has been silent for Catalogue::kReaderLife or since before the instances were registered. A
+/// living host that does not answer is also asked through others.
 ///
 /// A machine (protocol/machine.hpp), without randomness.
 class Survey {
@@ -22,6 +26,9 @@ public:
     static constexpr Duration kUnderWay = std::chrono::milliseconds(500);
     /// Before hosts are asked again whose query has ended without their answer.
     static constexpr Duration kRetryPause = std::chrono::milliseconds(200);
+    /// A direct answer may take this much longer than the delay of readers.
+    static constexpr Duration kRelayAfter = std::chrono::seconds(1);
+    static constexpr std::size_t kRelaysPerRound = 4;
 
     /// Send this query, in the place of the last one.
     struct Ask {
@@ -39,11 +46,15 @@ public:
     /// The host does not know this query.
     void not_served(MemberId host);
     void ended(Instant now);
+    /// The answer of `host` through another one.
+    void relayed(Instant now, MemberId host, std::vector<control::ReaderView> readers);
 
     /// Call it after the other inputs and changes of the catalogue, and at the deadline.
     void advance(Instant now);
     [[nodiscard]] Instant deadline() const { return deadline_; }
     [[nodiscard]] std::optional<Ask> poll() { return std::exchange(ask_, std::nullopt); }
+    /// A second query, beside that one. Its answers are RelayedAnswers.
+    [[nodiscard]] std::optional<Ask> poll_relay() { return std::exchange(relay_, std::nullopt); }
     /// Nothing while it is not over.
     [[nodiscard]] const std::optional<control::ReadersView>& result() const { return result_; }
 
@@ -52,9 +63,15 @@ private:
         std::string name;
         bool is_older = false;
         std::optional<std::vector<control::ReaderView>> readers{};
+        bool is_asked = false;  ///< Since it was last present.
     };
 
     void begin(Instant now);
+    /// Until when the readers of this host count.
+    [[nodiscard]] Instant counts_until(MemberId id) const;
+    [[nodiscard]] bool is_present(MemberId id) const;
+    void ask(Instant now, const std::vector<MemberId>& awaited);
+    void ask_through_others(Instant now, std::vector<MemberId> awaited);
     void finish(Instant now);
     [[nodiscard]] bool is_listing() const {
         return inquiry_.purpose == control::ReaderQuestion::Purpose::list;
@@ -72,6 +89,9 @@ private:
     Instant arrived_at_{};  ///< When the requests under way have arrived.
     Instant deadline_{};
     std::optional<Ask> ask_;
+    std::optional<Ask> relay_;
+    Instant relay_at_ = kNever;
+    std::size_t relay_rounds_ = 0;
     std::optional<control::ReadersView> result_;
 };
 

@@ -26,7 +26,8 @@ keeper::Keeper::Start start_of(World& world, HostIndex host, const Computer& com
     return {name, layout,
             layout.load({{}, world.wall(host)}, {.instances = disk.read(layout.instances_bucket()),
                                                  .hosts = disk.read(layout.hosts_bucket()),
-                                                 .drain = disk.read(layout.drain_bucket())}),
+                                                 .drain = disk.read(layout.drain_bucket()),
+                                                 .readers = disk.read(layout.readers_bucket())}),
             disk.read(status::History::bucket_of(name)), seed};
 }
 
@@ -149,6 +150,15 @@ bool KeeperDriver::run_check(const service::Registration& instance, std::size_t 
     const auto timeout_ms = static_cast<std::int64_t>(instance.spec.checks[check].timeout_ms);
     after(port == silent ? timeout_ms * 1ms : between(random_, 0ms, 20ms),
           [done = std::move(done), result] { done(result); });
+    return true;
+}
+
+bool KeeperDriver::connect(const service::PortProbes::Connect& to,
+                           std::function<void(service::PortAnswer)> done) {
+    const service::PortAnswer answer = computer_.connect(to.address, to.port);
+    after(answer == service::PortAnswer::silent ? service::PortProbes::kTimeout
+                                                : between(random_, 0ms, 20ms),
+          [done = std::move(done), answer] { done(answer); });
     return true;
 }
 
@@ -316,8 +326,8 @@ void KeeperDriver::read_members(Reply<std::vector<control::MemberView>> done) {
 
 void KeeperDriver::read_entries(const std::string& after, Reply<service::EntryPage> done) {
     ask<service::EntryPage>(
-        [after](const Overlay& overlay, Instant clock) {
-            return overlay::read_services(overlay, clock, after);
+        [this, after](const Overlay& overlay, Instant clock) {
+            return overlay::read_services(overlay, clock, Network::endpoint_of(host_), after);
         },
         std::move(done));
 }
@@ -337,6 +347,15 @@ void KeeperDriver::watch_paths(std::vector<MemberId> hosts) {
             return {};
         },
         {});
+}
+
+void KeeperDriver::try_addresses(std::vector<MemberId> hosts,
+                                 Reply<service::AnsweredAddresses> done) {
+    ask<service::AnsweredAddresses>(
+        [hosts = std::move(hosts)](Overlay& overlay, Instant clock) {
+            return overlay::try_addresses(overlay, clock, hosts);
+        },
+        std::move(done));
 }
 
 // -- Questions to other hosts --

@@ -30,6 +30,9 @@ struct Computer {
     std::function<Port(const control::ServiceSpec&)> port_of = [](const auto&) {
         return Port::closed;
     };
+    /// What a connection from this machine finds.
+    std::function<service::PortAnswer(const std::string& address, std::uint64_t port)> connect =
+        [](const std::string&, std::uint64_t) { return service::PortAnswer::refuses; };
     /// These two concern the writes of the keeper; the overlay writes at once.
     Duration disk_delay{};
     bool is_disk_full = false;
@@ -84,6 +87,11 @@ private:
     bool run_check(const service::Registration& instance, std::size_t check,
                    const std::string& address,
                    std::function<void(service::Health::Result)> done) override;
+    bool connect(const service::PortProbes::Connect& to,
+                 std::function<void(service::PortAnswer)> done) override;
+    [[nodiscard]] bool is_listening(const std::string& address, std::uint64_t port) const override {
+        return computer_.connect(address, port) == service::PortAnswer::accepts;
+    }
     [[nodiscard]] service::Process identify_process(std::int64_t pid) const override;
     [[nodiscard]] Outcome<Handle> watch_process(const service::Process& process,
                                                 Task ended) override;
@@ -96,6 +104,8 @@ private:
     void read_entries(const std::string& after, Reply<service::EntryPage> done) override;
     void write_entries(service::EntryWrites entries, Reply<void> done) override;
     void watch_paths(std::vector<MemberId> hosts) override;
+    void try_addresses(std::vector<MemberId> hosts,
+                       Reply<service::AnsweredAddresses> done) override;
     [[nodiscard]] Handle ask_hosts(Question question) override;
     void answer_host(MemberId host, std::uint64_t number, Bytes payload) override;
 

@@ -267,6 +267,20 @@ void add_service_problems(const Overview& overview, const Tallies& tallies,
 
 // -- Conditions and drains --
 
+/// Names the use of a reserve in the problem that reports the loss of its instances, if there is one.
+bool add_to_cause(std::vector<ProblemView>& problems, const std::string& service,
+                  const std::string& readers) {
+    const auto cause = std::ranges::find_if(problems, [&](const ProblemView& problem) {
+        return (problem.kind == ProblemKind::service_short && problem.service == service) ||
+               (problem.service.empty() &&
+                std::ranges::count(problem.consequences, service, &Consequence::service) > 0);
+    });
+    if (cause == problems.end()) return false;
+    cause->consequences.push_back(
+        {fmt::format("{} is still used on {}, although nobody checks it", service, readers)});
+    return true;
+}
+
 void add_conditions(const Overview& overview, std::vector<ProblemView>& problems) {
     struct Group {
         const control::Condition* oldest = nullptr;
@@ -297,6 +311,9 @@ void add_conditions(const Overview& overview, std::vector<ProblemView>& problems
     }
     for (auto& [key, group] : groups) {
         const control::Condition& condition = *group.oldest;
+        if (condition.kind == control::ConditionKind::reserve_in_use &&
+            add_to_cause(problems, condition.subject, where_of(group.details)))
+            continue;
         const std::string subject = condition.subject.empty() ? "" : ":" + condition.subject;
         std::string text = headline_of(condition, where_of(group.details));
         problems.push_back({.id = "condition:" + condition.name + subject,

@@ -68,10 +68,12 @@ const control::StatusView& Watch::view(Instant now) {
     for (const service::Selector::Failover& each : registry_.selector().failovers())
         next.failovers.push_back({each.service, each.reason, ms_of(each.since)});
     std::set<std::string> retired;
+    std::set<MemberId> dismissed;
     for (const HostView& host : all.hosts) {
         if (host.presence >= service::Presence::left) retired.insert(control::id_text(host.id));
+        if (host.presence == service::Presence::forgotten) dismissed.insert(host.id);
     }
-    registry_.selector().set_retired_hosts(std::move(retired));
+    registry_.selector().set_retired_hosts(std::move(retired), std::move(dismissed));
     std::erase_if(short_since_ms_, [&](const auto& entry) {
         return std::ranges::count(next.problems, "short:" + entry.first,
                                   &control::ProblemView::id) == 0;

@@ -110,7 +110,8 @@ std::string cluster_resource(std::string_view name) {
     return resource_field(Type::cluster, field(1, name) + is_of_type_eds + over_this_stream);
 }
 
-std::string assignment_resource(std::string_view name, const Weights& weights) {
+std::string assignment_resource(std::string_view name, const Weights& weights,
+                                const LocalityMarks& marks) {
     struct Group {
         std::string endpoints;
         std::uint32_t weight = 0;
@@ -124,7 +125,10 @@ std::string assignment_resource(std::string_view name, const Weights& weights) {
     }
     std::string assignment = field(1, name);
     for (const auto& [weight, group] : groups) {
-        std::string locality = field(1, field(3, "weight-" + std::to_string(weight)));  // sub_zone
+        std::string sub_zone = "weight-" + std::to_string(weight);
+        if (const auto mark = marks.find(weight); mark != marks.end() && mark->second != 0)
+            sub_zone += '-' + std::to_string(mark->second);
+        std::string locality = field(1, field(3, sub_zone));
         locality += group.endpoints;
         locality += field(3, number_field(1, group.weight));
         assignment += field(2, locality);

@@ -40,6 +40,8 @@ struct Request {
 
 /// At most kXdsEndpointsMax addresses, each with a port and a weight above 0.
 using Weights = std::map<Endpoint, std::uint16_t>;
+/// By weight: a number that makes the name of its locality a new one, or 0.
+using LocalityMarks = std::map<std::uint16_t, std::uint64_t>;
 
 // A DiscoveryResponse is its head, followed by any number of resources of its type.
 
@@ -50,6 +52,7 @@ using Weights = std::map<Endpoint, std::uint16_t>;
 [[nodiscard]] std::string cluster_resource(std::string_view name);
 /// Clients ignore the weights of endpoints and obey those of localities. So the addresses of each
 /// weight form one locality, which weighs their sum. All have the same priority.
-[[nodiscard]] std::string assignment_resource(std::string_view name, const Weights& weights);
+[[nodiscard]] std::string assignment_resource(std::string_view name, const Weights& weights,
+                                              const LocalityMarks& marks = {});
 
 }  // namespace grapevine::xds

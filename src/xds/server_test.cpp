@@ -267,5 +267,21 @@ TEST_F(Xds, endpoints_have_a_limit) {
     EXPECT_TRUE(conditions("xds_instance_unfit").at(0).contains("too many"));
 }
 
+TEST_F(Xds, a_locality_that_returns_has_a_new_name) {
+    add(1);
+    Target target("web", {}, [] {});
+    const auto resource = [&] {
+        target.refresh(now, [this](const std::string& name) { return find(name); });
+        return *target.resource();
+    };
+    const std::string first = resource();
+    const control::Outlook outlook{.policy = control::Policy::of_zone("none")};
+    set_outlook(outlook);
+    EXPECT_FALSE(resource().contains("weight"));
+    set_outlook({});
+    EXPECT_FALSE(first.contains("weight-1-"));
+    EXPECT_TRUE(resource().contains("weight-1-"));
+}
+
 }  // namespace
 }  // namespace grapevine::xds::server_test

@@ -55,6 +55,10 @@ bool Target::refresh(Instant now, const dns::Source& source) {
         wait(now, "several services have similar names, and none has exactly this one");
         return false;
     }
+    if (!place->services->lookup().knows(*meant)) {
+        wait(now, "this host has not joined its overlay yet");
+        return false;
+    }
     lost_at_ = kNever;
     failure_ = alike.empty() ? "no such service is registered" : "";
     return follow(*place, *meant);
@@ -73,7 +77,7 @@ bool Target::clear(const char* reason) {
     index_ = 0;
     failure_ = reason;
     unfit_.clear();
-    set_resource(assignment_resource(name_, {}));
+    set_resource({});
     return is_news;
 }
 
@@ -94,11 +98,22 @@ bool Target::follow(const dns::Place& place, const std::string& service) {
         endpoints_of(*place.services->find(service_).list, *outlook, place.subject);
     unfit_ = found.first_unfit;
     if (found.unfit_count > 1) unfit_ += fmt::format(" (and {} more)", found.unfit_count - 1);
-    set_resource(assignment_resource(name_, found.weights));
+    if (found.weights.empty() && place.services->lookup().is_partial()) {
+        index_ = 0;
+        return false;
+    }
+    set_resource(found.weights);
     return true;
 }
 
-void Target::set_resource(std::string bytes) {
+void Target::set_resource(const Weights& weights) {
+    // gRPC keeps a locality that an update leaves out, and its growing pauses between attempts to
+    // connect. So one that returns gets a new name.
+    const LocalityMarks before = std::exchange(marks_, {});
+    const std::uint64_t fresh = resource_ ? index_ : 0;
+    for (const auto& [address, weight] : weights)
+        marks_[weight] = before.contains(weight) ? before.at(weight) : fresh;
+    std::string bytes = assignment_resource(name_, weights, marks_);
     if (!resource_ || *resource_ != bytes)
         resource_ = std::make_shared<const std::string>(std::move(bytes));
 }

@@ -9,6 +9,7 @@
 
 #include "base/time.hpp"
 #include "dns/place.hpp"
+#include "xds/messages.hpp"
 
 namespace grapevine::xds {
 
@@ -16,7 +17,7 @@ namespace grapevine::xds {
 /// of a service ("web"), or one of DNS with or without its domain ("blue.web.service.fra").
 ///
 /// An empty list fails all calls, while a client without an answer keeps its list. So nothing
-/// changes while the overlay starts or does not run. An overlay or zone that is not known may only
+/// changes while the overlay starts, does not run, or was never joined. An overlay or zone that is not known may only
 /// be starting too, and its list becomes empty after kPatience.
 class Target {
 public:
@@ -51,7 +52,7 @@ private:
     void wait(Instant now, const char* reason);
     bool clear(const char* reason);
     bool follow(const dns::Place& place, const std::string& service);
-    void set_resource(std::string bytes);
+    void set_resource(const Weights& weights);
 
     std::string name_;
     dns::Name labels_;  ///< In the form of DNS, without the domain. Empty: it is no name.
@@ -63,6 +64,7 @@ private:
     std::uint64_t index_ = 0;
     std::shared_ptr<const control::Outlook> outlook_;
     std::shared_ptr<const std::string> resource_;
+    LocalityMarks marks_;  ///< Of the localities in `resource_`.
     Instant lost_at_ = kNever;
     std::string failure_;
     std::string unfit_;

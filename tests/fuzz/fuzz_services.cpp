@@ -44,6 +44,8 @@ void check(service::Catalogue& catalogue) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     // What other hosts ask about readers, and what they answer.
     const ByteView bytes_in(data, size);
+    if (const auto relayed = service::decode_relayed(bytes_in))
+        expect(service::decode_relayed(service::encode(*relayed).value()) == *relayed);
     if (const auto inquiry = service::decode_inquiry(bytes_in))
         expect(service::decode_inquiry(service::encode(*inquiry).value()) == *inquiry);
     if (const auto readers = service::decode_readers(bytes_in))

@@ -210,14 +210,18 @@ def test_the_request_above_the_limit_of_those_that_wait_is_refused():
         check(answered == [429], "one is refused, and the others wait", answered)
 
 
-def test_a_drain_does_not_wait_for_a_dead_host():
+def test_a_drain_waits_for_a_dead_host_until_it_is_forgotten():
     with two_servers(detection=SLOW_DEATHS) as (overlay, one, two):
         renderer(overlay, two)
         await_renderer(one)
         two.kill()
+        expect(lambda: one.ports("web") == [81], "the host is dead")
+        code, _, err = readers(one, "drain", "web", "--for", "1s")
+        check(code == TIMED_OUT and "on two" in err, "its renderer still has the instance", err)
+        expect(lambda: one.run("forget", "two")[0] == OK, "the host is forgotten")
         code, found, err = readers(one, "drain", "web", "--for", "10m")
         check(code == OK and all(host == "one" for host, _, _ in found),
-              "the drain ends with the death", err)
+              "the drain no longer waits for it", err)
 
 
 def test_a_session_and_a_waiting_query_confirm():

@@ -13,9 +13,13 @@ import sys
 import tempfile
 import unittest
 
-from daemons import NO_DEATHS, Daemon, until
+from daemons import BINARY, NO_DEATHS, Daemon, run, until
 
 DISK_BYTES = 6 * 1024 * 1024
+
+
+def flags_of(daemon):
+    return "--url", daemon.url, "--token-file", daemon.state / "token"
 
 
 class FullDisk(unittest.TestCase):
@@ -68,6 +72,23 @@ class FullDisk(unittest.TestCase):
             self.fail("the disk took it all")
         self.ok(self.two.run("query", "version", "--filter", "name=one", "--timeout", "50s"))
         self.assertEqual(self.one.stop(), 0)
+
+    def test_a_daemon_and_its_programs_start(self):
+        self.ok(self.two.run("service", "register", "db", "--port", "5432"))
+        self.ok(self.one.run("state", "put", "before", "v"))
+        for _ in range(2):
+            self.one.stop()
+            self.fill()
+            self.one.start()
+            self.assertTrue(until(lambda: self.alive() == 2))
+            self.ok(self.one.run("service", "wait", "db"))
+            self.assertEqual(self.value(self.one, "before"), "v")
+            self.assertRegex(self.one.run("state", "put", "during", "w" * 60000)[2], "full|space")
+            # The program ends when the other host lists it.
+            self.ok(run("service", "run", "web", *flags_of(self.one), "--",
+                        BINARY, "service", "wait", "web", *flags_of(self.two)))
+        (self.disk / "filler").unlink()
+        self.assertTrue(until(lambda: self.one.run("state", "put", "after", "a")[0] == 0))
 
     def test_is_told_and_survived(self):
         acknowledged = {}

@@ -164,7 +164,7 @@ def test_a_dead_host_is_remembered_over_a_restart_until_it_is_forgotten():
         one.restart()
         wanted = {"host": "victim", "address": "127.0.0.1", "labels": {"rack": "r1"},
                   "host_status": "dead", "status": "critical"}
-        shown = missing()
+        shown = until(missing)  # The first lookup gets it, until its port has refused.
         check([{field: each.get(field) for field in wanted} for each in shown] == [wanted],
               "after a restart the instance is shown with its dead host", shown)
         uptime_ms = one.ask("GET", "/v1/info").json["uptime_ms"]

@@ -15,11 +15,11 @@ import sys
 import threading
 import time
 
-from daemons import (BINARY, FAILED, NO_DEATHS, OK, PATIENCE, TIMED_OUT, end_with_parent,
-                     environment, until)
+from daemons import (BINARY, FAILED, NO_DEATHS, OK, PATIENCE, SLOW_DEATHS, TIMED_OUT,
+                     end_with_parent, environment, until)
 from harness import TIMED, Failed, check, main, tell
 from test_clients import BUILT, ONE, SOURCES, THREE, TWO, enter_namespace
-from test_lists import Overlay, becomes
+from test_lists import Overlay, all_see, becomes
 from test_nearest import stopped
 
 WITH_ALL = os.environ.get("GRAPEVINE_CLIENTS") == "all"
@@ -197,6 +197,59 @@ def follow_a_service(language):
 def test_real_clients_follow_a_service():
     for language in CALLERS if WITH_ALL else ["python"]:
         follow_a_service(language)
+
+
+def test_real_clients_go_through_outages():
+    """The pauses of gRPC grow with an outage, so with all clients each lasts for minutes."""
+    def outlast():
+        end = time.time() + (150 if WITH_ALL else 2)
+        while not all(caller.since(end) for caller in callers.values()):
+            soon = time.time() + 1
+            if not until(lambda: all(each.since(soon) for each in callers.values())):
+                raise Failed("a client makes no calls")
+
+    def all_use(ports, claim, without_failure_since=None):
+        for language, caller in callers.items():
+            caller.uses(ports, f"{language} {claim}")
+            if without_failure_since:
+                caller.has_no_failure(without_failure_since, f"for {language}")
+
+    with Overlay(SLOW_DEATHS) as overlay:
+        home = overlay.add("home", "--xds-bind")
+        one, two = overlay.add("one"), overlay.add("two")
+        servers = [start_server(overlay, port) for port in (7101, 7102)]
+        one.register("web", 7101)
+        two.register("web", 7102)
+        callers = {language: Caller(overlay, home, language)
+                   for language in (CALLERS if WITH_ALL else ["python"])}
+        all_use([7101, 7102], "uses both instances")
+
+        begun = time.time()
+        with stopped(one, two):
+            becomes(lambda: "reserve_in_use" in home.conditions(), True, "gossip has ended")
+            outlast()
+            all_use([7101, 7102], "goes on without gossip", begun)
+        all_see(overlay.hosts)
+
+        home.http_bind = home.run_file["http"]
+        home.stop()
+        outlast()
+        home.start()
+        while one.run("service", "drain", "web")[0] != OK:
+            check(time.time() < begun + 600, "the drain waits for clients that have not returned")
+        servers[0].kill()
+        all_use([7102], "has let go after an outage of its daemon", begun)
+
+        two.ok("service", "drain", "web")
+        servers[1].kill()
+        outlast()
+        start_server(overlay, 7102)
+        begun = time.time()
+        two.ok("service", "restore", "web")
+        all_use([7102], "finds the service again")
+        for language, caller in callers.items():
+            first = min(start for _, start, who in caller.since(begun) if who == "7102")
+            report_time(f"{language} returns to a service", first - begun, 2)
 
 
 MANY_NAMES = """import grpc, sys

@@ -154,6 +154,9 @@ struct Api::State {
         if (query.route->follows == Follows::keys) follow_keys(control.log(found.overlay));
         const control::ServiceLookup& lookup = found.services->lookup();
         if (const auto obstacle = lookup.obstacle()) return fail(503, describe(*obstacle));
+        // Consul answers 500 while it knows no server, also with `stale`.
+        if (lookup.is_settled() && !is_known_here(query, lookup))
+            return fail(500, describe(control::partial_view()));
         // A change of the choice must end the wait, so the paths are watched from now on.
         if (lookup.is_settled() && query.route->follows == Follows::service &&
             query.has("passing")) {
@@ -167,6 +170,15 @@ struct Api::State {
         if (lookup.is_settled()) note_reader(pending, found, pending.until - now);
         if (found.must_wait || lookup.is_settled()) return found;
         return fail(503, "the overlay has not started yet; ask again, or see 'grapevine info'");
+    }
+
+    static bool is_known_here(const Query& query, const control::ServiceLookup& lookup) {
+        const Follows follows = query.route->follows;
+        if (!lookup.is_partial() || follows == Follows::nothing || follows == Follows::own_service)
+            return true;
+        return follows == Follows::service &&
+               std::ranges::any_of(spellings_of(lookup, query.argument),
+                                   [&](const std::string& name) { return lookup.knows(name); });
     }
 
     /// The client has what it would get now.

@@ -140,30 +140,34 @@ json::array entries_of(const Call& call, Describe form, const ServiceRow& row) {
     return (Documents{*row.host, call.datacenters.of(*row.host), row.index}.*form)(row);
 }
 
-/// The rows that the query asks for, by the name of their host.
+/// The rows that the query asks for, by the name of their host. `may_stand_in`: they count as they
+/// would be shown if this host used them.
 std::vector<const ServiceRow*> wanted_rows(const Call& call, const control::ServiceRows& all,
-                                           Describe form) {
+                                           Describe form, bool may_stand_in = false) {
     const std::vector<std::string> tags = call.query.values("tag");
     const std::vector<std::string> node_meta = call.query.values("node-meta");
     const bool has_filter = !call.query.value("filter").empty();
     const auto is_kept = [&](const json::value& entry) { return call.query.filter.keeps(entry); };
     std::vector<const ServiceRow*> rows;
-    for (const auto& row : all) {
+    for (const auto& listed : all) {
+        const auto& row = may_stand_in && listed->stand_in ? listed->stand_in : listed;
         if (!row->host || !is_wanted(*row->host, node_meta) || !has_tags(row->instance, tags))
             continue;
         // An external instance is listed under any one of the hosts that check it.
         if (!call.datacenters.has(*row->host) && !row->instance.is_external) continue;
         if (!has_filter || std::ranges::any_of(entries_of(call, form, *row), is_kept))
-            rows.push_back(row.get());
+            rows.push_back(listed.get());
     }
     return rows;
 }
 
 /// Those who ask for passing instances will send requests there. A datacenter replaces the policy.
 std::vector<const ServiceRow*> chosen_rows(const Call& call, const control::Outlook& outlook,
-                                           std::vector<const ServiceRow*> rows) {
+                                           const control::ServiceList& list) {
+    auto rows = wanted_rows(call, list.rows(), &Documents::health_entries, /*may_stand_in=*/true);
     std::erase_if(rows, [](const ServiceRow* row) {
-        return row->instance.status == control::ServiceStatus::warning;
+        return (row->stand_in ? *row->stand_in : *row).instance.status ==
+               control::ServiceStatus::warning;
     });
     const Datacenters& datacenters = call.datacenters;
     control::Policy policy = outlook.policy;
@@ -174,6 +178,18 @@ std::vector<const ServiceRow*> chosen_rows(const Call& call, const control::Outl
         policy = control::Policy::of_zone(is_zone ? datacenters.asked : "");
     }
     return control::Choice(outlook, policy, std::move(rows)).used();
+}
+
+/// For clients such as Traefik, which read all instances and go by their checks.
+control::ServiceRows with_stand_ins(const Call& call, const control::Outlook& outlook,
+                                    const control::ServiceList& list) {
+    std::vector<const ServiceRow*> chosen = chosen_rows(call, outlook, list);
+    std::ranges::sort(chosen);
+    control::ServiceRows rows = list.rows();
+    for (auto& row : rows) {
+        if (std::ranges::binary_search(chosen, row->stand_in.get())) row = row->stand_in;
+    }
+    return rows;
 }
 
 /// Each row keeps its part of the text for the next reader.
@@ -214,12 +230,18 @@ Attempt<void> list_instances(const Call& call, Describe form) {
         }
     };
     for (const std::string& name : names) {
-        const auto outlook = must_pass ? call.services->outlook(name) : nullptr;
-        const control::ServiceView view = call.services->find(name);
+        control::ServiceView view = call.services->find(name);
+        const bool chooses =
+            must_pass || (form == &Documents::health_entries && view.list->has_fallbacks());
+        const auto outlook = chooses ? call.services->outlook(name) : nullptr;
+        if (chooses) view = call.services->find(name);  // Its index may have risen.
         const auto rows = [&] {
-            std::vector<const ServiceRow*> wanted = wanted_rows(call, view.list->rows(), form);
-            return outlook ? chosen_rows(call, *outlook, std::move(wanted)) : wanted;
+            if (!chooses) return wanted_rows(call, view.list->rows(), form);
+            if (must_pass) return chosen_rows(call, *outlook, *view.list);
+            return wanted_rows(call, with_stand_ins(call, *outlook, *view.list), form);
         };
+        if (call.lookup().is_partial() && rows().empty())
+            return fail(500, describe(control::partial_view()));
         if (is_shared) {
             call.reply.shared(view.list->answer(view.now, call.query.subject(),
                                                 [&] { return text_of_rows(call, form, rows()); }));

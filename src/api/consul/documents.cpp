@@ -58,7 +58,9 @@ ListedCheck merged_check(const control::ServiceInstance& instance, std::string_v
     ListedCheck check{.id = std::string(id_prefix) + instance.id,
                       .title = fmt::format("Service '{}' check", instance.name)};
     if (instance.status == ServiceStatus::maintenance) check = maintenance_check(instance.id, "");
-    check.status = instance.is_available ? instance.status : ServiceStatus::critical;
+    // One that fails open is available with any status.
+    check.status = is_available(instance.status) ? instance.status : ServiceStatus::passing;
+    if (!instance.is_available) check.status = ServiceStatus::critical;
     check.output = instance.reason;
     return check;
 }

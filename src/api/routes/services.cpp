@@ -44,7 +44,7 @@ void add_fields(AnswerFields& to, const ServiceInstance& instance) {
     to.add("is_available", instance.is_available, {"Requests may go there."});
     to.add_optional("reason", instance.reason, {"Why it is not available."});
     to.add_optional("is_unwatched", instance.is_unwatched,
-                    {"Its daemon has just ended, and its host has not: nobody checks it now."});
+                    {"Its daemon is away, so nobody checks it now."});
     to.add("host", instance.host, {"The name of the member on whose host it is."});
     to.add("host_id", instance.host_id);
     to.add("host_status", control::host_status_text(instance.host_status),
@@ -112,6 +112,7 @@ struct InstanceFilter {
     /// The list is the same on all hosts: this host does not choose.
     bool is_agreed = false;
     std::optional<control::Policy> policy;  ///< In the place of that of the service.
+    control::Choice::FailOpen fail_open = control::Choice::FailOpen::as_registered;
 
     /// Whatever its status is.
     [[nodiscard]] bool matches(const ServiceInstance& instance) const {
@@ -151,6 +152,8 @@ Outcome<InstanceFilter> read_filter(const Call& call) {
     filter.limit = to_size(GV_TRY(call.query_number("limit")).value_or(SIZE_MAX));
     const auto near = call.query_value("near");
     filter.is_near = near && *near != "0" && *near != "false";
+    if (const auto open = call.query_value("fail_open"); open && *open != "0" && *open != "false")
+        filter.fail_open = control::Choice::FailOpen::always;
     const auto policy = call.query_value("policy");
     const bool is_agreed_by_name = policy == "none";
     filter.is_agreed =
@@ -195,12 +198,12 @@ Lookup look_up(const InstanceFilter& filter, const control::ServiceList& list,
         return found;
     }
     const control::Policy& policy = filter.policy ? *filter.policy : outlook->policy;
-    const control::Choice choice(*outlook, policy, rows);
+    const control::Choice choice(*outlook, policy, rows, filter.fail_open);
     if (policy != control::Policy()) found.head.policy = to_string(policy);
     found.head.failover = choice.failover();
     for (std::size_t row = 0; row < rows.size(); ++row)
         (is_used(choice.pick(row)) ? found.instances : found.missing)
-            .push_back({rows[row], choice.reason(row)});
+            .push_back({choice.shown(row), choice.reason(row)});
     return found;
 }
 
@@ -309,6 +312,9 @@ void handle_show_service(Service& service, const CallPointer& call) {
                    const std::string& asked = call->path_value("service");
                    const auto outlook = filter.is_agreed ? nullptr : settled.outlook(asked);
                    const control::ServiceView view = settled.find(asked);
+                   if (settled.lookup().is_partial() &&
+                       look_up(filter, *view.list, outlook.get()).instances.empty())
+                       return call->refuse(control::partial_view());
                    note(settled, view.list->index(), {});
                    answer_view(service, call, filter, view, outlook);
                },
@@ -416,6 +422,7 @@ Routes service_routes() {
             .keys("tag", "Only instances with this tag. All must match.")
             .keys("label", "Only instances on hosts with this label, as key=value. All must match.")
             .flag("near", "1: nearest hosts first, by the measured round trip.")
+            .flag("fail_open", "1: if none is left, choose those that only their checks exclude.")
             .number("limit", 1, kMembersMax, "The maximum length of `instances`.")
             .number("after", 0, std::numeric_limits<std::int64_t>::max(),
                     "Wait until the index is another one.")

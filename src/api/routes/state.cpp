@@ -11,6 +11,7 @@
 #include "api/limits.hpp"
 #include "api/routes.hpp"
 #include "api/service.hpp"
+#include "api/streams/list_read.hpp"
 #include "api/text.hpp"
 #include "base/limits.hpp"
 #include "base/size.hpp"
@@ -333,7 +334,12 @@ Outcome<StateChange> read_change(const Call& call) {
     return change;
 }
 
-void handle_get_state(Service& service, const CallPointer& call) {
+bool has_partial_view(Service& service, const Call& call) {
+    const auto services = service.control().services(call.path_value("overlay"));
+    return services && (*services)->lookup().is_partial();
+}
+
+void get_state(Service& service, const CallPointer& call) {
     ask(
         service, call,
         [key = call->path_value("key"), after = call->query_value("elements_after").value_or("")](
@@ -341,7 +347,23 @@ void handle_get_state(Service& service, const CallPointer& call) {
         reply_entry_if_wanted);
 }
 
-void handle_list_state(Service& service, const CallPointer& call) {
+void handle_get_state(Service& service, const CallPointer& call) {
+    if (!has_partial_view(service, *call)) return get_state(service, call);
+    // A key that is here can be read. That one is missing is only known with the whole map.
+    service.control().on(
+        call->path_value("overlay"),
+        [key = call->path_value("key")](control::OverlayMap& map) { return map.state(key, ""); },
+        [weak = service.weak_from_this(), call](const Outcome<control::StateEntryView>& entry) {
+            const auto api = weak.lock();
+            if (!api) return call->refuse(control::partial_view());
+            if (entry || entry.error().code != Refusal::Code::not_found)
+                return get_state(*api, call);
+            read_lists(*api, call,
+                       [&owner = *api, call](const control::Services&) { get_state(owner, call); });
+        });
+}
+
+void list_state(Service& service, const CallPointer& call) {
     const auto limit = call->query_number("limit");
     if (!limit) return call->refuse(limit.error());
     ask(service, call,
@@ -351,6 +373,12 @@ void handle_list_state(Service& service, const CallPointer& call) {
             control::OverlayMap& overlay, control::Reply<control::StatePage> reply) {
             overlay.list_state(list, std::move(reply));
         });
+}
+
+void handle_list_state(Service& service, const CallPointer& call) {
+    if (!has_partial_view(service, *call)) return list_state(service, call);
+    read_lists(service, call,
+               [&service, call](const control::Services&) { list_state(service, call); });
 }
 
 void handle_load_state(Service& service, const CallPointer& call) {

@@ -214,23 +214,28 @@ void handle_status(Service& service, const CallPointer& call) {
                  return after != services.status().view().index;
              },
          .timeout = std::chrono::milliseconds(wait->value_or(*after ? kStatusWaitDefaultMs : 0)),
-         .is_obstacle_answered = true});
+         .is_obstacle_answered = true,
+         .is_partial_answered = true});
 }
 
 void handle_service_status(Service& service, const CallPointer& call) {
-    read_lists(service, call, [call](control::Services& services) {
-        call->reply(encode(services.status().diagnose(call->path_value("service"))));
-    });
+    read_lists(service, call,
+               [call](control::Services& services) {
+                   call->reply(encode(services.status().diagnose(call->path_value("service"))));
+               },
+               {.is_partial_answered = true});
 }
 
 void handle_dismissal(Service& service, const CallPointer& call) {
     auto body = decode<DismissalBody>(call->request.body);
     if (!body) return call->refuse(body.error());
-    read_lists(service, call, [call, problem = body->problem](control::Services& services) {
-        auto ids = services.status().dismiss(problem);
-        if (!ids) return call->refuse(ids.error());
-        call->reply(encode(DismissalAnswer{*std::move(ids)}));
-    });
+    read_lists(service, call,
+               [call, problem = body->problem](control::Services& services) {
+                   auto ids = services.status().dismiss(problem);
+                   if (!ids) return call->refuse(ids.error());
+                   call->reply(encode(DismissalAnswer{*std::move(ids)}));
+               },
+               {.is_partial_answered = true});
 }
 
 Outcome<control::HistoryQuestion> read_history_question(const Call& call) {
@@ -257,7 +262,7 @@ void handle_history(Service& service, const CallPointer& call) {
                [call, asked = *question](control::Services& services) {
                    call->reply(encode(services.status().history(asked)));
                },
-               {.is_obstacle_answered = true});
+               {.is_obstacle_answered = true, .is_partial_answered = true});
 }
 
 }  // namespace

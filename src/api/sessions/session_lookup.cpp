@@ -90,7 +90,7 @@ SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control:
 
 void SessionLookup::read(std::string& items, std::size_t /*bytes_max*/) {
     const control::ServiceLookup& lookup = services_->lookup();
-    if (!lookup.is_settled() || !control_.check_view(overlay_)) return;
+    if (!lookup.knows(wanted_.name) || !control_.check_view(overlay_)) return;
     const auto outlook = services_->outlook(wanted_.name);
     const std::uint64_t index = lookup.index_of(wanted_.name);
     if (std::exchange(confirmed_index_, index) != index)
@@ -99,13 +99,17 @@ void SessionLookup::read(std::string& items, std::size_t /*bytes_max*/) {
 }
 
 std::string SessionLookup::read_difference(const control::Outlook& outlook) {
-    const control::ServiceView view = services_->find(wanted_.name);
+    control::ServiceView view = services_->find(wanted_.name);
+    const auto wanted = [this](const auto& row) { return is_wanted(*row); };
+    if (services_->lookup().is_partial() && std::ranges::none_of(view.list->rows(), wanted))
+        return {};
+    const auto avoided = avoided_of(*view.list, outlook);
+    view.list = as_shown(view.list, outlook);
     InstancesItem item{part_, !sent_};
     const control::ServiceList::Difference whole{
         {}, sent_ ? control::ServiceRows() : view.list->rows()};
     const auto& difference = sent_ ? view.list->since(sent_) : whole;
     count_hosts(difference);
-    const auto avoided = avoided_of(*view.list, outlook);
     RowsByKey changed;
     if (avoided_) {
         // Those whose own row has changed too are corrected below.
@@ -148,12 +152,9 @@ std::string SessionLookup::read_difference(const control::Outlook& outlook) {
 
 std::shared_ptr<const control::ServiceList> SessionLookup::avoided_of(
     const control::ServiceList& list, const control::Outlook& outlook) const {
-    return list.part(wanted_.tags, [&] {
-        std::vector<const control::ServiceRow*> rows;
-        for (const auto& row : list.rows()) {
-            if (has_tags(*row)) rows.push_back(row.get());
-        }
-        const control::Choice choice(outlook, outlook.policy, rows);
+    return list.part(part_key("avoided"), [&] {
+        const control::Choice choice = choose(list, outlook);
+        const auto& rows = choice.rows();
         std::vector<const control::ServiceRow*> avoided;
         for (std::size_t row = 0; row < rows.size(); ++row) {
             if (rows[row]->instance.is_available && !is_used(choice.pick(row)))
@@ -161,6 +162,33 @@ std::shared_ptr<const control::ServiceList> SessionLookup::avoided_of(
         }
         return avoided;
     });
+}
+
+std::shared_ptr<const control::ServiceList> SessionLookup::as_shown(
+    const std::shared_ptr<const control::ServiceList>& list,
+    const control::Outlook& outlook) const {
+    if (!list->has_fallbacks()) return list;
+    return list->part(part_key("shown"), [&] {
+        const control::Choice choice = choose(*list, outlook);
+        std::vector<const control::ServiceRow*> shown = choice.rows();
+        for (std::size_t row = 0; row < shown.size(); ++row) shown[row] = choice.shown(row);
+        return shown;
+    });
+}
+
+control::Choice SessionLookup::choose(const control::ServiceList& list,
+                                      const control::Outlook& outlook) const {
+    std::vector<const control::ServiceRow*> rows;
+    for (const auto& row : list.rows()) {
+        if (has_tags(*row)) rows.push_back(row.get());
+    }
+    return {outlook, outlook.policy, std::move(rows)};
+}
+
+std::vector<std::string> SessionLookup::part_key(const char* purpose) const {
+    std::vector<std::string> key = wanted_.tags;
+    key.emplace_back(purpose);
+    return key;
 }
 
 bool SessionLookup::has_tags(const control::ServiceRow& row) const {

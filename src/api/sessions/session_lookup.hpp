@@ -11,6 +11,7 @@
 
 #include "api/json/schema.hpp"
 #include "api/sessions/session.hpp"
+#include "control/choice/choice.hpp"
 #include "control/service_list.hpp"
 #include "control/service_readers.hpp"
 
@@ -22,7 +23,8 @@ namespace grapevine::api {
 /// client keeps the copy that it has, and with it the owners of keys.
 ///
 /// Instances that this host avoids (control::Choice) are marked, and not left out: the owners of
-/// keys must be the same on all hosts.
+/// keys must be the same on all hosts. Those that it uses although they are not available are sent
+/// as if they were.
 ///
 /// Bounds: a pointer to the list that it sent last, and a distance for each host. All lookups share
 /// the comparison of two lists.
@@ -50,6 +52,13 @@ private:
     [[nodiscard]] std::string read_difference(const control::Outlook& outlook);
     [[nodiscard]] std::shared_ptr<const control::ServiceList> avoided_of(
         const control::ServiceList& list, const control::Outlook& outlook) const;
+    /// `list`, with stand-ins where this host uses them.
+    [[nodiscard]] std::shared_ptr<const control::ServiceList> as_shown(
+        const std::shared_ptr<const control::ServiceList>& list,
+        const control::Outlook& outlook) const;
+    [[nodiscard]] control::Choice choose(const control::ServiceList& list,
+                                         const control::Outlook& outlook) const;
+    [[nodiscard]] std::vector<std::string> part_key(const char* purpose) const;
     [[nodiscard]] bool has_tags(const control::ServiceRow& row) const;
     [[nodiscard]] bool is_wanted(const control::ServiceRow& row) const;
     /// Counts the instances of each host, and asks for the distance of new ones.

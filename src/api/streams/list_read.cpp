@@ -30,6 +30,7 @@ public:
     /// Its time is over.
     void advance() override {
         if (can_answer()) return finish();
+        if (services_->lookup().is_settled()) return refuse(control::partial_view());
         refuse({Refusal::Code::unavailable, "the overlay has not started yet",
                 "ask again, or see 'grapevine info'", "overlay"});
     }
@@ -39,6 +40,7 @@ public:
     void pump() override {
         const auto obstacle = services_->lookup().obstacle();
         if (obstacle && !wait_.is_obstacle_answered) return refuse(*obstacle);
+        if (!is_patient() && services_->lookup().is_settled()) return advance();
         if (is_closed_ || !can_answer()) return;
         if (!is_patient() || wait_.is_satisfied(*services_)) finish();
     }
@@ -47,7 +49,8 @@ private:
     [[nodiscard]] bool is_patient() const { return wait_.timeout > Duration::zero(); }
     [[nodiscard]] bool can_answer() const {
         const control::ServiceLookup& lookup = services_->lookup();
-        return lookup.is_settled() || (wait_.is_obstacle_answered && lookup.obstacle());
+        if (wait_.is_obstacle_answered && lookup.obstacle()) return true;
+        return wait_.is_partial_answered ? lookup.is_settled() : lookup.knows(wait_.name);
     }
     void finish() {
         if (std::exchange(is_closed_, true)) return;

@@ -18,10 +18,11 @@ struct ListWait {
     std::function<bool(control::Services&)> is_satisfied{};
     Duration timeout{};                 ///< Then it is answered with what there is.
     bool is_obstacle_answered = false;  ///< It is not refused if the overlay does not run.
+    bool is_partial_answered = false;   ///< Nor if this host has never joined it.
 };
 
 /// Calls `answer` with the services of the overlay that the path names, now or later. Refuses the
-/// call if the lists cannot be trusted: the overlay was left, has failed, or does not start.
+/// call if the lists cannot be trusted: the overlay was left, has failed, does not start, or was never joined.
 void read_lists(Service& service, const CallPointer& call,
                 std::function<void(control::Services&)> answer, ListWait wait = {});
 

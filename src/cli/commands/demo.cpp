@@ -76,7 +76,9 @@ public:
           traffic_(cluster, *demo.rate),
           victim_(std::min<std::size_t>(2, cluster.size() - 1)) {
         for (std::size_t number = 1; number <= kDemoServers; ++number) {
-            servers_.emplace_back(cluster, number % cluster.size(), fmt::format("web-{}", number));
+            // One server is frozen. Two would outnumber the third, and stay in use as its reserve.
+            servers_.emplace_back(cluster, number < cluster.size() ? number : 0,
+                                  fmt::format("web-{}", number));
         }
     }
 

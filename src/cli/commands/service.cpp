@@ -5,6 +5,7 @@
 #include "base/text.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/views/service_view.hpp"
+#include "control/choice/wishes.hpp"
 #include "control/limits.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "runtime/clock.hpp"
@@ -28,6 +29,10 @@ ServiceOptions::ServiceOptions(Command* command)
              "tag:primary,tag:standby."),
       is_external(command, "--external",
                   "It runs at --address; this host is one of those that check it."),
+      fails_open(command, "--fail-open", "If the checks of all instances fail, use it anyway."),
+      when_silent(command, "--when-silent WHAT",
+                  "What readers do while its daemon is silent. Default: ask its port.",
+                  Choices{"ask", "prefer", "keep", "drop"}),
       http(command, "--http PATH", "Check: GET this path answers with 2xx. May be repeated."),
       has_tcp(command, "--tcp", "Check: the port accepts connections."),
       has_grpc(command, "--grpc", "Check: the health service of gRPC says that it is serving."),
@@ -46,9 +51,10 @@ Attempt<json::object> ServiceOptions::body(const std::string& name) const {
     if (!policy->empty()) body["policy"] = *policy;
     if (*is_external) body["external"] = true;
     if (!tags->empty()) body["tags"] = json::array(tags->begin(), tags->end());
-    if (!metadata->empty()) {
-        body["metadata"] = GV_TRY(object_of(*metadata, "write it as --meta path=/api"));
-    }
+    json::object entries = GV_TRY(object_of(*metadata, "write it as --meta path=/api"));
+    if (*fails_open) entries[control::kFailOpenKey] = "true";
+    if (!when_silent->empty()) entries[control::kWhenSilentKey] = *when_silent;
+    if (!entries.empty()) body["metadata"] = std::move(entries);
     const std::int64_t interval_ms = interval.ms();
     const std::int64_t timeout_ms = timeout.ms();
     const json::object rules{{"interval_ms", interval_ms},
@@ -95,6 +101,8 @@ Texts ServiceOptions::arguments() const {
     add("--needs", std::to_string(*needs), "0");
     add("--policy", *policy);
     if (*is_external) words.emplace_back("--external");
+    if (*fails_open) words.emplace_back("--fail-open");
+    add("--when-silent", *when_silent);
     for (const std::string& path : *http) add("--http", path.empty() ? "/" : path);
     if (*has_tcp) words.emplace_back("--tcp");
     if (*has_grpc) words.emplace_back("--grpc");

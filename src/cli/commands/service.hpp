@@ -27,6 +27,8 @@ struct ServiceOptions {
     NumberOption needs;
     TextOption policy;
     Flag is_external;
+    Flag fails_open;
+    TextOption when_silent;
     ListOption http;
     Flag has_tcp;
     Flag has_grpc;

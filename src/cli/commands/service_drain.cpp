@@ -1,7 +1,9 @@
 #include <algorithm>
 #include <atomic>
+#include <condition_variable>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <mutex>
 #include <set>
 #include <thread>
 
@@ -11,6 +13,7 @@
 #include "control/services.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/http/http_client.hpp"
 
 // Taking instances out of the lists, and waiting for their readers.
 namespace grapevine::cli {
@@ -30,6 +33,20 @@ Attempt<json::value> over_a_restart(Instant end, const std::stop_token& stop,
         if (!is_away || stop.stop_requested() || clock.now() >= end) return answer;
         std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }
+}
+
+/// The readers in an answer that have not confirmed, with their reasons.
+std::string unconfirmed_readers(const json::value& answer) {
+    std::vector<std::string> names;
+    for (const json::value& reader : items_at(answer, "readers")) {
+        const std::string state = text_at(reader, "state");
+        if (state != "behind" && state != "refused") continue;
+        const std::string who = text_at(reader, "who");
+        names.push_back(fmt::format("{}{} on {} ({})", text_at(reader, "kind"),
+                                    who.empty() ? "" : " " + who, text_at(reader, "host"),
+                                    text_at(reader, "reason")));
+    }
+    return fmt::format("{}", fmt::join(names, "; "));
 }
 
 }  // namespace
@@ -64,19 +81,11 @@ Attempt<void> check_confirmed(const Attempt<json::value>& tried) {
     if (!tried) return std::unexpected(tried.error());
     const json::value& answer = *tried;
     if (value_at(answer, "is_confirmed") == true) return {};
-    std::vector<std::string> names;
-    for (const json::value& reader : items_at(answer, "readers")) {
-        const std::string state = text_at(reader, "state");
-        if (state != "behind" && state != "refused") continue;
-        const std::string who = text_at(reader, "who");
-        names.push_back(fmt::format("{}{} on {} ({})", text_at(reader, "kind"),
-                                    who.empty() ? "" : " " + who, text_at(reader, "host"),
-                                    text_at(reader, "reason")));
-    }
     return fail(ExitCode::timed_out,
                 fmt::format("not all readers of '{}' have its present list: {}",
-                            text_at(answer, "name"), fmt::join(names, "; ")),
-                "see 'grapevine info' on their hosts, or wait longer with --timeout");
+                            text_at(answer, "name"), unconfirmed_readers(answer)),
+                "see 'grapevine info' on their hosts, or wait longer with --timeout; "
+                "if such a host is off, run 'grapevine forget HOST' here");
 }
 
 namespace {
@@ -248,6 +257,25 @@ private:
         return {};
     }
 
+    /// Names the readers that take longer than a drain usually does.
+    void explain_wait(const std::stop_token& stop) const {
+        constexpr std::chrono::milliseconds kUsual(3000);
+        runtime::interrupt_requests_at(stop);
+        std::mutex mutex;
+        std::unique_lock lock(mutex);
+        std::condition_variable_any().wait_for(lock, stop, kUsual, [] { return false; });
+        for (const Drained& one : drained_) {
+            if (stop.stop_requested()) return;
+            // If this fails, so does the request that decides.
+            const auto answer = await_readers(one.connection, console, one.name, ReaderWait::drain,
+                                              kUsual.count(), stop);
+            if (!answer || value_at(*answer, "is_confirmed") == true) continue;
+            console.err << fmt::format("waiting for {}\n", safe_text(unconfirmed_readers(*answer)))
+                        << std::flush;
+            return;
+        }
+    }
+
     /// Several at once, because each may wait for readers that cannot confirm.
     Attempt<void> await_all(std::int64_t wait_ms) {
         constexpr std::size_t kAtOnce = 16;  // Half of the queries that a daemon has open.
@@ -266,6 +294,9 @@ private:
             }
         };
         {
+            const std::jthread explaining([this](const std::stop_token& stop) {
+                if (!*is_json) explain_wait(stop);
+            });
             std::vector<std::jthread> threads(std::min(drained_.size(), kAtOnce));
             for (std::jthread& thread : threads) thread = std::jthread(work);
         }

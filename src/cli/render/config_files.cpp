@@ -123,6 +123,14 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
     if (!hosts) from.refuse("hosts", hosts.error());
     if (hosts) read.hosts = *hosts;
     if (from.flag("choose")) read.choice = read_choice(from, read);
+    if (from.flag("fail_open")) {
+        if (read.choice) {
+            read.choice->fails_open = true;
+        } else {
+            from.refuse("fail_open", "works only for instances that the daemon chooses",
+                        "add choose = true");
+        }
+    }
     read.records = from.texts("records");
     read.numbers = from.name("numbers");
     static constexpr std::string_view kGroupings[] = {"service"};

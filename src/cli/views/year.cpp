@@ -58,25 +58,23 @@ json::object year_json(const sim::year::Verdict& verdict, std::uint64_t seed) {
                          {"episode", finding.episode},
                          {"story", json::array(finding.story.begin(), finding.story.end())}};
     }
-    return json::object{{"scenario", "year"},
-                        {"seed", seed},
-                        {"ok", verdict.is_ok()},
-                        {"trace_hash", fmt::format("{:016x}", verdict.trace_hash)},
-                        {"scores", std::move(scores)},
-                        {"acknowledged", verdict.acknowledged},
-                        {"requests", verdict.requests},
-                        {"unanswered", verdict.unanswered},
-                        {"pages", verdict.pages},
-                        {"costs", std::move(costs)},
-                        {"episodes", std::move(episodes)},
-                        {"first", std::move(first)}};
+    return json::object{
+        {"scenario", "year"},           {"seed", seed},
+        {"ok", verdict.is_ok()},        {"trace_hash", fmt::format("{:016x}", verdict.trace_hash)},
+        {"scores", std::move(scores)},  {"acknowledged", verdict.acknowledged},
+        {"requests", verdict.requests}, {"unanswered", verdict.unanswered},
+        {"untold", verdict.untold},     {"pages", verdict.pages},
+        {"costs", std::move(costs)},    {"episodes", std::move(episodes)},
+        {"first", std::move(first)}};
 }
 
 std::string year_page(const sim::year::Verdict& verdict, std::uint64_t seed, const Paint& paint) {
     std::string page = paint(Style::strong, fmt::format("year, seed {}", seed)) + "\n" +
                        scores_table(verdict, paint);
-    page += fmt::format("{} more requests failed because their own daemon gave no answer.\n\n",
-                        verdict.unanswered);
+    page += fmt::format(
+        "{} more requests failed because their own daemon gave no answer,\n"
+        "and {} at an instance that broke in such a time.\n\n",
+        verdict.unanswered, verdict.untold);
     Table costs({{"COST OF A HOST"}, {"AFTER A WEEK", kRight}, {"AFTER A YEAR", kRight}});
     for (const sim::year::Growth& cost : verdict.growth)
         costs.add({std::string(cost.name), std::to_string(cost.young), std::to_string(cost.old)});

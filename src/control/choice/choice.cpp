@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "control/choice/wishes.hpp"
+
 namespace grapevine::control {
 namespace {
 
@@ -46,18 +48,21 @@ bool Outlook::is_in_tier(const ServiceInstance& instance, const Policy::Tier& ti
     return zone_of(instance.labels, zone_label) == tier.name;
 }
 
-Choice::Choice(const Outlook& outlook, const Policy& policy, std::vector<const ServiceRow*> rows)
+Choice::Choice(const Outlook& outlook, const Policy& policy, std::vector<const ServiceRow*> rows,
+               FailOpen fail_open)
     : outlook_(outlook), rows_(std::move(rows)) {
     make_tiers(policy);
     for (const ServiceRow* row : rows_) {
-        const ServiceInstance& instance = row->instance;
-        const std::size_t place = tier_of_row_.emplace_back(tier_of(instance));
-        const Pick pick = picks_.emplace_back(condition_of(instance));
-        if (place == tiers_.size()) continue;
-        Tier& tier = tiers_[place];
-        tier.expected += is_expected(outlook, instance) ? 1 : 0;
-        tier.available += instance.is_available ? 1 : 0;
-        tier.steady += pick == Pick::preferred ? 1 : 0;
+        tier_of_row_.push_back(tier_of(row->instance));
+        picks_.push_back(condition_of(row->instance));
+    }
+    if (!outlook.opinions.empty()) call_up_reserve(policy);
+    for (std::size_t row = 0; row < rows_.size(); ++row) {
+        if (tier_of_row_[row] == tiers_.size()) continue;
+        Tier& tier = tiers_[tier_of_row_[row]];
+        const bool is_steady = picks_[row] == Pick::preferred;
+        tier.expected += is_steady || is_expected(outlook, rows_[row]->instance) ? 1 : 0;
+        tier.steady += is_steady ? 1 : 0;
     }
     while (first_ < tiers_.size() && tiers_[first_].expected == 0) ++first_;
     const std::size_t open = count_open_tiers();
@@ -76,7 +81,7 @@ Choice::Choice(const Outlook& outlook, const Policy& policy, std::vector<const S
             pick = place == first_ ? Pick::preferred : Pick::failover;
         }
     }
-    fall_back();
+    fall_back(fail_open);
 }
 
 void Choice::make_tiers(const Policy& policy) {
@@ -105,8 +110,42 @@ std::size_t Choice::tier_of(const ServiceInstance& instance) const {
     return static_cast<std::size_t>(found - tiers_.begin());
 }
 
+std::optional<Opinion> Choice::opinion_of(const ServiceInstance& instance) const {
+    if (outlook_.opinions.empty()) return std::nullopt;
+    const auto found = outlook_.opinions.find(key_of(instance));
+    return found == outlook_.opinions.end() ? std::nullopt : std::optional(found->second);
+}
+
+void Choice::call_up_reserve(const Policy& policy) {
+    std::size_t usable = 0;
+    std::size_t first_usable = tiers_.size();
+    std::vector<std::size_t> reserve;
+    std::vector<std::size_t> queued;
+    for (std::size_t row = 0; row < rows_.size(); ++row) {
+        if (tier_of_row_[row] == tiers_.size()) continue;
+        if (picks_[row] == Pick::preferred || picks_[row] == Pick::recovering) {
+            ++usable;
+            first_usable = std::min(first_usable, tier_of_row_[row]);
+        }
+        const auto opinion = opinion_of(rows_[row]->instance);
+        if (opinion == Opinion::accepts) reserve.push_back(row);
+        if (opinion == Opinion::queued) queued.push_back(row);
+    }
+    if (reserve.size() <= usable) return;
+    // The few that were asked first must not get the load of all.
+    if (usable == 0) reserve.insert(reserve.end(), queued.begin(), queued.end());
+    for (const std::size_t row : reserve) {
+        const bool has_standby =
+            policy.kind == Policy::Kind::order && usable > 0 && tier_of_row_[row] < first_usable;
+        if (!has_standby) picks_[row] = Pick::preferred;
+    }
+}
+
 Pick Choice::condition_of(const ServiceInstance& instance) const {
+    const auto opinion = opinion_of(instance);
+    if (opinion == Opinion::vouched) return Pick::preferred;
     if (!instance.is_available) return Pick::unavailable;
+    if (opinion >= Opinion::refuses) return Pick::in_doubt;
     // The host of an external instance only checks it.
     if (!instance.is_external && outlook_.doubts.contains(instance.host_id)) return Pick::in_doubt;
     const bool is_recovering =
@@ -127,20 +166,41 @@ std::size_t Choice::count_open_tiers() const {
     return open;
 }
 
-void Choice::fall_back() {
+void Choice::fall_back(FailOpen fail_open) {
     if (std::ranges::any_of(picks_, is_used)) return;
-    const auto best =
-        std::ranges::find_if(tiers_, [](const Tier& tier) { return tier.available > 0; });
+    enum class Hope : std::uint8_t { may_work, fails_open, port_fails, none };
+    const auto hope_of = [&](const ServiceRow& row) {
+        const auto opinion = opinion_of(row.instance);
+        if (row.instance.is_available)
+            return opinion >= Opinion::refuses ? Hope::port_fails : Hope::may_work;
+        if (opinion && opinion < Opinion::refuses) return Hope::may_work;
+        const bool fails_open =
+            row.fallback == Fallback::failing_checks &&
+            (fail_open == FailOpen::always || wishes_of(row.instance.metadata).fails_open);
+        return fails_open ? Hope::fails_open : Hope::none;
+    };
+    std::map<std::pair<Hope, std::size_t>, std::vector<std::size_t>> by_rank;
     for (std::size_t row = 0; row < rows_.size(); ++row) {
-        const bool is_best = tier_of_row_[row] == static_cast<std::size_t>(best - tiers_.begin());
-        if (picks_[row] == Pick::in_doubt && is_best) picks_[row] = Pick::last_resort;
+        const Hope hope = tier_of_row_[row] == tiers_.size() ? Hope::none : hope_of(*rows_[row]);
+        if (hope != Hope::none) by_rank[{hope, tier_of_row_[row]}].push_back(row);
     }
+    if (by_rank.empty()) return;
+    for (const std::size_t row : by_rank.begin()->second) picks_[row] = Pick::last_resort;
+}
+
+bool Choice::is_reserve(std::size_t row) const {
+    return picks_.at(row) < Pick::last_resort && !rows_[row]->instance.is_available;
+}
+
+const ServiceRow* Choice::shown(std::size_t row) const {
+    const ServiceRow* const stand_in = rows_.at(row)->stand_in.get();
+    return stand_in != nullptr && is_used(picks_[row]) ? stand_in : rows_[row];
 }
 
 std::vector<const ServiceRow*> Choice::used() const {
     std::vector<const ServiceRow*> chosen;
     for (std::size_t row = 0; row < rows_.size(); ++row) {
-        if (is_used(picks_[row])) chosen.push_back(rows_[row]);
+        if (is_used(picks_[row])) chosen.push_back(shown(row));
     }
     return chosen;
 }
@@ -153,12 +213,25 @@ std::string Choice::shortage() const {
                        first.expected);
 }
 
+std::string Choice::doubt_about(const ServiceRow& row) const {
+    const auto opinion = opinion_of(row.instance);
+    if (opinion == Opinion::refuses) return "its port refuses connections";
+    if (opinion == Opinion::silent) return "its port does not answer";
+    if (row.fallback == Fallback::failing_checks) return "its checks fail";
+    if (row.fallback == Fallback::silent_daemon) return "its daemon is silent";
+    return outlook_.doubts.at(row.instance.host_id) == Doubt::silent
+               ? "its host does not answer this host"
+               : "its host is suspected";
+}
+
 std::string Choice::reason(std::size_t row) const {
-    const auto doubt = [&]() -> std::string {
-        return outlook_.doubts.at(rows_[row]->instance.host_id) == Doubt::silent
-                   ? "its host does not answer this host"
-                   : "its host is suspected";
-    };
+    const auto doubt = [&] { return doubt_about(*rows_[row]); };
+    const auto opinion = opinion_of(rows_.at(row)->instance);
+    if (is_reserve(row)) {
+        return opinion == Opinion::queued
+                   ? "its daemon is silent, and its port is not asked yet"
+                   : "its daemon is silent, but its port accepts connections";
+    }
     switch (picks_.at(row)) {
         case Pick::preferred:
             return has_preference_ ? name_of(tiers_[first_].rule) + " comes first" : "";
@@ -176,6 +249,8 @@ std::string Choice::reason(std::size_t row) const {
         case Pick::no_tier:
             return "the policy leaves it out";
         case Pick::unavailable:
+            if (opinion == Opinion::accepts) return "it is in reserve, and enough others work";
+            if (opinion >= Opinion::refuses) return doubt();
             break;
     }
     return {};

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -18,6 +19,16 @@ namespace grapevine::control {
 /// Why this host expects requests to another host to fail.
 enum class Doubt : std::uint8_t { silent, suspected };
 
+/// What this host has found out from an instance whose daemon is silent (service::SecondOpinions).
+enum class Opinion : std::uint8_t {
+    vouched,  ///< Its port accepts, and it counts as available.
+    accepts,
+    queued,   ///< Too many others are asked before it.
+    unknown,  ///< There is no answer that counts yet, or it cannot be asked.
+    refuses,
+    silent,
+};
+
 /// What this host knows about the instances of one service, beside their list.
 struct Outlook {
     using Key = std::pair<std::string, std::string>;  ///< The ids of a host and of its instance.
@@ -33,6 +44,7 @@ struct Outlook {
     std::set<Key> retired{};
     /// An external instance is in each zone from which it is checked.
     std::map<Key, std::set<std::string>> external_zones{};
+    std::map<Key, Opinion> opinions{};
     friend bool operator==(const Outlook&, const Outlook&) = default;
 
     [[nodiscard]] bool is_in_tier(const ServiceInstance& instance, const Policy::Tier& tier) const;
@@ -45,7 +57,7 @@ struct Outlook {
 enum class Pick : std::uint8_t {
     preferred,
     failover,     ///< The tiers before its own have too few.
-    last_resort,  ///< It is in doubt, and nothing else is left.
+    last_resort,  ///< It is in doubt or not available, and nothing else is left.
     in_doubt,
     recovering,
     later,  ///< The tiers before its own have enough.
@@ -62,15 +74,28 @@ enum class Pick : std::uint8_t {
 /// should have several, so that one survivor does not get the load of all. Instances that are
 /// drained, starting or retired are not missed.
 ///
-/// Instances in doubt are used only if there is nothing else, so doubt never empties a list.
+/// The *reserve* are instances whose daemon is silent and whose port accepts. They count as
+/// available if they outnumber the others. So one silent host among several is dropped, which
+/// matters because the kernel of a frozen machine still accepts connections.
+///
+/// If nothing is left, it uses instances in doubt or without an opinion, or else those that fail
+/// open. So doubt never empties a list.
 class Choice {
 public:
+    enum class FailOpen : std::uint8_t { as_registered, always };
+
     /// `rows`: those that the reader would accept, also the unavailable ones. They and `outlook`
     /// outlive it.
-    Choice(const Outlook& outlook, const Policy& policy, std::vector<const ServiceRow*> rows);
+    Choice(const Outlook& outlook, const Policy& policy, std::vector<const ServiceRow*> rows,
+           FailOpen fail_open = FailOpen::as_registered);
 
     [[nodiscard]] const std::vector<const ServiceRow*>& rows() const { return rows_; }
     [[nodiscard]] Pick pick(std::size_t row) const { return picks_.at(row); }
+    /// It is used, because its port accepts.
+    [[nodiscard]] bool is_reserve(std::size_t row) const;
+    /// The row, or its stand-in if it is used and not available.
+    [[nodiscard]] const ServiceRow* shown(std::size_t row) const;
+    /// As they are shown.
     [[nodiscard]] std::vector<const ServiceRow*> used() const;
     /// For people. Empty if there is nothing to say.
     [[nodiscard]] std::string reason(std::size_t row) const;
@@ -82,14 +107,16 @@ private:
         Policy::Tier rule;
         std::size_t expected = 0;
         std::size_t steady = 0;
-        std::size_t available = 0;
     };
 
     void make_tiers(const Policy& policy);
     [[nodiscard]] std::size_t tier_of(const ServiceInstance& instance) const;
     [[nodiscard]] Pick condition_of(const ServiceInstance& instance) const;
     [[nodiscard]] std::size_t count_open_tiers() const;
-    void fall_back();
+    [[nodiscard]] std::optional<Opinion> opinion_of(const ServiceInstance& instance) const;
+    void call_up_reserve(const Policy& policy);
+    void fall_back(FailOpen fail_open);
+    [[nodiscard]] std::string doubt_about(const ServiceRow& row) const;
     [[nodiscard]] std::string shortage() const;
 
     const Outlook& outlook_;

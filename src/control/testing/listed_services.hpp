@@ -50,6 +50,8 @@ public:
     }
 
     bool is_settled() const override { return has_settled; }
+    bool is_partial() const override { return false; }
+    bool knows(const std::string&) const override { return has_settled; }
     std::optional<Refusal> obstacle() const override { return stopped_by; }
     ServiceIndexes indexes() const override { return present; }
     std::uint64_t index_of(const std::string& name) const override {

@@ -363,7 +363,8 @@ void OverlayLauncher::tell_services(const HostedOverlay& entry) const {
                           .zone_label = entry.spec.zone_label.value_or(""),
                           .policy = policy.value_or(control::Policy()),
                           .clock_correction_ms = entry.clock_correction_ms,
-                          .conditions = host_.conditions.list()});
+                          .conditions = host_.conditions.list(),
+                          .reserve_time = std::chrono::seconds(host_.config.reserve_time_seconds)});
 }
 
 void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal) const {

@@ -89,6 +89,9 @@ public:
     /// See overlay/services.hpp.
     virtual Outcome<void> write_services(const service::EntryWrites& entries);
     virtual Outcome<service::EntryPage> read_services(const std::string& after);
+    virtual service::AnsweredAddresses try_addresses(const std::vector<MemberId>& /*hosts*/) {
+        return {};
+    }
     virtual void watch_paths(const std::vector<MemberId>& /*hosts*/) {}
     /// What an application answered to a query that was given to the sink.
     virtual void answer_query(MemberId to, std::uint64_t number, client::QueryDesk::Verdict verdict,

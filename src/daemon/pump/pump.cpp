@@ -68,6 +68,7 @@ Outcome<std::unique_ptr<Pump>> Pump::open(runtime::Loop& loop, runtime::Resolver
                               pump->overlay_->written();
                               pump->settle();
                           });
+    if (start.image.has_identity) pump->writes_->let_first_writes_fail();
     pump->starting_ = Starting{bind, std::exchange(start.state.cells, {}), 0, std::move(clients)};
     pump->overlay_ = std::make_unique<overlay::Overlay>(std::move(settings), std::move(start),
                                                         std::make_shared<overlay::RecordCache>());
@@ -88,7 +89,11 @@ void Pump::start(LongTasks::Done done) {
         },
         [this, done = std::move(done)](const Outcome<void>& begun) mutable {
             if (!begun) return done(begun);
-            when_written(std::move(done));
+            // A failure then shows as the condition disk_failing.
+            when_written([may_fail = writes_->may_first_writes_fail(),
+                          done = std::move(done)](const Outcome<void>& written) mutable {
+                done(may_fail ? Outcome<void>() : written);
+            });
         });
 }
 
@@ -281,6 +286,16 @@ void Pump::pass_news() {
     parts_->events.reuse(news_);
     news_.clear();
     if (news_.capacity() > kKeptItemsMax) news_.shrink_to_fit();
+}
+
+Outcome<service::EntryPage> Pump::read_services(const std::string& after) {
+    return overlay::read_services(*overlay_, loop_.now(), bound(), after);
+}
+
+service::AnsweredAddresses Pump::try_addresses(const std::vector<MemberId>& hosts) {
+    auto answered = overlay::try_addresses(*overlay_, loop_.now(), hosts);
+    drain();
+    return answered;
 }
 
 void Pump::watch_paths(const std::vector<MemberId>& hosts) {

@@ -92,9 +92,8 @@ public:
     Outcome<void> write_services(const service::EntryWrites& entries) override {
         return parts_->map.write_services(entries);
     }
-    Outcome<service::EntryPage> read_services(const std::string& after) override {
-        return parts_->map.read_services(after);
-    }
+    Outcome<service::EntryPage> read_services(const std::string& after) override;
+    service::AnsweredAddresses try_addresses(const std::vector<MemberId>& hosts) override;
     void watch_paths(const std::vector<MemberId>& hosts) override;
 
 private:

@@ -88,7 +88,7 @@ void Writes::write_batch(storage::Batch batch, const std::shared_ptr<Wanted>& wa
                  if (wanted) end(wanted, written);
                  if (!is_flushed || --flushing_ > 0) return;
                  // The last of the first writes, all of which must succeed.
-                 if (!has_begun_ && !failure_) has_begun_ = true;
+                 if (!failure_ || may_first_fail_) has_begun_ = true;
                  release();
              }));
 }
@@ -156,6 +156,7 @@ void Writes::map_written(const Wanting& wanting, const Outcome<void>& written) {
     }
     free_in_turns(loop_, tried);
     for (const auto& wanted : wanting) end(wanted, written);
+    if (written && has_refused_) write_batch({{}, storage::Durability::flush}, nullptr);
     if (written) return write_map_when_due();
     map_timer_.arm(loop_.now() + kRetryPause);
 }
@@ -218,6 +219,7 @@ void Writes::give_up() {
     if (!failure_) runtime::log::error("store", "{}: {}", overlay_, describe(disk_is_silent()));
     failure_ = disk_is_silent();
     refuse_waiting(disk_is_silent());
+    has_begun_ = has_begun_ || may_first_fail_;
     if (has_begun_) release();
 }
 

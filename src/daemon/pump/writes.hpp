@@ -23,7 +23,7 @@ namespace grapevine::daemon {
 ///
 /// A disk that does not answer within kPatience counts as one that failed: answers are refused, and
 /// datagrams go. The overlay then continues without it, until it answers. But before its first
-/// writes are on the disk an overlay sends nothing at all.
+/// writes are on the disk an overlay sends nothing at all, unless `let_first_writes_fail`.
 ///
 /// What the disk has refused is written again with the next write. A change that changes nothing
 /// is answered when all earlier writes are on the disk, because one of them has made it.
@@ -54,6 +54,10 @@ public:
     Writes(const Writes&) = delete;
     Writes& operator=(const Writes&) = delete;
 
+    /// For a member whose identity is on the disk. Only its new incarnation is missing there then,
+    /// and the protocol repairs that as it does for a state folder from a backup.
+    void let_first_writes_fail() { may_first_fail_ = true; }
+    [[nodiscard]] bool may_first_writes_fail() const { return may_first_fail_; }
     void write(const storage::Batch& batch);
     /// Writes the collected changes of the map now, or after the write that is under way.
     void write_map();
@@ -109,8 +113,9 @@ private:
     Duration patience_max_;
     std::size_t open_ = 0;      ///< Writes under way.
     std::size_t flushing_ = 0;  ///< Of these, flushed ones.
-    bool has_begun_ = false;    ///< The first writes are on the disk.
-    bool is_late_ = false;      ///< The disk does not answer.
+    bool may_first_fail_ = false;
+    bool has_begun_ = false;  ///< The first writes are on the disk.
+    bool is_late_ = false;    ///< The disk does not answer.
     std::optional<Refusal> failure_;
     std::vector<Task> held_;
     std::uint64_t dropped_ = 0;

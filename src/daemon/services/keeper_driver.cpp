@@ -13,6 +13,7 @@
 #include "runtime/clock.hpp"
 #include "runtime/http/http_client.hpp"
 #include "runtime/log.hpp"
+#include "runtime/net/server_owner.hpp"
 #include "runtime/os_random.hpp"
 #include "runtime/process/process_watch.hpp"
 
@@ -77,6 +78,24 @@ public:
         host_.prober.run(instance.spec.checks[check], target, std::move(done));
         return true;
     }
+    bool connect(const service::PortProbes::Connect& to,
+                 std::function<void(service::PortAnswer)> done) override {
+        if (!host_.prober.start()) return false;
+        const control::ServiceCheck check{
+            .type = control::CheckType::tcp,
+            .timeout_ms = service::PortProbes::kTimeout / std::chrono::milliseconds(1)};
+        host_.prober.run(check, {to.address, to.port, overlay_, std::nullopt},
+                         [done = std::move(done)](const Prober::Result& result) {
+                             using enum service::PortAnswer;
+                             if (is_available(result.status)) return done(accepts);
+                             done(result.is_port_closed ? refuses : silent);
+                         });
+        return true;
+    }
+    [[nodiscard]] bool is_listening(const std::string& address, std::uint64_t port) const override {
+        const auto endpoint = Endpoint::parse(join_port(address, port));
+        return endpoint && runtime::is_listening(*endpoint);
+    }
     [[nodiscard]] service::Process identify_process(std::int64_t pid) const override {
         const runtime::ProcessIdentity process = runtime::identify_process(pid);
         return {.pid = process.pid, .started = process.started, .boot = process.boot};
@@ -125,6 +144,16 @@ public:
     }
     void watch_paths(std::vector<MemberId> hosts) override {
         tell([hosts = std::move(hosts)](OverlayPump& pump) { pump.watch_paths(hosts); });
+    }
+    void try_addresses(std::vector<MemberId> hosts,
+                       Reply<service::AnsweredAddresses> done) override {
+        host_.control.on(
+            overlay_,
+            [hosts = std::move(hosts)](
+                control::Overlay& overlay) -> Outcome<service::AnsweredAddresses> {
+                return as_pump(overlay).try_addresses(hosts);
+            },
+            std::move(done));
     }
     [[nodiscard]] Handle ask_hosts(Question question) override {
         return host_.control.query(

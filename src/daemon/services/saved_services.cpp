@@ -103,6 +103,7 @@ Outcome<service::StoredServices> load_services(StoreGate& store,
     buckets.instances = GV_TRY(store.list(layout.instances_bucket()));
     buckets.hosts = GV_TRY(store.list(layout.hosts_bucket()));
     buckets.drain = GV_TRY(store.list(layout.drain_bucket()));
+    buckets.readers = GV_TRY(store.list(layout.readers_bucket()));
     std::vector<std::string> damaged;
     for (const storage::Entry& entry : GV_TRY(store.list(layout.old_bucket()))) {
         if (auto instance = parse_old_service(entry, layout.base().boot)) {
@@ -118,8 +119,9 @@ Outcome<service::StoredServices> load_services(StoreGate& store,
 
 Outcome<void> erase_services(StoreGate& store, const std::string& overlay) {
     const service::ServiceStore layout(overlay, {});
-    for (const std::string& bucket : {layout.drain_bucket(), layout.old_bucket(),
-                                      layout.hosts_bucket(), layout.instances_bucket()}) {
+    for (const std::string& bucket :
+         {layout.readers_bucket(), layout.drain_bucket(), layout.old_bucket(),
+          layout.hosts_bucket(), layout.instances_bucket()}) {
         GV_TRY_VOID(store.erase(bucket));
     }
     return {};

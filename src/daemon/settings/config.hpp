@@ -103,6 +103,7 @@ struct Config {
     std::int64_t start_patience_seconds = 0;
     std::string on_clone;  ///< new-identity, stop
     std::int64_t reader_delay_seconds = 0;
+    std::int64_t reserve_time_seconds = 0;
     std::vector<std::string> check_networks;
     std::uint32_t workers = 1;
     HttpConfig http;

@@ -104,6 +104,10 @@ const OwnKey kDaemonKeys[] = {
         "DNS, pollers and event streams on this host, and older daemons. Give the longest time for "
         "which one of them keeps an answer, in whole seconds. It is at least dns.ttl.",
         {.default_text = "2s", .change = kAtReload}),
+    own("reserve_time", at<&Config::reserve_time_seconds>, KeyType::duration, {0, 86'400 * kSecond},
+        "How long this host may use an instance after its daemon fell silent, in whole seconds. "
+        "With 0s it never connects to such instances, and drops them with their host.",
+        {.default_text = "24h", .change = kAtReload}),
     own("check_networks", at<&Config::check_networks>, KeyType::list, {0, kCheckNetworksMax},
         "Networks in which applications without the scope admin may have addresses checked, such "
         "as "

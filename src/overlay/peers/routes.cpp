@@ -105,6 +105,25 @@ void Overlay::win_race(Peer& peer, SlidingQueue<Unanswered>::iterator hello) {
     }
 }
 
+std::vector<Endpoint> Overlay::try_addresses(Instant now, MemberId member) {
+    const protocol::Member* const known = node_.membership().find(member);
+    if (known == nullptr || known->record->addresses.empty()) return {};
+    const Endpoint first = known->record->addresses.front();
+    std::vector<Endpoint> rivals = known->record->addresses;
+    std::erase_if(rivals, [&](const Endpoint& each) {
+        return each.is_v4() != first.is_v4() || needs_scope(each);
+    });
+    if (rivals.size() < 2) return {first};
+    Peer& peer = *route(member);
+    if (peer.endpoint == first && peer.is_confirmed && !peer.is_guess) return {first};
+    for (const Endpoint& address : rivals) {
+        if (contains(settings_.addresses, address)) continue;
+        say_hello(now, address, member);
+        unanswered_.back().is_trial = true;
+    }
+    return std::exchange(peer.answered_at, {});
+}
+
 void Overlay::unreachable(Instant now, const Endpoint& to, Obstacle obstacle) {
     seeds_.note(now, to, obstacle);
     if (!is_remote(obstacle)) return;

@@ -51,6 +51,7 @@ struct Peer {
     bool is_guess = false;    ///< It has other addresses, and has not answered at `endpoint`.
     bool awaits_ack = false;  ///< Our last ping has no answer yet.
     Instant raced_at = kNever;
+    std::vector<Endpoint> answered_at;  ///< See Overlay::try_addresses.
     Boot record_boot;   ///< Of the record last seen, to notice a restart that we hear of by gossip.
     Boot earlier_boot;  ///< Of the life before that. Only a twin brings it back.
     /// It has answered in this life, so it knows us. Until then our datagrams may get a challenge,

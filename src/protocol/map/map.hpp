@@ -25,6 +25,7 @@
 #include "protocol/map/clock.hpp"
 #include "protocol/map/dormant.hpp"
 #include "protocol/map/floor.hpp"
+#include "protocol/map/repair_watch.hpp"
 #include "protocol/map/reported_cells.hpp"
 #include "protocol/map/room.hpp"
 #include "protocol/ranges/range_sync.hpp"
@@ -302,6 +303,10 @@ public:
     [[nodiscard]] std::optional<Stamp> wipe_ahead() const;
     /// Whether we have held the same as another member since our start.
     [[nodiscard]] bool has_synced() const { return has_synced_; }
+    /// Whether we have got what another member had, since our start. A map that changes all the
+    /// time, or that refuses some cells, may never be equal to another one.
+    [[nodiscard]] bool has_caught_up() const { return has_synced_ || has_caught_up_; }
+    [[nodiscard]] const RepairWatch& repairs() const { return repairs_; }
     /// Cells change that no `Changed` lists; a `Reloaded` may follow.
     [[nodiscard]] bool is_reloading() const { return copying_from_ != kNobody || sweep_at_; }
 
@@ -335,6 +340,7 @@ private:
         int attempts = 0;
         bool is_heard = false;
         std::size_t unasked = 0;  ///< Cells that we sent without a request.
+        std::optional<std::uint64_t> first_need{};
     };
     /// Comparisons in a row that left out ranges, because the other was behind.
     struct Wait {
@@ -406,6 +412,7 @@ private:
     wire::StateHello hello(const FloorView* asker) const;
     /// Takes over the other's salt and floor if needed. True if its cells may be compared to ours.
     bool agree(MemberId from, const wire::StateHello& theirs);
+    void note_progress(bool is_complete);
     void note_left_out(std::uint64_t count);
     [[nodiscard]] wire::StatePosition start_of_newest(std::uint64_t bytes_max) const;
     bool want_newest(MemberId from, std::uint64_t lacking);
@@ -478,6 +485,9 @@ private:
     std::optional<Horizon> stored_horizon_;
     Instant mixed_until_{};  ///< A release up to 0.3.0 has said hello shortly before this.
     bool has_synced_ = false;
+    bool has_caught_up_ = false;
+    std::uint64_t complete_exchanges_ = 0;
+    RepairWatch repairs_;
     Instant upkeep_at_{};  ///< When the floor is checked next.
 
     std::vector<Bytes> untold_;  ///< Our writes of this input, not sent yet.

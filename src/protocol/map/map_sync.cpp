@@ -50,6 +50,16 @@ constexpr Duration kStepPause = std::chrono::microseconds(250);
 constexpr std::uint64_t kStoreSyncedMs = 3'600'000;
 /// After a hello of an earlier release, cells may come from it for this long: the time of a copy.
 constexpr Duration kMixedLife = std::chrono::minutes(1);
+/// So many comparisons bring all that a newcomer can get.
+constexpr std::uint64_t kCatchUpExchanges = 20;
+
+std::optional<std::uint64_t> first_id_of(const wire::StateWant& want) {
+    for (const wire::StateRange& range : want.ranges) {
+        const auto* const ids = std::get_if<wire::StateRange::Ids>(&range.content);
+        if (ids != nullptr && !ids->empty()) return ids->front();
+    }
+    return std::nullopt;
+}
 
 }  // namespace
 
@@ -72,6 +82,7 @@ void SharedMap::compare(Moment moment, MemberId peer, std::uint64_t summary) {
     observe(moment);
     if (summary == this->summary()) {
         refused_.erase(peer);
+        repairs_.agreed(peer);
         has_synced_ = true;
         const Stamp now = stamp_at(moment.unix_ms);
         floor_.note_synced(now);
@@ -120,6 +131,7 @@ void SharedMap::begin(MemberId peer) {
 void SharedMap::step() {
     const MemberId peer = exchange_->peer;
     for (wire::StateWant& want : exchange_->ranges.take_needs(kBudget)) {
+        if (!exchange_->first_need) exchange_->first_need = first_id_of(want);
         outbox_.push(Send{peer, std::move(want)});
     }
     std::vector<CellMap::Handle> lacking;
@@ -146,7 +158,19 @@ void SharedMap::step() {
     exchange_->quiet_at = moment_.now + kPatience;
 }
 
+void SharedMap::note_progress(bool is_complete) {
+    const Exchange& ended = *exchange_;
+    if (ended.first_need || ended.attempts > kAttempts) {
+        repairs_.attempted(moment_.now, ended.peer, ended.first_need);
+    } else if (is_complete) {
+        repairs_.agreed(ended.peer);
+    }
+    if (!is_complete || !ended.is_heard || repairs_.awaited()) return;
+    if (!ended.first_need || ++complete_exchanges_ >= kCatchUpExchanges) has_caught_up_ = true;
+}
+
 void SharedMap::finish_exchange(bool is_complete) {
+    note_progress(is_complete);
     const bool has_needs = exchange_->ranges.need_count() > 0;
     const std::uint64_t left_out = exchange_->ranges.left_out_count();
     if (left_out > 0 && !has_needs && copying_from_ == kNobody) note_left_out(left_out);
@@ -275,7 +299,11 @@ void SharedMap::handle(Moment moment, MemberId from, const wire::StateCells& cel
     observe(moment);
     sender_ = from;
     // Take cells also from a member with which we no longer compare: they can still be new.
-    for (const Bytes& bytes : cells.cells) (void)take(bytes, Source::told);
+    for (const Bytes& bytes : cells.cells) {
+        if (const auto id = repairs_.awaited(); id && hash_(salt_, bytes).low == *id)
+            repairs_.arrived();
+        (void)take(bytes, Source::told);
+    }
     for (const wire::StatePosition& place : cells.large) {
         if (fetching_ == kStateFetchesMax) break;
         ++fetching_;
@@ -302,6 +330,7 @@ void SharedMap::fetched(Moment moment, std::optional<ByteView> answer) {
     const MemberId peer = fetching_ == 0 ? std::exchange(more_large_at_, kNobody) : kNobody;
     // Empty: the cell has changed there since. The next comparison finds the new one.
     if (!answer || answer->empty()) return;
+    repairs_.arrived();
     const std::uint64_t taken = counters_.taken;
     (void)take(*answer, Source::told);
     // A comparison brings only a few large cells. One for each ping would take minutes.

@@ -18,6 +18,7 @@ Request request_for(const Choice& choice, std::int64_t index) {
         .method = "GET", .path = "/services", .name = choice.service, .wait = kChoiceWait};
     for (const std::string& tag : choice.tags) request.query.emplace_back("tag", tag);
     for (const std::string& label : choice.labels) request.query.emplace_back("label", label);
+    if (choice.fails_open) request.query.emplace_back("fail_open", "1");
     if (index == 0) return request;
     request.query.emplace_back("after", std::to_string(index));
     request.query.emplace_back("wait_ms", std::to_string(kChoiceWait.count()));

@@ -10,8 +10,6 @@ Callers::Callers(Fleet& fleet, Scorecard& card) : fleet_(fleet), card_(card) {
     for (const HostIndex host : kHosts) {
         for (const Service service : kServices) pairs_.push_back({host, service});
     }
-    for (HostIndex host = 0; host < fleet.world().size(); ++host)
-        by_address_[ip_to_string(Network::endpoint_of(host))] = host;
 }
 
 void Callers::step() {
@@ -21,6 +19,9 @@ void Callers::step() {
             continue;
         }
         const bool is_answered = look_up(pair);
+        const Moment now = fleet_.world().now();
+        if (!is_answered) pair.away_at = now;
+        if (now > pair.away_at + kFaultAllowance) pair.informed_at = now;
         const std::uint64_t sent = is_answered ? 2 : pair.list ? 1 : 0;
         card_.verdict.requests += 2;
         card_.verdict.unanswered += 2 - sent;
@@ -35,7 +36,7 @@ void Callers::step() {
 
 bool Callers::look_up(Pair& pair) {
     control::Services* const services = fleet_.api(pair.host);
-    if (services == nullptr || !services->lookup().is_settled()) return false;
+    if (services == nullptr || !services->lookup().knows(name_of(pair.service))) return false;
     Host& host = fleet_.host(pair.host);
     const std::string name = name_of(pair.service);
     if (std::exchange(pair.daemon_start, host.daemon_starts) != host.daemon_starts)
@@ -43,7 +44,7 @@ bool Callers::look_up(Pair& pair) {
             services->readers().attach({.who = "caller", .names = {name}}, [](const auto&) {});
     pair.list.emplace();
     for (const control::ServiceInstance& instance : host.daemon->choose(name)) {
-        const HostIndex server = pair.list->emplace_back(by_address_.at(instance.address));
+        const HostIndex server = pair.list->emplace_back(fleet_.host_at(instance.address));
         const Program* const program = fleet_.program(server, pair.service);
         if (program != nullptr) listed_at_.try_emplace(program->pid, fleet_.world().now());
     }
@@ -64,6 +65,11 @@ void Callers::send(Pair& pair, std::uint64_t count) {
     if (server != kNoHost && is_excused(pair, server)) return;
     const auto other = alternative(pair);
     if (!other) return;
+    // Nobody can tell this caller, and a fixed list would fail too. A drain has no such excuse.
+    if (server != kNoHost && has_broken_since_answer(pair, server)) {
+        card_.verdict.untold += count;
+        return;
+    }
     card_.add(Score::harmed, count,
               fmt::format(
                   "{}: a request for {} {}, although {} works", caller.name, name_of(pair.service),
@@ -82,6 +88,12 @@ bool Callers::is_excused(const Pair& pair, HostIndex server) const {
     const Moment now = fleet_.world().now();
     return now <= fleet_.host(server).excused_until ||
            (program != nullptr && now <= program->excused_until);
+}
+
+bool Callers::has_broken_since_answer(const Pair& pair, HostIndex server) const {
+    const Program* const program = fleet_.program(server, pair.service);
+    return pair.informed_at <= fleet_.host(server).excused_until ||
+           (program != nullptr && pair.informed_at <= program->excused_until);
 }
 
 std::optional<HostIndex> Callers::alternative(const Pair& pair) const {

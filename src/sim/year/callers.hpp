@@ -40,6 +40,9 @@ private:
         std::uint32_t daemon_start = 0;  ///< The run of the daemon that has the session.
         control::ServiceReaders::Attachment session{};
         std::optional<std::vector<HostIndex>> list{};
+        Moment away_at{};  ///< When its daemon last gave no answer.
+        /// When its daemon had last answered for kFaultAllowance, its time to learn of a fault.
+        Moment informed_at{};
         std::size_t turn = 0;
         Duration failing_for{};
     };
@@ -49,13 +52,13 @@ private:
     void send(Pair& pair, std::uint64_t count);
     [[nodiscard]] bool can_use(const Pair& pair, HostIndex server) const;
     [[nodiscard]] bool is_excused(const Pair& pair, HostIndex server) const;
+    [[nodiscard]] bool has_broken_since_answer(const Pair& pair, HostIndex server) const;
     /// A host that has been listed, and would have served the request.
     [[nodiscard]] std::optional<HostIndex> alternative(const Pair& pair) const;
 
     Fleet& fleet_;
     Scorecard& card_;
     std::vector<Pair> pairs_;
-    std::map<std::string, HostIndex> by_address_;
     /// By process: when a caller first got it, since its start or its last drain.
     std::map<std::int64_t, Moment> listed_at_;
 };

@@ -199,6 +199,51 @@ void fill_disk(Fleet& fleet) {
     wait_for_a_person(fleet);
 }
 
+// -- Two faults at once --
+
+/// A daemon or its gossip fails. Within that time a server of the same service really does.
+void fail_twice(Fleet& fleet) {
+    Random& random = fleet.world().random();
+    const Service service = any_redundant(fleet);
+    const std::vector<HostIndex> servers = fleet.hosts_of(service);
+    const std::array<std::function<void()>, 4> troubles{[&] { fleet.block_gossip(kProxyHost); },
+                                                        [&] {
+                                                            for (const HostIndex host : servers)
+                                                                fleet.block_gossip(host);
+                                                        },
+                                                        [&] {
+                                                            for (const HostIndex host : servers)
+                                                                fleet.pause_daemon(host, 30s);
+                                                        },
+                                                        [&] {
+                                                            for (const HostIndex host : servers)
+                                                                fleet.stop_daemon(host);
+                                                        }};
+    troubles.at(random.below(troubles.size()))();
+    fleet.run(between(random, 5s, 20s));
+    const HostIndex victim = any_server(fleet, service);
+    if (random.chance(0.5)) {
+        fleet.cut_power(victim);
+    } else {
+        fleet.break_program(victim, service, State::stopped);
+    }
+    fleet.run(15s);
+}
+
+void deploy_past_a_firewall(Fleet& fleet) {
+    fleet.block_gossip(kProxyHost);
+    fleet.run(between(fleet.world().random(), 0s, 10s));
+    deploy_one(fleet);
+}
+
+void restart_behind_a_firewall(Fleet& fleet) {
+    fleet.block_gossip(kProxyHost);
+    fleet.run(between(fleet.world().random(), 0s, 10s));
+    fleet.kill_daemon(kProxyHost);
+    fleet.start_daemon(kProxyHost);
+    fleet.run(20s);
+}
+
 }  // namespace
 
 void deploy_one(Fleet& fleet) {
@@ -207,7 +252,8 @@ void deploy_one(Fleet& fleet) {
 }
 
 Episode growth_to(HostIndex size) {
-    return {"hosts are added", Need::nobody, [size](Judge& judge) {
+    // The first host is alone for a night, and rightly reports that its other seeds do not answer.
+    return {"hosts are added", size == 1 ? Need::person : Need::nobody, [size](Judge& judge) {
                 while (judge.fleet.size() < size) {
                     judge.fleet.grow();
                     judge.fleet.run(1s);
@@ -271,6 +317,9 @@ std::vector<Episode> episodes() {
         {"a program ends while its daemon restarts", nobody, on(crash_unwatched)},
         {"a reader's daemon hangs during a deploy", nobody, on(deploy_past_a_reader)},
         {"the database restarts on a full disk", person, on(fill_disk)},
+        {"a server fails while daemons are silent", person, on(fail_twice)},
+        {"a proxy's gossip is dropped during a deploy", person, on(deploy_past_a_firewall)},
+        {"a proxy's daemon restarts without gossip", person, on(restart_behind_a_firewall)},
     };
 }
 

@@ -4,6 +4,8 @@
 #include <fmt/core.h>
 #include <utility>
 
+#include "control/choice/wishes.hpp"
+
 namespace grapevine::sim::year {
 namespace {
 
@@ -13,13 +15,16 @@ using namespace std::chrono_literals;
 constexpr Duration kHttpCheckAllowance = 7s;
 /// The end of a process or connection is noticed at once.
 constexpr Duration kEndAllowance = 1s;
+constexpr std::uint64_t kFirstPort = 8000;
 
 control::ServiceSpec spec_of(Service service) {
     control::ServiceSpec spec{.id = name_of(service),
                               .name = name_of(service),
-                              .port = 8000 + static_cast<std::uint64_t>(service)};
-    if (service == Service::web)
+                              .port = kFirstPort + static_cast<std::uint64_t>(service)};
+    if (service == Service::web) {
         spec.checks.push_back({.type = control::CheckType::http, .target = "/health"});
+        spec.metadata.emplace_back(control::kFailOpenKey, "true");
+    }
     if (service == Service::api) spec.checks.push_back({.type = control::CheckType::connection});
     if (service == Service::db) {
         spec.checks.push_back({.type = control::CheckType::process});
@@ -50,6 +55,8 @@ Fleet::Fleet(std::uint64_t seed) : world_(config_of(seed)), hosts_(world_.size()
             if (index == 0 || index % 3 == static_cast<HostIndex>(service) + 1)
                 host(index).programs.push_back({service});
         }
+        by_address_[ip_to_string(Network::endpoint_of(index))] = index;
+        host(index).computer.connect = std::bind_front(&Fleet::connect, this, index);
         host(index).computer.port_of = [this, index](const control::ServiceSpec&) {
             return port_of(*program(index, Service::web));
         };
@@ -91,6 +98,19 @@ std::vector<HostIndex> Fleet::hosts_of(Service service) {
         if (program(index, service) != nullptr) all.push_back(index);
     }
     return all;
+}
+
+/// The kernel accepts connections for a program that hangs, too.
+service::PortAnswer Fleet::connect(HostIndex from, const std::string& address, std::uint64_t port) {
+    using enum service::PortAnswer;
+    const HostIndex to = by_address_.contains(address) ? host_at(address) : from;
+    const bool is_cut = to != from && (host(from).is_unplugged || host(to).is_unplugged);
+    if (is_cut || !host(to).is_on) return silent;
+    const bool is_open = std::ranges::any_of(host(to).programs, [&](const Program& each) {
+        return port == kFirstPort + static_cast<std::uint64_t>(each.service) &&
+               each.state != Program::State::stopped;
+    });
+    return is_open ? accepts : refuses;
 }
 
 void Fleet::note(HostIndex index, const std::string& what) {
@@ -256,7 +276,7 @@ void Fleet::enlist(HostIndex index, Program& program) {
     control::Services* const services = api(index);
     if (services == nullptr) return;
     control::Registrar by;
-    if (program.service == Service::db) by.process = program.pid;
+    if (program.service != Service::web) by.process = program.pid;
     services->put(spec_of(program.service), by, [](const auto&) {});
     if (program.service != Service::api) return;
     const auto owner = static_cast<control::ServiceOwner>(program.pid);

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -14,7 +15,7 @@
 
 namespace grapevine::sim::year {
 
-/// web has an HTTP check, api holds a connection as a library does, and the one db is watched as
+/// web has an HTTP check and fails open, api holds a connection as a library does, and the one db is watched as
 /// a process.
 enum class Service : std::uint8_t { web, api, db };
 inline constexpr std::array kServices = {Service::web, Service::api, Service::db};
@@ -75,6 +76,9 @@ public:
     /// The hosts whose daemons answer.
     [[nodiscard]] std::vector<HostIndex> answering();
     [[nodiscard]] Program* program(HostIndex index, Service service);
+    [[nodiscard]] HostIndex host_at(const std::string& address) const {
+        return by_address_.at(address);
+    }
     [[nodiscard]] std::vector<HostIndex> hosts_of(Service service);
     [[nodiscard]] const crypto::Identity& operator_key() const { return operator_; }
 
@@ -137,6 +141,8 @@ public:
 private:
     [[nodiscard]] WorldConfig config_of(std::uint64_t seed);
     void note(HostIndex index, const std::string& what);
+    [[nodiscard]] service::PortAnswer connect(HostIndex from, const std::string& address,
+                                              std::uint64_t port);
     void enlist(HostIndex index, Program& program);
     void end_process(HostIndex index, Program& program);
     void switch_off(HostIndex index, Crash crash);
@@ -144,6 +150,7 @@ private:
     crypto::Identity operator_ = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{7});
     World world_;
     std::vector<Host> hosts_;
+    std::map<std::string, HostIndex> by_address_;
     HostIndex size_ = 0;
     std::uint32_t last_name_ = 0;
     std::int64_t last_pid_ = 0;

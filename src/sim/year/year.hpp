@@ -58,6 +58,8 @@ struct Verdict {
     std::uint64_t requests = 0;
     /// Failed because the caller asks for each request, and its own daemon gave no answer.
     std::uint64_t unanswered = 0;
+    /// Failed at an instance that really broke while the caller's own daemon gave no answer.
+    std::uint64_t untold = 0;
     std::uint64_t pages = 0;
     std::uint64_t trace_hash = 0;
 

@@ -215,10 +215,6 @@ Outcome<void> MapRequests::write_services(const service::EntryWrites& entries) {
     return written;
 }
 
-service::EntryPage MapRequests::read_services(const std::string& after) const {
-    return overlay::read_services(overlay_, pump_.loop.now(), after);
-}
-
 /// While writes to the disk fail, the map is read-only.
 Outcome<void> MapRequests::check_store() {
     if (!pump_.writes.failure()) return {};

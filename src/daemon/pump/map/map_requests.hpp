@@ -37,7 +37,6 @@ public:
     /// As control::Overlay::when_written. Completes the deletion of a large set first.
     void when_written(LongTasks::Done done);
     Outcome<void> write_services(const service::EntryWrites& entries);
-    [[nodiscard]] service::EntryPage read_services(const std::string& after) const;
     /// Steps that pass entries of the shared map to `take`, until it returns false.
     LongTasks::Step map_reader(control::ListState wanted,
                                std::function<bool(control::StateEntryView)> take);

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/error.hpp"
+#include "control/overlay_spec.hpp"
+
+// What an instance asks of its readers when it is not available. It stands in its metadata, which
+// every way of registering can set, and which older daemons store and pass on.
+namespace grapevine::control {
+
+inline constexpr std::string_view kWhenSilentKey = "grapevine_when_silent";
+inline constexpr std::string_view kFailOpenKey = "grapevine_fail_open";
+
+/// What readers do with an instance whose daemon is silent.
+enum class WhenSilent : std::uint8_t {
+    ask,     ///< It is in reserve while its port accepts connections.
+    prefer,  ///< It counts as available while its port accepts connections.
+    keep,    ///< Nobody connects to it. It is used if there is nothing else.
+    drop,    ///< Nobody connects to it, and it is not used.
+};
+
+struct Wishes {
+    WhenSilent when_silent = WhenSilent::ask;
+    bool fails_open = false;
+};
+
+/// Refuses a value that it does not know.
+[[nodiscard]] Outcome<Wishes> read_wishes(const Labels& metadata);
+/// For what another host has published, perhaps with a later release.
+[[nodiscard]] inline Wishes wishes_of(const Labels& metadata) {
+    return read_wishes(metadata).value_or(Wishes());
+}
+
+}  // namespace grapevine::control

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "control/choice/wishes.hpp"
+#include "service/catalogue.hpp"
+#include "service/port_probes.hpp"
+
+namespace grapevine::service {
+
+/// Decides which instances this host asks itself because their daemon is silent, and what their
+/// answers mean. docs/internals/selection.md has the table.
+class SecondOpinions {
+public:
+    /// A daemon that returns needs up to Health::kReconnectMax to notice the end of a program.
+    static constexpr Duration kReturnPatience = std::chrono::seconds(15);
+    /// The members return one by one, and the first must not get all requests.
+    static constexpr Duration kIsolationEcho = std::chrono::seconds(5);
+
+    struct Verdicts {
+        std::map<PortProbes::Key, control::Opinion> opinions;
+        std::map<PortProbes::Key, PortProbes::Target> targets;
+    };
+
+    /// Both outlive it.
+    SecondOpinions(const Catalogue& catalogue, const PortProbes& probes)
+        : catalogue_(catalogue), probes_(probes) {}
+
+    /// For so long after its daemon fell silent an instance can be used.
+    void set_reserve_time(Duration time) { reserve_time_ = time; }
+    /// True if this host has begun or ceased to count as isolated.
+    bool follow_isolation(Instant now);
+    /// `paths`: whether each watched host is silent for this one.
+    [[nodiscard]] Verdicts judge(Instant now, const control::ServiceList& list,
+                                 const std::map<MemberId, bool>& paths);
+
+private:
+    struct Case {
+        const control::ServiceInstance& instance;
+        MemberId host_id;
+        const HostRecord& host;
+        PortProbes::Key key;
+        PortProbes::Findings findings;
+        control::WhenSilent wish;
+
+        [[nodiscard]] bool can_be_asked() const {
+            return instance.port != 0 && wish <= control::WhenSilent::prefer;
+        }
+    };
+
+    void judge_available(Instant now, const Case& one, bool is_path_silent,
+                         Verdicts& verdicts) const;
+    void judge_lost(Instant now, const Case& one, Verdicts& verdicts);
+    [[nodiscard]] control::Opinion opinion_of_lost(const Case& one) const;
+    /// Another member lives at its addresses.
+    [[nodiscard]] bool is_superseded(const HostRecord& host);
+
+    const Catalogue& catalogue_;
+    const PortProbes& probes_;
+    Duration reserve_time_ = Catalogue::kRememberedMax;
+    Instant isolated_until_ = Instant::min();
+    bool is_isolated_ = false;
+    std::set<std::vector<Endpoint>> living_addresses_;
+    std::uint64_t addresses_index_ = 0;  ///< Of the hosts, when that was made.
+};
+
+[[nodiscard]] MemberId host_of(const control::ServiceInstance& instance);
+
+}  // namespace grapevine::service
