@@ -81,6 +81,7 @@ const std::vector<Example> kExamples = {
     {"getStatus", "/v1/overlays/a/status", ""},
     {"getServiceStatus", "/v1/overlays/a/status/services/web", ""},
     {"dismissProblem", "/v1/overlays/a/status/dismissals", R"({"problem":"crashed:web"})"},
+    {"retire", "/v1/overlays/a/retirements", R"({"names":["auto-*"]})"},
     {"getHistory", "/v1/overlays/a/history?name=web", ""},
     {"listServiceReaders", "/v1/overlays/a/services/web/readers", ""},
     {"confirmService", "/v1/overlays/a/services/web/confirm", R"({"wait_ms":10})"},

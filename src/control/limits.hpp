@@ -100,6 +100,12 @@ inline constexpr std::size_t kBulletinConditionsMax = 12;
 /// expired.
 /// At the limit: the first one is a problem again.
 inline constexpr std::size_t kDismissalsMax = 256;
+/// Names or patterns in one request to retire.
+/// At the limit: the request is refused.
+inline constexpr std::size_t kRetirePatternsMax = 1000;
+/// Services without instances whose names a host keeps for some minutes, to notice their readers.
+/// At the limit: further ones are missed only if they have needs.
+inline constexpr std::size_t kVanishedServicesMax = 4096;
 /// Problems in one answer, and drains, and problems and services that have metrics of their own.
 /// At the limit: the least important ones are only counted.
 inline constexpr std::size_t kProblemsMax = 200;

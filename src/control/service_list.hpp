@@ -42,7 +42,7 @@ struct ServiceHost {
 /// Why an instance that is not available may serve requests all the same.
 enum class Fallback : std::uint8_t {
     none,
-    silent_daemon,   ///< It was available when its daemon fell silent.
+    silent_daemon,   ///< Its program ran when its daemon fell silent.
     failing_checks,  ///< Its program runs, and only its checks exclude it.
 };
 
@@ -59,6 +59,10 @@ struct ServiceRow {
         return kept;
     }
     [[nodiscard]] std::int64_t age_ms(Instant now) const;
+    /// Of one with a fallback: it is used only if it fails open.
+    [[nodiscard]] bool fails_checks() const {
+        return stand_in && !is_available(stand_in->instance.status);
+    }
     /// With its age.
     [[nodiscard]] ServiceInstance at(Instant now) const;
 

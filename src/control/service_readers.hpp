@@ -95,6 +95,8 @@ struct PassingReader {
     std::string_view name{};  ///< "*": all.
     std::uint64_t index = 0;  ///< Of the list that it has.
     Duration waits{};         ///< For so long its request may stay open.
+    /// `name` is a label of DNS that no service has. It counts only if such a service is missed.
+    bool is_unknown = false;
 };
 
 /// The readers of one overlay's services. Lives on the thread of the API.

@@ -269,10 +269,6 @@ public:
     [[nodiscard]] virtual ServiceReaders& readers() = 0;
     [[nodiscard]] virtual OverlayStatus& status() = 0;
 
-    /// Forgets a host that is gone and that only the lists of services remember, by its name or id.
-    /// False if there is none.
-    virtual bool forget_host(const std::string& host) = 0;
-
     // -- What this host has --
     [[nodiscard]] virtual std::vector<OwnService> list_own() const = 0;
     [[nodiscard]] virtual Outcome<OwnService> find_own(const std::string& id) const = 0;

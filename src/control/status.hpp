@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,12 +21,13 @@ enum class ProblemKind : std::uint8_t {
     service_crashed,
     service_failing,
     service_flapping,
-    service_short,  ///< It has fewer instances than it needs, and none of them is broken.
+    service_short,  ///< It has fewer instances than are expected, and none of them is broken.
     condition,
+    service_warning,
 };
-inline constexpr std::array<std::string_view, 8> kProblemKindNames = {
-    "member_dead",     "zone_unreachable", "isolated",      "service_crashed",
-    "service_failing", "service_flapping", "service_short", "condition"};
+inline constexpr std::array<std::string_view, 9> kProblemKindNames = {
+    "member_dead",      "zone_unreachable", "isolated",  "service_crashed", "service_failing",
+    "service_flapping", "service_short",    "condition", "service_warning"};
 
 /// lost: its host is dead. stopped: it or its host has ended on purpose, or it was dismissed.
 enum class InstanceState : std::uint8_t {
@@ -44,7 +46,7 @@ inline constexpr std::array<std::string_view, 10> kInstanceStateNames = {
     "passing", "warning", "starting", "drained", "stopping",
     "failing", "crashed", "flapping", "lost",    "stopped"};
 
-/// degraded: instances are broken, and enough are left. idle: none is available, and none broken.
+/// degraded: instances are broken, and enough are left. idle: none is available, and none missed.
 enum class ServiceVerdict : std::uint8_t { ok, degraded, too_few, down, idle };
 inline constexpr std::array<std::string_view, 5> kServiceVerdictNames = {"ok", "degraded", "short",
                                                                          "down", "idle"};
@@ -71,13 +73,19 @@ enum class HistoryEvent : std::uint8_t {
     vanished,  ///< The same, but since when is not known: the entry has the earliest time.
     failed_over,
     failed_back,
+    down,  ///< Of a whole service, like the next.
+    up,
+    opened,  ///< Of an incident that has lasted long enough to page, like the next.
+    closed,
 };
-inline constexpr std::array<std::string_view, 20> kHistoryEventNames = {
-    "joined",   "died",         "returned", "left",     "passing",     "warning",    "failing",
-    "crashed",  "flapping",     "lost",     "removed",  "began",       "ended",      "drained",
-    "restored", "reconfigured", "stopped",  "vanished", "failed_over", "failed_back"};
-inline constexpr std::array<std::string_view, 7> kHistoryKindNames = {
-    "member", "instance", "condition", "drain", "reconfiguration", "away", "failover"};
+inline constexpr std::array<std::string_view, 24> kHistoryEventNames = {
+    "joined",      "died",        "returned", "left",         "passing", "warning",
+    "failing",     "crashed",     "flapping", "lost",         "removed", "began",
+    "ended",       "drained",     "restored", "reconfigured", "stopped", "vanished",
+    "failed_over", "failed_back", "down",     "up",           "opened",  "closed"};
+inline constexpr std::array<std::string_view, 9> kHistoryKindNames = {
+    "member", "instance", "condition", "drain",   "reconfiguration",
+    "away",   "failover", "outage",    "incident"};
 
 [[nodiscard]] constexpr std::string_view to_string(ProblemKind kind) {
     return kProblemKindNames.at(static_cast<std::size_t>(kind));
@@ -94,8 +102,8 @@ inline constexpr std::array<std::string_view, 7> kHistoryKindNames = {
 /// One of kHistoryKindNames.
 [[nodiscard]] constexpr std::string_view kind_of(HistoryEvent event) {
     using enum HistoryEvent;
-    constexpr std::array kLastOfKind = {left,         removed,  ended,      restored,
-                                        reconfigured, vanished, failed_back};
+    constexpr std::array kLastOfKind = {left,     removed,     ended, restored, reconfigured,
+                                        vanished, failed_back, up,    closed};
     std::size_t kind = 0;
     while (event > kLastOfKind.at(kind)) ++kind;
     return kHistoryKindNames.at(kind);
@@ -118,8 +126,31 @@ struct Consequence {
     friend bool operator==(const Consequence&, const Consequence&) = default;
 };
 
+/// The first three are critical.
+enum class AlertKind : std::uint8_t {
+    service_down,
+    service_short,
+    partition,
+    instances_broken,
+    member_dead,
+    condition
+};
+inline constexpr std::array<std::string_view, 6> kAlertKindNames = {
+    "service_down", "service_short", "partition", "instances_broken", "member_dead", "condition"};
+[[nodiscard]] constexpr std::string_view to_string(AlertKind kind) {
+    return kAlertKindNames.at(static_cast<std::size_t>(kind));
+}
+
+/// Somebody should be told of an incident. It does not change while it lasts.
+struct Alert {
+    AlertKind kind = AlertKind::condition;
+    std::string service{};
+    friend bool operator==(const Alert&, const Alert&) = default;
+};
+
+/// An incident, or one of its symptoms.
 struct ProblemView {
-    std::string id;  ///< The same on every host, such as "crashed:web".
+    std::string id;  ///< Of its first symptom, such as "crashed:web".
     ProblemKind kind = ProblemKind::condition;
     Severity severity = Severity::warning;
     std::string text{};
@@ -133,6 +164,9 @@ struct ProblemView {
     std::uint64_t count = 0;               ///< Of all details.
     std::vector<ProblemDetail> details{};  ///< The oldest kProblemDetailsMax.
     std::vector<Consequence> consequences{};
+    std::vector<std::string> absorbed{};  ///< The ids of its other present symptoms, sorted.
+    bool is_due = false;                  ///< It has had an alert.
+    std::vector<Alert> alerts{};          ///< At most a warning and a critical one.
     friend bool operator==(const ProblemView&, const ProblemView&) = default;
 };
 
@@ -158,6 +192,9 @@ struct ServiceTally {
     std::uint64_t crashed = 0;
     std::uint64_t flapping = 0;
     std::uint64_t lost = 0;
+    std::uint64_t warning = 0;  ///< Of the available ones.
+    std::uint64_t overdue = 0;  ///< Starting or drained for longer than a deploy takes.
+    bool is_wanted = false;     ///< Somebody reads it, or its last instance went unasked.
     friend bool operator==(const ServiceTally&, const ServiceTally&) = default;
 
     [[nodiscard]] std::uint64_t broken() const { return failing + crashed + flapping + lost; }
@@ -229,6 +266,19 @@ struct HistoryView {
     std::vector<HistoryEntry> entries{};  ///< Newest first.
 };
 
+/// Hosts and services that nobody expects any more.
+struct RetireRequest {
+    enum class Kind : std::uint8_t { any, host, service };
+    std::vector<std::string> patterns;  ///< Of names, with '*'; or ids of hosts.
+    Kind kind = Kind::any;
+    bool is_dry_run = false;
+};
+struct RetiredView {
+    std::vector<std::string> hosts{};
+    std::vector<std::string> services{};
+    std::vector<std::string> skipped{};  ///< A sentence for each that fits and still runs.
+};
+
 /// The name under which `Services::on_change` reports a new `StatusView::index`. No service has it.
 inline constexpr std::string_view kStatusChanges = "/status";
 
@@ -246,6 +296,9 @@ public:
     /// `problem`: an id, or the name of a member, zone or service. Returns the ids of what it has
     /// dismissed.
     virtual Outcome<std::vector<std::string>> dismiss(const std::string& problem) = 0;
+    /// Replies when it is in the shared map.
+    virtual void retire(const RetireRequest& request,
+                        std::function<void(Outcome<RetiredView>)> reply) = 0;
 };
 
 }  // namespace grapevine::control

@@ -147,8 +147,11 @@ std::expected<Place, Code> Responder::place_of(const Name& name, std::size_t lab
     if (place.subject.kind != Subject::Kind::service) return place;
     const std::string label = control::dns_label(place.subject.label);
     const std::vector<std::string> alike = lookup.names_like(label);
-    if (alike.empty())
+    if (alike.empty()) {
+        place.services->readers().note(
+            {.kind = control::ReaderKind::dns, .name = label, .is_unknown = true});
         return std::unexpected(lookup.is_partial() ? Code::server_failure : Code::no_such_name);
+    }
     if (alike.size() > 1 && clashes_.size() < kDnsClashesMax && clashes_.insert(label).second)
         options_.on_clash(alike);
     const std::string* const meant = service_meant(alike, place.subject.label);

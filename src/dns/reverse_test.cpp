@@ -72,7 +72,7 @@ TEST_F(Reverse, only_what_has_changed_is_read_again) {
     EXPECT_EQ(ask("8.9.9.10.in-addr.arpa").records, Texts{"web.service.prod.gv.internal."});
     EXPECT_EQ(ask("9.9.9.10.in-addr.arpa").records, Texts{"zoo.service.prod.gv.internal."});
     EXPECT_EQ(services->finds, 1U);
-    services->forget_host("0000000000000001");
+    services->all_hosts.erase("0000000000000001");
     ++services->present.hosts;
     EXPECT_EQ(ask("1.0.0.10.in-addr.arpa").records, Texts{"db.service.prod.gv.internal."});
 }

@@ -71,6 +71,10 @@ public:
     virtual void read_entries(const std::string& after, Reply<service::EntryPage> done) = 0;
     virtual void write_entries(service::EntryWrites entries, Reply<void> done) = 0;
     virtual void watch_paths(std::vector<MemberId> hosts) = 0;
+    /// Does nothing if the member has returned meanwhile.
+    virtual void forget_member(MemberId member) = 0;
+    /// Says hello once.
+    virtual void contact(const Endpoint& address) = 0;
     virtual void try_addresses(std::vector<MemberId> hosts,
                                Reply<service::AnsweredAddresses> done) = 0;
 

@@ -112,25 +112,44 @@ void Keeper::tick(const Surroundings& surroundings) {
                    (each.kind == control::ConditionKind::members_missing ||
                     each.kind == control::ConditionKind::seeds_command_failing);
         }));
+    registry_.set_ephemeral(surroundings.is_ephemeral);
     readers_.save();
     for (const std::string& name : selector.names()) {
         if (waiting_.has(name)) (void)selector.read(driver_.now(), name);
     }
+    ask_unwatched_ports();
     // First, so that the status has the choices of this moment.
     advance();
-    status_.tick(surroundings);
+    const std::vector<std::string> absent = status_.absent();
+    readers_.set_absent(absent);
+    std::map<std::string, Instant> reads;
+    if (!absent.empty()) reads = last_reads();
+    std::erase_if(
+        reads, [&](const auto& read) { return !std::ranges::binary_search(absent, read.first); });
+    status_.tick(surroundings, std::move(reads));
     advance();
+}
+
+std::map<std::string, Instant> Keeper::last_reads() {
+    return readers_.book().last_reads(
+        driver_.now(), [this](const std::string& name) { return waiting_.has(name); });
+}
+
+/// Readers of whole lists ask for no choice, but must learn of a host that was shut down too.
+void Keeper::ask_unwatched_ports() {
+    constexpr Duration kBeyondNextTick = std::chrono::seconds(2);
+    const Instant now = driver_.now();
+    if (catalogue().deadline() > now + service::HostRecord::kRestartGrace) return;
+    for (const auto& [name, read_at] : last_reads()) {
+        const auto is_unwatched = [](const auto& row) { return row->instance.is_unwatched; };
+        if (std::ranges::any_of(catalogue().find(name)->rows(), is_unwatched))
+            (void)registry_.selector().read(now, name, kBeyondNextTick);
+    }
 }
 
 void Keeper::take_paths(const std::vector<service::PathVerdict>& verdicts) {
     registry_.selector().take_verdicts(driver_.now(), verdicts);
     advance();
-}
-
-bool Keeper::forget_host(const std::string& host) {
-    const bool was_known = registry_.forget_host(driver_.now(), host);
-    advance();
-    return was_known;
 }
 
 // -- Requests about the instances of this host --
@@ -211,7 +230,11 @@ void Keeper::maintain(const std::string& id, std::optional<control::Maintenance>
                       Reply<void> reply) {
     const auto storing = registry_.local().maintain(moment(), id, wanted);
     if (!storing) return reply(std::unexpected(with_hint(storing.error(), id)));
-    commands_.push_back({*storing, 0, std::move(reply), !wanted});
+    const auto explain = [reply = std::move(reply)](Outcome<void> done) {
+        if (!done) done.error().message += "; it is in effect, but may not outlast the daemon";
+        reply(done);
+    };
+    commands_.push_back({*storing, 0, explain, !wanted});
     advance();
 }
 

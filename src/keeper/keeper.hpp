@@ -72,7 +72,6 @@ public:
     [[nodiscard]] const control::ServiceLookup& lookup() const override { return lookup_; }
     [[nodiscard]] Readers& readers() override { return readers_; }
     [[nodiscard]] Reporter& status() override { return status_; }
-    bool forget_host(const std::string& host) override;
     [[nodiscard]] std::vector<control::OwnService> list_own() const override {
         return registry_.local().list(driver_.now());
     }
@@ -142,6 +141,8 @@ private:
     void connect(const service::PortProbes::Connect& to);
     [[nodiscard]] std::string address_of(const control::ServiceSpec& spec) const;
     void log(const service::LocalServices::Judged& judged);
+    [[nodiscard]] std::map<std::string, Instant> last_reads();
+    void ask_unwatched_ports();
     void answer_waiting();
 
     Driver& driver_;

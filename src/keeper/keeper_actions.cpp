@@ -48,7 +48,12 @@ void Keeper::perform(service::Registry::Action action) {
                 if (found == holders_.end()) return;
                 if (const auto holder = found->second.lock()) (*holder)(tell.news);
             },
-            [&](const LocalServices::Judged& judged) { log(judged); },
+            [&](const LocalServices::Judged& judged) {
+                log(judged);
+                if (!judged.expired_from.empty()) status_.note_expiry(judged.expired_from);
+            },
+            [&](const Catalogue::Retired& retired) { driver_.forget_member(retired.host); },
+            [&](const Follower::Contact& contact) { driver_.contact(contact.address); },
             [&](service::Publisher::Write& write) {
                 driver_.write_entries(std::move(write.entries),
                                       lifetime_.guard([this](const Outcome<void>& written) {
@@ -140,8 +145,12 @@ void Keeper::watch(const LocalServices::Watch& watch) {
     const service::Process& process = *watch.process;
     auto opened = driver_.watch_process(
         process, [ended, pid = process.pid] { ended(fmt::format("process {} has ended", pid)); });
-    if (!opened) return ended(opened.error().message);
-    watches_.emplace(watch.id, *std::move(opened));
+    if (opened) return (void)watches_.emplace(watch.id, *std::move(opened));
+    // A successor may have started while the daemon was away. It gets the time to connect.
+    const service::Registration* const known = registry_.local().find(watch.id);
+    const bool has_successor = watch.is_holder && known != nullptr && known->spec.port != 0 &&
+                               driver_.is_listening(address_of(known->spec), known->spec.port);
+    if (!has_successor) ended(opened.error().message);
 }
 
 std::string Keeper::address_of(const control::ServiceSpec& spec) const {

@@ -42,7 +42,17 @@ void Readers::has_list(Number reader, const std::string& name, std::uint64_t ind
     advance_soon();
 }
 
+void Readers::set_absent(const std::vector<std::string>& names) {
+    absent_.clear();
+    for (const std::string& name : names) absent_.emplace(control::dns_label(name), name);
+}
+
 void Readers::note(const control::PassingReader& reader) {
+    if (reader.is_unknown) {
+        if (const auto found = absent_.find(reader.name); found != absent_.end())
+            note({.kind = reader.kind, .name = found->second});
+        return;
+    }
     book_.note(driver_.now(), reader);
     advance_soon();
 }

@@ -36,6 +36,9 @@ public:
 
     /// Another host has sent this with Driver::ask_hosts.
     void asked(MemberId from, std::uint64_t number, const Bytes& payload, Duration patience);
+    [[nodiscard]] const service::ReaderBook& book() const { return book_; }
+    /// The services without an available instance. See control::PassingReader::is_unknown.
+    void set_absent(const std::vector<std::string>& names);
     /// Has the readers stored, if they have changed.
     void save();
     /// The daemon ends. Its readers lose their connections, and keep their lists.
@@ -78,6 +81,7 @@ private:
     Driver::Task advance_all_;
     Duration return_time_;
     service::StoredReaders stored_;
+    std::map<std::string, std::string, std::less<>> absent_;  ///< By their label in DNS.
     bool is_closed_ = false;
     Relays relays_{driver_};
     service::ReaderBook book_{registry_.catalogue()};

@@ -41,7 +41,7 @@ Reporter::Reporter(Driver& driver, std::string overlay, service::Registry& regis
     }
 }
 
-void Reporter::tick(const Surroundings& surroundings) {
+void Reporter::tick(const Surroundings& surroundings, std::map<std::string, Instant> reads) {
     registry_.time().correct(surroundings.clock_correction_ms);
     auto conditions = control::conditions_of_overlay(surroundings.conditions, overlay_);
     const auto& obstacle = registry_.follower().obstacle();
@@ -53,8 +53,8 @@ void Reporter::tick(const Surroundings& surroundings) {
                               "nothing is known about the other hosts: " + obstacle->message,
                               obstacle->cure});
     }
-    watch_.tick(driver_.moment(),
-                {surroundings.host_name, surroundings.zone_label, std::move(conditions)});
+    watch_.tick(driver_.moment(), {surroundings.host_name, surroundings.zone_label,
+                                   std::move(conditions), std::move(reads)});
 }
 
 void Reporter::note(const control::LogItem::Event& event) {
@@ -96,6 +96,24 @@ Outcome<std::vector<std::string>> Reporter::dismiss(const std::string& problem) 
     return ids;
 }
 
+void Reporter::retire(const control::RetireRequest& request,
+                      std::function<void(Outcome<control::RetiredView>)> reply) {
+    auto plan = watch_.retire(driver_.now(), request);
+    if (!plan) return reply(std::unexpected(plan.error()));
+    if (plan->writes.empty()) return reply(plan->view);
+    const auto show = lifetime_.guard([this] {
+        watch_.end_dealt_with(driver_.now());
+        advance_all_();
+    });
+    driver_.write_entries(
+        std::move(plan->writes),
+        [show, reply = std::move(reply), view = plan->view](const Outcome<void>& written) {
+            if (!written) return reply(std::unexpected(written.error()));
+            show();
+            reply(view);
+        });
+}
+
 void Reporter::perform_all() {
     const auto saved = lifetime_.guard(
         [this](const Outcome<void>& done) { watch_.saved(driver_.now(), done.has_value()); });
@@ -107,6 +125,10 @@ void Reporter::perform_all() {
                        },
                        [&](const status::Watch::Recorded& recorded) {
                            log_change(driver_, overlay_, recorded.entry);
+                       },
+                       [&](const status::Watch::Expect& expect) {
+                           // The clerk writes again what does not show.
+                           driver_.write_entries(expect.entries, [](const Outcome<void>&) {});
                        },
                        [&](const status::Watch::Changed&) { on_change_(); },
                    },

@@ -22,6 +22,7 @@ struct Surroundings {
     std::int64_t clock_correction_ms = 0;
     std::vector<control::Condition> conditions{};  ///< All of this host.
     Duration reserve_time = service::Catalogue::kRememberedMax;
+    bool is_ephemeral = false;
 };
 
 /// The part of a Keeper that reports problems and the history.
@@ -32,7 +33,10 @@ public:
              const std::vector<storage::Entry>& stored, Driver::Task advance_all,
              Driver::Task on_change);
 
-    void tick(const Surroundings& surroundings);
+    /// `reads`: when the services of `absent` were last read here.
+    void tick(const Surroundings& surroundings, std::map<std::string, Instant> reads);
+    [[nodiscard]] std::vector<std::string> absent() const { return watch_.absent(); }
+    void note_expiry(const std::string& service) { watch_.note_expiry(driver_.now(), service); }
     /// Records the announcements of renderers, and ignores other events.
     void note(const control::LogItem::Event& event);
     void note(const service::Selector::Shift& shift) { watch_.add(driver_.now(), shift); }
@@ -52,13 +56,15 @@ public:
     }
     [[nodiscard]] const control::StatusView& view() override;
     [[nodiscard]] control::ServiceDiagnosis diagnose(const std::string& service) override {
-        return watch_.diagnose(service);
+        return watch_.diagnose(driver_.now(), service);
     }
     [[nodiscard]] control::HistoryView history(
         const control::HistoryQuestion& question) const override {
         return watch_.history().read(now_ms(), question);
     }
     Outcome<std::vector<std::string>> dismiss(const std::string& problem) override;
+    void retire(const control::RetireRequest& request,
+                std::function<void(Outcome<control::RetiredView>)> reply) override;
 
 private:
     void perform_all();

@@ -258,6 +258,8 @@ public:
     [[nodiscard]] Summaries& summaries() { return summaries_; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
     [[nodiscard]] const discovery::Seeds& seeds() const { return seeds_; }
+    /// An input. Says hello once, as to a seed.
+    void contact(Instant now, const Endpoint& address) { say_hello(now, address, kNobody); }
     /// An input. Returns the addresses of a member that have answered since the last call, and says
     /// hello to those of the family of its first one again. It sends nothing if the first one is
     /// known to work.

@@ -44,7 +44,17 @@ HostRecords::iterator Catalogue::host_at(Instant now, MemberId id) {
 
 // -- Entries --
 
+void Catalogue::take_expectation(const Entry& entry) {
+    const std::string& name = entry.name.id;
+    unloaded_.erase(name);
+    touched_.insert(kNobody);
+    expected_.erase(name);
+    if (!entry.content || name.empty()) return;
+    if (const auto service = decode_expected(*entry.content)) expected_.emplace(name, *service);
+}
+
 void Catalogue::take_entry(Instant now, const Entry& entry) {
+    if (entry.name.kind == EntryKind::expectation) return take_expectation(entry);
     const auto found = host_at(now, entry.name.host);
     if (entry.name.kind == EntryKind::instance) return take_instance(now, found, entry);
     HostRecord& host = found->second;
@@ -56,6 +66,12 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     }
     if (entry.name.is_trouble()) {
         take_trouble(found, entry.name.id, std::move(held));
+        return derive(now, found);
+    }
+    if (entry.name.kind == EntryKind::retirement) {
+        const auto retirement = held ? decode_retirement(held->content) : Result<Retirement>();
+        host.retirement = retirement ? held : std::nullopt;
+        host.is_retired_by_person = retirement && !retirement->is_automatic;
         return derive(now, found);
     }
     if (entry.name.kind == EntryKind::host) {
@@ -143,6 +159,7 @@ void Catalogue::take_instance(Instant now, HostRecords::iterator host, const Ent
             instance.first_index = index;
             instance.first_at = now;
         }
+        instance.added_at = is_settled_ ? instance.first_at : now - entry.age;
         lists_.add(published->name, {host->first, found->first}, instance);
     }
     instance.held.content = Bytes(entry.content->begin(), entry.content->end());
@@ -193,7 +210,9 @@ bool Catalogue::confirm(const EntryName& name, std::uint64_t digest) {
 }
 
 void Catalogue::begin_load() {
+    for (const auto& [name, service] : expected_) unloaded_.insert(name);
     for (auto& [id, host] : table_.records()) {
+        if (host.retirement) host.retirement->is_loaded = false;
         if (host.described) host.described->is_loaded = false;
         if (host.reported) host.reported->is_loaded = false;
         for (auto& [instance_id, instance] : host.instances) instance.held.is_loaded = false;
@@ -212,7 +231,11 @@ void Catalogue::end_load(Instant now) {
             if (!note.is_loaded) gone.push_back(note_name(id, instance_id));
         }
         if (host.reported && !host.reported->is_loaded) gone.push_back({id, EntryKind::statuses});
+        if (host.retirement && !host.retirement->is_loaded)
+            gone.push_back({id, EntryKind::retirement});
     }
+    for (const std::string& name : unloaded_)
+        gone.push_back({kNobody, EntryKind::expectation, name});
     for (EntryName& name : gone) take_entry(now, {.name = std::move(name)});
 }
 
@@ -224,7 +247,7 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
     const bool is_here = control::is_present(member.status);
     if (is_here != host.is_present() || !host.status) {
         host.is_seen_going = host.is_present();
-        host.is_refused = false;
+        host.is_refused = host.is_off = false;
         host.since = now;
     }
     // A list of the members can show a death before its report says how it was found.
@@ -240,7 +263,7 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
     }
     host.status = member.status;
     host.is_member = true;
-    host.is_forgotten = false;
+    host.forgotten_as.reset();
     const HostDescription description{member.name, member.addresses, member.labels};
     derive(now, found, &description);
 }
@@ -249,8 +272,12 @@ void Catalogue::forget_member(Instant now, MemberId member) {
     if (!table_.records().contains(member)) return;
     const auto found = host_at(now, member);
     HostRecord& host = found->second;
-    if (host.status) host.since = now;
-    host.is_forgotten = !host.is_present();
+    if (host.is_present()) {
+        host.since = now;
+    } else if (host.status) {
+        host.forgotten_as = host.status;
+        host.forgotten_at = now;
+    }
     host.status.reset();
     host.is_member = host.is_seen_going = host.is_refused = false;
     derive(now, found);
@@ -279,6 +306,12 @@ void Catalogue::set_detour(Instant now, MemberId id, std::optional<Endpoint> det
     if (std::exchange(found->second.detour, detour) != detour) derive(now, found);
 }
 
+void Catalogue::end_grace(Instant now, MemberId id) {
+    const auto found = table_.records().find(id);
+    if (found == table_.records().end() || found->second.is_present()) return;
+    if (!std::exchange(found->second.is_off, true)) derive(now, found);
+}
+
 void Catalogue::set_has_reserve(MemberId id, bool has_reserve) {
     const auto found = table_.records().find(id);
     if (found == table_.records().end()) return;
@@ -286,6 +319,8 @@ void Catalogue::set_has_reserve(MemberId id, bool has_reserve) {
     if (std::exchange(host.has_reserve, has_reserve) == has_reserve) return;
     lists_.drop_rows(host);
     if (host.status == control::MemberStatus::left) lists_.note_host_change();
+    if (!host.face.is_retired) return;
+    for (auto& [unused, instance] : host.instances) renew(instance);
 }
 
 // -- What follows from the facts --
@@ -296,21 +331,26 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
     HostRecord& host = found->second;
     touched_.insert(id);
     if (!host.is_member || id == table_.self()) host.open_description();
-    if (!host.is_member && host.status && now >= host.since + kRememberedMax) {
-        host.status.reset();
-        host.is_forgotten = true;
-        host.since = now;
+    // A retirement ends with the return of its host, also before the entry is removed.
+    const bool is_retired =
+        host.retirement && !host.is_present() &&
+        (!host.is_seen_going || host.since <= host.retirement->written + kClockTolerance);
+    if (is_retired && host.is_member) outbox_.push(Retired{id});
+    if (!host.is_member && host.status && (is_retired || now >= host.since + kRememberedMax)) {
+        host.forgotten_as = std::exchange(host.status, std::nullopt);
+        host.forgotten_at = now;
     }
     HostFace face{.description = description != nullptr ? *description : host.face.description,
                   .status = host.status,
-                  .detour = host.detour};
+                  .detour = host.detour,
+                  .is_retired = is_retired};
     if (!host.is_member && host.described)
         face.description = decode_host(host.described->content).value();
     const bool is_there = host.status && control::is_present(*host.status);
     if (is_there) face.status = control::MemberStatus::alive;
     // Without a description there is no address to send requests to.
     const bool is_in_grace =
-        !is_there && now < host.grace_until() && !face.description.addresses.empty();
+        !is_there && !is_retired && now < host.grace_until() && !face.description.addresses.empty();
     face.is_up = is_there || is_in_grace;
     const bool is_changed = face != host.face;
     if (is_changed) show(id, host, std::move(face));
@@ -323,8 +363,8 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
                                                 : kNever;
     if (host.due != kNever) timers_.emplace(host.due, id);
     // Until the start is over, the entries of a remembered host may not have been read.
-    const bool has_entries =
-        !host.instances.empty() || host.reported || host.described || !host.notes.empty();
+    const bool has_entries = !host.instances.empty() || host.reported || host.described ||
+                             !host.notes.empty() || host.retirement;
     if (host.status || has_entries || !is_settled_) return;
     saved_.note_change(id);
     table_.records().erase(found);

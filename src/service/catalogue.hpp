@@ -19,6 +19,7 @@
 #include "control/services.hpp"
 #include "control/services_lookup.hpp"
 #include "control/views.hpp"
+#include "service/expectations.hpp"
 #include "service/publication.hpp"
 #include "service/saved_hosts.hpp"
 #include "service/service_lists.hpp"
@@ -80,7 +81,11 @@ public:
     struct Woken {
         std::string name;
     };
-    using Action = std::variant<Changed, Removed, Woken>;
+    /// Let the members forget this one.
+    struct Retired {
+        MemberId host;
+    };
+    using Action = std::variant<Changed, Removed, Woken, Retired>;
 
     /// An entry of the shared map. One that is malformed counts as absent.
     struct Entry {
@@ -106,7 +111,6 @@ public:
     bool confirm(const EntryName& name, std::uint64_t digest);
     /// The present state of a member.
     void take_member(Instant now, const control::MemberView& member);
-    /// Also forgets how a host went that is only remembered.
     void forget_member(Instant now, MemberId member);
     /// Other hosts than these are no members. Those that had gone stay so.
     void keep_members(Instant now, const std::set<MemberId>& members);
@@ -114,6 +118,8 @@ public:
     /// The address that works from here, if the first one of the host does not.
     void set_detour(Instant now, MemberId id, std::optional<Endpoint> detour);
     void set_has_reserve(MemberId id, bool has_reserve);
+    /// The daemon of this host does not only restart: the whole machine is off.
+    void end_grace(Instant now, MemberId id);
     void set_dismissed(std::set<MemberId> ids) { table_.set_dismissed(std::move(ids)); }
 
     /// The entries that are taken until `end_load` are all that there are.
@@ -139,13 +145,14 @@ public:
     /// Rises with each new status of a member, also a suspicion, for which no index rises.
     [[nodiscard]] std::uint64_t members_version() const { return members_version_; }
 
-    /// The hosts whose facts may have changed since the last call.
+    /// The hosts whose facts may have changed since the last call; kNobody for `expected`.
     [[nodiscard]] std::set<MemberId> take_touched() { return std::exchange(touched_, {}); }
     /// Gives a service a new index, because its readers should get another answer.
     void renew_index(const std::string& name) {
         if (lists_.contains(name)) wake(name);
     }
 
+    [[nodiscard]] const ExpectedServices& expected() const { return expected_; }
     [[nodiscard]] const HostTable& host_table() const { return table_; }
     [[nodiscard]] const ServiceLists& lists() const { return lists_; }
 
@@ -171,6 +178,7 @@ public:
 
 private:
     HostRecords::iterator host_at(Instant now, MemberId id);
+    void take_expectation(const Entry& entry);
     void take_instance(Instant now, HostRecords::iterator host, const Entry& entry);
     void take_trouble(HostRecords::iterator found, const std::string& id,
                       std::optional<HeldEntry> held);
@@ -197,6 +205,8 @@ private:
     HostTable table_;
     ServiceLists lists_;
     SavedHosts saved_;
+    ExpectedServices expected_;
+    std::set<std::string> unloaded_;  ///< Of these, the ones that the running load has not had.
     std::uint64_t own_version_ = 0;
     std::uint64_t members_version_ = 0;
     std::size_t size_ = 0;                           ///< Without those that are hidden.

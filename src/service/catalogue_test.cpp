@@ -72,6 +72,7 @@ struct CatalogueTest : testing::Test {
                                lines.push_back(removed.instance.id + " removed");
                            },
                            [](const Catalogue::Woken&) {},
+                           [](const Catalogue::Retired&) {},
                        },
                        *action);
         }
@@ -288,6 +289,7 @@ TEST_F(CatalogueTest, the_first_living_host_removes_what_unknown_ones_have_left)
     serve(kSelf);
     serve(kOther);
     serve(MemberId(3));
+    member(MemberId(3), control::MemberStatus::left);
     catalogue.forget_member(now, MemberId(3));
     pass(HostTable::kAbandonedAge - 1ms);
     EXPECT_TRUE(catalogue.host_table().abandoned(now).empty());
@@ -420,7 +422,6 @@ TEST_F(CatalogueTest, a_dead_host_is_remembered_for_a_day_or_until_it_is_forgott
     Catalogue next(WallTime{2'000'000}, stored);
     next.settle(now + 1h);
     EXPECT_EQ(next.host(kOther).value().status, control::MemberStatus::dead);
-    ASSERT_EQ(next.host_table().remembered_as("host-3"), std::vector{MemberId(3)});
     next.forget_member(now + 1h, MemberId(3));
     EXPECT_EQ(next.hosts().size(), 1U);
     EXPECT_EQ(next.deadline(), now + Catalogue::kRememberedMax);

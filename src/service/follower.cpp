@@ -6,6 +6,7 @@
 #include "base/checksum.hpp"
 #include "base/mutant.hpp"
 #include "base/overloaded.hpp"
+#include "base/size.hpp"
 #include "crypto/signed_bytes.hpp"
 
 namespace grapevine::service {
@@ -194,18 +195,22 @@ void Follower::follow_completeness(Instant now) {
 
 void Follower::advance(Instant now) {
     catalogue_.advance(now);
-    if (settling_) settling_->has_unknown_hosts = catalogue_.host_table().has_unknown_hosts();
-    if (settling_ && settling_->is_over(now)) {
+    if (settling_) {
+        settling_->has_unknown_hosts = catalogue_.host_table().has_unknown_hosts();
+        settling_->lacks_entries = catalogue_.host_table().has_undescribed_members();
+    }
+    follow_completeness(now);
+    // A request should wait for a view that is about to be complete, and not be refused.
+    if (settling_ && settling_->is_over(now) && (!is_partial_ || now >= settling_->deadline())) {
         const bool has_old_members = settling_->has_old_members;
         settling_.reset();
         catalogue_.settle(now);
-        if (!reading_) next_reading_ = now + kAuditInterval;
+        if (!reading_ && is_complete_) next_reading_ = now + kAuditInterval;
         // Drops the members that the new overlay has not found again.
         if (has_old_members) read(/*is_audit=*/false);
         is_settled_ = true;
         outbox_.push(Turned{});
     }
-    follow_completeness(now);
     if (now < next_reading_) return;
     const bool is_audit = !is_due_ && !settling_ && is_complete_;
     read(is_audit);
@@ -215,6 +220,10 @@ void Follower::advance(Instant now) {
     for (EntryName& name : catalogue_.host_table().abandoned(now))
         erase.entries.emplace_back(std::move(name), std::nullopt);
     if (!erase.entries.empty()) outbox_.push(std::move(erase));
+    const HostTable& table = catalogue_.host_table();
+    if (const std::vector<Endpoint> lapsed = table.addresses_of_lapsed(); !lapsed.empty())
+        outbox_.push(
+            Contact{lapsed[to_size((table.self().value() + last_reading_) % lapsed.size())]});
 }
 
 Instant Follower::deadline() const {

@@ -49,7 +49,12 @@ public:
     };
     /// `is_settled`, `is_partial` or `obstacle` has changed.
     struct Turned {};
-    using Action = std::variant<ReadMembers, ReadEntries, Erase, Turned>;
+    /// Say hello there. Once in each audit, so that a partition heals although its sides have retired
+    /// each other.
+    struct Contact {
+        Endpoint address;
+    };
+    using Action = std::variant<ReadMembers, ReadEntries, Erase, Turned, Contact>;
 
     /// `catalogue` outlives it.
     Follower(std::string overlay, Catalogue& catalogue)

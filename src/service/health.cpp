@@ -175,7 +175,8 @@ void Health::ran(Instant now, const Run& run, Result result) {
     Check* const ended = end_run(run);
     if (ended == nullptr) return;
     Check& check = *ended;
-    if (result.status == Status::critical && !result.is_port_closed) end_opening(run.service);
+    if (result.status == Status::critical && !result.is_port_closed && !result.is_unready)
+        end_opening(run.service);
     const bool was_distrusted = std::exchange(check.is_distrusted, false);
     const bool has_turned =
         std::exchange(check.is_port_closed, result.is_port_closed) != result.is_port_closed;
@@ -457,6 +458,7 @@ bool Health::is_distrusted(const std::string& service) const {
 }
 
 bool Health::seems_to_run(const std::string& service) const {
+    if (is_opening(service)) return false;
     return std::ranges::none_of(services_.at(service).checks, [](const Check& check) {
         const bool has_expired = check.rule.type == control::CheckType::ttl && check.due == kNever;
         const bool is_closed = check.is_port_closed && check.status == Status::critical;

@@ -60,7 +60,7 @@ public:
     static constexpr Duration kEndedMax = std::chrono::hours(24);
     /// The same if it said that it stops.
     static constexpr Duration kStoppedMax = std::chrono::minutes(10);
-    /// A program that has not opened its port for this long does not count as starting any more.
+    /// A program that has not become ready for this long does not count as starting any more.
     static constexpr Duration kOpeningMax = std::chrono::minutes(1);
     /// The output of a check that ended after the service said so. Part of the stored format.
     static constexpr std::string_view kStoppedOutput = "it has stopped";
@@ -86,6 +86,8 @@ public:
         Status status = Status::critical;  ///< passing, warning or critical
         std::string output;
         bool is_port_closed = false;
+        /// There was no answer, or one that says "not yet", as from a program that still loads.
+        bool is_unready = false;
     };
 
     /// What a check knows, as far as it outlives a restart of the daemon.
@@ -148,7 +150,7 @@ public:
     [[nodiscard]] bool has_run_since(const std::string& service, Instant since) const;
     /// Since when it cannot work again by itself; nothing: it can.
     [[nodiscard]] std::optional<Instant> ended_at(const std::string& service) const;
-    /// It is a program that has just begun, and its checks have found only closed ports so far.
+    /// It is a program that has just begun, and its checks have only found it closed or unready.
     [[nodiscard]] bool is_opening(const std::string& service) const {
         return services_.at(service).opening_until != kNever;
     }

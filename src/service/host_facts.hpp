@@ -16,8 +16,9 @@ enum class Presence : std::uint8_t {
     alive,
     suspect,
     dead,
-    missing,  ///< It has instances and announced no stop, and went while this daemon was away.
-    left,     ///< It announced that it stops.
+    missing,  ///< It announced no stop, and went while this daemon was away.
+    stopped,  ///< Its daemon has not returned from a stop, and its services or readers need it.
+    left,     ///< It has gone, and nobody misses it.
     forgotten,
 };
 
@@ -28,6 +29,7 @@ struct InstanceFacts {
     Status status = Status::starting;  ///< As its host published it.
     Instant since{};
     std::optional<InstanceNote> note{};  ///< Only if it explains `status`.
+    Instant registered{};
 };
 
 struct HostFacts {
@@ -42,6 +44,9 @@ struct HostFacts {
     Bulletin bulletin{};
     std::vector<InstanceFacts> instances{};  ///< By id.
     bool is_replaced = false;                ///< See HostTable::is_replaced.
+    bool is_ephemeral = false;
+    bool has_retirement = false;  ///< Also one that has ended with its return.
+    bool is_retired = false;
 };
 
 }  // namespace grapevine::service

@@ -14,21 +14,49 @@ std::vector<Endpoint> HostFace::addresses() const {
 }
 
 bool HostRecord::is_gone_for_good() const {
-    return is_forgotten || statuses.has_left ||
-           (status == control::MemberStatus::left && !statuses.is_restarting);
+    const bool has_left = (status ? status : forgotten_as) == control::MemberStatus::left;
+    return (face.is_retired && is_retired_by_person) || statuses.has_left ||
+           (has_left && !statuses.is_restarting);
+}
+
+Presence HostRecord::presence() const {
+    if (status == control::MemberStatus::alive) return Presence::alive;
+    if (status == control::MemberStatus::suspect) return Presence::suspect;
+    if (face.is_retired) return Presence::forgotten;
+    const Presence unmissed = forgotten_as ? Presence::forgotten : Presence::left;
+    if (statuses.is_ephemeral || is_gone_for_good()) return unmissed;
+    if (statuses.is_restarting) {
+        control::ServiceHost troubles;
+        add_troubles(troubles);
+        const bool serves = std::ranges::any_of(instances, [&](const auto& each) {
+            const auto note = note_of(each.first);
+            return statuses.status_of(each.second.number) != Status::maintenance &&
+                   (!note || note->kind != NoteKind::stopped);
+        });
+        const bool is_needed = serves || (statuses.reads && !statuses.reads->empty());
+        const bool is_missed =
+            is_needed && !face.is_up && !troubles.drain && !face.description.name.empty();
+        return is_missed ? Presence::stopped : unmissed;
+    }
+    // The entries of a host go when it is retired, also if this daemon is away then.
+    if (status) return is_member || described || reported ? Presence::dead : Presence::forgotten;
+    if (face.description.name.empty() || (!described && (forgotten_as || instances.empty())))
+        return Presence::forgotten;
+    return forgotten_as ? Presence::dead : Presence::missing;
 }
 
 control::Fallback HostRecord::fallback_of(const InstanceRecord& instance, Status shown_as) const {
     using enum control::Fallback;
     if (is_available(shown_as)) return none;
-    if (face.is_up)
-        return std::ranges::count(statuses.failing, instance.number) > 0 ? failing_checks : none;
-    const bool may_serve = is_available(statuses.status_of(instance.number)) &&
+    const bool only_fails = std::ranges::count(statuses.failing, instance.number) > 0;
+    if (face.is_up) return only_fails ? failing_checks : none;
+    const bool may_serve = (only_fails || is_available(statuses.status_of(instance.number))) &&
                            !is_gone_for_good() && !face.description.addresses.empty();
     return may_serve ? silent_daemon : none;
 }
 
 Instant HostRecord::grace_until() const {
+    if (is_off) return Instant::min();
     if (is_seen_going) {
         if (statuses.is_restarting) return since + kRestartGrace;
         return is_refused ? since + kRefusedGrace : Instant::min();

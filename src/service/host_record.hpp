@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "control/service_list.hpp"
+#include "service/host_facts.hpp"
 #include "service/notes.hpp"
 #include "service/publication.hpp"
 #include "service/stored.hpp"
@@ -37,7 +38,8 @@ struct InstanceRecord {
     /// A reader whose list is older than these has never had it, or a predecessor at its address.
     std::uint64_t first_index = 0;
     Instant first_at = Instant::min();
-    std::uint64_t index = 0;  ///< 0 until it is first derived.
+    Instant added_at = Instant::min();  ///< The same, but also known after a restart.
+    std::uint64_t index = 0;            ///< 0 until it is first derived.
     mutable std::shared_ptr<const control::ServiceRow> row;
 };
 
@@ -47,6 +49,7 @@ struct HostFace {
     control::HostStatus status{};
     bool is_up = false;
     std::optional<Endpoint> detour{};  ///< See AddressFinder.
+    bool is_retired = false;
     friend bool operator==(const HostFace&, const HostFace&) = default;
 
     [[nodiscard]] bool is_known() const { return status || is_up; }
@@ -62,7 +65,10 @@ struct HostRecord {
     [[nodiscard]] bool is_present() const { return status && control::is_present(*status); }
     /// Until when its instances stay although its daemon is gone.
     [[nodiscard]] Instant grace_until() const;
-    /// It has left the overlay on purpose, or this daemon has dropped it.
+    [[nodiscard]] Presence presence() const;
+    /// The instances of a retired host are shown only while they are in use.
+    [[nodiscard]] bool hides_instances() const { return face.is_retired && !has_reserve; }
+    /// It has left the overlay on purpose, or a person has retired it.
     [[nodiscard]] bool is_gone_for_good() const;
     [[nodiscard]] control::Fallback fallback_of(const InstanceRecord& instance,
                                                 Status shown_as) const;
@@ -84,8 +90,12 @@ struct HostRecord {
     Instant silent_since = kNever;
     bool is_seen_going = false;
     bool is_refused = false;
-    bool is_forgotten = false;  ///< It is unknown because this daemon has dropped it.
+    control::HostStatus forgotten_as{};  ///< How it had gone, if the members have forgotten it.
+    Instant forgotten_at{};
+    std::optional<HeldEntry> retirement;
+    bool is_retired_by_person = false;  ///< By that entry.
     std::optional<Endpoint> detour{};
+    bool is_off = false;                  ///< Its daemon is gone, and none of its ports answers.
     bool has_reserve = false;             ///< See control::ServiceHost.
     Instant removed_at = Instant::min();  ///< When it last removed an instance.
     std::optional<HeldEntry> described;

@@ -95,7 +95,9 @@ bool HostTable::is_replaced(const HostRecord& gone) const {
     const HostDescription& old = gone.face.description;
     return std::ranges::any_of(host_names_.namesakes(old.name), [&](MemberId id) {
         const HostRecord& other = hosts_.at(id);
-        if (!other.is_present() || other.face.description.name != old.name) return false;
+        const bool has_outlived =
+            other.is_present() || (other.is_seen_going && other.since > gone.since);
+        if (!has_outlived || other.face.description.name != old.name) return false;
         return other.known_since > gone.silent_since ||
                (!old.addresses.empty() && other.face.description.addresses == old.addresses);
     });
@@ -120,35 +122,25 @@ std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
     const auto found = hosts_.find(id);
     if (found == hosts_.end()) return std::nullopt;
     const HostRecord& host = found->second;
-    const auto presence = [&] {
-        using enum control::MemberStatus;
-        if (host.status == alive) return Presence::alive;
-        if (host.status == suspect) return Presence::suspect;
-        if (host.is_forgotten) return Presence::forgotten;
-        if (host.status == left || host.statuses.is_restarting || host.statuses.has_left)
-            return Presence::left;
-        if (host.status) return Presence::dead;
-        const bool has_name = !host.face.description.name.empty();
-        return has_name && !host.instances.empty() ? Presence::missing : Presence::forgotten;
-    };
     HostFacts facts{.id = id,
                     .name = host.face.description.name,
                     .labels = host.face.description.labels,
-                    .presence = presence(),
+                    .presence = host.presence(),
                     .is_up = host.face.is_up,
                     .since = host.since,
                     .is_seen_going = host.is_seen_going,
-                    .is_replaced = is_replaced(host)};
+                    .is_replaced = is_replaced(host),
+                    .is_ephemeral = host.statuses.is_ephemeral,
+                    .has_retirement = host.retirement.has_value(),
+                    .is_retired = host.face.is_retired};
     const bool is_older = host.reported && !host.statuses.has_notes;
     if (const auto held = host.notes.find(""); held != host.notes.end() && !is_older)
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
     facts.instances.reserve(host.instances.size());
     for (const auto& [instance_id, instance] : host.instances) {
-        auto note = host.note_of(instance_id);
-        if (note && note->kind == NoteKind::warning) note.reset();
-        facts.instances.push_back(InstanceFacts{instance_id, *instance.name, instance.needs,
-                                                host.statuses.status_of(instance.number),
-                                                instance.standing.since, std::move(note)});
+        facts.instances.push_back(InstanceFacts{
+            instance_id, *instance.name, instance.needs, host.statuses.status_of(instance.number),
+            instance.standing.since, host.note_of(instance_id), instance.held.written});
     }
     return facts;
 }
@@ -184,20 +176,30 @@ bool HostTable::are_all_instances(MemberId host, const std::string& name,
     return has_any;
 }
 
-std::vector<MemberId> HostTable::remembered_as(std::string_view name) const {
-    std::vector<MemberId> ids;
+std::vector<Endpoint> HostTable::addresses_of_lapsed() const {
+    std::vector<Endpoint> all;
     for (const auto& [id, host] : hosts_) {
-        const bool is_meant = host.face.description.name == name || control::id_text(id) == name;
-        if (is_meant && host.status && !host.is_member) ids.push_back(id);
+        if (!host.face.is_retired || host.is_gone_for_good() || host.statuses.is_restarting)
+            continue;
+        if (const auto addresses = host.face.addresses(); !addresses.empty())
+            all.push_back(addresses.front());
     }
-    return ids;
+    return all;
 }
 
 bool HostTable::has_unknown_hosts() const {
     return std::ranges::any_of(hosts_, [](const auto& entry) {
         const HostRecord& host = entry.second;
         const bool has_readers = host.statuses.reads && !host.statuses.reads->empty();
-        return !host.status && (has_readers || !host.instances.empty());
+        return !host.status && !host.face.is_retired && (has_readers || !host.instances.empty());
+    });
+}
+
+bool HostTable::has_undescribed_members() const {
+    return std::ranges::any_of(hosts_, [&](const auto& entry) {
+        const HostRecord& host = entry.second;
+        return entry.first != self_ && host.status == control::MemberStatus::alive &&
+               !host.described && !host.reported;
     });
 }
 
@@ -207,12 +209,16 @@ std::vector<EntryName> HostTable::abandoned(Instant now) const {
     if (first == hosts_.end() || first->first != self_) return {};
     std::vector<EntryName> names;
     for (const auto& [id, host] : hosts_) {
-        if (host.status || now < host.since + kAbandonedAge) continue;
+        const Instant due = host.face.is_retired && host.retirement
+                                ? host.retirement->written + kRetiredAge
+                                : std::max(host.since, host.forgotten_at) + kAbandonedAge;
+        if (host.status || now < due || host.presence() < Presence::left) continue;
         for (const auto& [instance, unused] : host.instances)
             names.push_back({id, EntryKind::instance, instance});
         for (const auto& [instance, unused] : host.notes) names.push_back(note_name(id, instance));
         if (host.reported) names.push_back({id, EntryKind::statuses});
         if (host.described) names.push_back({id, EntryKind::host});
+        if (host.retirement) names.push_back({id, EntryKind::retirement});
         if (names.size() >= kAbandonedMax) break;
     }
     if (names.size() > kAbandonedMax) names.resize(kAbandonedMax);

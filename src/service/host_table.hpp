@@ -14,6 +14,8 @@ namespace grapevine::service {
 class HostTable {
 public:
     static constexpr Duration kAbandonedAge = std::chrono::hours(1);
+    /// A retired host may live behind a partition, and the end of its entries would reach it there.
+    static constexpr Duration kRetiredAge = std::chrono::hours(6);
     static constexpr std::size_t kAbandonedMax = 100;
     /// A host that was just replaced counts as alive until a probe of it fails.
     static constexpr Duration kNamesakePatience = std::chrono::seconds(10);
@@ -58,11 +60,13 @@ public:
     [[nodiscard]] bool are_all_instances(
         MemberId host, const std::string& name,
         const std::function<bool(const InstanceRecord&)>& holds) const;
-    /// The hosts with this name or id that have gone and are no members.
-    [[nodiscard]] std::vector<MemberId> remembered_as(std::string_view name) const;
+    /// Of the hosts that fell silent and were retired by themselves.
+    [[nodiscard]] std::vector<Endpoint> addresses_of_lapsed() const;
     /// Some instances or readers belong to hosts of which we do not know whether they are there.
     [[nodiscard]] bool has_unknown_hosts() const;
-    /// Entries whose hosts have been unknown for kAbandonedAge, at most kAbandonedMax. Only one
+    /// The map has no entry of some living member.
+    [[nodiscard]] bool has_undescribed_members() const;
+    /// Entries of hosts that nobody misses, after kAbandonedAge or kRetiredAge; at most kAbandonedMax. Only one
     /// host gets them, the living one with the lowest id: it removes them for all.
     [[nodiscard]] std::vector<EntryName> abandoned(Instant now) const;
     /// What the map has of our own host, and how it is described as a member.

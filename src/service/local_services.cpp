@@ -67,7 +67,7 @@ LocalServices::LocalServices(Instant now, ServiceStore store, const StoredServic
         // Its connection has ended with the last daemon, so only its process can show its end.
         const Registration& added = *instance.registration;
         if (added.is_program() && added.process && !is_watched(added))
-            outbox_.push(Watch{id, added.process});
+            outbox_.push(Watch{id, added.process, /*is_holder=*/true});
     }
     // To learn the stored statuses is no change.
     while (health_.poll()) {
@@ -613,7 +613,15 @@ LocalServices::StoreNumber LocalServices::finish(Moment moment, Durability durab
                 },
                 [&](const Health::Forgotten& gone) {
                     if (!instances_.contains(gone.service)) return;
-                    outbox_.push(Judged{gone.service, std::nullopt});
+                    const Registration& registration = *find(gone.service);
+                    const bool has_expired = !health_.ended_at(gone.service);
+                    // Nobody would register it again when its program returns.
+                    if (has_expired && registration.is_file) return;
+                    Judged judged{gone.service, std::nullopt};
+                    if (has_expired && !registration.spec.is_host_check &&
+                        !drain_of(instances_.at(gone.service)))
+                        judged.expired_from = registration.spec.name;
+                    outbox_.push(std::move(judged));
                     remove(gone.service);
                 },
             },
@@ -813,7 +821,7 @@ std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instan
             note.check->status = {};
         } else if (own_drain_of(instance) != nullptr || health_.is_distrusted(id)) {
             note.kind = NoteKind::drained;
-        } else if (spec.consul && note.status == Status::warning) {
+        } else if (health_.status_of(id) == Status::warning && note.status == Status::warning) {
             note.kind = NoteKind::warning;
         } else if (is_available(note.status) || note.status == Status::maintenance) {
             continue;

@@ -68,6 +68,7 @@ public:
     struct Watch {
         std::string id;
         std::optional<Process> process;
+        bool is_holder = false;  ///< It held a connection to the last daemon.
     };
     struct Tell {
         HolderId holder = 0;
@@ -78,6 +79,7 @@ public:
         std::string id;
         std::optional<Status> status;
         bool is_displaced = false;
+        std::string expired_from{};  ///< Its service, if a check has removed it.
     };
     using Action = std::variant<Store, Watch, Tell, Judged, Health::Run>;
 

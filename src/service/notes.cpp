@@ -11,14 +11,6 @@ namespace grapevine::service {
 namespace {
 
 constexpr std::uint8_t kNotesFormat = 1;
-/// The year 10000: readers can add and subtract such times without an overflow.
-constexpr std::uint64_t kNoteTimeMax = 253'402'300'800'000;
-
-void time_field(auto& coder, auto& time_ms) {
-    std::int64_t value = std::clamp<std::int64_t>(time_ms, 0, kNoteTimeMax);
-    coder.varint("note.time", value, kNoteTimeMax);
-    coder.store(time_ms, value);
-}
 
 }  // namespace
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -22,8 +23,7 @@
 // troubles has neither. Times are those of the overlay, in milliseconds since 1970.
 namespace grapevine::service {
 
-/// The numbers are published. `warning` is no trouble: it has the output of a check for Consul's
-/// clients, and daemons that do not know this kind ignore the note.
+/// The numbers are published. Daemons that do not know the kind `warning` ignore such a note.
 enum class NoteKind : std::uint8_t {
     failing,
     crashed,
@@ -66,6 +66,15 @@ struct Bulletin {
     std::vector<Dismissal> dismissals{};
     friend bool operator==(const Bulletin&, const Bulletin&) = default;
 };
+
+/// The year 10000: readers can add and subtract such times without an overflow.
+inline constexpr std::uint64_t kNoteTimeMax = 253'402'300'800'000;
+
+void time_field(auto& coder, auto& time_ms) {
+    std::int64_t value = std::clamp<std::int64_t>(time_ms, 0, kNoteTimeMax);
+    coder.varint("note.time", value, kNoteTimeMax);
+    coder.store(time_ms, value);
+}
 
 /// `text` in one line of at most `bytes_max` bytes. What is cut ends with "...".
 [[nodiscard]] std::string one_line(std::string_view text, std::size_t bytes_max);

@@ -87,4 +87,17 @@ PortProbes::Findings PortProbes::findings(const std::string& service, const Key&
     return found == probes->second.end() ? Findings() : found->second.findings;
 }
 
+bool PortProbes::is_off(const std::string& host_id) const {
+    bool has_tcp = false;
+    for (const auto& [service, probes] : services_) {
+        for (auto each = probes.lower_bound({host_id, ""});
+             each != probes.end() && each->first.first == host_id; ++each) {
+            const Findings& found = each->second.findings;
+            if (found.last != PortAnswer::silent || !found.is_repeated) return false;
+            has_tcp = has_tcp || found.is_tcp;
+        }
+    }
+    return has_tcp;
+}
+
 }  // namespace grapevine::service

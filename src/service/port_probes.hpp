@@ -62,6 +62,8 @@ public:
     [[nodiscard]] bool has_targets(const std::string& service) const {
         return services_.contains(service);
     }
+    /// All ports that are asked on this host were silent twice, and one is known to be of TCP.
+    [[nodiscard]] bool is_off(const std::string& host_id) const;
     [[nodiscard]] Findings findings(const std::string& service, const Key& key) const;
     [[nodiscard]] std::uint64_t begun() const { return last_number_; }
 

@@ -1,6 +1,7 @@
 #include "service/publication.hpp"
 
 #include <algorithm>
+#include <array>
 #include <fmt/core.h>
 #include <iterator>
 
@@ -16,10 +17,14 @@ constexpr std::uint8_t kFormat = 1;
 constexpr std::uint8_t kRestartingFlag = 1;
 constexpr std::uint8_t kLeftFlag = 2;
 constexpr std::uint8_t kNotesFlag = 4;
+constexpr std::uint8_t kEphemeralFlag = 8;
 constexpr std::size_t kMemberLetters = 11;  ///< 8 bytes in base64url.
 /// 0.2.0 ignores keys of these forms.
 constexpr std::string_view kHostMark = ".";
 constexpr std::string_view kNoteMark = "!";
+/// So does 0.3.0.
+constexpr std::string_view kRetirementMark = "~";
+constexpr std::string_view kExpectationMark = "?";
 
 /// Older daemons drop an instance with more tags or metadata than this, or with a longer tag.
 constexpr std::size_t kFirstTagsMax = 32;
@@ -89,13 +94,14 @@ void fields(auto& coder, Of<InstanceEntry> auto& entry) {
 }
 
 void fields(auto& coder, Of<PublishedStatuses> auto& published) {
-    auto flags = static_cast<std::uint8_t>((published.is_restarting ? kRestartingFlag : 0) |
-                                           (published.has_left ? kLeftFlag : 0) |
-                                           (published.has_notes ? kNotesFlag : 0));
+    auto flags = static_cast<std::uint8_t>(
+        (published.is_restarting ? kRestartingFlag : 0) | (published.has_left ? kLeftFlag : 0) |
+        (published.has_notes ? kNotesFlag : 0) | (published.is_ephemeral ? kEphemeralFlag : 0));
     coder.fixed("services.flags", flags);
     coder.store(published.is_restarting, (flags & kRestartingFlag) != 0);
     coder.store(published.has_left, (flags & kLeftFlag) != 0);
     coder.store(published.has_notes, (flags & kNotesFlag) != 0);
+    coder.store(published.is_ephemeral, (flags & kEphemeralFlag) != 0);
     coder.varint("services.next", published.next_number);
     coder.long_list("services.exceptions", published.exceptions, kServicesMax, [&](auto& entry) {
         coder.varint("services.number", entry.first);
@@ -231,10 +237,9 @@ Result<HostDescription> decode_host(ByteView bytes) {
 std::string key_of(const EntryName& name) {
     Bytes member;
     Writer(member).integer(name.host.value());
-    const std::string_view mark = name.kind == EntryKind::instance ? "/"
-                                  : name.kind == EntryKind::host   ? kHostMark
-                                  : name.is_trouble()              ? kNoteMark
-                                                                   : "";
+    constexpr std::array<std::string_view, 7> kMarks = {
+        kHostMark, "/", kNoteMark, kNoteMark, "", kRetirementMark, kExpectationMark};
+    const std::string_view mark = kMarks.at(static_cast<std::size_t>(name.kind));
     return fmt::format("{}{}{}{}", kPrefix, to_base64url(member), mark, name.id);
 }
 
@@ -251,6 +256,9 @@ std::optional<EntryName> parse_key(std::string_view key) {
     key.remove_prefix(kMemberLetters);
     if (key.empty()) return EntryName{host, EntryKind::statuses};
     if (key == kHostMark) return EntryName{host, EntryKind::host};
+    if (key == kRetirementMark) return EntryName{host, EntryKind::retirement};
+    if (key.starts_with(kExpectationMark) && host == kNobody)
+        return EntryName{host, EntryKind::expectation, std::string(key.substr(1))};
     if (key == kNoteMark) return EntryName{host, EntryKind::bulletin};
     if (key.starts_with(kNoteMark))
         return EntryName{host, EntryKind::note, std::string(key.substr(1))};

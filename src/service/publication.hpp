@@ -74,6 +74,7 @@ struct PublishedStatuses {
     std::vector<std::uint32_t> failing{};
     /// While it restarts: those whose port is one of TCP, so that a refusal means their end.
     std::vector<std::uint32_t> listening{};
+    bool is_ephemeral = false;  ///< Nobody expects this host to return.
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 
     void add(std::uint32_t number, Status status);
@@ -109,14 +110,22 @@ Result<PublishedStatuses> decode_statuses(ByteView bytes);
 Result<HostDescription> decode_host(ByteView bytes);
 
 /// In the order in which a host writes them.
-enum class EntryKind : std::uint8_t { host, instance, note, bulletin, statuses };
+enum class EntryKind : std::uint8_t {
+    host,
+    instance,
+    note,
+    bulletin,
+    statuses,
+    retirement,
+    expectation
+};
 struct EntryName {
     MemberId host;
     EntryKind kind = EntryKind::instance;
-    std::string id{};  ///< Of an instance or its note.
+    std::string id{};  ///< Of an instance or its note; the name of an expected service.
     friend auto operator<=>(const EntryName&, const EntryName&) = default;
 
-    [[nodiscard]] bool is_signed() const { return kind != EntryKind::statuses; }
+    [[nodiscard]] bool is_signed() const { return kind < EntryKind::statuses; }
     [[nodiscard]] bool is_trouble() const {
         return kind == EntryKind::note || kind == EntryKind::bulletin;
     }

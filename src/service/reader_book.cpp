@@ -145,6 +145,7 @@ void ReaderBook::note(Instant now, const control::PassingReader& reader) {
                         : passing_.try_emplace({std::string(name), kind, std::string(who)}).first;
     }
     Passing& passing = found->second;
+    passing.read_at = now;
     passing.index = std::max(passing.index, reader.index);
     passing.until = std::max(passing.until, now + reader.waits + kPassingLife);
 }
@@ -182,6 +183,20 @@ std::vector<std::uint32_t> ReaderBook::marks() const {
     all.reserve(marks_.size());
     for (const auto& [each, until] : marks_) all.push_back(each);
     return all;
+}
+
+std::map<std::string, Instant> ReaderBook::last_reads(
+    Instant now, const std::function<bool(const std::string&)>& is_awaited) const {
+    std::map<std::string, Instant> reads;
+    for (const auto& [key, passing] : passing_) {
+        const auto& [name, kind, who] = key;
+        const bool is_waiting = now < passing.until - kPassingLife && is_awaited(name);
+        reads[name] = std::max(reads[name], is_waiting ? now : passing.read_at);
+    }
+    for (const auto& [number, attached] : attached_) {
+        for (const std::string& name : attached.reader.names) reads[name] = now;
+    }
+    return reads;
 }
 
 // -- Inquiries --

@@ -79,6 +79,9 @@ public:
     [[nodiscard]] std::vector<std::uint32_t> marks() const;
     /// The readers that would keep their lists if the daemon ended now; kPassingReadersMax at most.
     [[nodiscard]] StoredReaders holders(Instant now) const;
+    /// When each service was last read by its name. `is_awaited`: a request still waits for it.
+    [[nodiscard]] std::map<std::string, Instant> last_reads(
+        Instant now, const std::function<bool(const std::string&)>& is_awaited) const;
     /// Rises whenever `marks` may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 
@@ -94,6 +97,7 @@ private:
     struct Passing {
         std::uint64_t index = 0;
         Instant until{};
+        Instant read_at{};
     };
     using Key = std::tuple<std::string, control::ReaderKind, std::string>;  ///< Name, kind and who.
     struct Absent {

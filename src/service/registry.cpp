@@ -67,12 +67,6 @@ std::vector<std::pair<std::string, Refusal>> Registry::set_files(
     return refused;
 }
 
-bool Registry::forget_host(Instant now, const std::string& host) {
-    const std::vector<MemberId> ids = catalogue_.host_table().remembered_as(host);
-    for (const MemberId id : ids) catalogue_.forget_member(now, id);
-    return !ids.empty();
-}
-
 void Registry::advance(Moment moment) {
     if (moment.now >= local_.deadline()) local_.advance(moment);
     std::erase_if(damaged_, [&](const std::string& id) { return local_.find(id) != nullptr; });
@@ -98,7 +92,14 @@ void Registry::advance(Moment moment) {
 }
 
 void Registry::feed_publisher() {
-    has_services_ = has_services_ || local_.size() > 0 || catalogue_.size() > 0;
+    // Members that meet agree fastest on their map if they have not written to it alone.
+    const HostTable& table = catalogue_.host_table();
+    const auto own = table.records().find(self_);
+    const bool has_joined =
+        (own != table.records().end() && own->second.described) ||
+        (follower_.is_loaded() && !follower_.is_partial() && table.has_company());
+    has_services_ = has_services_ || (is_ephemeral_ && has_joined) || local_.size() > 0 ||
+                    catalogue_.size() > 0;
     if (!reads_ && follower_.is_loaded()) reads_ = catalogue_.own_reads();
     const Versions present{local_.version(),
                            notes_.version(),
@@ -106,19 +107,24 @@ void Registry::feed_publisher() {
                            follower_.is_loaded(),
                            is_restarting_,
                            has_left_,
-                           has_services_ ? reads_ : std::nullopt};
+                           is_ephemeral_,
+                           has_services_ ? reads_ : std::nullopt,
+                           has_joined};
     if (std::exchange(fed_, present) == present) return;
     const HostDescription* const description = catalogue_.own_description();
     if (!present.is_loaded || description == nullptr) return publisher_.see(std::nullopt);
     Entries wanted = local_.entries(self_);
     EncodedEntries encoded;
-    if (!wanted.empty()) encoded[{self_, EntryKind::host}] = encode(*description);
+    const bool is_missed = local_.size() > 0 || (has_services_ && reads_ && !reads_->empty());
+    // The description also says that this host is expected, to those that start after its death.
+    if (is_missed || ((has_joined || has_services_) && !has_left_ && !is_restarting_))
+        encoded[{self_, EntryKind::host}] = encode(*description);
     notes_.add_entries(self_, encoded);
     if (has_services_) {
         PublishedStatuses statuses = local_.statuses();
         statuses.reads = reads_;
         statuses.has_notes = true;
-        const bool is_missed = local_.size() > 0 || (reads_ && !reads_->empty());
+        statuses.is_ephemeral = is_ephemeral_;
         statuses.has_left = has_left_ && is_missed;
         statuses.is_restarting = is_restarting_ && is_missed;
         statuses.listening = listening_;

@@ -43,7 +43,8 @@ public:
                      LocalServices::Judged, Health::Run, Publisher::Write, Follower::ReadMembers,
                      Follower::ReadEntries, Follower::Erase, Follower::Turned, Catalogue::Changed,
                      Catalogue::Removed, Catalogue::Woken, Selector::WatchPaths, Selector::Shift,
-                     PortProbes::Connect, AddressFinder::Try, Remember>;
+                     PortProbes::Connect, AddressFinder::Try, Catalogue::Retired, Follower::Contact,
+                     Remember>;
 
     Registry(Moment moment, std::string overlay, const ServiceStore& store,
              const StoredServices& stored, std::uint64_t seed);
@@ -66,8 +67,7 @@ public:
     void remember(Moment moment, const StoredReaders& readers) {
         store_.save(moment, readers, to_remember_);
     }
-    /// See control::Services::forget_host.
-    bool forget_host(Instant now, const std::string& host);
+    void set_ephemeral(bool is_ephemeral) { is_ephemeral_ = is_ephemeral; }
 
     [[nodiscard]] LocalServices& local() { return local_; }
     [[nodiscard]] Follower& follower() { return follower_; }
@@ -104,7 +104,9 @@ private:
         bool is_loaded = false;
         bool is_restarting = false;
         bool has_left = false;
+        bool is_ephemeral = false;
         std::optional<std::vector<std::uint32_t>> reads{};
+        bool has_joined = false;
         friend bool operator==(const Versions&, const Versions&) = default;
     };
 
@@ -128,6 +130,7 @@ private:
     bool is_restarting_ = false;
     std::vector<std::uint32_t> listening_;
     bool has_left_ = false;
+    bool is_ephemeral_ = false;
     std::optional<std::vector<std::uint32_t>> reads_;
     /// The overlay has had a service since the daemon started. Until then, nothing is published
     /// about readers, so that an overlay without services does not pay for them.

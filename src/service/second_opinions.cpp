@@ -10,8 +10,8 @@ namespace grapevine::service {
 using control::Opinion;
 using control::WhenSilent;
 
-MemberId host_of(const control::ServiceInstance& instance) {
-    return MemberId(parse_number<std::uint64_t>(instance.host_id, 16).value_or(0));
+MemberId host_of(const std::string& id) {
+    return MemberId(parse_number<std::uint64_t>(id, 16).value_or(0));
 }
 
 bool SecondOpinions::follow_isolation(Instant now) {
@@ -35,7 +35,7 @@ SecondOpinions::Verdicts SecondOpinions::judge(Instant now, const control::Servi
         if (instance.is_available && is_alive) ++watched;
         if (instance.is_own || (!is_lost && (!instance.is_available || instance.is_external)))
             continue;
-        const MemberId id = host_of(instance);
+        const MemberId id = host_of(instance.host_id);
         const bool is_path_silent = paths.contains(id) && paths.at(id);
         if (is_alive && !is_path_silent && !has_probes) continue;
         const PortProbes::Key key(instance.host_id, instance.id);
@@ -44,7 +44,8 @@ SecondOpinions::Verdicts SecondOpinions::judge(Instant now, const control::Servi
                        catalogue_.host_table().records().at(id),
                        key,
                        probes_.findings(list.name(), key),
-                       control::wishes_of(instance.metadata).when_silent};
+                       control::wishes_of(instance.metadata).when_silent,
+                       row->fails_checks()};
         if (is_lost) {
             judge_lost(now, one, verdicts);
         } else if (one.can_be_asked()) {
@@ -94,15 +95,20 @@ void SecondOpinions::judge_lost(Instant now, const Case& one, Verdicts& verdicts
             verdicts.opinions[one.key] = Opinion::unknown;
         return;
     }
-    const Opinion opinion = verdicts.opinions[one.key] = opinion_of_lost(one);
+    Opinion& opinion = verdicts.opinions[one.key] = opinion_of_lost(now, one);
+    // An open port does not outweigh its checks, so it can only be the last resort.
+    if (one.fails_checks && opinion < Opinion::refuses) opinion = Opinion::unknown;
     verdicts.targets[one.key] = {.address = one.instance.address,
                                  .port = one.instance.port,
                                  .is_urgent = opinion == Opinion::vouched,
                                  .is_endless = is_isolated_};
 }
 
-Opinion SecondOpinions::opinion_of_lost(const Case& one) const {
+Opinion SecondOpinions::opinion_of_lost(Instant now, const Case& one) const {
     const PortProbes::Findings& found = one.findings;
+    // The news of the death can come before the first answer, and a standby must wait for that.
+    if (!found.last && one.wish == WhenSilent::prefer && now < one.host.since + kReturnPatience)
+        return Opinion::vouched;
     if (!found.last) return found.is_asked ? Opinion::unknown : Opinion::queued;
     if (found.last == PortAnswer::refuses) return Opinion::refuses;
     if (found.last == PortAnswer::accepts)

@@ -46,6 +46,7 @@ private:
         PortProbes::Key key;
         PortProbes::Findings findings;
         control::WhenSilent wish;
+        bool fails_checks;
 
         [[nodiscard]] bool can_be_asked() const {
             return instance.port != 0 && wish <= control::WhenSilent::prefer;
@@ -55,7 +56,7 @@ private:
     void judge_available(Instant now, const Case& one, bool is_path_silent,
                          Verdicts& verdicts) const;
     void judge_lost(Instant now, const Case& one, Verdicts& verdicts);
-    [[nodiscard]] control::Opinion opinion_of_lost(const Case& one) const;
+    [[nodiscard]] control::Opinion opinion_of_lost(Instant now, const Case& one) const;
     /// Another member lives at its addresses.
     [[nodiscard]] bool is_superseded(const HostRecord& host);
 
@@ -68,6 +69,6 @@ private:
     std::uint64_t addresses_index_ = 0;  ///< Of the hosts, when that was made.
 };
 
-[[nodiscard]] MemberId host_of(const control::ServiceInstance& instance);
+[[nodiscard]] MemberId host_of(const std::string& id);
 
 }  // namespace grapevine::service

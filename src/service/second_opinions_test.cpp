@@ -26,24 +26,32 @@ struct SecondOpinionsTest : testing::Test {
         become({1, 9}, alive);
     }
     static Endpoint address(int network, int host) {
-        return Endpoint::parse(fmt::format("10.{}.{}.{}:9471", network, host / 256, host % 256)).value();
+        return Endpoint::parse(fmt::format("10.{}.{}.{}:9471", network, host / 256, host % 256))
+            .value();
     }
     static MemberId id(int host) { return MemberId(static_cast<std::uint64_t>(host)); }
     void become(const std::vector<int>& hosts, control::MemberStatus status, int at = 0) {
         for (const int host : hosts) {
             const int place = at == 0 ? host : at;
-            catalogue.take_member(now, {id(host), std::to_string(host), status, 0, {address(0, place), address(1, place)}});
+            catalogue.take_member(now, {id(host),
+                                        std::to_string(host),
+                                        status,
+                                        0,
+                                        {address(0, place), address(1, place)}});
         }
     }
     void report(int host, PublishedStatuses statuses = {}, Status status = Status::passing) {
         statuses.add(0, status);
         catalogue.take_entry(now, {{id(host), EntryKind::statuses}, encode(statuses).value()});
     }
-    void add(const std::vector<int>& hosts, const control::Labels& metadata = {}, const std::string& tag = "any") {
+    void add(const std::vector<int>& hosts, const control::Labels& metadata = {},
+             const std::string& tag = "any") {
         become(hosts, alive);
         for (const int host : hosts) {
-            const PublishedInstance instance{0, "web", "", static_cast<std::uint16_t>(host), 1, {tag}, metadata};
-            catalogue.take_entry(now, {{id(host), EntryKind::instance, "web"}, encode(instance).value()});
+            const PublishedInstance instance{0, "web", "",      static_cast<std::uint16_t>(host),
+                                             1, {tag}, metadata};
+            catalogue.take_entry(
+                now, {{id(host), EntryKind::instance, "web"}, encode(instance).value()});
             report(host);
         }
     }
@@ -104,6 +112,40 @@ TEST_F(SecondOpinionsTest, the_reserve_is_used_only_while_it_outnumbers_the_othe
     EXPECT_EQ(selector.reserves_in_use(now).size(), 1U);
     ports[3] = PortAnswer::refuses;
     EXPECT_EQ(used(1s), "245");
+}
+
+TEST_F(SecondOpinionsTest, an_instance_fails_open_behind_a_silent_daemon_too) {
+    add({2, 3}, {{std::string(control::kFailOpenKey), "true"}});
+    add({4, 5});
+    for (const int host : {2, 3, 4}) report(host, {.failing = {0}}, Status::critical);
+    become({2, 3, 4}, dead);
+    EXPECT_EQ(used(5s), "5");
+    report(5, {}, Status::maintenance);
+    EXPECT_EQ(used(), "23");
+    ports[2] = PortAnswer::refuses;
+    EXPECT_EQ(used(5s), "3");
+}
+
+TEST_F(SecondOpinionsTest, a_preferred_primary_stays_until_its_port_has_answered) {
+    add({2}, {{std::string(control::kWhenSilentKey), "prefer"}});
+    add({3});
+    ports[2] = PortAnswer::silent;
+    become({2}, dead);
+    EXPECT_EQ(used(0s), "23");
+    EXPECT_EQ(used(2s), "3");
+}
+
+TEST_F(SecondOpinionsTest, a_host_that_is_off_leaves_the_whole_list_too) {
+    add({2, 3, 4});
+    for (const int host : {2, 3}) report(host, {.is_restarting = true, .listening = {0}});
+    report(4, {.is_restarting = true});
+    ports[2] = ports[4] = PortAnswer::silent;
+    become({2, 3, 4}, left);
+    used(3s);
+    std::string listed;
+    for (const auto& row : catalogue.find("web")->rows())
+        listed += row->instance.is_available ? row->instance.host : "";
+    EXPECT_EQ(listed, "34");
 }
 
 TEST_F(SecondOpinionsTest, the_last_instance_stays_until_its_port_was_silent_twice) {
@@ -195,7 +237,8 @@ TEST_F(SecondOpinionsTest, a_thousand_silent_instances_get_fifty_connections_a_s
     for (std::size_t at = 50; at < probes.size(); ++at) ASSERT_GE(probes[at] - probes[at - 50], 1s);
 }
 
-TEST_F(SecondOpinionsTest, the_first_address_is_given_up_after_three_misses_and_taken_back_at_once) {
+TEST_F(SecondOpinionsTest,
+       the_first_address_is_given_up_after_three_misses_and_taken_back_at_once) {
     add({2});
     AddressFinder finder(catalogue);
     const auto after_round = [&](const std::vector<Endpoint>& working) {

@@ -90,6 +90,8 @@ void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdic
 void Selector::take_answer(Instant now, const PortProbes::Connect& connect,
                            std::optional<PortAnswer> answer) {
     probes_.answered(now, connect, answer);
+    if (answer == PortAnswer::silent && probes_.is_off(connect.key.first))
+        catalogue_.end_grace(now, host_of(connect.key.first));
     if (const auto found = interests_.find(connect.service); found != interests_.end())
         found->second.renew_at = std::min(found->second.renew_at, now + kAnswerPause);
 }
@@ -101,7 +103,8 @@ void Selector::set_retired_hosts(std::set<std::string> ids, std::set<MemberId> d
     are_all_old_ = true;
 }
 
-std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::string& name) {
+std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::string& name,
+                                                       Duration time) {
     auto found = interests_.find(name);
     if (found == interests_.end()) {
         // Names that do not exist must not take the room of others.
@@ -114,7 +117,7 @@ std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::s
         found = interests_.try_emplace(name).first;
     }
     Interest& interest = found->second;
-    interest.until = now + kInterest;
+    interest.until = std::max(interest.until, now + time);
     if (interest.index != catalogue_.index_of(name)) {
         refresh(now, name, interest);
         has_news_ = true;
@@ -162,12 +165,46 @@ std::optional<control::Doubt> Selector::doubt_of(MemberId id,
     return std::nullopt;
 }
 
+/// A zone whose dead hosts have successors is not short of instances.
+std::set<control::Outlook::Key> Selector::made_up_for(const control::ServiceRows& rows) const {
+    const auto is_lost = [](const auto& row) {
+        return row->instance.host_status == control::MemberStatus::dead &&
+               !row->instance.is_available;
+    };
+    if (zone_label_.empty() || std::ranges::none_of(rows, is_lost)) return {};
+    struct Zone {
+        std::multimap<Instant, control::Outlook::Key> losses;
+        std::multiset<Instant> additions;
+    };
+    std::map<std::string_view, Zone> zones;
+    for (const auto& row : rows) {
+        const control::ServiceInstance& one = row->instance;
+        const HostRecord& host = catalogue_.host_table().records().at(host_of(one.host_id));
+        Zone& zone = zones[control::zone_of(one.labels, zone_label_)];
+        if (is_lost(row)) zone.losses.emplace(host.since, std::pair(one.host_id, one.id));
+        if (one.status != Status::starting)
+            zone.additions.insert(host.instances.at(one.id).added_at);
+    }
+    std::set<control::Outlook::Key> found;
+    for (auto& [name, zone] : zones) {
+        for (const auto& [at, key] : zone.losses) {
+            const auto successor = zone.additions.upper_bound(at);
+            if (successor == zone.additions.end()) break;
+            zone.additions.erase(successor);
+            found.insert(key);
+        }
+    }
+    return found;
+}
+
 control::Outlook Selector::look(Instant now, const control::ServiceList& list,
                                 std::map<PortProbes::Key, control::Opinion> opinions,
                                 Interest& interest) const {
     control::Outlook outlook{
         .zone_label = zone_label_, .zones = zone_order_.names(), .opinions = std::move(opinions)};
     outlook.policy = policy_of(list.rows(), outlook);
+    if (outlook.policy.kind == control::Policy::Kind::near)
+        outlook.retired = made_up_for(list.rows());
     if (const HostDescription* const own = catalogue_.own_description())
         outlook.own_zone = control::zone_of(own->labels, zone_label_);
     std::map<control::Outlook::Key, Instant> troubles;
@@ -176,7 +213,7 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
     interest.renew_at = kNever;
     for (const auto& row : list.rows()) {
         const control::ServiceInstance& one = row->instance;
-        const MemberId host = host_of(one);
+        const MemberId host = host_of(one.host_id);
         const auto key = [&] { return control::Outlook::Key(one.host_id, one.id); };
         const bool is_new_host = one.is_available && serving.insert(host).second;
         if (is_new_host && !one.is_own && !one.is_unwatched) interest.hosts.push_back(host);
@@ -239,7 +276,7 @@ void Selector::follow_reserve(Instant now, Interest& interest, const control::Ch
     for (std::size_t at = 0; at < choice.rows().size(); ++at) {
         const control::ServiceRow& row = *choice.rows()[at];
         if (row.fallback != control::Fallback::silent_daemon || !is_used(choice.pick(at))) continue;
-        hosts.insert(host_of(row.instance));
+        hosts.insert(host_of(row.instance.host_id));
         // It has served all the time, so it needs no time to recover.
         if (choice.is_reserve(at)) interest.troubles.erase({row.instance.host_id, row.instance.id});
     }

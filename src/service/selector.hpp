@@ -75,8 +75,8 @@ public:
     /// Hosts that are not missed. `dismissed`: those of them that will not return (HostTable).
     void set_retired_hosts(std::set<std::string> ids, std::set<MemberId> dismissed = {});
     /// The service is read now. Call it before you read its index, which may rise.
-    [[nodiscard]] std::shared_ptr<const control::Outlook> read(Instant now,
-                                                               const std::string& name);
+    [[nodiscard]] std::shared_ptr<const control::Outlook> read(Instant now, const std::string& name,
+                                                               Duration time = kInterest);
     /// `read` has found something, so `advance` is due. Cheaper than `deadline`.
     [[nodiscard]] bool has_news() const { return has_news_; }
     /// The services that count as read.
@@ -129,6 +129,8 @@ private:
     [[nodiscard]] control::Outlook look(Instant now, const control::ServiceList& list,
                                         std::map<PortProbes::Key, control::Opinion> opinions,
                                         Interest& interest) const;
+    [[nodiscard]] std::set<control::Outlook::Key> made_up_for(
+        const control::ServiceRows& rows) const;
     void refresh(Instant now, const std::string& name, Interest& interest);
     void follow_reserve(Instant now, Interest& interest, const control::Choice& choice);
     void follow_hosts();

@@ -114,14 +114,14 @@ std::vector<control::ServiceSummary> ServiceLists::list() const {
         control::ServiceSummary summary{name, entry.index, 0, 0, {}};
         std::set<std::string> tags;
         for (const auto& [key, instance] : entry.instances) {
-            if (instance->is_hidden) continue;
+            if (instance->is_hidden || table_.records().at(key.first).hides_instances()) continue;
             ++summary.instances;
             if (is_available(instance->standing.status)) ++summary.available;
             const auto published = decode_instance(instance->held.content).value();
             tags.insert(published.tags.begin(), published.tags.end());
         }
         summary.tags.assign(tags.begin(), tags.end());
-        list.push_back(std::move(summary));
+        if (summary.instances > 0) list.push_back(std::move(summary));
     }
     return list;
 }
@@ -143,6 +143,7 @@ std::shared_ptr<const control::ServiceList> ServiceLists::find(const std::string
     control::ServiceRows rows;
     rows.reserve(entry.instances.size());
     for (const auto& [host_name, host_id] : order) {
+        if (table_.records().at(host_id).hides_instances()) continue;
         for (auto each = entry.instances.lower_bound({host_id, ""});
              each != entry.instances.end() && each->first.first == host_id; ++each) {
             const InstanceRecord& instance = *each->second;

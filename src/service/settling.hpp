@@ -23,11 +23,13 @@ struct Settling {
     bool has_steady_view = false;    ///< With other members, of which none came or went lately.
     bool is_synced = false;          ///< Our map was found equal to that of another member.
     bool has_old_members = false;    ///< Of before a restart of the overlay, which may be gone.
+    bool lacks_entries = false;      ///< Of a member. Two newcomers have equal maps too.
 
     [[nodiscard]] Instant deadline() const { return is_read ? started_at + kWaitMax : kNever; }
     [[nodiscard]] bool is_over(Instant now) const {
         if (!is_read) return false;
-        if ((has_steady_view && is_synced) || now >= deadline()) return true;
+        const bool is_whole = is_synced && (had_instances || !lacks_entries);
+        if ((has_steady_view && is_whole) || now >= deadline()) return true;
         return !has_old_members && !has_unknown_hosts && (had_instances || !has_seeds);
     }
 };

@@ -64,7 +64,7 @@ Instant Survey::counts_until(MemberId id) const {
         inquiry_.purpose == control::ReaderQuestion::Purpose::confirm)
         return Instant::min();
     const HostRecord& host = found->second;
-    if (host.is_forgotten || host.statuses.has_left || !host.statuses.reads ||
+    if (host.face.is_retired || host.statuses.has_left || !host.statuses.reads ||
         (host.status && table.dismissed().contains(id)))
         return Instant::min();
     if (host.is_gone_for_good()) return host.since + kAnnouncementDelay;

@@ -288,6 +288,7 @@ void KeeperDriver::tell_surroundings() {
         found.conditions.push_back(
             {control::ConditionKind::disk_failing, {}, "the disk takes no writes", ""});
     keeper_.add_conditions(found.conditions);
+    found.is_ephemeral = computer_.is_ephemeral;
     keeper_.tick(found);
 }
 
@@ -344,6 +345,21 @@ void KeeperDriver::watch_paths(std::vector<MemberId> hosts) {
     ask<void>(
         [hosts = std::move(hosts)](Overlay& overlay, Instant clock) -> Outcome<void> {
             overlay::watch_paths(overlay, clock, hosts);
+            return {};
+        },
+        {});
+}
+
+void KeeperDriver::forget_member(MemberId member) {
+    ask<void>([member](Overlay& overlay,
+                       Instant clock) { return overlay.node(clock)->forget(clock, member); },
+              {});
+}
+
+void KeeperDriver::contact(const Endpoint& address) {
+    ask<void>(
+        [address](Overlay& overlay, Instant clock) -> Outcome<void> {
+            overlay.contact(clock, address);
             return {};
         },
         {});

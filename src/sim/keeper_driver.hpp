@@ -25,6 +25,7 @@ struct Computer {
     std::uint32_t boots = 0;
     Moment booted{};
     control::Policy policy{};  ///< As configured for the overlay.
+    bool is_ephemeral = false;
     std::set<std::int64_t> processes{};
     /// What a check of this instance finds.
     std::function<Port(const control::ServiceSpec&)> port_of = [](const auto&) {
@@ -104,6 +105,8 @@ private:
     void read_entries(const std::string& after, Reply<service::EntryPage> done) override;
     void write_entries(service::EntryWrites entries, Reply<void> done) override;
     void watch_paths(std::vector<MemberId> hosts) override;
+    void forget_member(MemberId member) override;
+    void contact(const Endpoint& address) override;
     void try_addresses(std::vector<MemberId> hosts,
                        Reply<service::AnsweredAddresses> done) override;
     [[nodiscard]] Handle ask_hosts(Question question) override;

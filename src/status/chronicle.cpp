@@ -122,7 +122,7 @@ void Chronicle::compare_member(const Turn& turn) {
     const HostView& host = turn.host;
     const bool was_gone = turn.is(key, Event::died) || turn.is(key, Event::left);
     const bool is_known = turn.find(key) != nullptr;
-    if (host.has_failed()) {
+    if (host.has_failed() && host.presence != service::Presence::stopped) {
         if (turn.is(key, Event::died)) return;
         const bool is_seen = host.presence == service::Presence::dead;
         record(turn, key,
@@ -317,7 +317,13 @@ void Chronicle::record(const Turn& turn, const std::string& key, HistoryEntry en
     entry.host = turn.host.name;
     entry.zone = turn.host.zone;
     Subject& subject = turn.subjects[key];
-    if (turn.now_ms - subject.recorded_ms > kCalmMs) subject.streak = 0;
+    if (turn.now_ms - subject.recorded_ms > kCalmMs) {
+        subject.streak = 0;
+        subject.worst = control::Severity::info;
+    }
+    // The first fault after a series of deploys must not be folded into these.
+    if (entry.severity > subject.worst) subject.streak = std::min(subject.streak, kStreakMax - 2);
+    subject.worst = std::max(subject.worst, entry.severity);
     const std::uint32_t streak_max =
         key.front() == kTemplateSubject ? kReconfigurationStreakMax : kStreakMax;
     const bool is_folding = subject.streak >= streak_max;
@@ -327,6 +333,8 @@ void Chronicle::record(const Turn& turn, const std::string& key, HistoryEntry en
         HistoryEntry folded = entry;
         folded.at_ms = std::min(fold->entry.at_ms, entry.at_ms);
         folded.count = fold->entry.count + 1;
+        // The entry has the time of the first change, and must not claim the last one for that.
+        folded.text = "changes began; the last one: " + entry.text;
         folded.severity = std::max(folded.severity, fold->entry.severity);
         if (folded.reason.empty()) folded.reason = fold->entry.reason;
         history_.replace(subject.fold, {turn.host.id, key, std::move(folded)});

@@ -82,6 +82,7 @@ private:
         std::int64_t recorded_ms = 0;  ///< When it was noticed here.
         History::Number fold = 0;      ///< The entry that takes further changes; 0: none.
         std::string service{};
+        control::Severity worst = control::Severity::info;  ///< Of this streak.
     };
     /// By a letter for the kind, and a name.
     using Subjects = std::map<std::string, Subject>;

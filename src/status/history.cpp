@@ -30,7 +30,7 @@ void fields(auto& coder, Of<HistoryRecord> auto& record) {
     coder.varint("history.count", entry.count);
     coder.fixed("history.event", entry.event);
     coder.fixed("history.severity", entry.severity);
-    coder.require("history.event", entry.event <= control::HistoryEvent::failed_back &&
+    coder.require("history.event", entry.event <= control::HistoryEvent::closed &&
                                        entry.severity <= control::Severity::error);
     for (auto* text : {&record.subject, &entry.host, &entry.zone, &entry.service, &entry.name,
                        &entry.text, &entry.reason}) {

@@ -16,7 +16,8 @@ InstanceState state_of(const service::InstanceFacts& instance, bool is_host_drai
     if (instance.note) {
         constexpr std::array kOfKind = {InstanceState::failing, InstanceState::crashed,
                                         InstanceState::stopped, InstanceState::flapping,
-                                        InstanceState::drained, InstanceState::starting};
+                                        InstanceState::drained, InstanceState::starting,
+                                        InstanceState::warning};
         return kOfKind.at(static_cast<std::size_t>(instance.note->kind));
     }
     switch (instance.status) {
@@ -63,6 +64,7 @@ auto find_host(auto& hosts, MemberId id) {
 
 void forget(HostView& host, std::string_view reason) {
     host.presence = Presence::forgotten;
+    host.is_dismissed = true;
     for (InstanceView& instance : host.instances)
         set_gone(instance, InstanceState::stopped, reason, host.since_ms);
 }
@@ -77,7 +79,10 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
                   .since_ms = time.ms_of(facts.since),
                   .is_seen_going = facts.is_seen_going,
                   .bulletin = std::move(facts.bulletin),
-                  .is_replaced = facts.is_replaced};
+                  .is_replaced = facts.is_replaced,
+                  .is_ephemeral = facts.is_ephemeral,
+                  .has_retirement = facts.has_retirement,
+                  .is_retired = facts.is_retired};
     host.zone = control::zone_of(facts.labels, zone_label);
     const auto& drain = host.bulletin.drain;
     for (service::InstanceFacts& each : facts.instances) {
@@ -88,7 +93,8 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
                                                      .needs = each.needs,
                                                      .state = state,
                                                      .since_ms = time.ms_of(each.since),
-                                                     .has_note = each.note.has_value()});
+                                                     .has_note = each.note.has_value(),
+                                                     .registered_ms = time.ms_of(each.registered)});
         if (each.note) {
             instance.reason = std::move(each.note->text);
             instance.since_ms = each.note->since_ms;
@@ -97,13 +103,16 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
             instance.since_ms = drain->since_ms;
         }
         // A crash is no less true because its host has gone since.
-        const bool is_crash_kept =
-            state == InstanceState::crashed && host.presence != Presence::forgotten;
+        const bool is_crash_kept = state == InstanceState::crashed &&
+                                   host.presence != Presence::forgotten && !host.is_ephemeral;
         if (facts.is_up || state == InstanceState::stopped || is_crash_kept) continue;
         if (!host.has_failed()) {
             set_gone(instance, InstanceState::stopped, "its host has left", host.since_ms);
         } else if (each.status != Status::maintenance) {
-            set_gone(instance, InstanceState::lost, "its host is dead", host.since_ms);
+            set_gone(
+                instance, InstanceState::lost,
+                host.presence == Presence::stopped ? "its daemon is stopped" : "its host is dead",
+                host.since_ms);
         }
     }
     return host;
@@ -147,7 +156,8 @@ std::vector<service::Dismissal> dismissals_of_replaced(const std::vector<HostVie
 bool is_in_force(const service::Dismissal& dismissal, const std::vector<HostView>& hosts) {
     const auto host = find_host(hosts, dismissal.host);
     if (host == hosts.end()) return false;
-    if (dismissal.instance.empty()) return covers(dismissal, *host);
+    // Daemons of 0.3.0 know no retirements.
+    if (dismissal.instance.empty()) return host->is_retired || covers(dismissal, *host);
     return std::ranges::any_of(host->instances,
                                [&](const InstanceView& each) { return covers(dismissal, each); });
 }

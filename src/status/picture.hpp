@@ -23,6 +23,7 @@ struct InstanceView {
     std::string reason{};
     std::int64_t since_ms = 0;
     bool has_note = false;  ///< Its host has given the reason and the time.
+    std::int64_t registered_ms = 0;
 };
 
 struct HostView {
@@ -35,10 +36,14 @@ struct HostView {
     service::Bulletin bulletin{};
     std::vector<InstanceView> instances{};
     bool is_replaced = false;
+    bool is_ephemeral = false;
+    bool has_retirement = false;
+    bool is_retired = false;
+    bool is_dismissed = false;  ///< Or replaced. Set by `apply_dismissals`.
 
     [[nodiscard]] bool is_present() const { return presence <= service::Presence::suspect; }
     [[nodiscard]] bool has_failed() const {
-        return presence == service::Presence::dead || presence == service::Presence::missing;
+        return !is_present() && presence < service::Presence::left;
     }
 };
 

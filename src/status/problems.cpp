@@ -1,8 +1,10 @@
 #include "status/problems.hpp"
 
 #include <algorithm>
+#include <array>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <iterator>
 #include <map>
 #include <set>
 #include <tuple>
@@ -23,44 +25,9 @@ using control::ProblemView;
 using control::ServiceTally;
 using control::ServiceVerdict;
 using control::Severity;
-using Tallies = std::map<std::string, ServiceTally>;
 using Hosts = std::vector<const HostView*>;
 
 // -- Services --
-
-void count(ServiceTally& tally, const HostView& host, const InstanceView& instance) {
-    if (host.presence != service::Presence::forgotten)
-        tally.needs = std::max<std::uint64_t>(tally.needs, instance.needs);
-    using enum InstanceState;
-    const InstanceState state = instance.state;
-    tally.available += state == passing || state == warning ? 1 : 0;
-    tally.starting += state == starting ? 1 : 0;
-    tally.drained += state == drained || state == stopping ? 1 : 0;
-    tally.failing += state == failing ? 1 : 0;
-    tally.crashed += state == crashed ? 1 : 0;
-    tally.flapping += state == flapping ? 1 : 0;
-    tally.lost += state == lost ? 1 : 0;
-}
-
-ServiceVerdict verdict_of(const ServiceTally& tally) {
-    if (tally.available == 0 && tally.broken() > 0) return ServiceVerdict::down;
-    if (tally.total() - tally.broken() < tally.needs) return ServiceVerdict::too_few;
-    if (tally.broken() > 0) return ServiceVerdict::degraded;
-    return tally.available == 0 ? ServiceVerdict::idle : ServiceVerdict::ok;
-}
-
-Tallies tally_services(const std::vector<HostView>& hosts) {
-    Tallies tallies;
-    for (const HostView& host : hosts) {
-        for (const InstanceView& instance : host.instances)
-            count(tallies[instance.service], host, instance);
-    }
-    for (auto& [name, tally] : tallies) {
-        tally.name = name;
-        tally.verdict = verdict_of(tally);
-    }
-    return tallies;
-}
 
 Consequence consequence_for(const ServiceTally& tally) {
     if (tally.available == 0)
@@ -76,11 +43,7 @@ Consequence consequence_for(const ServiceTally& tally) {
 
 // -- What all problems have --
 
-ProblemDetail detail_of(const HostView& host, const InstanceView& instance) {
-    return {host.name, control::id_text(host.id), instance.id, instance.reason, instance.since_ms};
-}
-
-/// Takes count, time and severity from the details and the consequences, and limits these.
+/// Takes count, time and severity from the details and the consequences.
 void complete(ProblemView& problem) {
     std::ranges::sort(problem.details, {}, [](const ProblemDetail& detail) {
         return std::tie(detail.since_ms, detail.host, detail.instance);
@@ -93,11 +56,6 @@ void complete(ProblemView& problem) {
     }
     if (!problem.consequences.empty())
         problem.severity = std::max(problem.severity, problem.consequences.front().severity);
-    if (problem.details.size() > kProblemDetailsMax) problem.details.resize(kProblemDetailsMax);
-    if (problem.consequences.size() <= kProblemDetailsMax) return;
-    const std::size_t more = problem.consequences.size() - kProblemDetailsMax + 1;
-    problem.consequences.resize(kProblemDetailsMax - 1);
-    problem.consequences.push_back({fmt::format("{} more services are affected", more)});
 }
 
 /// "web-1", or "3 hosts".
@@ -110,9 +68,10 @@ std::string where_of(const std::vector<ProblemDetail>& details) {
 // -- Members and zones --
 
 std::string_view silence_of(const HostView& host) {
+    if (host.presence == service::Presence::stopped)
+        return "its daemon was stopped, and has services or readers that were not drained";
     return host.presence == service::Presence::missing
-               ? "it has services and announced no stop, and this daemon has not found it since "
-                 "its own start"
+               ? "it announced no stop, and this daemon has not found it since its own start"
                : "it does not answer, and announced no stop";
 }
 
@@ -122,6 +81,9 @@ ProblemView with_silent(ProblemView problem, const Hosts& silent, const Tallies&
         if (!host->has_failed()) continue;
         problem.details.push_back({host->name, control::id_text(host->id), "",
                                    std::string(silence_of(*host)), host->since_ms});
+        // An isolated host does not know who is dead, so its problem must not continue theirs.
+        if (problem.kind != ProblemKind::isolated)
+            problem.absorbed.push_back("member:" + host->name);
         for (const InstanceView& instance : host->instances) {
             if (instance.state == InstanceState::lost) services.insert(instance.service);
         }
@@ -129,7 +91,10 @@ ProblemView with_silent(ProblemView problem, const Hosts& silent, const Tallies&
     for (const std::string& name : services)
         problem.consequences.push_back(consequence_for(tallies.at(name)));
     problem.is_dismissable = true;
-    problem.cure += "; if that is for good: grapevine dismiss " + shell_word(problem.id);
+    problem.cure +=
+        "; if that is for good: grapevine " +
+        (problem.details.size() == 1 ? "retire --host " + shell_word(problem.details.front().host)
+                                     : "dismiss " + shell_word(problem.id));
     return problem;
 }
 
@@ -138,8 +103,11 @@ bool is_cut_off(const Hosts& hosts) {
     const auto is_alive = [](const HostView* host) {
         return host->presence == service::Presence::alive;
     };
+    const auto is_silent = [](const HostView* host) {
+        return host->has_failed() && host->presence != service::Presence::stopped;
+    };
     return hosts.size() > 1 && std::ranges::none_of(hosts, is_alive) &&
-           std::ranges::any_of(hosts, &HostView::has_failed);
+           std::ranges::any_of(hosts, is_silent);
 }
 
 std::string names_of(const Hosts& hosts) {
@@ -151,6 +119,39 @@ std::string names_of(const Hosts& hosts) {
     const std::string more =
         hosts.size() > kNamed ? fmt::format(" and {} more", hosts.size() - kNamed) : "";
     return fmt::format("{}{}", fmt::join(names, ", "), more);
+}
+
+/// Hosts that have failed together are one problem, and so are those with one name.
+void add_failed(Hosts failed, const Tallies& tallies, std::vector<ProblemView>& problems) {
+    std::ranges::stable_sort(failed, {}, &HostView::since_ms);
+    std::vector<Hosts> groups;
+    std::map<std::string_view, std::size_t> group_of;
+    for (const HostView* host : failed) {
+        const bool is_apart =
+            groups.empty() || host->since_ms > groups.back().back()->since_ms + kTogetherMs;
+        if (is_apart && !group_of.contains(host->name)) groups.emplace_back();
+        groups[group_of.try_emplace(host->name, groups.size() - 1).first->second].push_back(host);
+    }
+    for (const Hosts& group : groups) {
+        const HostView& first = *std::ranges::min(group, {}, &HostView::name);
+        const auto all_have = [&](const auto& value, auto field) {
+            return std::ranges::count(group, value, field) == std::ssize(group);
+        };
+        const bool are_stopped = all_have(service::Presence::stopped, &HostView::presence);
+        ProblemView problem{.id = "member:" + first.name,
+                            .kind = ProblemKind::member_dead,
+                            .text = first.name + (are_stopped ? " has not returned" : " is dead"),
+                            .cure = "look at that machine and its daemon",
+                            .zone = all_have(first.zone, &HostView::zone) ? first.zone : ""};
+        if (!all_have(first.name, &HostView::name)) {
+            problem.text =
+                fmt::format("{} hosts {}: {}", group.size(),
+                            are_stopped ? "have not returned" : "are dead", names_of(group));
+            problem.cure =
+                "look at what they share; give hosts that come and go the setting ephemeral";
+        }
+        problems.push_back(with_silent(std::move(problem), group, tallies));
+    }
 }
 
 void add_member_problems(const Overview& overview, const Tallies& tallies,
@@ -175,6 +176,7 @@ void add_member_problems(const Overview& overview, const Tallies& tallies,
                         others, tallies));
         return;
     }
+    Hosts failed;
     for (const auto& [zone, hosts] : zones) {
         if (!zone.empty() && is_cut_off(hosts)) {
             problems.push_back(
@@ -188,20 +190,9 @@ void add_member_problems(const Overview& overview, const Tallies& tallies,
                             hosts, tallies));
             continue;
         }
-        // A host that was installed again and has died again is listed once.
-        std::map<std::string, Hosts> dead;
-        for (const HostView* host : hosts) {
-            if (host->has_failed()) dead[host->name].push_back(host);
-        }
-        for (const auto& [name, namesakes] : dead) {
-            problems.push_back(with_silent({.id = "member:" + name,
-                                            .kind = ProblemKind::member_dead,
-                                            .text = name + " is dead",
-                                            .cure = "look at that machine and its daemon",
-                                            .zone = zone},
-                                           namesakes, tallies));
-        }
+        std::ranges::copy_if(hosts, std::back_inserter(failed), &HostView::has_failed);
     }
+    add_failed(std::move(failed), tallies, problems);
 }
 
 // -- Instances --
@@ -228,6 +219,10 @@ ProblemView instance_problem(InstanceState state, const ServiceTally& tally,
             "it is listed again when it has worked for a while; see why it fails: "
             "grapevine history " +
             name;
+    } else if (state == InstanceState::warning) {
+        problem.kind = ProblemKind::service_warning;
+        problem.text = fmt::format("the checks of {} warn on {}", name, where);
+        problem.consequences.clear();
     } else {
         problem.kind = ProblemKind::service_failing;
         problem.text = fmt::format("{} fails its checks on {}", name, where);
@@ -235,50 +230,146 @@ ProblemView instance_problem(InstanceState state, const ServiceTally& tally,
     return problem;
 }
 
+std::string id_of(const control::Condition& condition) {
+    return "condition:" + condition.name +
+           (condition.subject.empty() ? "" : ":" + condition.subject);
+}
+
+/// The id of a condition of its host that has broken this instance; empty if there is none.
+std::string cause_on_host(const HostView& host, const InstanceView& instance) {
+    if (!host.is_present() || instance.state == InstanceState::warning) return {};
+    for (const control::Condition& each : host.bulletin.conditions) {
+        const bool can_break = each.kind == control::ConditionKind::disk_failing ||
+                               (each.kind == control::ConditionKind::host_check_failing &&
+                                instance.state == InstanceState::failing);
+        if (can_break && instance.since_ms >= each.since_ms - kTogetherMs) return id_of(each);
+    }
+    return {};
+}
+
+ProblemView shortage_of(const ServiceTally& tally, const Overview& overview) {
+    const auto expected = overview.expected.find(tally.name);
+    const bool is_lost = expected != overview.expected.end() && expected->second.lost_ms != 0;
+    const std::string demand = tally.needs > 0 ? fmt::format("it needs {}", tally.needs)
+                               : is_lost       ? "nobody has ended it"
+                                               : "programs ask for it";
+    const std::string supply = tally.drained > 0
+                                   ? fmt::format("{} of its instances {} drained", tally.drained,
+                                                 tally.drained == 1 ? "is" : "are")
+                               : is_lost ? "its last instance expired, or went with its host"
+                               : tally.available > 0 ? "the others were stopped or never started"
+                                                     : "no instance runs";
+    return {.id = "short:" + tally.name,
+            .kind = ProblemKind::service_short,
+            .severity = Severity::error,
+            .text = consequence_for(tally).text,
+            .reason = fmt::format("{}, and {}", demand, supply),
+            .cure = fmt::format(
+                "{}; {}", tally.drained > 0 ? "restore or start instances" : "start more instances",
+                tally.available > 0
+                    ? "or register it with lower needs"
+                    : "if it is not needed: grapevine retire --service " + shell_word(tally.name)),
+            .service = tally.name};
+}
+
+/// After the problems of hosts, which explain some of these. The others are one for each service.
 void add_service_problems(const Overview& overview, const Tallies& tallies,
                           std::vector<ProblemView>& problems) {
-    std::map<std::pair<std::string, InstanceState>, std::vector<ProblemDetail>> broken;
+    using enum InstanceState;
+    constexpr std::array kWorstFirst = {crashed, flapping, failing, warning};
+    std::map<std::tuple<const InstanceState*, std::string, std::string>, std::vector<ProblemDetail>>
+        broken;
     for (const HostView& host : overview.hosts) {
         for (const InstanceView& instance : host.instances) {
-            using enum InstanceState;
-            const InstanceState state = instance.state;
-            if (state != failing && state != crashed && state != flapping) continue;
+            const auto* const state = std::ranges::find(kWorstFirst, instance.state);
+            if (state == kWorstFirst.end()) continue;
             ProblemDetail& detail =
-                broken[{instance.service, state}].emplace_back(detail_of(host, instance));
+                broken[{state, instance.service, cause_on_host(host, instance)}].emplace_back(
+                    detail_of(host, instance));
             if (detail.reason.empty()) detail.reason = "its host has not said why";
         }
     }
-    for (auto& [key, details] : broken)
-        problems.push_back(instance_problem(key.second, tallies.at(key.first), std::move(details)));
+    std::map<std::string, std::size_t> place_of;
+    const auto add = [&](ProblemView problem) {
+        const auto [place, is_first] = place_of.try_emplace(problem.service, problems.size());
+        if (is_first) return problems.push_back(std::move(problem));
+        absorb(problems[place->second], std::move(problem));
+    };
     for (const auto& [name, tally] : tallies) {
-        if (tally.verdict != ServiceVerdict::too_few || tally.broken() > 0) continue;
-        problems.push_back(
-            {.id = "short:" + name,
-             .kind = ProblemKind::service_short,
-             .severity = Severity::error,
-             .text = consequence_for(tally).text,
-             .reason = fmt::format("it needs {}, and the others were stopped or never started",
-                                   tally.needs),
-             .cure = "start more instances, or register it with lower needs",
-             .since_ms = overview.short_since_ms(name),
-             .service = name});
+        const bool lacks =
+            tally.verdict == ServiceVerdict::too_few || tally.verdict == ServiceVerdict::down;
+        if (lacks && tally.broken() == 0) add(shortage_of(tally, overview));
+    }
+    for (auto& [key, details] : broken) {
+        const auto& [state, name, cause_id] = key;
+        ProblemView problem = instance_problem(*state, tallies.at(name), std::move(details));
+        const auto cause = cause_id.empty()
+                               ? problems.end()
+                               : std::ranges::find(problems, cause_id, &ProblemView::id);
+        if (cause == problems.end()) {
+            add(std::move(problem));
+        } else {
+            absorb(*cause, std::move(problem));
+        }
     }
 }
 
 // -- Conditions and drains --
 
-/// Names the use of a reserve in the problem that reports the loss of its instances, if there is one.
-bool add_to_cause(std::vector<ProblemView>& problems, const std::string& service,
-                  const std::string& readers) {
-    const auto cause = std::ranges::find_if(problems, [&](const ProblemView& problem) {
-        return (problem.kind == ProblemKind::service_short && problem.service == service) ||
-               (problem.service.empty() &&
-                std::ranges::count(problem.consequences, service, &Consequence::service) > 0);
-    });
-    if (cause == problems.end()) return false;
-    cause->consequences.push_back(
-        {fmt::format("{} is still used on {}, although nobody checks it", service, readers)});
-    return true;
+bool concerns(const ProblemView& problem, const std::string& service) {
+    return problem.service == service ||
+           std::ranges::count(problem.consequences, service, &Consequence::service) > 0;
+}
+
+/// Whether this condition is only a result of that problem.
+bool follows_from(const control::Condition& condition, const ProblemView& problem) {
+    using enum control::ConditionKind;
+    const bool is_of_hosts = problem.kind <= ProblemKind::isolated;
+    const bool is_outage =
+        problem.severity == Severity::error && problem.kind != ProblemKind::condition;
+    switch (condition.kind) {
+        case reserve_in_use:
+            return concerns(problem, condition.subject) && (is_of_hosts || is_outage);
+        case member_flapping:
+            return is_of_hosts &&
+                   std::ranges::count(problem.details, condition.subject, &ProblemDetail::host) > 0;
+        case alone:
+        case members_missing:
+            return is_of_hosts;
+        case template_held:
+        case handler_held:
+        case xds_name_unresolved:
+            // They do not name the service whose list is too short.
+            return is_outage &&
+                   (problem.since_ms == 0 || condition.since_ms >= problem.since_ms - kTogetherMs);
+        default:
+            return false;
+    }
+}
+
+void absorb_results(const Overview& overview, std::vector<ProblemView>& problems) {
+    std::map<std::string, const control::Condition*> conditions;
+    for (const HostView& host : overview.hosts) {
+        if (!host.is_present()) continue;
+        for (const control::Condition& each : host.bulletin.conditions)
+            conditions.emplace(id_of(each), &each);
+    }
+    for (const auto& [id, condition] : conditions) {
+        const auto result = std::ranges::find(problems, id, &ProblemView::id);
+        const auto cause = std::ranges::find_if(
+            problems, [&](const ProblemView& each) { return follows_from(*condition, each); });
+        if (result == problems.end() || cause == problems.end()) continue;
+        if (condition->kind == control::ConditionKind::reserve_in_use) {
+            result->text = fmt::format("{} is still used on {}, although nobody checks it",
+                                       condition->subject, where_of(result->details));
+            // Its requests work, so only its daemon needs somebody.
+            for (Consequence& each : cause->consequences) {
+                if (each.service == condition->subject) each.severity = Severity::warning;
+            }
+        }
+        absorb(*cause, std::move(*result));
+        problems.erase(result);
+    }
 }
 
 void add_conditions(const Overview& overview, std::vector<ProblemView>& problems) {
@@ -311,12 +402,8 @@ void add_conditions(const Overview& overview, std::vector<ProblemView>& problems
     }
     for (auto& [key, group] : groups) {
         const control::Condition& condition = *group.oldest;
-        if (condition.kind == control::ConditionKind::reserve_in_use &&
-            add_to_cause(problems, condition.subject, where_of(group.details)))
-            continue;
-        const std::string subject = condition.subject.empty() ? "" : ":" + condition.subject;
         std::string text = headline_of(condition, where_of(group.details));
-        problems.push_back({.id = "condition:" + condition.name + subject,
+        problems.push_back({.id = id_of(condition),
                             .kind = ProblemKind::condition,
                             .severity = condition.severity,
                             .text = std::move(text),
@@ -346,17 +433,18 @@ std::vector<control::DrainView> drains_of(const std::vector<HostView>& hosts) {
 }
 
 /// What `wanted` dismisses of one host.
-void add_dismissals(const HostView& host, bool is_isolated, const std::string& wanted,
+void add_dismissals(const HostView& host, bool is_isolated, const std::set<std::string>& wanted,
                     std::int64_t now_ms, Dismissed& dismissed) {
     const auto is_named = [&](std::string_view kind, const std::string& name) {
-        if (name.empty() || (wanted != name && wanted != fmt::format("{}:{}", kind, name)))
+        if (name.empty() ||
+            (!wanted.contains(name) && !wanted.contains(fmt::format("{}:{}", kind, name))))
             return false;
         dismissed.ids.push_back(fmt::format("{}:{}", kind, name));
         return true;
     };
     if (host.has_failed()) {
-        if (is_isolated) dismissed.ids.push_back(wanted);
-        if (is_isolated || is_named("member", host.name) || is_named("zone", host.zone))
+        if (is_isolated) dismissed.ids.emplace_back("isolated");
+        if (is_isolated || is_named("zone", host.zone) || is_named("member", host.name))
             dismissed.dismissals.push_back({host.id, "", now_ms});
     }
     for (const InstanceView& instance : host.instances) {
@@ -366,6 +454,27 @@ void add_dismissals(const HostView& host, bool is_isolated, const std::string& w
 }
 
 }  // namespace
+
+void absorb(ProblemView& cause, ProblemView other) {
+    cause.absorbed.push_back(other.id);
+    std::ranges::move(other.absorbed, std::back_inserter(cause.absorbed));
+    const bool is_alike = cause.kind != ProblemKind::condition &&
+                          other.kind != ProblemKind::condition && cause.service == other.service;
+    if (is_alike) {
+        cause.count += other.count;
+        std::ranges::move(other.details, std::back_inserter(cause.details));
+    }
+    if (is_alike || other.consequences.empty())
+        other.consequences.push_back(
+            {std::move(other.text),
+             other.kind == ProblemKind::service_short ? Severity::error : Severity::warning,
+             other.service});
+    for (Consequence& each : other.consequences) {
+        cause.severity = std::max(cause.severity, each.severity);
+        if (std::ranges::count(cause.consequences, each) == 0)
+            cause.consequences.push_back(std::move(each));
+    }
+}
 
 std::string headline_of(const control::Condition& condition, std::string_view where) {
     return fmt::format("{} on {}{}{}", condition.name, where, condition.subject.empty() ? "" : ": ",
@@ -381,34 +490,17 @@ control::StatusView find_problems(const Overview& overview) {
         if (!host.zone.empty() && (host.is_present() || host.has_failed())) zones.insert(host.zone);
     }
     view.zones = zones.size();
-    const Tallies tallies = tally_services(overview.hosts);
+    const Tallies tallies = tally_services(overview);
     add_member_problems(overview, tallies, view.problems);
-    add_service_problems(overview, tallies, view.problems);
     add_conditions(overview, view.problems);
+    add_service_problems(overview, tallies, view.problems);
     for (ProblemView& problem : view.problems) complete(problem);
-    std::ranges::sort(view.problems, [](const ProblemView& a, const ProblemView& b) {
-        return std::tie(b.severity, a.since_ms, a.id) < std::tie(a.severity, b.since_ms, b.id);
-    });
+    absorb_results(overview, view.problems);
     view.drains = drains_of(overview.hosts);
     for (const auto& [name, tally] : tallies) {
-        if (tally.total() > 0 || tally.needs > 0) view.services.push_back(tally);
+        if (tally.total() > 0 || tally.needs > 0 || tally.is_wanted) view.services.push_back(tally);
     }
     return view;
-}
-
-control::ServiceDiagnosis diagnose(const std::vector<HostView>& hosts, const std::string& service) {
-    control::ServiceDiagnosis found{.tally = {.name = service}};
-    for (const HostView& host : hosts) {
-        for (const InstanceView& instance : host.instances) {
-            if (instance.service != service) continue;
-            count(found.tally, host, instance);
-            found.instances.push_back({detail_of(host, instance), host.zone, instance.state});
-        }
-    }
-    found.tally.verdict = verdict_of(found.tally);
-    std::ranges::stable_sort(found.instances, {},
-                             [](const auto& each) { return std::string_view(each.detail.host); });
-    return found;
 }
 
 Outcome<Dismissed> dismiss(const Overview& overview, const control::StatusView& view,
@@ -417,9 +509,12 @@ Outcome<Dismissed> dismiss(const Overview& overview, const control::StatusView& 
         return problem.id == wanted || problem.service == wanted || problem.condition == wanted;
     });
     const bool is_listed = listed != view.problems.end() && !wanted.empty();
+    std::set<std::string> meant{wanted};
+    if (is_listed && listed->id == wanted)
+        meant.insert(listed->absorbed.begin(), listed->absorbed.end());
     Dismissed dismissed;
     for (const HostView& host : overview.hosts)
-        add_dismissals(host, is_listed && listed->kind == ProblemKind::isolated, wanted, now_ms,
+        add_dismissals(host, is_listed && listed->kind == ProblemKind::isolated, meant, now_ms,
                        dismissed);
     std::ranges::sort(dismissed.ids);
     dismissed.ids.erase(std::ranges::unique(dismissed.ids).begin(), dismissed.ids.end());
@@ -427,7 +522,7 @@ Outcome<Dismissed> dismiss(const Overview& overview, const control::StatusView& 
         return refuse(Refusal::Code::over_limit,
                       fmt::format("it has {} members or instances, and one host can dismiss {}",
                                   dismissed.dismissals.size(), kDismissalsMax),
-                      "wait until it expires, or use 'grapevine forget' on each host", "problem");
+                      "use 'grapevine retire' with a pattern", "problem");
     }
     if (!dismissed.dismissals.empty()) return dismissed;
     if (is_listed) {

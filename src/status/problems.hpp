@@ -1,13 +1,12 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
 #include "base/error.hpp"
 #include "control/status.hpp"
-#include "status/picture.hpp"
+#include "status/tallies.hpp"
 
 // The list of problems, as a function of what is known about all hosts. Hosts that know the same
 // get the same list, apart from those that cannot reach each other.
@@ -16,18 +15,15 @@
 // for services stands under it, and is no problem of its own.
 namespace grapevine::status {
 
-struct Overview {
-    MemberId self;
-    std::vector<HostView> hosts;  ///< By id, after `apply_dismissals`.
-    /// Since when a service has too few instances, which no instance that is left can tell.
-    std::function<std::int64_t(const std::string& service)> short_since_ms;
-};
+/// Faults that begin within this time of each other can have one cause.
+inline constexpr std::int64_t kTogetherMs = 30'000;
 
-/// Without the names of overlay and host, and without an index.
+/// Without the names of overlay and host, and without an index. Its problems are in the order
+/// in which they explain each other, and do not know their past (Incidents).
 [[nodiscard]] control::StatusView find_problems(const Overview& overview);
 
-[[nodiscard]] control::ServiceDiagnosis diagnose(const std::vector<HostView>& hosts,
-                                                 const std::string& service);
+/// Makes `other` a part of `cause`.
+void absorb(control::ProblemView& cause, control::ProblemView other);
 
 struct Dismissed {
     std::vector<std::string> ids;

@@ -3,7 +3,12 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "base/random.hpp"
 #include "control/limits.hpp"
+#include "status/clerk.hpp"
+#include "status/incidents.hpp"
+#include "status/retirement.hpp"
+#include "support/seeds.hpp"
 
 namespace grapevine::status::problems_test {
 namespace {
@@ -16,8 +21,10 @@ using service::Status;
 using Texts = std::vector<std::string>;
 
 /// Host N is "hN", and host 1 is ours.
-struct ProblemsTest : testing::Test {
+struct ProblemsTest : ::testing::Test {
     std::map<std::uint64_t, service::HostFacts> hosts;
+    service::ExpectedServices expected;
+    std::int64_t now_ms = 1000;
     service::OverlayTime time{{{}, {1'000'000}}};
 
     service::HostFacts& host(std::uint64_t number, const std::string& zone = "fra") {
@@ -41,12 +48,16 @@ struct ProblemsTest : testing::Test {
     }
     Overview overview() {
         host(1);
-        Overview made{MemberId(1), {}, [](const std::string&) { return std::int64_t{7}; }};
+        Overview made{MemberId(1), {}, expected, now_ms};
         for (const auto& [number, facts] : hosts) made.hosts.push_back(view_of(facts, time, "dc"));
         apply_dismissals(made.hosts);
         return made;
     }
-    control::StatusView view() { return find_problems(overview()); }
+    control::StatusView view() {
+        control::StatusView found = find_problems(overview());
+        Incidents().follow(now_ms, found);
+        return found;
+    }
     Texts texts() {
         Texts all;
         for (const control::ProblemView& problem : view().problems) {
@@ -101,6 +112,8 @@ TEST_F(ProblemsTest, a_zone_in_which_nobody_answers_is_one_problem) {
     for (const std::uint64_t number : {3U, 4U, 5U}) host(number, "ams");
     set(3, Presence::dead);
     set(4, Presence::dead);
+    EXPECT_EQ(texts(), Texts{"2 hosts are dead: h3, h4"});
+    host(4).since = Instant(std::chrono::milliseconds(kTogetherMs + 1));
     EXPECT_EQ(texts(), (Texts{"h3 is dead", "h4 is dead"}));
     set(5, Presence::suspect);
     EXPECT_EQ(texts(), Texts{"zone ams is unreachable"});
@@ -111,7 +124,7 @@ TEST_F(ProblemsTest, a_zone_in_which_nobody_answers_is_one_problem) {
 TEST_F(ProblemsTest, a_service_that_needs_more_is_short_unless_the_others_are_drained) {
     add(1, "web").needs = 2;
     EXPECT_EQ(texts(), Texts{"web has 1 of the 2 instances that it needs"});
-    EXPECT_EQ(view().problems.at(0).since_ms, 7);
+    EXPECT_EQ(view().problems.at(0).since_ms, now_ms);
     add(2, "web", NoteKind::drained);
     EXPECT_EQ(texts(), Texts());
     hosts.erase(2);
@@ -164,7 +177,7 @@ TEST_F(ProblemsTest, a_dismissal_ends_a_death_but_not_the_next_one) {
 TEST_F(ProblemsTest, a_dismissal_ends_a_crash_but_not_the_next_one) {
     add(2, "db", NoteKind::crashed);
     EXPECT_EQ(dismiss("db").value().ids, Texts{"crashed:db"});
-    EXPECT_EQ(diagnose(overview().hosts, "db").instances.at(0).state, InstanceState::stopped);
+    EXPECT_EQ(diagnose(overview(), "db").instances.at(0).state, InstanceState::stopped);
     hosts.erase(2);
     add(2, "db", NoteKind::crashed, 6);
     EXPECT_EQ(texts(), (Texts{"db crashed on h2", "- db has no available instance"}));
@@ -208,7 +221,224 @@ TEST_F(ProblemsTest, a_host_that_was_installed_again_has_returned) {
 TEST_F(ProblemsTest, a_name_in_a_cure_is_one_word_of_the_shell) {
     host(2).name = "it's; ls";
     set(2, Presence::dead);
-    EXPECT_TRUE(view().problems.at(0).cure.ends_with(R"(dismiss 'member:it'\''s; ls')"));
+    EXPECT_TRUE(view().problems.at(0).cure.ends_with(R"(retire --host 'it'\''s; ls')"));
+}
+
+// -- Over time --
+
+/// Host 9 keeps us company.
+struct IncidentsTest : ProblemsTest {
+    Incidents incidents;
+    Clerk clerk;
+    control::StatusView shown;
+    Texts pages;  ///< "+" when an alert begins, "-" when it ends.
+    std::set<std::string> firing;
+    std::string read;
+
+    IncidentsTest() {
+        now_ms = time.ms_of({});
+        host(9);
+    }
+    [[nodiscard]] Instant now() const {
+        return Instant(std::chrono::milliseconds(now_ms - time.ms_of({})));
+    }
+    void apply(const service::EntryWrites& writes) {
+        for (const auto& [name, content] : writes) {
+            expected.erase(name.id);
+            if (name.kind == service::EntryKind::retirement) {
+                service::HostFacts& gone = host(name.host.value());
+                gone.has_retirement = gone.is_retired = content.has_value();
+                if (content) gone.presence = Presence::forgotten;
+            } else if (content) {
+                expected[name.id] = service::decode_expected(*content).value();
+            }
+        }
+    }
+    void pass(int seconds) {
+        for (; seconds > 0; --seconds, now_ms += 1000) {
+            shown = find_problems(overview());
+            apply(clerk.follow(overview(), shown, {{read, now_ms}}));
+            incidents.follow(now_ms, shown);
+            std::set<std::string> next;
+            for (const control::ProblemView& problem : shown.problems) {
+                for (const control::Alert& alert : problem.alerts)
+                    next.insert(fmt::format("{} {}", to_string(alert.kind), problem.id));
+            }
+            for (const std::string& alert : next) {
+                if (firing.erase(alert) == 0) pages.push_back("+" + alert);
+            }
+            for (const std::string& alert : std::exchange(firing, next))
+                pages.push_back("-" + alert);
+        }
+    }
+    void kill(std::uint64_t number) {
+        set(number, Presence::dead);
+        host(number).since = now();
+    }
+    Outcome<RetirementPlan> retire(const Texts& patterns) {
+        auto plan = plan_retirement(overview(), {patterns});
+        if (plan) apply(plan->writes);
+        return plan;
+    }
+};
+
+TEST_F(IncidentsTest, an_alarm_outlasts_the_last_instance_until_the_service_is_retired) {
+    add(2, "web").needs = 2;
+    pass(200);
+    host(2).instances.clear();
+    pass(1000);
+    EXPECT_EQ(pages, Texts{"+service_short short:web"});
+    EXPECT_EQ(retire({"w*"}).value().view.services, Texts{"web"});
+    pass(1000);
+    EXPECT_EQ(pages, (Texts{"+service_short short:web", "-service_short short:web"}));
+    EXPECT_TRUE(expected.empty());
+}
+
+TEST_F(IncidentsTest, a_service_that_was_stopped_is_down_only_while_it_is_read) {
+    add(2, "web");
+    add(2, "job");
+    pass(1);
+    read = "web";
+    host(2).instances.clear();
+    pass(1000);
+    EXPECT_EQ(pages, Texts{"+service_down short:web"});
+    read.clear();
+    pass(400);
+    EXPECT_TRUE(shown.problems.empty() && expected.empty());
+}
+
+TEST_F(IncidentsTest, a_crash_loop_is_one_page) {
+    for (int round = 0; round < 30; ++round) {
+        for (const NoteKind kind : {NoteKind::crashed, NoteKind::starting, NoteKind::flapping}) {
+            host(2).instances.clear();
+            add(2, "db", kind, now_ms);
+            pass(4);
+            ASSERT_EQ(shown.problems.size(), 1U);
+        }
+    }
+    EXPECT_EQ(pages, Texts{"+service_down crashed:db"});
+}
+
+TEST_F(IncidentsTest, after_a_restart_of_the_daemon_the_alerts_go_on_at_once) {
+    add(2, "db", Status::starting);
+    kill(4);
+    incidents.resume(now_ms, "crashed:db", "db", 5);
+    incidents.resume(now_ms, "member:h3", "", now_ms);
+    pass(1);
+    EXPECT_EQ(pages, (Texts{"+member_dead member:h3", "+service_down crashed:db"}));
+}
+
+TEST_F(IncidentsTest, short_outages_in_a_row_are_one_page) {
+    for (int round = 0; round < 5; ++round) {
+        add(2, "db", NoteKind::crashed, now_ms);
+        pass(45);
+        host(2).instances.clear();
+        add(2, "db");
+        pass(16);
+        host(2).instances.clear();
+    }
+    EXPECT_EQ(pages, Texts{"+service_down crashed:db"});
+}
+
+TEST_F(IncidentsTest, a_service_does_not_page_as_down_while_its_reserve_works) {
+    add(2, "db");
+    kill(2);
+    host(9).bulletin.conditions = {{control::ConditionKind::reserve_in_use, {}, "", ""}};
+    host(9).bulletin.conditions.front().subject = "db";
+    pass(400);
+    EXPECT_EQ(pages, Texts{"+member_dead member:h2"});
+    host(9).bulletin.conditions.clear();
+    pass(62);
+    EXPECT_EQ(pages.back(), "+service_down member:h2");
+}
+
+TEST_F(IncidentsTest, a_reboot_is_no_page_and_a_rack_is_one_until_its_last_host_is_back) {
+    for (const std::uint64_t number : {1U, 2U, 3U, 4U}) add(number, "web");
+    kill(2);
+    pass(240);
+    set(2, Presence::alive);
+    pass(100);
+    for (const std::uint64_t number : {4U, 2U, 3U}) {
+        kill(number);
+        pass(2);
+    }
+    for (const std::uint64_t number : {2U, 3U, 4U}) {
+        pass(400);
+        EXPECT_EQ(pages, Texts{"+member_dead member:h2"});
+        set(number, Presence::alive);
+    }
+    pass(11);
+    EXPECT_TRUE(shown.problems.empty());
+}
+
+TEST_F(IncidentsTest, an_ephemeral_host_retires_by_itself_unless_we_are_alone) {
+    host(2).is_ephemeral = true;
+    set(2, Presence::left);
+    kill(9);
+    pass(400);
+    EXPECT_FALSE(host(2).is_retired);
+    set(9, Presence::alive);
+    pass(1);
+    EXPECT_TRUE(host(2).is_retired);
+}
+
+TEST_F(IncidentsTest, a_retirement_skips_what_runs_and_a_typo_retires_nothing) {
+    add(1, "web");
+    kill(2);
+    EXPECT_EQ(retire({"h2", "h22"}).error().code, Refusal::Code::not_found);
+    EXPECT_EQ(retire({"web"}).error().code, Refusal::Code::conflict);
+    EXPECT_EQ(retire({"h9"}).error().code, Refusal::Code::conflict);
+    const control::RetiredView done = retire({"h*"}).value().view;
+    EXPECT_EQ(done.hosts, Texts{"h2"});
+    EXPECT_EQ(done.skipped.size(), 2U);
+    EXPECT_EQ(texts(), Texts());
+}
+
+TEST_F(IncidentsTest, one_vanished_service_more_than_the_limit_is_forgotten) {
+    for (std::size_t index = 0; index <= kVanishedServicesMax; ++index)
+        add(2, std::to_string(index));
+    pass(1);
+    host(2).instances.clear();
+    pass(1);
+    EXPECT_EQ(clerk.absent().size(), kVanishedServicesMax);
+}
+
+TEST_F(IncidentsTest, an_unasked_loss_of_an_instance_never_improves_the_verdict) {
+    const auto lack = [&] {
+        pass(2);
+        const auto verdict = diagnose(overview(), "web").tally.verdict;
+        return verdict == control::ServiceVerdict::down      ? 2
+               : verdict == control::ServiceVerdict::too_few ? 1
+                                                             : 0;
+    };
+    grapevine::testing::for_each_seed(300, [&](std::uint64_t seed) {
+        Random random(seed);
+        hosts.clear();
+        expected.clear();
+        clerk = {};
+        host(9);
+        for (std::uint64_t number = 2; number < 6; ++number) {
+            add(number, "web", static_cast<Status>(random.below(6))).needs =
+                static_cast<std::uint32_t>(random.below(4) * (seed % 2));
+            host(number).instances.back().since = now();
+        }
+        for (int step = 0, before = lack(); step < 12; ++step) {
+            const std::uint64_t number = 2 + random.below(4);
+            auto& instances = host(number).instances;
+            if (instances.empty() || !host(number).is_up) continue;
+            const std::uint64_t how = random.below(4);
+            if (how == 0) kill(number);
+            if (how == 1) set(number, Presence::stopped);
+            if (how == 2)
+                instances.back().note = {0, Status::critical, NoteKind::crashed, now_ms, ""};
+            if (how == 3) {
+                instances.clear();
+                clerk.note_expiry("web");
+            }
+            const int after = lack();
+            ASSERT_GE(after, std::exchange(before, after)) << "step " << step << ", loss " << how;
+        }
+    });
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "status/watch.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <fmt/core.h>
 #include <tuple>
 #include <utility>
@@ -46,39 +47,60 @@ std::vector<HostView> Watch::hosts() const {
 
 // -- Problems --
 
-Overview Watch::overview(Instant now) {
-    Overview made{registry_.self(), hosts(), {}};
+Overview Watch::overview(Instant now) const {
+    Overview made{registry_.self(), hosts(), {}, ms_of(now)};
+    if (is_settled_) made.expected = registry_.catalogue().expected();
+    std::erase_if(made.hosts, [&](const HostView& host) {
+        return host.presence == service::Presence::missing && host.instances.empty() &&
+               now < settled_at_ + kDiscoveryTime;
+    });
     apply_dismissals(made.hosts);
-    made.short_since_ms = [this, now](const std::string& service) {
-        const auto [known, is_new] = short_since_ms_.try_emplace(service, ms_of(now));
-        if (!is_new || has_first_view_) return known->second;
-        // It began before this daemon did, with the last change of that service.
-        const auto last =
-            history_.read(ms_of(now), {.name = service, .kinds = {"instance"}, .limit = 1});
-        if (!last.entries.empty()) known->second = last.entries.front().last_at_ms;
-        return known->second;
-    };
     return made;
+}
+
+/// Those that began before this daemon did, began with the last change of their service.
+void Watch::date_shortages(Instant now, control::StatusView& view) const {
+    for (control::ProblemView& problem : view.problems) {
+        if (problem.kind != control::ProblemKind::service_short) continue;
+        const auto last = history_.read(
+            ms_of(now), {.name = problem.service, .kinds = {"instance", "drain"}, .limit = 1});
+        if (!last.entries.empty()) problem.since_ms = last.entries.front().last_at_ms;
+    }
 }
 
 const control::StatusView& Watch::view(Instant now) {
     if (!std::exchange(is_view_old_, false)) return view_;
     const Overview all = overview(now);
     control::StatusView next = find_problems(all);
+    if (is_settled_ && !std::exchange(has_first_view_, true)) {
+        date_shortages(now, next);
+        for (const auto& [id, entry] : incident_log_.open_incidents())
+            incidents_.resume(all.now_ms, id, entry.service, entry.at_ms);
+    }
+    if (is_settled_ && !registry_.follower().is_partial()) {
+        if (auto entries = clerk_.follow(all, next, reads_); !entries.empty())
+            outbox_.push(Expect{std::move(entries)});
+    }
+    incidents_.follow(all.now_ms, next);
+    if (is_settled_) {
+        for (control::HistoryEntry& entry : incident_log_.follow(all.now_ms, next)) {
+            save_at_ = std::min(save_at_, now + kSavePause);
+            outbox_.push(Recorded{std::move(entry)});
+        }
+    }
+    review_at_ =
+        clerk_.is_waiting() || now < settled_at_ + kDiscoveryTime ? now : now + kReviewPause;
     for (const service::Selector::Failover& each : registry_.selector().failovers())
         next.failovers.push_back({each.service, each.reason, ms_of(each.since)});
     std::set<std::string> retired;
     std::set<MemberId> dismissed;
     for (const HostView& host : all.hosts) {
-        if (host.presence >= service::Presence::left) retired.insert(control::id_text(host.id));
-        if (host.presence == service::Presence::forgotten) dismissed.insert(host.id);
+        // A zone that loses its ephemeral hosts is short of instances, until they retire.
+        if (host.presence >= service::Presence::left && !host.is_ephemeral)
+            retired.insert(control::id_text(host.id));
+        if (host.is_dismissed) dismissed.insert(host.id);
     }
     registry_.selector().set_retired_hosts(std::move(retired), std::move(dismissed));
-    std::erase_if(short_since_ms_, [&](const auto& entry) {
-        return std::ranges::count(next.problems, "short:" + entry.first,
-                                  &control::ProblemView::id) == 0;
-    });
-    has_first_view_ = is_settled_;
     next.overlay = overlay_;
     next.host = host_name_;
     next.zone_label = zone_label_;
@@ -90,19 +112,45 @@ const control::StatusView& Watch::view(Instant now) {
     return view_;
 }
 
-control::ServiceDiagnosis Watch::diagnose(const std::string& service) const {
-    std::vector<HostView> all = hosts();
-    apply_dismissals(all);
-    return status::diagnose(all, service);
+control::ServiceDiagnosis Watch::diagnose(Instant now, const std::string& service) const {
+    return status::diagnose(overview(now), service);
+}
+
+void Watch::note_expiry(Instant now, const std::string& service) {
+    clerk_.note_expiry(service);
+    is_view_old_ = true;
+    (void)view(now);
+}
+
+void Watch::add_dismissals(const std::vector<service::Dismissal>& more) {
+    std::vector<service::Dismissal> all = registry_.notes().dismissals();
+    all.insert(all.end(), more.begin(), more.end());
+    registry_.notes().set_dismissals(std::move(all));
+    are_dismissals_old_ = true;
+}
+
+void Watch::end_dealt_with(Instant now) {
+    is_view_old_ = true;
+    (void)view(now);
+    incidents_.drop_calm();
+    is_view_old_ = true;
+}
+
+Outcome<RetirementPlan> Watch::retire(Instant now, const control::RetireRequest& request) {
+    RetirementPlan plan = GV_TRY(plan_retirement(overview(now), request));
+    if (request.is_dry_run) {
+        plan.writes.clear();
+    } else {
+        add_dismissals(plan.dismissals);
+    }
+    return plan;
 }
 
 Outcome<std::vector<std::string>> Watch::dismiss(Instant now, const std::string& problem) {
     const control::StatusView& listed = view(now);
     Dismissed dismissed = GV_TRY(status::dismiss(overview(now), listed, problem, ms_of(now)));
-    std::vector<service::Dismissal> all = registry_.notes().dismissals();
-    all.insert(all.end(), dismissed.dismissals.begin(), dismissed.dismissals.end());
-    registry_.notes().set_dismissals(std::move(all));
-    is_view_old_ = are_dismissals_old_ = true;
+    add_dismissals(dismissed.dismissals);
+    end_dealt_with(now);
     return std::move(dismissed.ids);
 }
 
@@ -156,6 +204,7 @@ void Watch::begin(Instant now) {
 
 void Watch::settle(Instant now) {
     is_settled_ = is_view_old_ = are_dismissals_old_ = true;
+    settled_at_ = now;
     std::set<MemberId> known;
     for (const service::HostFacts& facts : registry_.catalogue().lists().facts()) {
         known.insert(facts.id);
@@ -272,7 +321,16 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
     take(zone_label_, surroundings.zone_label);
     // The reason of a failover changes with its numbers.
     is_view_old_ = is_view_old_ || !view_.failovers.empty();
+    // After a jump of the clock all waits begin again. Those that have paged are resumed.
+    if (zero_ms_ != 0 && std::abs(zero_ms_ - ms_of(Instant())) > kClockToleranceMs) {
+        incidents_ = {};
+        has_first_view_ = false;
+    }
     take(zero_ms_, ms_of(Instant()));
+    Clerk::Reads reads;
+    for (const auto& [name, at] : surroundings.reads) reads.emplace(name, ms_of(at));
+    take(reads_, reads);
+    if (now >= review_at_ || ms_of(now) >= incidents_.deadline_ms()) is_view_old_ = true;
     if (is_settled_) {
         const auto self = now - before > kStallMin ? host_of(registry_.self()) : std::nullopt;
         if (self) {

@@ -12,8 +12,12 @@
 #include "base/outbox.hpp"
 #include "service/registry.hpp"
 #include "status/chronicle.hpp"
+#include "status/clerk.hpp"
 #include "status/history.hpp"
+#include "status/incident_log.hpp"
+#include "status/incidents.hpp"
 #include "status/problems.hpp"
+#include "status/retirement.hpp"
 
 namespace grapevine::status {
 
@@ -30,6 +34,10 @@ public:
     /// Old entries are removed this often, and not before: a clock is often wrong just after a
     /// boot.
     static constexpr Duration kSweepPause = std::chrono::minutes(10);
+    /// Drains become overdue and hosts retire without an input, so the view is made this often.
+    static constexpr Duration kReviewPause = std::chrono::seconds(10);
+    /// After a start, members without services may not have been found for this long.
+    static constexpr Duration kDiscoveryTime = std::chrono::seconds(5);
 
     /// Write this, and pass the result to `saved`.
     struct Save {
@@ -41,7 +49,11 @@ public:
     };
     /// `StatusView::index` has risen.
     struct Changed {};
-    using Action = std::variant<Save, Recorded, Changed>;
+    /// Write these entries of the shared map. Needs no answer.
+    struct Expect {
+        service::EntryWrites entries;
+    };
+    using Action = std::variant<Save, Recorded, Changed, Expect>;
 
     /// `registry` outlives it. `stored`: the bucket of the history.
     Watch(service::Moment moment, std::string overlay, service::Registry& registry,
@@ -54,11 +66,20 @@ public:
         std::string zone_label{};
         /// Those of this host that concern the overlay, without its name in their subjects.
         std::vector<control::Condition> conditions{};
+        /// When the services of `absent` were last read here.
+        std::map<std::string, Instant> reads{};
     };
     /// The registry must `advance` after this call, and after `dismiss`.
     void tick(service::Moment moment, const Surroundings& surroundings);
     /// Returns the ids of the problems.
     Outcome<std::vector<std::string>> dismiss(Instant now, const std::string& problem);
+    /// The caller writes the entries, and calls `end_dealt_with` then.
+    Outcome<RetirementPlan> retire(Instant now, const control::RetireRequest& request);
+    /// The incidents that a person has just ended need no calm.
+    void end_dealt_with(Instant now);
+    /// See Clerk.
+    void note_expiry(Instant now, const std::string& service);
+    [[nodiscard]] std::vector<std::string> absent() const { return clerk_.absent(); }
     void add(Instant now, MemberId publisher, Chronicle::Reconfiguration reconfiguration);
     void add(Instant now, const service::Selector::Shift& shift);
     void advance(Instant now);
@@ -69,7 +90,7 @@ public:
 
     /// Costs about a microsecond for each instance, if something has changed since the last call.
     [[nodiscard]] const control::StatusView& view(Instant now);
-    [[nodiscard]] control::ServiceDiagnosis diagnose(const std::string& service) const;
+    [[nodiscard]] control::ServiceDiagnosis diagnose(Instant now, const std::string& service) const;
     /// Names what crowds the history from this host. The other hosts learn it as any condition.
     void add_conditions(Instant now, std::vector<control::Condition>& found) const;
     [[nodiscard]] const History& history() const { return history_; }
@@ -82,7 +103,9 @@ private:
     /// With the conditions and dismissals of this host as they are now. Only this host while the
     /// overlay does not run.
     [[nodiscard]] std::vector<HostView> hosts() const;
-    [[nodiscard]] Overview overview(Instant now);
+    [[nodiscard]] Overview overview(Instant now) const;
+    void add_dismissals(const std::vector<service::Dismissal>& more);
+    void date_shortages(Instant now, control::StatusView& view) const;
     void follow_dismissals(service::Moment moment);
     void begin(Instant now);
     void settle(Instant now);
@@ -95,6 +118,10 @@ private:
     service::Registry& registry_;
     History history_;
     Chronicle chronicle_{history_};
+    IncidentLog incident_log_{history_};
+    Incidents incidents_;
+    Clerk clerk_;
+    Clerk::Reads reads_;
     std::string host_name_;
     std::string zone_label_;
 
@@ -114,7 +141,8 @@ private:
     bool are_dismissals_old_ = false;
     std::vector<control::Condition> conditions_;
     std::int64_t zero_ms_ = 0;  ///< The time of instant zero when `view_` was made.
-    std::map<std::string, std::int64_t> short_since_ms_;
+    Instant settled_at_{};
+    Instant review_at_{};
     bool has_first_view_ = false;
     Outbox<Action> outbox_;
 };

@@ -2,6 +2,7 @@
 
 #include "base/reader.hpp"
 #include "service/catalogue.hpp"
+#include "service/expectations.hpp"
 #include "service/inquiry.hpp"
 
 // Whatever hosts publish of their services, in any order with whatever members say of these hosts:
@@ -44,6 +45,10 @@ void check(service::Catalogue& catalogue) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     // What other hosts ask about readers, and what they answer.
     const ByteView bytes_in(data, size);
+    if (const auto expected = service::decode_expected(bytes_in))
+        expect(service::decode_expected(service::encode(*expected)) == *expected);
+    if (const auto retirement = service::decode_retirement(bytes_in))
+        expect(service::decode_retirement(service::encode(*retirement)) == *retirement);
     if (const auto relayed = service::decode_relayed(bytes_in))
         expect(service::decode_relayed(service::encode(*relayed).value()) == *relayed);
     if (const auto inquiry = service::decode_inquiry(bytes_in))

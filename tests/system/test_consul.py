@@ -95,7 +95,7 @@ class Services(Base):
         self.ask("PUT", "agent/check/pass/service:none", status=404)
         self.ask("PUT", "agent/check/warn/service:job?note=slow")
         self.becomes(lambda: self.get("health/checks/job")[0]["Output"], "slow")
-        self.ok(self.one, "status")
+        self.assertIn("the checks of job warn", self.one.run("status")[1])
         self.ask("PUT", "agent/check/register", {"Name": "disk", "TTL": "1h"})
         self.ask("PUT", "agent/check/fail/disk?note=full")
         self.assertNotIn("_check", self.ok(self.one, "service", "drain"))

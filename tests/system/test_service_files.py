@@ -151,7 +151,7 @@ class ServiceFiles(HostTest):
             "check": {"name": "disk", "args": ["sh", "-c", "echo full; exit 2"],
                       "interval": "1h"}}))
         self.start()
-        self.assertTrue(until(lambda: "the check 'disk' of its host is critical: full"
+        self.assertTrue(until(lambda: "check of the host is critical: full"
                               in self.agent.run("status")[1]))
         self.write("consul.json", json.dumps({"service": {"name": "db", "port": 3}}))
         self.reload(OK)

@@ -85,7 +85,7 @@ def test_a_death_is_a_problem_until_it_is_dismissed_and_stays_in_the_history():
         says(one, "status", "1 of 1 instance")
         victim.kill()
         _, out = says(one, "status", "1 problem", "victim is dead", "effect: db")
-        check("grapevine dismiss" in out, "it says how to dismiss the problem", out)
+        check("grapevine retire --host victim" in out, "it says how to end the problem", out)
         report = json.loads(one.run("status", "--json")[1])
         check([each["id"] for each in report["overlays"][0]["problems"]] == ["member:victim"],
               "--json has its id", report)

@@ -15,6 +15,7 @@
 #include "base/size.hpp"
 #include "control/member_filter.hpp"
 #include "control/owners.hpp"
+#include "control/status.hpp"
 
 // The members of an overlay, and the network between them.
 namespace grapevine::api {
@@ -221,15 +222,24 @@ void handle_show_member(Service& service, const CallPointer& call) {
 void handle_forget_member(Service& service, const CallPointer& call) {
     const std::string& overlay = call->path_value("overlay");
     const std::string& member = call->path_value("member");
+    const auto services = service.control().services(overlay);
+    const control::RetireRequest request{{member}, control::RetireRequest::Kind::host};
     service.control().on(
         overlay, [member](control::NativeOverlay& native) { return native.forget(member); },
-        [call, member,
-         services = service.control().services(overlay)](const Outcome<void>& forgot) {
-            // A host that died before this daemon started is no member, but is still listed.
-            const bool is_no_member = !forgot && forgot.error().code == Refusal::Code::not_found;
-            if (is_no_member && services && (*services)->forget_host(member))
-                return call->reply({});
-            answer(call)(forgot);
+        [call, request, services](const Outcome<void>& forgot) {
+            // A host that died before this daemon started is no member, but is still expected.
+            const bool is_gone = forgot || forgot.error().code == Refusal::Code::not_found;
+            if (!is_gone || !services || request.patterns.front().contains('*'))
+                return answer(call)(forgot);
+            (*services)->status().retire(
+                request, [call, forgot](const Outcome<control::RetiredView>& retired) {
+                    if (retired) return call->reply({});
+                    const Refusal::Code code = retired.error().code;
+                    const bool is_unwritten =
+                        code != Refusal::Code::not_found && code != Refusal::Code::conflict;
+                    answer(call)(is_unwritten ? Outcome<void>(std::unexpected(retired.error()))
+                                              : forgot);
+                });
         });
 }
 

@@ -29,9 +29,23 @@ void add_fields(AnswerFields& to, const control::Consequence& consequence) {
     to.add_optional("service", consequence.service);
 }
 
+void add_fields(AnswerFields& to, const control::Alert& alert) {
+    to.name("Alert");
+    to.add("kind", alert.kind,
+           {.about = "The first three are critical.", .one_of = control::kAlertKindNames});
+    to.add_optional("service", alert.service);
+}
+
+void add_fields(AnswerFields& to, const control::RetiredView& retired) {
+    to.name("Retired");
+    to.add("hosts", retired.hosts);
+    to.add("services", retired.services);
+    to.add("skipped", retired.skipped, {"A sentence for each that fits, and still runs."});
+}
+
 void add_fields(AnswerFields& to, const control::ProblemView& problem) {
-    to.name("OverlayProblem", "One cause, with all that it affects.");
-    to.add("id", problem.id, {"The same on every host, such as crashed:web."});
+    to.name("OverlayProblem", "An incident: one cause, with all that it affects.");
+    to.add("id", problem.id, {"That of its first symptom, such as crashed:web."});
     to.add("kind", problem.kind, {.one_of = control::kProblemKindNames});
     to.add("severity", problem.severity, {.one_of = {"warning", "error"}});
     to.add("text", problem.text, {"What is wrong, in one short line."});
@@ -45,6 +59,10 @@ void add_fields(AnswerFields& to, const control::ProblemView& problem) {
     to.add("count", problem.count, {"The members, instances or hosts that have it."});
     to.add("details", problem.details, {"The oldest 20 of them."});
     to.add("consequences", problem.consequences);
+    to.add_if(!problem.absorbed.empty(), "absorbed", problem.absorbed,
+              {"The ids of its other symptoms."});
+    to.add_optional("is_due", problem.is_due, {"It has lasted long enough to page somebody."});
+    to.add_if(!problem.alerts.empty(), "alerts", problem.alerts);
 }
 
 void add_fields(AnswerFields& to, const control::DrainView& drain) {
@@ -70,8 +88,8 @@ void add_tally(AnswerFields& to, const control::ServiceTally& tally) {
     to.add("name", tally.name);
     to.add("state", tally.verdict,
            {.about = "degraded: instances are broken, and enough are left. short: fewer than it "
-                     "needs. down: none is available, and some are broken. idle: none is "
-                     "available, and none is broken.",
+                     "needs. down: none is available, and it is broken or expected. idle: none is "
+                     "available, and none is missed.",
             .one_of = control::kServiceVerdictNames});
     to.add("needs", tally.needs, {"0: it does not say."});
     to.add("available", tally.available);
@@ -81,6 +99,7 @@ void add_tally(AnswerFields& to, const control::ServiceTally& tally) {
     to.add("crashed", tally.crashed);
     to.add("flapping", tally.flapping);
     to.add("lost", tally.lost, {"With a dead host."});
+    to.add_optional("warning", tally.warning, {"Of the available ones."});
 }
 
 }  // namespace
@@ -198,6 +217,39 @@ void add_fields(AnswerFields& to, const DismissalAnswer& answer) {
     to.add("dismissed", answer.ids, {"The ids of the problems."});
 }
 
+struct RetirementBody {
+    std::vector<std::string> names;
+    std::string kind;
+    bool is_dry_run = false;
+};
+void add_fields(BodyFields& from, RetirementBody& body) {
+    from.name("RetirementBody");
+    from.add("names", body.names,
+             {.about = "Of hosts or services; * stands for any text.",
+              .max = kRetirePatternsMax,
+              .example = R"(["auto-*"])"});
+    from.add_optional("kind", body.kind,
+                      {.about = "host or service. Default: either.",
+                       .max = kServiceTextBytesMax,
+                       .example = R"("host")"});
+    from.add_optional("dry_run", body.is_dry_run, {"Only say what would be retired."});
+}
+
+void handle_retirement(Service& service, const CallPointer& call) {
+    using Kind = control::RetireRequest::Kind;
+    const auto body = decode<RetirementBody>(call->request.body);
+    if (!body) return call->refuse(body.error());
+    control::RetireRequest request{body->names, Kind::any, body->is_dry_run};
+    if (body->kind == "host") request.kind = Kind::host;
+    if (body->kind == "service") request.kind = Kind::service;
+    if (request.kind == Kind::any && !body->kind.empty())
+        return call->refuse(Refusal{Refusal::Code::invalid, "it is neither host nor service",
+                                    "write one of these, or leave it out", "kind"});
+    read_lists(service, call, [call, request](control::Services& services) {
+        services.status().retire(request, answer(call));
+    });
+}
+
 void handle_status(Service& service, const CallPointer& call) {
     const auto after = call->query_number("after");
     if (!after) return call->refuse(after.error());
@@ -286,10 +338,16 @@ Routes status_routes() {
         Route("POST /v1/overlays/{overlay}/status/dismissals", "dismissProblem", Access::publish,
               handle_dismissal)
             .about("Dismiss a dead member or zone, or a crash",
-                   "It is no problem on any host, until it has returned and fails again. A crashed "
-                   "instance is deregistered.")
+                   "A member is retired, and a crashed instance is deregistered.")
             .takes<DismissalBody>()
             .answers<DismissalAnswer>()
+            .fails_with({ProblemKind::conflict}),
+        Route("POST /v1/overlays/{overlay}/retirements", "retire", Access::admin, handle_retirement)
+            .about("Retire hosts or services that have ended",
+                   "No host expects them any more, until they return. Those that still run are "
+                   "skipped.")
+            .takes<RetirementBody>()
+            .answers<control::RetiredView>()
             .fails_with({ProblemKind::conflict}),
         Route("GET /v1/overlays/{overlay}/history", "getHistory", handle_history)
             .about("Show what has happened",

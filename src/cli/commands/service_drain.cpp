@@ -3,6 +3,7 @@
 #include <condition_variable>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <map>
 #include <mutex>
 #include <set>
 #include <thread>
@@ -85,7 +86,7 @@ Attempt<void> check_confirmed(const Attempt<json::value>& tried) {
                 fmt::format("not all readers of '{}' have its present list: {}",
                             text_at(answer, "name"), unconfirmed_readers(answer)),
                 "see 'grapevine info' on their hosts, or wait longer with --timeout; "
-                "if such a host is off, run 'grapevine forget HOST' here");
+                "if such a host is off, run 'grapevine retire HOST'");
 }
 
 namespace {
@@ -201,6 +202,7 @@ struct ServiceDrain : ServiceMaintenance {
             Remote asked(named, console);
             // A user may ask their own programs to end.
             if (wait.is_given()) GV_TRY_VOID(prefer_socket(asked));
+            warn_of_shortages(named);
             json::object sent = body;
             const auto probed = wait.is_given() ? Attempt<json::value>() : probe(asked);
             // Without a time, such a daemon would ask programs to end at once.
@@ -237,6 +239,29 @@ private:
         std::string name;
         Attempt<json::value> answer{};
     };
+
+    /// Only a courtesy, so a daemon that cannot tell does not stop the drain.
+    void warn_of_shortages(const Connection& named) const {
+        std::map<std::string, std::int64_t> going;
+        for (const json::value& own : instances(named)) {
+            const auto status = control::parse_service_status(text_at(own, "status"));
+            if (status && is_available(*status)) ++going[text_at(value_at(own, "service"), "name")];
+        }
+        if (going.empty() || *is_json) return;
+        const json::value status = Remote(named, console).get("/status").value_or(json::value());
+        for (const json::value& tally : items_at(status, "services")) {
+            const auto found = going.find(text_at(tally, "name"));
+            if (found == going.end()) continue;
+            const std::int64_t left =
+                std::max<std::int64_t>(number_at(tally, "available") - found->second, 0);
+            if (left >= number_at(tally, "needs")) continue;
+            console.err
+                << fmt::format(
+                       "warning: this leaves '{}' with {} of the {} instances that it needs\n",
+                       safe_text(found->first), left, number_at(tally, "needs"))
+                << std::flush;
+        }
+    }
 
     /// Whether the daemon is there, and can wait for readers.
     static Attempt<json::value> probe(Remote& asked) {

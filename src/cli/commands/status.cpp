@@ -48,6 +48,33 @@ struct DismissCommand : OverlayCommand {
     }
 };
 
+struct RetireCommand : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    ListOption names{this, "names NAME", "Of hosts or services; * stands for any text.", kRequired};
+    Flag is_host{this, "--host", "They are hosts."};
+    Flag is_service{this, "--service", "They are services."};
+    Flag is_dry_run{this, "--dry-run", "Only say what would be retired."};
+
+    Attempt<void> run() override {
+        json::object body{{"names", json::array(names->begin(), names->end())},
+                          {"dry_run", *is_dry_run}};
+        if (*is_host != *is_service) body["kind"] = *is_host ? "host" : "service";
+        const json::value answer = GV_TRY(remote.send("POST", "/retirements", body));
+        return print(answer, [this](const json::value& done, const Paint&) {
+            std::string text;
+            for (const char* kind : {"hosts", "services"}) {
+                if (items_at(done, kind).empty()) continue;
+                text += fmt::format("{} {}: {}\n", *is_dry_run ? "would retire" : "retired", kind,
+                                    safe_text(text_at(done, kind)));
+            }
+            if (!items_at(done, "skipped").empty())
+                text += fmt::format("skipped: {}\n", safe_text(text_at(done, "skipped")));
+            return text;
+        });
+    }
+};
+
 /// The value of --since or --until.
 struct HistoryTime {
     std::int64_t ms = 0;
@@ -89,9 +116,9 @@ struct HistoryCommand : OverlayCommand {
     TextOption since{this, "--since TIME", "An age such as 2h or 7d, or '2026-01-31 03:00'.",
                      NotEmpty{}};
     TextOption until{this, "--until TIME", "The same for the end. Default: now.", NotEmpty{}};
-    ListOption kinds{
-        this, "--kind KIND", "Only entries of this kind. May be repeated.",
-        Choices{"member", "instance", "condition", "drain", "reconfiguration", "failover", "away"}};
+    ListOption kinds{this, "--kind KIND", "Only entries of this kind. May be repeated.",
+                     Choices{"member", "instance", "condition", "drain", "reconfiguration",
+                             "failover", "away", "outage", "incident"}};
     NumberOption limit{this, "-n,--limit N", "Only the newest entries.", Preset{200},
                        Range{1, 10'000}};
 
@@ -131,7 +158,14 @@ void add_status(Commands& commands) {
   grapevine status --overlay prod
   grapevine status --json | jq -r '.overlays[].problems[].id'
 
-The exit code is 0 if all is well, and 6 if there are problems. A drain is no problem.)");
+The exit code is 0 if all is well, and 6 if there are problems.)");
+    commands.add<RetireCommand>("retire", "Say that hosts or services are gone for good.",
+                                R"(Examples:
+  grapevine retire db-1
+  grapevine retire --host 'auto-*' --dry-run       those that still run are skipped
+  grapevine retire --service old-shop
+
+No host expects or lists them any more. One that returns is a member or a service again.)");
     commands.add<DismissCommand>("dismiss", "Remove a problem that has ended for good.",
                                  R"(Examples:
   grapevine dismiss crashed:payments

@@ -133,7 +133,8 @@ std::string problem_block(const Placed& problem, const Paint& paint) {
     text += labelled("effect", effects, paint);
     text += cure_lines(problem.text("cure"), paint);
     const std::string dismissal = dismiss_command(problem);
-    if (truth_at(*problem.item, "is_dismissable") && !problem.text("cure").contains(dismissal)) {
+    if (truth_at(*problem.item, "is_dismissable") && !problem.text("cure").contains(dismissal) &&
+        problem.text("kind") != "member_dead") {
         text += labelled("dismiss", dismissal, paint);
     }
     return text;

@@ -18,12 +18,16 @@ std::string show_service_state(const json::value& state, const Paint& paint) {
     const std::string word = safe_text(text_at(state, "state"));
     if (word.empty()) return {};
     std::string counts;
-    for (const char* key : {"crashed", "failing", "flapping", "lost", "starting", "drained"}) {
+    for (const char* key :
+         {"crashed", "failing", "flapping", "lost", "warning", "starting", "drained"}) {
         if (number_at(state, key) == 0) continue;
         counts += fmt::format("{}{} {}", counts.empty() ? ": " : ", ", number_at(state, key), key);
     }
-    const Show colour = in_colours(
-        {{"ok", Style::good}, {"idle", Style::dim}, {"degraded", Style::warning}}, Style::bad);
+    const Show colour =
+        in_colours({{"ok", number_at(state, "warning") > 0 ? Style::warning : Style::good},
+                    {"idle", Style::dim},
+                    {"degraded", Style::warning}},
+                   Style::bad);
     return colour(value_at(state, "state"), paint) + counts;
 }
 

@@ -173,9 +173,10 @@ void Choice::fall_back(FailOpen fail_open) {
         const auto opinion = opinion_of(row.instance);
         if (row.instance.is_available)
             return opinion >= Opinion::refuses ? Hope::port_fails : Hope::may_work;
-        if (opinion && opinion < Opinion::refuses) return Hope::may_work;
+        const bool may_answer = opinion && opinion < Opinion::refuses;
+        if (may_answer && !row.fails_checks()) return Hope::may_work;
         const bool fails_open =
-            row.fallback == Fallback::failing_checks &&
+            (may_answer || row.fallback == Fallback::failing_checks) &&
             (fail_open == FailOpen::always || wishes_of(row.instance.metadata).fails_open);
         return fails_open ? Hope::fails_open : Hope::none;
     };

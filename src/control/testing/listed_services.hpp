@@ -94,7 +94,6 @@ public:
     const std::vector<std::string>& zones() const override { return all_zones; }
     std::shared_ptr<const Outlook> present_outlook = std::make_shared<Outlook>();
     std::vector<std::string> all_zones;
-    bool forget_host(const std::string& name) override { return all_hosts.erase(name) > 0; }
     std::shared_ptr<void> on_change(const std::string& name, std::function<void()> wake) override {
         auto handle = std::make_shared<std::function<void()>>(std::move(wake));
         wakes_.emplace_back(name, handle);
@@ -126,6 +125,9 @@ public:
     HistoryView history(const HistoryQuestion&) const override { return {}; }
     Outcome<std::vector<std::string>> dismiss(const std::string& id) override {
         return std::vector{id};
+    }
+    void retire(const RetireRequest& request, Reply<RetiredView> reply) override {
+        reply(RetiredView{request.patterns});
     }
     void when_stored(std::function<void()> then) override { then(); }
     Outcome<OwnService> report(const std::string&, const HealthReport&) override {

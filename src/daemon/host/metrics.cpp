@@ -106,6 +106,19 @@ void add_problems(MetricRegistry& registry, const control::StatusView& status) {
              {"severity", std::string(to_string(problem.severity))}},
             static_cast<double>(problem.since_ms) / 1000);
     }
+    for (const control::ProblemView& problem :
+         status.problems | std::views::filter(&control::ProblemView::is_due) |
+             std::views::take(kProblemsMax)) {
+        for (const control::Alert& alert : problem.alerts) {
+            // Not `service`, which is a common label of targets, and would be replaced by it.
+            add(registry, "grapevine_alert", "1 while an incident should page",
+                {{"overlay", status.overlay},
+                 {"incident", with_visible_controls(problem.id)},
+                 {"alert", std::string(to_string(alert.kind))},
+                 {"subject", with_visible_controls(alert.service)}},
+                1);
+        }
+    }
 }
 
 void add_services(MetricRegistry& registry, const control::StatusView& status) {

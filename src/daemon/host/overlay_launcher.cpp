@@ -364,7 +364,8 @@ void OverlayLauncher::tell_services(const HostedOverlay& entry) const {
                           .policy = policy.value_or(control::Policy()),
                           .clock_correction_ms = entry.clock_correction_ms,
                           .conditions = host_.conditions.list(),
-                          .reserve_time = std::chrono::seconds(host_.config.reserve_time_seconds)});
+                          .reserve_time = std::chrono::seconds(host_.config.reserve_time_seconds),
+                          .is_ephemeral = host_.config.is_ephemeral});
 }
 
 void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal) const {

@@ -92,6 +92,7 @@ public:
     virtual service::AnsweredAddresses try_addresses(const std::vector<MemberId>& /*hosts*/) {
         return {};
     }
+    virtual void contact(const Endpoint& /*address*/) {}
     virtual void watch_paths(const std::vector<MemberId>& /*hosts*/) {}
     /// What an application answered to a query that was given to the sink.
     virtual void answer_query(MemberId to, std::uint64_t number, client::QueryDesk::Verdict verdict,

@@ -298,6 +298,11 @@ service::AnsweredAddresses Pump::try_addresses(const std::vector<MemberId>& host
     return answered;
 }
 
+void Pump::contact(const Endpoint& address) {
+    overlay_->contact(loop_.now(), address);
+    drain();
+}
+
 void Pump::watch_paths(const std::vector<MemberId>& hosts) {
     overlay::watch_paths(*overlay_, loop_.now(), hosts);
     drain();

@@ -94,6 +94,7 @@ public:
     }
     Outcome<service::EntryPage> read_services(const std::string& after) override;
     service::AnsweredAddresses try_addresses(const std::vector<MemberId>& hosts) override;
+    void contact(const Endpoint& address) override;
     void watch_paths(const std::vector<MemberId>& hosts) override;
 
 private:

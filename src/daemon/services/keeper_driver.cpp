@@ -145,6 +145,17 @@ public:
     void watch_paths(std::vector<MemberId> hosts) override {
         tell([hosts = std::move(hosts)](OverlayPump& pump) { pump.watch_paths(hosts); });
     }
+    void forget_member(MemberId member) override {
+        host_.control.on(
+            overlay_,
+            [member](control::NativeOverlay& overlay) {
+                return overlay.forget(control::id_text(member));
+            },
+            [](const Outcome<void>&) {});
+    }
+    void contact(const Endpoint& address) override {
+        tell([address](OverlayPump& pump) { pump.contact(address); });
+    }
     void try_addresses(std::vector<MemberId> hosts,
                        Reply<service::AnsweredAddresses> done) override {
         host_.control.on(

@@ -21,6 +21,7 @@ namespace {
 using service::Status;
 
 constexpr unsigned kTooManyRequests = 429;
+constexpr unsigned kServiceUnavailable = 503;
 
 Prober::Result failed(const Refusal& refusal) {
     const bool is_our_doing =
@@ -31,6 +32,7 @@ Prober::Result failed(const Refusal& refusal) {
 Prober::Result probe_failed(const Refusal& refusal) {
     Prober::Result result = failed(refusal);
     result.is_port_closed = refusal.code == Refusal::Code::not_found;
+    result.is_unready = refusal.code == Refusal::Code::unavailable;
     return result;
 }
 
@@ -49,6 +51,7 @@ Prober::Result result_of(const Outcome<runtime::HttpResponse>& answer,
     result.status = answer->status / 100 == 2            ? Status::passing
                     : answer->status == kTooManyRequests ? Status::warning
                                                          : Status::critical;
+    result.is_unready = answer->status == kServiceUnavailable;
     if (!consul_heading.empty()) {
         result.output = fmt::format("{}: {} {} Output: {}", consul_heading, answer->status,
                                     runtime::reason_phrase(answer->status), answer->body);

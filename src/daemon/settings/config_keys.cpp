@@ -99,6 +99,10 @@ const OwnKey kDaemonKeys[] = {
         "What this daemon does if another one, which started earlier, runs from a copy of the same "
         "state folder: it goes on as a new member, or it stops that overlay and is not ready.",
         {.default_text = "new-identity", .change = kAtReload}),
+    own("ephemeral", at<&Config::is_ephemeral>, control::kSwitch,
+        "Nobody expects this host to return, as in a group that scales by itself. Its end is no "
+        "problem unless a service then lacks instances, and it retires five minutes later.",
+        {.default_text = "off", .change = kAtReload, .alone = "on"}),
     own("reader_delay", at<&Config::reader_delay_seconds>, KeyType::duration, {0, 100 * kSecond},
         "How long a drain waits for readers that cannot confirm that they have let go: clients of "
         "DNS, pollers and event streams on this host, and older daemons. Give the longest time for "

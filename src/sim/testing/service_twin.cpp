@@ -30,7 +30,7 @@ std::map<MemberId, TwinHost> hosts_in_map(const protocol::Node& node, Instant no
     const auto page = node.state().list(node.moment(now), service::kPrefix, "", kAll, kAll);
     for (const protocol::StateEntry& entry : page.entries) {
         const auto name = service::parse_key(entry.key);
-        if (!name || name->is_trouble()) continue;
+        if (!name || name->is_trouble() || name->kind > service::EntryKind::statuses) continue;
         TwinHost& host = hosts[name->host];
         const ByteView content =
             as_bytes(entry.value).subspan(name->is_signed() ? kTwinSignatureBytes : 0);
@@ -101,6 +101,8 @@ std::string difference_to_twin(const protocol::Node& node, Instant now,
                                const service::Catalogue& catalogue) {
     std::map<std::string, std::vector<ServiceInstance>> lists;
     for (auto& [id, host] : hosts_in_map(node, now)) {
+        const auto& records = catalogue.host_table().records();
+        if (records.contains(id) && records.at(id).hides_instances()) continue;
         const std::vector<ServiceInstance> shown = catalogue.find_on(id, {});
         for (ServiceInstance& instance : instances_on(
                  node, id, std::move(host), shown.empty() ? ServiceInstance() : shown[0])) {

@@ -56,6 +56,7 @@ Fleet::Fleet(std::uint64_t seed) : world_(config_of(seed)), hosts_(world_.size()
                 host(index).programs.push_back({service});
         }
         by_address_[ip_to_string(Network::endpoint_of(index))] = index;
+        host(index).computer.is_ephemeral = index >= kHostsMax;
         host(index).computer.connect = std::bind_front(&Fleet::connect, this, index);
         host(index).computer.port_of = [this, index](const control::ServiceSpec&) {
             return port_of(*program(index, Service::web));

@@ -60,7 +60,7 @@ struct Host {
 class Fleet {
 public:
     static constexpr HostIndex kHostsMax = 30;
-    static constexpr HostIndex kTemporaryMax = 6;  ///< Their numbers follow kHostsMax.
+    static constexpr HostIndex kTemporaryMax = 6;  ///< Ephemeral. Their numbers follow kHostsMax.
     static constexpr Duration kStep = std::chrono::milliseconds(250);
 
     explicit Fleet(std::uint64_t seed);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <fmt/core.h>
-#include <set>
 #include <utility>
 
 namespace grapevine::sim::year {
@@ -11,48 +10,24 @@ namespace {
 using namespace std::chrono_literals;
 
 void add_alerts(const control::StatusView& status, std::map<std::string, Duration>& alerts) {
-    std::set<std::string> lacking;
-    for (const control::ServiceTally& service : status.services) {
-        const bool is_down = service.verdict == control::ServiceVerdict::down;
-        if (!is_down && service.verdict != control::ServiceVerdict::too_few) continue;
-        lacking.insert(service.name);
-        alerts[(is_down ? "ServiceDown " : "ServiceShort ") + service.name] = is_down ? 1min : 3min;
-    }
     for (const control::ProblemView& problem : status.problems) {
-        switch (problem.kind) {
-            using enum control::ProblemKind;
-            case zone_unreachable:
-            case isolated:
-                alerts["Partition " + problem.id] = 1min;
-                break;
-            case member_dead:
-                alerts["MemberDead " + problem.id] = 5min;
-                break;
-            case condition:
-                alerts["Condition " + problem.id] = 5min;
-                break;
-            case service_crashed:
-            case service_failing:
-            case service_flapping:
-                if (!lacking.contains(problem.service))
-                    alerts["InstancesBroken " + problem.service] = 5min;
-                break;
-            case service_short:
-                break;
-        }
+        for (const control::Alert& alert : problem.alerts)
+            alerts[fmt::format("{} {} {}", to_string(alert.kind), alert.service, problem.id)] = 0s;
     }
 }
 
 }  // namespace
 
 std::map<std::string, Duration> Pager::scrape() {
-    std::map<std::string, Duration> alerts{{"Unwatched", 5min}};
+    std::map<std::string, Duration> alerts{{"unwatched", 5min}};
+    has_problems_ = false;
     std::uint64_t most = 0;
     // Only the daemons that reach the most members count.
     for (const HostIndex host : fleet_.answering()) {
         control::Services& services = *fleet_.api(host);
         if (fleet_.host(host).is_unplugged || !services.lookup().is_settled()) continue;
         const control::StatusView& status = services.status().view();
+        has_problems_ = has_problems_ || !status.problems.empty();
         if (status.members < most) continue;
         if (status.members > std::exchange(most, status.members)) alerts.clear();
         add_alerts(status, alerts);

@@ -30,7 +30,7 @@ public:
     }
     void step();
     /// No alert fires or waits.
-    [[nodiscard]] bool is_calm() const { return alerts_.empty(); }
+    [[nodiscard]] bool is_calm() const { return alerts_.empty() && !has_problems_; }
     /// A person dismisses the problems that are left after a repair.
     void clean_up();
 
@@ -49,6 +49,7 @@ private:
     std::map<std::string, Alert> alerts_;
     Moment scrape_at_{};
     Need need_ = Need::nobody;
+    bool has_problems_ = false;
     bool has_paged_ = false;
 };
 

@@ -149,7 +149,7 @@ const service: Script = {
     },
     {
       text: "Each web program reports to the daemon on its own machine. Gossip carries that to all others, and so to the client.",
-      run: kCrash, between: [200, 1020], shows: ["service"], only: to(0),
+      run: kCrash, between: [200, 1700], shows: ["service"], only: to(0),
     },
     {
       text: "The client sends its requests to the three in turn. It only looks at its own list, and asks no registry on the way.",

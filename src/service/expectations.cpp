@@ -1,0 +1,33 @@
+#include "service/expectations.hpp"
+
+#include "base/fields.hpp"
+#include "service/notes.hpp"
+
+namespace grapevine::service {
+
+void fields(auto& coder, Of<ExpectedService> auto& service) {
+    coder.varint("expected.needs", service.needs);
+    for (auto* time : {&service.needs_ms, &service.lost_ms, &service.read_ms, &service.retired_ms})
+        time_field(coder, *time);
+}
+
+void fields(auto& coder, Of<Retirement> auto& retirement) {
+    time_field(coder, retirement.at_ms);
+    coder.flag("retirement.is_automatic", retirement.is_automatic);
+}
+
+Bytes encode(const ExpectedService& service) {
+    return encode_fields(service);
+}
+Bytes encode(const Retirement& retirement) {
+    return encode_fields(retirement);
+}
+
+Result<ExpectedService> decode_expected(ByteView bytes) {
+    return decode_beginning<ExpectedService>(bytes);
+}
+Result<Retirement> decode_retirement(ByteView bytes) {
+    return decode_beginning<Retirement>(bytes);
+}
+
+}  // namespace grapevine::service

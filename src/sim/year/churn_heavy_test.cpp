@@ -1,0 +1,79 @@
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include "sim/year/episodes.hpp"
+#include "sim/year/judge.hpp"
+#include "support/seeds.hpp"
+
+namespace grapevine::sim::year::churn_heavy_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr HostIndex kPermanent = 4;
+
+/// Each has a service of its own, which ends with it. An hour passes after every sixty.
+void come_and_go(Fleet& fleet, int hosts) {
+    constexpr HostIndex kEnd = Fleet::kHostsMax + Fleet::kTemporaryMax;
+    for (int made = 0; made < hosts;) {
+        for (HostIndex host = Fleet::kHostsMax; host < kEnd; ++host) {
+            fleet.install(host);
+            fleet.api(host)->put({.name = fmt::format("job-{}", ++made), .port = 1}, {},
+                                 [](const auto&) {});
+        }
+        fleet.run(2s);
+        ASSERT_EQ(fleet.api(0)->find(fmt::format("job-{}", made)).list->rows().size(), 1U);
+        for (HostIndex host = Fleet::kHostsMax; host < kEnd; ++host) {
+            if (host % 2 == 0) fleet.shut_down(host);
+            fleet.scrap(host);
+        }
+        fleet.run(4s);
+        if (made % 60 == 0) fleet.skip(1h);
+    }
+}
+
+/// Of one host, two days after so many have come and gone.
+std::map<std::string, std::uint64_t> costs_after(std::uint64_t seed, int hosts) {
+    Fleet fleet(seed);
+    World& world = fleet.world();
+    while (fleet.size() < kPermanent) fleet.grow();
+    fleet.run(20s);
+    come_and_go(fleet, hosts);
+    for (int hour = 0; hour < 48; ++hour) {
+        fleet.run(10s);
+        fleet.skip(1h);
+    }
+    const std::uint64_t sent = world.statistics().total().bytes_sent;
+    fleet.run(2min);
+    const auto view = [&] { return fleet.api(0)->status().view(); };
+    EXPECT_TRUE(view().problems.empty());
+    std::map<std::string, std::uint64_t> costs{
+        {"cells", world.state(0).cells().count()},
+        {"bytes", world.state(0).cells().bytes()},
+        {"members", world.membership(0).member_count()},
+        {"services", fleet.api(0)->list().size() + view().services.size()},
+        {"traffic", world.statistics().total().bytes_sent - sent}};
+    // The time to heal is random, so it is added up over many partitions.
+    for (int round = 0; round < 100; ++round) {
+        world.partition({0, 1});
+        fleet.run(20s + round * Fleet::kStep);
+        world.heal();
+        for (int step = 0; step < 1000 && view().members < kPermanent; ++step, ++costs["healing"])
+            fleet.run(Fleet::kStep);
+        fleet.run(10s);
+    }
+    return costs;
+}
+
+TEST(EphemeralHosts, two_days_after_many_the_costs_are_those_of_a_fresh_group) {
+    grapevine::testing::for_each_seed(1, [](std::uint64_t seed) {
+        const auto fresh = costs_after(seed, 0);
+        for (const auto& [name, cost] : costs_after(seed, grapevine::testing::is_soak() ? 2000 : 120)) {
+            fmt::print("{}: {}, fresh {}\n", name, cost, fresh.at(name));
+            EXPECT_TRUE((Growth{name, cost, fresh.at(name)}.is_level())) << name;
+        }
+    });
+}
+
+}  // namespace
+}  // namespace grapevine::sim::year::churn_heavy_test

@@ -1,0 +1,110 @@
+#include "status/incident_log.hpp"
+
+#include <algorithm>
+#include <fmt/core.h>
+#include <set>
+
+namespace grapevine::status {
+namespace {
+
+std::string length_text(std::int64_t length_ms) {
+    const std::int64_t seconds = std::max<std::int64_t>(length_ms, 0) / 1000;
+    if (seconds < 120) return fmt::format("after {} s", seconds);
+    if (seconds < 7200) return fmt::format("after {} min", seconds / 60);
+    return fmt::format("after {} h", seconds / 3600);
+}
+
+}  // namespace
+
+IncidentLog::IncidentLog(History& history) : history_(history) {
+    history.visit([&](History::Number /*number*/, const HistoryRecord& record) {
+        using enum control::HistoryEvent;
+        const control::HistoryEntry& entry = record.entry;
+        if (entry.event == down) outages_[entry.service] = {entry.at_ms, true};
+        if (entry.event == up) outages_.erase(entry.service);
+        if (entry.event == opened) incidents_[entry.name] = entry;
+        if (entry.event == closed) incidents_.erase(entry.name);
+    });
+}
+
+void IncidentLog::follow_outages(std::int64_t now_ms, const control::StatusView& view,
+                                 std::vector<control::HistoryEntry>& entries) {
+    for (const control::ServiceTally& tally : view.services) {
+        if (tally.verdict == control::ServiceVerdict::down)
+            outages_.try_emplace(tally.name, Outage{now_ms});
+    }
+    for (auto each = outages_.begin(); each != outages_.end();) {
+        auto& [name, outage] = *each;
+        if (!outage.is_recorded && now_ms >= outage.since_ms + kOutageMinMs) {
+            outage.is_recorded = true;
+            entries.push_back({.at_ms = outage.since_ms,
+                               .event = control::HistoryEvent::down,
+                               .severity = control::Severity::error,
+                               .service = name,
+                               .text = name + " is down"});
+        }
+        const auto tally =
+            std::ranges::lower_bound(view.services, name, {}, &control::ServiceTally::name);
+        const bool is_known = tally != view.services.end() && tally->name == name;
+        const bool serves = is_known && tally->available > 0;
+        if (is_known && !serves &&
+            (tally->verdict == control::ServiceVerdict::down || tally->starting > 0)) {
+            ++each;
+            continue;
+        }
+        if (outage.is_recorded) {
+            entries.push_back({.at_ms = now_ms,
+                               .event = control::HistoryEvent::up,
+                               .service = name,
+                               .text = name + (serves ? " is up again" : " is no longer expected"),
+                               .reason = length_text(now_ms - outage.since_ms)});
+        }
+        each = outages_.erase(each);
+    }
+}
+
+std::vector<control::HistoryEntry> IncidentLog::follow(std::int64_t now_ms,
+                                                       const control::StatusView& view) {
+    std::vector<control::HistoryEntry> entries;
+    // An isolated host does not know which services work.
+    if (std::ranges::count(view.problems, control::ProblemKind::isolated,
+                           &control::ProblemView::kind) > 0) {
+        std::erase_if(outages_, [](const auto& each) { return !each.second.is_recorded; });
+    } else {
+        follow_outages(now_ms, view, entries);
+    }
+    std::set<std::string_view> present;
+    for (const control::ProblemView& problem : view.problems) {
+        present.insert(problem.id);
+        if (!problem.is_due || incidents_.contains(problem.id)) continue;
+        entries.push_back({.at_ms = problem.since_ms,
+                           .event = control::HistoryEvent::opened,
+                           .severity = problem.severity,
+                           .zone = problem.zone,
+                           .service = problem.service,
+                           .name = problem.id,
+                           .text = fmt::format("incident {} began: {}", problem.id, problem.text),
+                           .reason = problem.reason});
+        incidents_.emplace(problem.id, entries.back());
+    }
+    first_look_ms_ = std::min(first_look_ms_, now_ms);
+    std::erase_if(incidents_, [&](const auto& open) {
+        const auto& [id, began] = open;
+        if (present.contains(id) || now_ms < first_look_ms_ + kRediscoveryMs) return false;
+        entries.push_back({.at_ms = now_ms,
+                           .event = control::HistoryEvent::closed,
+                           .zone = began.zone,
+                           .service = began.service,
+                           .name = id,
+                           .text = fmt::format("incident {} is over", id),
+                           .reason = length_text(now_ms - began.at_ms)});
+        return true;
+    });
+    for (control::HistoryEntry& entry : entries) {
+        entry.last_at_ms = entry.at_ms;
+        history_.add({kNobody, "", entry});
+    }
+    return entries;
+}
+
+}  // namespace grapevine::status
