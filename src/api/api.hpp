@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "api/auth/token_book.hpp"
@@ -37,6 +38,8 @@ struct Options {
     /// Whether Prometheus may read /metrics over loopback without a token.
     enum class LoopbackMetrics : std::uint8_t { open, token_needed };
     LoopbackMetrics loopback_metrics = LoopbackMetrics::open;
+    /// Whether this is the token that many daemons share. It opens only the routes for Prometheus.
+    std::function<bool(std::string_view)> is_metrics_token = [](std::string_view) { return false; };
 
     /// Further names of this host over loopback, beside "localhost", in lower case. A scraper that
     /// uses one needs no token for /metrics.

@@ -47,6 +47,11 @@ Route& Route::never_ends() {
     return *this;
 }
 
+Route& Route::for_scrapers() {
+    is_for_scrapers = true;
+    return *this;
+}
+
 Route& Route::compares_tags() {
     has_tags = true;
     return *this;

@@ -86,6 +86,8 @@ struct Route {
     Route& on_both_protocols();
     /// The answer is a stream without an end, so HEAD cannot ask for its length.
     Route& never_ends();
+    /// The metrics token opens it.
+    Route& for_scrapers();
     /// The handler obeys If-Match and If-None-Match. Other routes refuse a write that has them.
     Route& compares_tags();
 
@@ -127,6 +129,7 @@ struct Route {
     SchemaSource body_schema = nullptr;
     int status = 204;  ///< Of success.
     bool is_endless = false;
+    bool is_for_scrapers = false;
     bool has_tags = false;
     std::vector<Content> content{};
     std::vector<SchemaSource> messages{};

@@ -176,7 +176,13 @@ private:
     Outcome<void> open_api() {
         GV_TRY_VOID(check_rings(config_));
         tokens_ = GV_TRY(open_token_book(store_, config_.http.token_file));
+        metrics_token_ = GV_TRY(read_metrics_token(config_.http.metrics_token_file));
         api::Options options;
+        options.is_metrics_token = [this](std::string_view token) {
+            // The time that a comparison of hashes takes says nothing about the secret.
+            const auto& hash = tokens_->environment().hash;
+            return !metrics_token_.empty() && hash(token) == hash(metrics_token_);
+        };
         if (config_.http.is_open_on_loopback) {
             options.anonymous = api::Options::Anonymous::loopback;
         }
@@ -409,6 +415,12 @@ private:
             runtime::log::warn("config", "{} has changed and takes effect at the next start", key);
         }
         configure_log(next->log);
+        if (auto token = read_metrics_token(next->http.metrics_token_file)) {
+            metrics_token_ = *std::move(token);
+        } else {
+            runtime::log::error("config", "{}", describe(token.error()));
+            view.problems.push_back(token.error());
+        }
         if (server_ && !config_.http.tls_certificate.empty()) {
             if (auto outcome = server_->reload_tls(); !outcome) {
                 runtime::log::error("config", "{}", describe(outcome.error()));
@@ -481,6 +493,7 @@ private:
     runtime::ServiceManager& manager_;
     StartPatience& patience_;
     std::unique_ptr<api::TokenBook> tokens_;
+    std::string metrics_token_;
     std::unique_ptr<api::Api> api_;
     std::unique_ptr<OldRest> old_rest_;
     std::unique_ptr<HttpAdapter> adapter_;

@@ -71,12 +71,18 @@ Outcome<void> check_token_path(const Config& config) {
                   "http.token_file");
 }
 
+Outcome<void> check_metrics_token(const Config& config) {
+    GV_TRY_VOID(read_metrics_token(config.http.metrics_token_file));
+    return {};
+}
+
 }  // namespace
 
 std::vector<Refusal> check_named_files(const Config& config) {
     std::vector<Refusal> refusals;
     for (const Outcome<void>& checked :
          {check_state_path(config.state_folder), check_token_path(config),
+          check_metrics_token(config),
           check_certificate(config.http.tls_certificate, config.http.tls_key),
           check_old_settings(config.gossiperl)}) {
         if (checked) continue;

@@ -1,5 +1,6 @@
 #include "daemon/token_store.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <fmt/core.h>
 #include <utility>
@@ -170,6 +171,25 @@ Outcome<std::string> read_token_file(const std::string& file) {
     const auto secret = from_base64url(text.substr(3));
     if (!secret || secret->size() != kSecretBytes) return foreign;
     return text;
+}
+
+Outcome<std::string> read_metrics_token(const std::string& file) {
+    // 128 bits as hexadecimal digits.
+    constexpr std::size_t kLengthMin = 32;
+    constexpr const char* kKey = "http.metrics_token_file";
+    if (file.empty()) return std::string();
+    auto content = runtime::read_text_file(file, kTextMax, Encoding::like_ascii);
+    if (!content) {
+        content.error().field = kKey;
+        return content;
+    }
+    std::string text(trim(*content, kBlanksAndLineEnds));
+    const auto is_visible = [](char letter) { return letter > ' ' && letter <= '~'; };
+    if (text.size() >= kLengthMin && std::ranges::all_of(text, is_visible)) return text;
+    return refuse(
+        Refusal::Code::invalid,
+        fmt::format("{} must hold one word of at least {} ASCII characters", file, kLengthMin),
+        "write the output of 'grapevine keys generate' into it", kKey);
 }
 
 Outcome<std::unique_ptr<api::TokenBook>> open_token_book(StoreGate& store,

@@ -12,6 +12,9 @@ namespace grapevine::daemon {
 /// The token in an existing file; empty if the file is blank. Refuses any other content.
 Outcome<std::string> read_token_file(const std::string& file);
 
+/// The secret in the file of `http.metrics_token_file`; empty if no file is named.
+Outcome<std::string> read_metrics_token(const std::string& file);
+
 /// The tokens of the API and the logins of pages; the store contains their hashes. The first start
 /// creates the administrator's token and writes it to `token_file`, which only its owner can read.
 /// If that file is missing at a later start, a new token replaces the old one; other tokens stay

@@ -117,6 +117,20 @@ std::optional<Caller> local_caller(const Request& request, const Options& option
     return Caller{std::move(entry), false};
 }
 
+Checked<Caller> scraper_for(const Route& route) {
+    if (!route.is_for_scrapers) {
+        return std::unexpected(
+            Problem{.kind = ProblemKind::forbidden,
+                    .detail = "the metrics token opens only the metrics and the scrape targets",
+                    .cure = "use a token from 'grapevine token create'"});
+    }
+    TokenEntry entry;
+    entry.id = entry.name = "metrics";
+    entry.scopes = {Scope::read};
+    entry.overlays = {"*"};
+    return Caller{std::move(entry), false};
+}
+
 /// The token that the request carries, wherever it is allowed to.
 Checked<std::optional<std::string_view>> find_token(const Request& request) {
     const auto authorization = GV_TRY(single_header(request, "authorization"));
@@ -217,6 +231,7 @@ Checked<Caller> authenticate(const Request& request, const Route& route, const T
         const TokenEntry* entry = tokens.recognise(*token);
         if (entry == nullptr) entry = logins.recognise(now, *token);
         if (entry != nullptr) return Caller{*entry, false};
+        if (options.is_metrics_token(*token)) return scraper_for(route);
         return std::unexpected(unauthenticated("the token is not known here", "invalid_token"));
     }
     auto local = local_caller(request, options);

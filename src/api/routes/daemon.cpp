@@ -290,6 +290,7 @@ Routes daemon_routes() {
             .about("Metrics for Prometheus",
                    "All counters and gauges, in the text format of Prometheus. Requests over "
                    "loopback need no token, unless the configuration requires one.")
+            .for_scrapers()
             .on(Reach::all_overlays)
             .answers_as("text/plain; version=0.0.4; charset=utf-8", metrics_schema)
             .fails_with({ProblemKind::unavailable}),

@@ -433,6 +433,7 @@ Routes service_routes() {
         Route("GET /v1/overlays/{overlay}/prometheus-sd", "listScrapeTargets", handle_prometheus)
             .about("Targets for Prometheus",
                    "In the format of its HTTP service discovery (http_sd_configs).")
+            .for_scrapers()
             .keys("service", "Only this service. May be repeated.")
             .answers_as("application/json", scrape_targets_schema),
     };

@@ -315,6 +315,7 @@ void Host::metrics(control::Reply<std::string> reply) {
         [this, reply = std::move(reply)](const Outcome<std::vector<control::OverlayView>>& views) {
             Counters counters = queue_counters();
             if (add_counters_) add_counters_(counters);
+            counters.emplace_back("ephemeral", config_.is_ephemeral ? 1 : 0);
             std::vector<control::StatusView> statuses;
             for (const auto& [name, entry] : overlays_) {
                 const bool is_known = entry.services && (entry.services->lookup().is_settled() ||

@@ -47,7 +47,8 @@ struct HttpConfig {
     bool is_socket_required = false;
     std::string tls_certificate;  ///< PEM file; empty with `tls_key`: plain HTTP.
     std::string tls_key;
-    std::string token_file;  ///< The administrator's token; created at the first start.
+    std::string token_file;          ///< The administrator's token; created at the first start.
+    std::string metrics_token_file;  ///< Empty: there is no such token.
     std::uint32_t connections_max = 0;
     bool is_open_on_loopback = false;  ///< Requests over loopback need no token.
     bool needs_metrics_token = false;  ///< GET /metrics over loopback needs one.

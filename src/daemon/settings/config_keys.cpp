@@ -165,6 +165,11 @@ const OwnKey kDaemonKeys[] = {
         {.default_text = "refused"}),
     own("http.metrics", at<&Config::http, &HttpConfig::needs_metrics_token>, kMetrics,
         "Whether GET /metrics over loopback needs a token.", {.default_text = "open"}),
+    own("http.metrics_token_file", at<&Config::http, &HttpConfig::metrics_token_file>,
+        KeyType::path, {},
+        "A file with a secret of at least 32 characters. As a token it opens only /metrics and the "
+        "scrape targets. Give all hosts the same one.",
+        {.change = kAtReload}),
     own("http.connections_max", at<&Config::http, &HttpConfig::connections_max>, KeyType::integer,
         {1, 65536},
         "The maximum number of connections, streams included. When all are taken, the one that has "
