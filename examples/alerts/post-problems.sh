@@ -13,7 +13,9 @@ message=$(jq -c '
         end;
     # Slack and its likes take <...> for a link or a mention, and other hosts choose these texts.
     def escaped: gsub("&"; "&amp;") | gsub("<"; "&lt;") | gsub(">"; "&gt;");
-    select(.changes != [])
+    # An incident that is no longer critical needs no message before it is over.
+    del(.changes[] | select(.old.is_critical and .new.is_critical == false))
+    | select(.changes != [])
     | [.changes[] | lines] + ["Problems now: \(.new.problems | length)"]
     | {text: (join("\n") | escaped)}')
 [ -n "$message" ] || exit 0

@@ -194,7 +194,7 @@ constexpr ConditionRule kConditionRules[] = {
      " old files",
      "repair the service, or stop the renderer of this host"},
     {ConditionKind::render_loop, "render_loop", Severity::warning, ConditionScope::client,
-     "a template or handler ran 20 times in two minutes",
+     "a template or handler keeps causing its own next run",
      "keep its command from writing the keys or records that it reads"},
     {ConditionKind::render_waiting, "render_waiting", Severity::warning, ConditionScope::client,
      "the renderer gets no view from its daemon",

@@ -4,6 +4,7 @@
 #include "render/handler.hpp"
 #include "render/model.hpp"
 #include "render/mutant.hpp"
+#include "render/problems/due_list.hpp"
 #include "render/serf.hpp"
 
 // Handlers on members, services, records and keys. They get the difference between the lists of
@@ -14,11 +15,17 @@ namespace {
 /// More than the delay of the next host in the line, and less than that of the one behind it.
 constexpr Duration kMissedRunDelay = std::chrono::seconds(15);
 
+json::value compared_row(const Selection& read, const json::value& row) {
+    if (!read.is_due_only || row.is_null()) return compared_part(read.kind, row);
+    return json::object{{"id", value_at(row, "id")},
+                        {"is_critical", value_at(row, "is_critical") == true}};
+}
+
 json::value compared_lists(const Selections& reads, json::value lists) {
     for (const Selection& read : reads) {
         if (!value_at(lists, read.name).is_array()) continue;
         for (json::value& row : lists.get_object()[read.name].get_array()) {
-            row = compared_part(read.kind, row);
+            row = compared_row(read, row);
         }
     }
     return lists;
@@ -38,7 +45,7 @@ json::array differences(const Selections& reads, const json::value& before,
         for (const json::value& row : items_at(after, read.name)) {
             const std::string id = id_of(read.kind, row);
             const json::value& old = left[id];
-            if (compared_part(read.kind, old) != compared_part(read.kind, row)) {
+            if (compared_row(read, old) != compared_row(read, row)) {
                 add(old.is_null() ? "added" : "changed", old, row);
             }
             left.erase(id);
@@ -74,6 +81,8 @@ public:
     }
 
     void note_view() override {
+        if (std::ranges::any_of(spec_.reads, &Selection::is_due_only))
+            steady_at_ = context_.moment.now + kRediscoveryTime;
         // The daemon may still list our own `render_waiting`, so problems get their quiet time.
         if (reads_problems(spec_.reads)) return pace_.note_change(context_.moment.now);
         pace_.look_at(context_.moment.now);
@@ -82,6 +91,7 @@ public:
     void note(const Change& change) override {
         if (!concerns(change, spec_.reads)) return;
         pace_.note_change(context_.moment.now);
+        if (change.is_write()) pace_.note_write(context_.moment.now);
         if (change.is_shift()) pace_.hurry();
         causes_.note(change);
     }
@@ -92,6 +102,10 @@ public:
 
 private:
     void look() override {
+        if (steady_at_ && context_.moment.has_come(*steady_at_)) {
+            steady_at_.reset();
+            pace_.look_at(context_.moment.now);
+        }
         if (is_due() && !read_lists()) return;
         if (waits_since_ == kNever) return;
         const std::string done = done_anywhere();
@@ -129,6 +143,12 @@ private:
         }
         pace_.clear();
         cause_ = causes_.take();
+        for (const Selection& read : spec_.reads) {
+            if (!read.is_due_only) continue;
+            json::array& list = (*found)[read.name].get_array();
+            list = with_unfinished(list, items_at(handled_, read.name), context_.view,
+                                   steady_at_ ? Contact::fresh : Contact::steady);
+        }
         present_ = *std::move(found);
         fingerprint_ = fingerprint_of(spec_.reads, present_);
         const bool is_same =
@@ -172,6 +192,7 @@ private:
     std::string cause_;  ///< Of `present_`.
     std::string last_done_;
     Instant waits_since_ = kNever;
+    std::optional<Instant> steady_at_;  ///< While the contact to the daemon is fresh.
     bool is_start_owed_;
 };
 

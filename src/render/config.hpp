@@ -39,6 +39,7 @@ struct Selection {
     std::string numbers;             ///< The series from which the hosts get stable numbers.
     bool is_grouped = false;         ///< One entry for each service, with its `instances`.
     std::optional<Choice> choice{};  ///< Absent: the list that all hosts agree on.
+    bool is_due_only = false;        ///< Only the problems that somebody should be told of.
 };
 using Selections = std::vector<Selection>;
 

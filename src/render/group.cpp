@@ -70,6 +70,7 @@ void Group::note(const Change& change) {
         pace_.note_change(context_.moment.now);
     if (!is_self && !concerns(change, reads_)) return;
     pace_.note_change(context_.moment.now);
+    if (change.is_write()) pace_.note_write(context_.moment.now);
     if (change.is_shift()) pace_.hurry();
     causes_.note(change);
 }

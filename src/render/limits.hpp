@@ -50,9 +50,9 @@ inline constexpr std::size_t kKeyPrefixBytesMax = 256;
 /// Groups whose commands run at the same time.
 /// At the limit: the others wait.
 inline constexpr std::size_t kGroupsAtOnceMax = 16;
-/// Runs in two minutes of a group or handler that reads keys or records, and so can cause its own
-/// next run.
-/// At the limit: one run in 5 seconds, with a condition.
+/// Runs in two minutes of a group or handler for changes of keys or records, which it may have
+/// written itself.
+/// At the limit: one run in 5 seconds, with a condition if the writes follow its runs.
 inline constexpr std::size_t kLoopRunsMax = 20;
 /// Members, instances and keys that are named as the cause of one run, or as left out.
 /// At the limit: the text ends with "and more".

@@ -19,7 +19,7 @@ std::string host_name_of(Kind kind, const json::value& row) {
 
 bool selects(const Selection& read, const json::value& row) {
     if (row.is_null()) return false;
-    if (read.kind == Kind::problems) return true;
+    if (read.kind == Kind::problems) return !read.is_due_only || value_at(row, "is_due") == true;
     if (read.kind == Kind::keys) return string_at(row, "key").starts_with(read.subject);
     const bool is_service = read.kind == Kind::service;
     if (is_service && read.subject != "*" && string_at(row, "name") != read.subject) return false;

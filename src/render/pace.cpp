@@ -1,5 +1,7 @@
 #include "render/pace.hpp"
 
+#include <utility>
+
 #include "render/limits.hpp"
 #include "render/mutant.hpp"
 
@@ -9,6 +11,10 @@ namespace {
 constexpr Duration kLoopWindow = std::chrono::minutes(2);
 /// Short enough that a loop stays above kLoopRunsMax, and so stays reported.
 constexpr Duration kLoopInterval = std::chrono::seconds(5);
+/// What a command has written arrives within this time after its end.
+constexpr Duration kEchoTime = std::chrono::seconds(1);
+/// Writes at random times look like an echo in less than one pause of five.
+constexpr unsigned kEchoesOfLoop = 6;
 
 }  // namespace
 
@@ -37,9 +43,10 @@ Instant Pace::due(std::string_view seed) const {
         const Instant calm = std::min(last_change_ + quiet, first_change_ + timing_.quiet_max);
         at = std::min(at, calm + splay(seed));
     }
-    if (runs_.empty() || GV_NAIVE(skip_rate_limit)) return at;
-    if (runs_.back() < loops_until()) at = std::max(at, runs_.back() + kLoopInterval);
-    return std::max(at, runs_.back() + (is_urgent ? timing_.urgent_interval : timing_.interval));
+    if (last_run_ == kNever || GV_NAIVE(skip_rate_limit)) return at;
+    if (!runs_.empty() && last_run_ < slowed_until())
+        at = std::max(at, runs_.back() + kLoopInterval);
+    return std::max(at, last_run_ + (is_urgent ? timing_.urgent_interval : timing_.interval));
 }
 
 void Pace::note_change(Instant now) {
@@ -54,6 +61,8 @@ void Pace::look_at(Instant at) {
 }
 
 void Pace::clear() {
+    if (const Instant written_at = std::exchange(written_at_, kNever); written_at != kNever)
+        trigger_ = written_at - kEchoTime <= last_run_ ? Trigger::echo : Trigger::write;
     first_change_ = kNever;
     look_at_ = kNever;
     taken_ = changes_;
@@ -70,6 +79,10 @@ std::uint64_t Pace::await(bool is_urgent) {
 }
 
 void Pace::note_run(Instant now) {
+    const bool was_slowed = std::exchange(last_run_, now) < slowed_until();
+    const Trigger trigger = std::exchange(trigger_, Trigger::other);
+    if (trigger == Trigger::other) return;
+    echoes_ = was_slowed && trigger == Trigger::echo ? echoes_ + 1 : 0;
     if (runs_.size() == kLoopRunsMax) runs_.erase(runs_.begin());
     runs_.push_back(now);
 }
@@ -79,6 +92,10 @@ void Pace::note_failure(Instant now) {
 }
 
 Instant Pace::loops_until() const {
+    return echoes_ >= kEchoesOfLoop ? slowed_until() : Instant();
+}
+
+Instant Pace::slowed_until() const {
     return can_loop_ && runs_.size() == kLoopRunsMax ? runs_.front() + kLoopWindow : Instant();
 }
 

@@ -36,6 +36,8 @@ public:
     [[nodiscard]] Instant due(std::string_view seed) const;
 
     void note_change(Instant now);
+    /// The last change was one of a key or a record.
+    void note_write(Instant now) { written_at_ = now; }
     /// The changes so far get the urgent timing.
     void hurry() { urgent_ = changes_; }
     /// Makes it due at this time at the latest, within the rate limit.
@@ -53,16 +55,26 @@ public:
     [[nodiscard]] bool has_done(std::uint64_t changes) const { return done_ >= changes; }
     [[nodiscard]] const std::string& refusal() const { return refusal_; }
 
-    /// Until when it runs so often that it probably causes its own changes.
+    /// Until when it probably causes its own changes: it is slowed down, and the writes that it
+    /// reads still come only with its runs. Those of other programs would go on in the pauses.
     [[nodiscard]] Instant loops_until() const;
 
 private:
+    /// Why the present run takes place. echo: for writes that came with the run before.
+    enum class Trigger : std::uint8_t { other, write, echo };
+
+    [[nodiscard]] Instant slowed_until() const;
+
     Timing timing_;
     bool can_loop_ = false;
     Instant first_change_ = kNever;
     Instant last_change_{};
     Instant look_at_ = kNever;
-    std::vector<Instant> runs_;  ///< The last kLoopRunsMax.
+    Instant last_run_ = kNever;
+    Instant written_at_ = kNever;  ///< The last write since `clear`.
+    Trigger trigger_ = Trigger::other;
+    std::vector<Instant> runs_;  ///< The last kLoopRunsMax that writes have caused.
+    unsigned echoes_ = 0;        ///< In a row, while it was slowed down.
     unsigned failures_ = 0;
     // Counts of changes: all, and those up to `clear`, `note_done` and `hurry`.
     std::uint64_t changes_ = 0;

@@ -222,11 +222,38 @@ TEST_F(Rendering, a_loop_through_the_map_is_slowed_down_and_reported) {
     };
     host.start_renderer();
     run(4s);
-    EXPECT_EQ(host.runs.size(), kLoopRunsMax);
+    // The first run is for the start, and not for a write.
+    EXPECT_EQ(host.runs.size(), 1 + kLoopRunsMax);
+    run(40s);
     EXPECT_TRUE(host.has_condition("render_loop"));
     run(5min);
     EXPECT_EQ(host.text(), "40");
     EXPECT_FALSE(host.has_condition("render_loop"));
+}
+
+TEST_F(Rendering, instances_that_come_and_go_are_no_loop_and_are_not_slowed_down) {
+    file().reads.push_back({"k", Kind::keys});
+    group().timing.quiet = 0s;
+    start();
+    for (std::size_t round = 0; round < 3 * kLoopRunsMax; ++round) {
+        set_web("b", round % 2 == 0);
+        run(500ms);
+        ASSERT_EQ(host.text(), round % 2 == 0 ? "ab" : "a");
+        ASSERT_FALSE(host.has_condition("render_loop"));
+    }
+}
+
+TEST_F(Rendering, keys_that_another_program_writes_are_no_loop) {
+    file() = make_template("/a", "{{k.count}}", {"k", Kind::keys});
+    group().timing.quiet = 0s;
+    start();
+    for (const Duration pause : {500ms, 3000ms}) {
+        for (std::size_t round = 0; round < 8 * kLoopRunsMax; ++round) {
+            put(to_json(keys.size()), "");
+            run(pause);
+            ASSERT_FALSE(host.has_condition("render_loop"));
+        }
+    }
 }
 
 TEST_F(Rendering, few_groups_run_at_once) {

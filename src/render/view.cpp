@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/endpoint.hpp"
+#include "render/problems/due_list.hpp"
 
 namespace grapevine::render {
 namespace {
@@ -206,7 +207,15 @@ void View::put_problems(const json::array& problems) {
         for (const json::value& consequence : items_at(problem, "consequences")) {
             consequences.push_back(value_at(consequence, "text"));
         }
+        row["absorbed"] = items_at(problem, "absorbed");
+        row["is_due"] = value_at(problem, "is_due") == true;
+        row["is_critical"] = std::ranges::any_of(items_at(problem, "alerts"), is_critical_alert);
         const std::string id = string_at(problem, "id");
+        const json::value& before = find(Kind::problems, id);
+        for (const char* key : {"absorbed", "is_due", "is_critical"}) {
+            if (!before.is_null() && value_at(before, key) != row[key])
+                changes_.push_back({Kind::problems, before, row, {}});
+        }
         ended.erase(id);
         set(Kind::problems, id, std::move(row));
     }

@@ -19,6 +19,8 @@ struct Change {
 
     /// This host begins or ceases to avoid the instance.
     [[nodiscard]] bool is_shift() const;
+    /// It is of a key or a record, which the command of a group or handler may have written.
+    [[nodiscard]] bool is_write() const { return kind == Kind::keys || !record_key.empty(); }
 };
 
 /// The renderer's copy of what its daemon knows, in the form that templates see. It leaves out what
@@ -33,7 +35,7 @@ public:
     void put_key(const json::value& entry);
     void put_record(const std::string& member_id, const json::array& entries);
     void apply(const Item& item);
-    /// Replaces all problems. Only a difference in `compared_part` is a change.
+    /// Replaces all problems. Another reason, cure, time or consequence is no change.
     void put_problems(const json::array& problems);
     /// This is a change without rows, so that the readers of the problems report the failure.
     void lose_problems(Refusal why);

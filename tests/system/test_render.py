@@ -283,6 +283,7 @@ class Templates(RenderTest):
                 (good + "read.x = {}", "what it reads"), ("[[template]]", "template.NAME"),
                 (good + "read.p.problems = true", "only for handlers"),
                 (handler + 'read.p = { problems = true, hosts = ["a=b"] }', "not for problems"),
+                (handler + "read.p = { members = true, due = true }", "only for problems"),
                 (good + "read.k.choose = true", "only for services"),
                 (good + chosen.replace('"w"', '"*"'), "one list for each service"),
                 (good + chosen + 'read.w.status = ["passing"]', "either choose or status"),

@@ -110,6 +110,8 @@ render::Selection read_selection(Settings& from, std::size_t minimum) {
         from.forbid({"tags", "group_by", "choose"}, "is only for services");
     }
     if (is_problems) from.forbid({"status", "hosts", "records", "numbers"}, "is not for problems");
+    if (!is_problems) from.forbid({"due"}, "is only for problems");
+    read.is_due_only = from.flag("due");
     if (read.kind == Kind::keys) {
         from.forbid({"status", "hosts", "records", "numbers"}, "is not for keys");
         if (prefix.size() > render::kKeyPrefixBytesMax) {

@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include "control/limits.hpp"
+#include "render/problems/due_list.hpp"
 #include "render/testing.hpp"
 
 namespace grapevine::render::problems_test {
@@ -86,6 +88,88 @@ TEST_F(Problems, a_failure_to_read_them_is_a_condition_also_without_a_change) {
     host.failing_path = "/status";
     run(5s);
     EXPECT_TRUE(host.has_condition("handler_held"));
+}
+
+TEST_F(Problems, becoming_due_is_no_change_of_a_plain_list) {
+    set_problem("x");
+    start();
+    run(1min);
+    problems["x"].as_object()["is_due"] = true;
+    EXPECT_EQ(reported(), Texts{});
+}
+
+struct DueProblems : Problems {
+    DueProblems() { host.config.handlers.front().reads.front().is_due_only = true; }
+
+    void set_due(const char* alert, const char* text = "it is broken") {
+        set_problem("x", text);
+        problems["x"].as_object()["is_due"] = true;
+        problems["x"].as_object()["alerts"].emplace_array().push_back(
+            json::object{{"kind", alert}});
+    }
+
+    void report_outage() {
+        start();
+        run(1min);
+        set_due("service_down");
+        ASSERT_EQ(reported(), Texts{"added x"});
+    }
+};
+
+TEST_F(DueProblems, are_reported_when_due_when_critical_and_when_over) {
+    add_host("b");
+    start();
+    set_problem("x");
+    EXPECT_EQ(reported(), Texts{});
+    set_due("member_dead");
+    EXPECT_EQ(reported(), Texts{"added x"});
+    set_due("member_dead", "other words");
+    EXPECT_EQ(reported(), Texts{});
+    set_due("service_short", "other words");
+    EXPECT_EQ(reported(), Texts{"changed x"});
+    problems.clear();
+    EXPECT_EQ(reported(), Texts{"removed x"});
+}
+
+TEST_F(DueProblems, a_new_daemon_gets_time_to_find_them_again) {
+    report_outage();
+    problems.clear();
+    host.start_renderer();
+    run(kRediscoveryTime - 1s);
+    EXPECT_TRUE(host.runs.empty());
+    EXPECT_EQ(reported(), Texts{"removed x"});
+}
+
+TEST_F(DueProblems, one_that_is_listed_in_any_form_is_not_over) {
+    report_outage();
+    set_problem("x");
+    EXPECT_EQ(reported(), Texts{});
+    problems.clear();
+    set_problem("y");
+    problems["y"].as_object()["absorbed"].emplace_array().emplace_back("x");
+    EXPECT_EQ(reported(), Texts{});
+    set_problem("y");
+    EXPECT_EQ(reported(), Texts{"removed x"});
+}
+
+TEST_F(DueProblems, neither_an_isolated_host_nor_a_full_list_ends_one) {
+    report_outage();
+    problems.clear();
+    set_problem("y");
+    problems["y"].as_object()["kind"] = "isolated";
+    EXPECT_EQ(reported(), Texts{});
+    problems.clear();
+    for (std::size_t index = 0; index < kProblemsMax; ++index) set_problem(to_json(index));
+    EXPECT_EQ(reported(), Texts{});
+    problems.erase("0");
+    EXPECT_EQ(reported(), Texts{"removed x"});
+}
+
+TEST(DueList, keeps_a_limited_number_of_rows) {
+    json::array reported;
+    for (std::size_t index = 0; index <= kProblemsMax; ++index)
+        reported.push_back(json::object{{"id", to_json(index)}});
+    EXPECT_EQ(with_unfinished({}, reported, View(), Contact::fresh).size(), kProblemsMax);
 }
 
 }  // namespace
