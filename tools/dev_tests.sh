@@ -6,7 +6,7 @@ DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
 CHECK_STEPS=(format workflows lint sanitizers fuzz asan tsan mono libraries
     year asan-simulated mutations determinism)
 NAMED_STEPS=(platforms install upgrades site consul-clients grpc-clients containers pipeline deploys
-    provisioning arm seeds)
+    alerts provisioning arm seeds)
 WAITING_STEPS='unit web system clients asan tsan mono libraries'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism'
 
@@ -51,7 +51,7 @@ step_lint() {
     run_logged flake8 . tests/consul/suites/consul
     run_logged mypy tools/*.py tests/compatibility bench/*.py lab
     run_logged mypy --ignore-missing-imports bench/peers/sidebyside
-    run_logged mypy tests/consul tests/containers
+    run_logged mypy tests/alerts tests/consul tests/containers
     run_logged mypy examples/gossip
     run_logged mypy --ignore-missing-imports examples/pipeline/python
     run_logged mypy packaging tests/packaging examples/raspberry-pi examples/datacenters
@@ -263,6 +263,11 @@ step_grpc-clients() {
 step_pipeline() {
     use_program
     run_logged python3 -B tests/pipeline/test_pipeline.py
+}
+
+step_alerts() {
+    use_program
+    PYTHONPATH=tests/system run_logged python3 -B tests/alerts/test_pages.py
 }
 
 step_site() {

@@ -1,87 +1,145 @@
 # Alerts for Prometheus. See docs/guide/alerts.md.
 #
-# Each daemon reports on the whole overlay, so the alerts have no label `instance`: there is one
-# alert for each fault, however many daemons you scrape. Drains and clean stops cause none.
+# The daemons decide when an incident pages, and each reports on the whole overlay. These rules make
+# one alert of their reports, and keep it until a daemon knows that the incident is over.
 groups:
   - name: grapevine
+    interval: 15s
     rules:
+      # Only a daemon that exports grapevine_alert, and has read its overlay, has this `kind`.
+      - record: instance_overlay:grapevine_members_reached:sum
+        expr: |
+          sum by (instance, overlay) (grapevine_members{status=~"alive|suspect"})
+          and on (instance, overlay) grapevine_problems{kind="service_warning"}
+      - record: overlay:grapevine_members_reached:max
+        expr: max by (overlay) (instance_overlay:grapevine_members_reached:sum)
       # A daemon that is cut off takes all others for dead. So the alerts use only the daemons that
       # reach the most members. A majority would not do: Prometheus may scrape only two daemons.
       - record: instance_overlay:grapevine_members_reached:best
         expr: |
-          sum by (instance, overlay) (grapevine_members{status=~"alive|suspect"})
-          == on (overlay) group_left
-          max by (overlay) (sum by (instance, overlay) (grapevine_members{status=~"alive|suspect"}))
+          instance_overlay:grapevine_members_reached:sum
+          == on (overlay) group_left overlay:grapevine_members_reached:max
       - record: overlay_id:grapevine_problem:present
         expr: |
           group by (overlay, id, kind) (
             grapevine_problem_since_seconds
             and on (instance, overlay) instance_overlay:grapevine_members_reached:best)
+      # For dashboards and rules of your own. Prometheus renames `service` if the target has it too.
       - record: overlay_service:grapevine_service_state:present
         expr: |
           group by (overlay, service, state) (
-            grapevine_service_state{state=~"down|short"}
+            label_replace(grapevine_service_state{state=~"down|short"}, "service", "$1", "exported_service", "(.+)")
             and on (instance, overlay) instance_overlay:grapevine_members_reached:best)
 
+      # A daemon that has just started, or that is isolated, cannot know that an incident is over.
+      - record: overlay:grapevine_witness:present
+        expr: |
+          group by (overlay) (
+            instance_overlay:grapevine_members_reached:best
+            unless on (instance) grapevine_uptime_seconds < 60
+            unless on (instance, overlay) grapevine_problem_since_seconds{kind="isolated"})
+      - record: overlay_id:grapevine_alert:reported
+        expr: |
+          group by (overlay, id, alert, service, critical) (
+            label_replace(label_replace(label_replace(
+              group by (overlay, incident, alert, subject) (
+                grapevine_alert
+                and on (instance, overlay) instance_overlay:grapevine_members_reached:best),
+              "id", "$1", "incident", "(.*)"),
+              "service", "$1", "subject", "(.*)"),
+              "critical", "yes", "alert", "service_down|service_short|partition"))
+      # This rule reads its own last result. An alert stays, with its labels, while
+      #   1. it is reported, even if daemons differ in the service or the kind that they name;
+      #   2. its incident is listed, unless it was critical and now has only a warning; or
+      #   3. no daemon can know, for at most a day, so that the alerts of a removed overlay end.
+      - record: overlay_id:grapevine_alert:open
+        expr: |
+          (
+            overlay_id:grapevine_alert:open
+            and on (overlay, id, critical) overlay_id:grapevine_alert:reported
+          ) or (
+            overlay_id:grapevine_alert:open
+            and on (overlay, id) overlay_id:grapevine_problem:present
+            unless (overlay_id:grapevine_alert:open{critical="yes"}
+                    and on (overlay, id) overlay_id:grapevine_alert:reported)
+          ) or (
+            overlay_id:grapevine_alert:open
+            unless on (overlay) overlay:grapevine_witness:present
+            and on (overlay) count_over_time(overlay:grapevine_members_reached:max[1d])
+          ) or on (overlay, id, critical)
+            topk by (overlay, id, critical) (1, overlay_id:grapevine_alert:reported)
+
       - alert: GrapevineServiceDown
-        expr: group by (overlay, service) (overlay_service:grapevine_service_state:present{state="down"})
-        for: 1m
+        expr: group by (overlay, service) (overlay_id:grapevine_alert:open{alert="service_down"})
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }} has no available instance"
-          description: "`grapevine service show {{ $labels.service }}` says why each instance is out."
+          description: "`grapevine status` names the cause, and other services that it affects."
 
       - alert: GrapevineServiceShort
-        expr: group by (overlay, service) (overlay_service:grapevine_service_state:present{state="short"})
-        # Longer than the gap between the old and the new process of a deploy.
-        for: 3m
+        expr: group by (overlay, service) (overlay_id:grapevine_alert:open{alert="service_short"})
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }} has fewer instances than it needs"
           description: "Repair those that `grapevine service show {{ $labels.service }}` names, or start more."
 
       - alert: GrapevineInstancesBroken
-        # By service, so that an instance that crashes, returns and fails its checks is one alert.
-        expr: |
-          group by (overlay, service) (label_replace(
-            overlay_id:grapevine_problem:present{kind=~"service_crashed|service_failing|service_flapping"},
-            "service", "$1", "id", "[a-z]+:(.*)"))
-          unless on (overlay, service) overlay_service:grapevine_service_state:present
-        for: 5m
+        expr: group by (overlay, service) (overlay_id:grapevine_alert:open{alert="instances_broken"})
         labels: {severity: warning}
         annotations:
-          summary: "Instances of {{ $labels.service }} have crashed or fail their checks"
-          description: "Others still serve. `grapevine service show {{ $labels.service }}` has the reasons."
+          summary: "Instances of {{ $labels.service }} have crashed, or their checks fail or warn"
+          description: "`grapevine service show {{ $labels.service }}` has the reasons."
 
       - alert: GrapevinePartition
-        expr: group by (overlay, id) (overlay_id:grapevine_problem:present{kind=~"zone_unreachable|isolated"})
-        for: 1m
+        expr: group by (overlay, id) (overlay_id:grapevine_alert:open{alert="partition"})
         labels: {severity: critical}
         annotations:
           summary: "A part of the overlay {{ $labels.overlay }} is unreachable ({{ $labels.id }})"
           description: "Run `grapevine status` on both sides, and check the network between them."
 
       - alert: GrapevineMemberDead
-        expr: group by (overlay, id) (overlay_id:grapevine_problem:present{kind="member_dead"})
-        # Longer than a reboot. A service that needs the host has an earlier alert.
-        for: 5m
+        expr: group by (overlay, id) (overlay_id:grapevine_alert:open{alert="member_dead"})
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.id | reReplaceAll "^member:" "" }} is dead'
           description: "Check the host and its daemon. `grapevine status` shows what is missing with it."
 
       - alert: GrapevineCondition
-        expr: group by (overlay, id) (overlay_id:grapevine_problem:present{kind="condition"})
-        for: 5m
+        expr: group by (overlay, id) (overlay_id:grapevine_alert:open{alert="condition"})
         labels: {severity: warning}
         annotations:
           summary: 'Hosts report {{ $labels.id | reReplaceAll "^condition:" "" }}'
           description: "`grapevine status` names the hosts, the reason and the cure."
 
+      # A target that is down has no metrics, so this rule remembers that it was ephemeral.
+      - record: instance:grapevine_ephemeral:last
+        expr: |
+          group by (instance) (grapevine_ephemeral == 1)
+          or (instance:grapevine_ephemeral:last and on (instance) up{job="grapevine"} == 0)
+      # Dead hosts have an alert of their own, and so has the loss of all targets.
+      - record: instance:grapevine_missing:since_seconds
+        expr: |
+          (instance:grapevine_missing:since_seconds or group by (instance) (up{job="grapevine"}) * time())
+          and on (instance) up{job="grapevine"} == 0
+          unless on (instance) instance:grapevine_ephemeral:last
+          unless on () overlay_id:grapevine_problem:present{kind=~"member_dead|zone_unreachable|isolated"}
+          and on () overlay:grapevine_members_reached:max
+      - alert: GrapevineDaemonMissing
+        # Not `for`, which would add up the reboots of several hosts. Once it fires, it stays until
+        # all targets answer.
+        expr: |
+          group(time() - instance:grapevine_missing:since_seconds >= 300)
+          or (group(ALERTS{alertname="GrapevineDaemonMissing"})
+              and on () (up{job="grapevine"} == 0 unless on (instance) instance:grapevine_ephemeral:last))
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot scrape some daemons of Grapevine"
+          description: "Its list of targets has the errors. Check daemon and token, or remove a retired host there."
+
       - alert: GrapevineUnwatched
-        expr: absent(grapevine_problems)
+        expr: absent(overlay:grapevine_members_reached:max)
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "No daemon reports problems, so the other alerts of Grapevine cannot fire"
-          description: "Check the targets of Prometheus. Other hosts need a token with the scope read."
+          summary: "No daemon reports incidents, so the other alerts of Grapevine cannot fire"
+          description: "Check the targets of Prometheus and their token. The daemons need version 0.4 or later."

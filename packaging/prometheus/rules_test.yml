@@ -1,190 +1,187 @@
 # promtool test rules rules_test.yml
-# tests/system/test_alerts.py runs this, and also gives the rules the metrics of real daemons.
+# tests/system/test_alerts.py runs this. tests/alerts gives the rules to a real Prometheus.
 rule_files: [rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: a crashed only instance is one alert for all daemons
+  - name: an incident is one alert, although daemons name different services
     interval: 1m
     input_series:
-      - {series: 'grapevine_problems{instance="a", overlay="o"}', values: 0x10}
-      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x10}
-      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 3x10}
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="crashed:db", kind="service_crashed"}
-        values: 1x10
-      - series: grapevine_service_state{instance="a", overlay="o", service="db", state="down"}
-        values: 1x10
-      - series: grapevine_problem_since_seconds{instance="b", overlay="o", id="crashed:db", kind="service_crashed"}
-        values: 1x10
-      - series: grapevine_service_state{instance="b", overlay="o", service="db", state="down"}
-        values: 1x10
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="member:c", alert="service_down", subject="db"}', values: 1x4 stale}
+      - {series: 'grapevine_alert{instance="b", overlay="o", incident="member:c", alert="service_short", subject="web"}', values: _ 1x8 stale}
     promql_expr_test:
-      - expr: &firing count by (alertname, service, id) (ALERTS{alertstate="firing"})
-        eval_time: 0m
-        exp_samples: []
-      - expr: *firing
-        eval_time: 1m
+      # At how many of the 21 evaluations each alert has fired.
+      - expr: &minutes sum by (alertname, service, id) (count_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
         exp_samples:
-          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 1}
-      - expr: *firing
-        eval_time: 10m
-        exp_samples:
-          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 1}
+          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 10}
 
-  - name: a service has fewer instances than it needs
+  - name: a target label service merges no outages
     interval: 1m
     input_series:
-      - {series: 'grapevine_problems{instance="a", overlay="o"}', values: 0x10}
-      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x10}
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="short:web", kind="service_short"}
-        values: 1x10
-      - series: grapevine_service_state{instance="a", overlay="o", service="web", state="short"}
-        values: 1x10
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="crashed:db", alert="service_down", subject="db", service="gv"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="short:web", alert="service_down", subject="web", service="gv"}', values: 1x20}
     promql_expr_test:
-      - expr: *firing
-        eval_time: 2m
-        exp_samples: []
-      - expr: *firing
-        eval_time: 3m
+      - expr: *minutes
+        eval_time: 20m
         exp_samples:
-          - {labels: '{alertname="GrapevineServiceShort", service="web"}', value: 1}
+          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 21}
+          - {labels: '{alertname="GrapevineServiceDown", service="web"}', value: 21}
 
-  - name: an instance crashes, then fails its checks, then flaps
+  - name: a warning is critical for five minutes
     interval: 1m
     input_series:
-      - {series: 'grapevine_problems{instance="a", overlay="o"}', values: 0x10}
-      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x10}
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="crashed:web", kind="service_crashed"}
-        values: 1 1 stale
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="failing:web", kind="service_failing"}
-        values: _ _ 1 1 stale
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="flapping:web", kind="service_flapping"}
-        values: _ _ _ _ 1 1
-      - series: grapevine_service_state{instance="a", overlay="o", service="web", state="degraded"}
-        values: 1x10
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="crashed:web", kind="service_crashed"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="crashed:web", alert="instances_broken", subject="web"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="crashed:web", alert="service_short", subject="web"}', values: _ 1x4 stale}
     promql_expr_test:
-      - expr: *firing
-        eval_time: 4m
-        exp_samples: []
-      - expr: *firing
-        eval_time: 5m
+      - expr: *minutes
+        eval_time: 20m
         exp_samples:
-          - {labels: '{alertname="GrapevineInstancesBroken", service="web"}', value: 1}
+          - {labels: '{alertname="GrapevineInstancesBroken", service="web"}', value: 21}
+          - {labels: '{alertname="GrapevineServiceShort", service="web"}', value: 5}
+
+  - name: an alert outlasts the restart of the only daemon
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3 3 stale _ 3x16}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3 3 stale _ 3x16}
+      - {series: 'grapevine_uptime_seconds{instance="a"}', values: 900 960 stale _ 5+60x16}
+      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="crashed:db", kind="service_crashed"}', values: 1 1 stale _ _ 1x4 stale}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="crashed:db", alert="service_down", subject="db"}', values: 1 1 stale _ _ _ 1x3 stale}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 10}
+
+  - name: an alert outlasts the loss of all daemons, which is one more alert
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3 stale}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3 stale}
+      - {series: 'up{instance="a", job="grapevine"}', values: 1 0x19}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="condition:disk_failing", alert="condition"}', values: 1 stale}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineCondition", id="condition:disk_failing"}', value: 21}
+          - {labels: '{alertname="GrapevineUnwatched"}', value: 15}
 
   - name: both halves of an even partition are heard
     interval: 1m
     input_series:
-      - {series: 'grapevine_problems{instance="a", overlay="o"}', values: 0x10}
-      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 4x10}
-      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 4x10}
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="zone:ams", kind="zone_unreachable"}
-        values: 1x10
-      - series: grapevine_problem_since_seconds{instance="b", overlay="o", id="zone:fra", kind="zone_unreachable"}
-        values: 1x10
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="zone:ams", alert="partition"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="b", overlay="o", incident="zone:fra", alert="partition"}', values: 1x20}
     promql_expr_test:
-      - expr: *firing
-        eval_time: 0m
-        exp_samples: []
-      - expr: *firing
-        eval_time: 1m
+      - expr: *minutes
+        eval_time: 20m
         exp_samples:
-          - {labels: '{alertname="GrapevinePartition", id="zone:ams"}', value: 1}
-          - {labels: '{alertname="GrapevinePartition", id="zone:fra"}', value: 1}
+          - {labels: '{alertname="GrapevinePartition", id="zone:ams"}', value: 21}
+          - {labels: '{alertname="GrapevinePartition", id="zone:fra"}', value: 21}
 
-  - name: the only scraped daemon reaches nobody
+  - name: an isolated daemon ends no alert
     interval: 1m
     input_series:
-      - {series: 'grapevine_problems{instance="a", overlay="o"}', values: 0x10}
-      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 1x10}
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="isolated", kind="isolated"}
-        values: 1x10
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3 1x19}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3 1x19}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="crashed:db", alert="service_down", subject="db"}', values: 1 stale}
+      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="isolated", kind="isolated"}', values: _ 1x19}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="isolated", alert="partition"}', values: _ _ 1x18}
     promql_expr_test:
-      - expr: *firing
-        eval_time: 1m
+      - expr: *minutes
+        eval_time: 20m
         exp_samples:
-          - {labels: '{alertname="GrapevinePartition", id="isolated"}', value: 1}
+          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 21}
+          - {labels: '{alertname="GrapevinePartition", id="isolated"}', value: 19}
 
   - name: a daemon that is cut off is a dead member, and its view is ignored
     interval: 1m
     input_series:
-      - {series: 'grapevine_problems{instance="a", overlay="o"}', values: 0x10}
-      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 7x10}
-      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 1x10}
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="member:b", kind="member_dead"}
-        values: 1x10
-      - series: grapevine_problem_since_seconds{instance="b", overlay="o", id="isolated", kind="isolated"}
-        values: 1x10
-      - series: grapevine_problem_since_seconds{instance="b", overlay="o", id="member:a", kind="member_dead"}
-        values: 1x10
-      - series: grapevine_service_state{instance="b", overlay="o", service="db", state="down"}
-        values: 1x10
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 1x20}
+      - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="member:b", alert="member_dead"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="b", overlay="o", incident="isolated", alert="partition"}', values: 1x20}
     promql_expr_test:
-      - expr: *firing
-        eval_time: 4m
-        exp_samples: []
-      - expr: *firing
-        eval_time: 5m
+      - expr: *minutes
+        eval_time: 20m
         exp_samples:
-          - {labels: '{alertname="GrapevineMemberDead", id="member:b"}', value: 1}
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: GrapevineMemberDead
-        exp_alerts:
-          - exp_labels: {overlay: o, id: "member:b", severity: warning}
-            exp_annotations:
-              summary: b is dead
-              description: "Check the host and its daemon. `grapevine status` shows what is missing with it."
+          - {labels: '{alertname="GrapevineMemberDead", id="member:b"}', value: 21}
 
-  - name: a renderer fails
+  - name: the targets in a dead rack are no second alert
     interval: 1m
     input_series:
-      - {series: 'grapevine_problems{instance="a", overlay="o"}', values: 0x10}
-      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x10}
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="condition:template_failing:nginx", kind="condition"}
-        values: 1x10
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'up{instance="b", job="grapevine"}', values: 0x20}
+      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="member:b", kind="member_dead"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="member:b", alert="member_dead"}', values: _x5 1x15}
     promql_expr_test:
-      - expr: *firing
-        eval_time: 4m
-        exp_samples: []
-      - expr: *firing
-        eval_time: 5m
+      - expr: *minutes
+        eval_time: 20m
         exp_samples:
-          - {labels: '{alertname="GrapevineCondition", id="condition:template_failing:nginx"}', value: 1}
+          - {labels: '{alertname="GrapevineMemberDead", id="member:b"}', value: 16}
 
-  - name: no daemon is scraped
-    interval: 1m
-    promql_expr_test:
-      - expr: *firing
-        eval_time: 4m
-        exp_samples: []
-      - expr: *firing
-        eval_time: 5m
-        exp_samples:
-          - {labels: '{alertname="GrapevineUnwatched"}', value: 1}
-
-  - name: a drain of all instances is no alert
+  - name: missing daemons are one alert, which the reboot of another host does not end
     interval: 1m
     input_series:
-      - {series: 'grapevine_problems{instance="a", overlay="o"}', values: 0x10}
-      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x10}
-      - series: grapevine_service_state{instance="a", overlay="o", service="web", state="idle"}
-        values: 1x10
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'up{instance="b", job="grapevine"}', values: 0x14 1x5}
+      - {series: 'up{instance="c", job="grapevine"}', values: 0x14 1x5}
+      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="member:d", kind="member_dead"}', values: _x8 1 1 stale}
     promql_expr_test:
-      - expr: max_over_time(ALERTS{alertstate="firing"}[10m])
-        eval_time: 10m
-        exp_samples: []
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineDaemonMissing"}', value: 10}
 
-  - name: a deploy with a gap of two minutes and a reboot of four is no alert
+  - name: reboots in a row and an ephemeral target are no alert
     interval: 1m
     input_series:
-      - {series: 'grapevine_problems{instance="a", overlay="o"}', values: 0x10}
-      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x10}
-      - series: grapevine_service_state{instance="a", overlay="o", service="web", state="short"}
-        values: _ 1 1 1 stale
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="short:web", kind="service_short"}
-        values: _ 1 1 1 stale
-      - series: grapevine_problem_since_seconds{instance="a", overlay="o", id="member:b", kind="member_dead"}
-        values: _ 1 1 1 1 1 stale
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'up{instance="b", job="grapevine"}', values: 0x3 1x16}
+      - {series: 'up{instance="c", job="grapevine"}', values: 1x3 0x3 1x12}
+      - {series: 'up{instance="d", job="grapevine"}', values: 1 0x19}
+      - {series: 'grapevine_ephemeral{instance="d"}', values: 1 stale}
     promql_expr_test:
-      - expr: max_over_time(ALERTS{alertstate="firing"}[10m])
-        eval_time: 10m
+      - expr: *minutes
+        eval_time: 20m
         exp_samples: []
+
+  - name: a problem that is not due is no alert
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="short:web", kind="service_short"}', values: 1x20}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples: []
+
+  - name: daemons that are too old for these rules are noticed
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="condition"}', values: 3x20}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineUnwatched"}', value: 16}

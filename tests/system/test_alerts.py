@@ -1,4 +1,7 @@
-"""The rules for Prometheus and the example for a webhook, with the faults of real daemons."""
+"""The rules for Prometheus and the example for a webhook, with the faults of real daemons.
+
+An incident needs minutes to become due, so the example runs without `due` here. See tests/alerts.
+"""
 
 import http.server
 import json
@@ -12,8 +15,8 @@ import tempfile
 import threading
 import unittest
 
-from daemons import PATIENCE, SLOW_DEATHS, end_with_parent, environment, until
-from harness import all_see
+from daemons import PATIENCE, SLOW_DEATHS, end_with_parent, environment, run, until
+from harness import KEY, Agent, all_see
 from renderers import RenderTest
 
 CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
@@ -33,6 +36,47 @@ class Rules(unittest.TestCase):
         promtool(self, "test", "rules", tests)
         for alert in re.findall(r"alert: (\w+)", RULES.read_text()):
             self.assertIn(f'alertname="{alert}"', tests.read_text())
+
+
+class MetricsToken(unittest.TestCase):
+    def setUp(self):
+        self.file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "token"
+        self.file.write_text(run("keys", "generate")[1])
+        self.token = self.file.read_text().strip()
+
+    def start(self):
+        return self.enterContext(Agent(
+            "--overlay", "demo", "--key", KEY, "--bind", "127.0.0.1:0", "--http-metrics", "token",
+            "--http-metrics-token-file", self.file))
+
+    def test_it_opens_the_metrics_and_targets_of_each_daemon_and_nothing_else(self):
+        for daemon in (self.start(), self.start()):
+            opened = {}
+            for path, methods in daemon.ask("GET", "/v1/openapi.json").json["paths"].items():
+                for method in (name for name, each in methods.items() if each["security"]):
+                    answer = daemon.ask(method.upper(), re.sub(r"\{.*?\}", "demo", path),
+                                        token=self.token)
+                    if answer.status != 403:
+                        opened[path] = answer.status
+            self.assertEqual(opened, {"/metrics": 200, "/v1/overlays/{overlay}/prometheus-sd": 200})
+
+    def test_a_reload_replaces_it_unless_the_file_is_wrong(self):
+        daemon = self.start()
+        for text in ("", "x" * 31, "x" * 4097, "x" * 32 + "\ny"):
+            self.file.write_text(text)
+            code, out, err = daemon.run("reload")
+            self.assertNotEqual(code, 0)
+            self.assertIn(str(self.file), out + err)
+            self.assertEqual(daemon.ask("GET", "/metrics", token=self.token).status, 200)
+        self.file.write_text("x" * 32)
+        self.assertEqual(daemon.run("reload")[0], 0)
+        self.assertEqual(daemon.ask("GET", "/metrics", token=self.token).status, 401)
+        self.assertEqual(daemon.ask("GET", "/metrics", token="x" * 32).status, 200)
+
+    def test_a_missing_file_is_named_at_the_start(self):
+        self.file.unlink()
+        with self.assertRaisesRegex(AssertionError, "http.metrics_token_file"):
+            self.start()
 
 
 class Webhook(http.server.BaseHTTPRequestHandler):
@@ -65,7 +109,7 @@ class Group(RenderTest):
             render.wait(lambda: render.read("state/handler.alerts.json"))
 
     def start_example(self, daemon):
-        config = (EXAMPLE / "alerts.toml").read_text()
+        config = (EXAMPLE / "alerts.toml").read_text().replace(", due = true", "")
         render = self.renderer(config.replace('quiet = "5s"', 'quiet = "500ms"'), daemon)
         shutil.copyfile(EXAMPLE / "post-problems.sh", render.folder / "post-problems.sh")
         (render.folder / "post-problems.sh").chmod(0o755)
@@ -82,26 +126,13 @@ class Group(RenderTest):
         self.assertEqual(len(self.webhook.messages), self.expected_count, self.webhook.messages)
         self.assertRegex(self.webhook.messages[-1], pattern)
 
-    def expect_alerts(self, *alerts):
-        """What the rules say if the present metrics of all daemons stay for ten minutes."""
-        series = []
-        for name, daemon in self.daemons.items():
-            text = daemon.ask("GET", "/metrics").text
-            # It dislikes the word "summary" in a name, but these names are released.
-            promtool(self, "check", "metrics", text=text.replace("_summary_", "_renamed_"))
-            for metric, labels, value in re.findall(r"^(\w+)\{(.*)\} (\S+)$", text, re.M):
-                if metric in RULES.read_text():
-                    series.append({"series": f'{metric}{{instance="{name}",{labels}}}',
-                                   "values": f"{value}x10"})
-        check = {"expr": 'count by (alertname, id, service) (ALERTS{alertstate="firing"})',
-                 "eval_time": "10m",
-                 "exp_samples": [{"labels": f'{{alertname="Grapevine{name}", {label}}}', "value": 1}
-                                 for name, label in alerts]}
-        with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
-            json.dump({"rule_files": [str(RULES)], "tests": [
-                {"interval": "1m", "input_series": series, "promql_expr_test": [check]}]}, file)
-            file.flush()
-            promtool(self, "test", "rules", file.name)
+    def check_metrics(self):
+        text = self.one.ask("GET", "/metrics").text
+        # It dislikes the word "summary" in a name, but these names are released.
+        promtool(self, "check", "metrics", text=text.replace("_summary_", "_renamed_"))
+        for metric in set(re.findall(r"(?<!:)grapevine_\w+", RULES.read_text())):
+            # No incident is due yet.
+            self.assertEqual(f"# TYPE {metric} " in text, metric != "grapevine_alert", metric)
 
     def all_report(self, service, **expected):
         def has_it(daemon):
@@ -121,7 +152,7 @@ class Group(RenderTest):
         self.all_report(service, available=1)
         return program
 
-    def test_each_fault_is_one_alert_and_one_message(self):
+    def test_each_fault_is_one_message(self):
         metrics = self.one.ask("GET", "/metrics").text
         for kinds in re.findall(r'kind=~?"(.*?)"', RULES.read_text()):
             for kind in kinds.split("|"):
@@ -134,11 +165,10 @@ class Group(RenderTest):
         self.all_report("web", available=3)
         self.ask("PUT", "/services/web/maintenance", {"reason": "a new disk"})
         self.all_report("web", drained=1)
-        self.expect_alerts()
         self.run_program("payments").communicate(b"1 / 0", PATIENCE)
         self.expect_message(r"(?s)^ERROR: payments crashed on one, since 2.*ZeroDivisionError\n.*"
                             r"\nProblems now: 1$", ["crashed:payments"])
-        self.expect_alerts(("ServiceDown", 'service="payments"'))
+        self.check_metrics()
         self.run_program("payments")
         self.expect_message(r"^Over: payments crashed on one\nProblems now: 0$", [])
         self.ask("DELETE", "/services/web/maintenance")
@@ -153,9 +183,6 @@ class Group(RenderTest):
         silent.process.send_signal(signal.SIGSTOP)
         self.expect_message(rf"(?s)^ERROR: {first} is dead, .*\n  web has 2 of ",
                             [f"member:{first}"])
-        self.expect_alerts(("MemberDead", f'id="member:{first}"'),
-                           ("ServiceShort", 'service="web"'),
-                           *[("ServiceDown", 'service="payments"')] * (first == "one"))
 
 
 if __name__ == "__main__":

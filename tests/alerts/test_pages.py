@@ -1,0 +1,135 @@
+"""Who is paged, with real daemons, Prometheus as the guide configures it, and the webhook example.
+
+    test_pages.py                    all scenarios, side by side: about seven minutes
+    test_pages.py a_dead_rack        those whose names contain these words
+
+All times are the defaults of users. So the absence of a page takes minutes to show.
+"""
+
+import concurrent.futures
+import sys
+import time
+import traceback
+from collections.abc import Callable
+
+from watched import Watched
+
+# The slowest alerts wait five minutes. Detection, a scrape and an evaluation come on top.
+ALL_ALERTS_SECONDS = 360
+
+
+def a_deploy_pages_nobody(site: Watched) -> None:
+    site.start("alpha", "beta", "gamma", needs=3)
+    end = time.monotonic() + ALL_ALERTS_SECONDS
+    for host in site.hosts.values():
+        host.run("service", "deregister", "web")
+        host.stop_program()
+        site.watch(10)
+        host.register(needs=3)
+        site.watch(5)
+        host.start_program()
+        site.wait_for_instances(3)
+    site.watch(end - time.monotonic())
+    site.expect([], [])
+
+
+def reboots_of_redundant_hosts_page_nobody(site: Watched) -> None:
+    site.start("alpha", "beta", "gamma", needs=2)
+    for name in ("alpha", "beta"):
+        host = site.hosts[name]
+        host.stop_program()
+        host.daemon.stop()
+        site.watch(ALL_ALERTS_SECONDS / 2 - 20)
+        host.daemon.start()
+        host.start_program()
+        site.wait_for_instances(3)
+    site.watch(40)
+    site.expect([], [])
+
+
+def a_scale_in_of_ephemeral_hosts_pages_nobody(site: Watched) -> None:
+    ephemeral = ("beta", "auto-1", "auto-2")
+    site.start("alpha", "gamma", *ephemeral, needs=2, ephemeral=ephemeral)
+    for name in ephemeral:
+        site.hosts[name].lose_power()
+    site.watch(ALL_ALERTS_SECONDS)
+    site.expect([], [])
+
+
+def a_dead_rack_is_one_page(site: Watched) -> None:
+    rack = ("beta", "rack-1", "rack-2")
+    site.start("alpha", "gamma", *rack, needs=3)
+    for name in rack:
+        site.hosts[name].lose_power()
+    site.watch(ALL_ALERTS_SECONDS)
+    site.expect(["GrapevineServiceShort"], ["ERROR: 3 hosts are dead"])
+    assert site.firing, "the alert has ended"
+
+
+def a_daemon_with_another_token_is_noticed(site: Watched) -> None:
+    site.start("alpha", "beta", needs=2)
+    site.hosts["beta"].token_file.write_text("x" * 32)
+    site.hosts["beta"].run("reload")
+    site.wait(lambda: site.firing, "the alert", 2 * ALL_ALERTS_SECONDS)
+    site.expect(["GrapevineDaemonMissing"], [])
+
+
+def an_outage_is_not_over_while_requests_fail(site: Watched) -> None:
+    site.start("alpha", "beta", "gamma", needs=1)
+    hosts = site.hosts.values()
+
+    def expect_outage(seconds: float) -> None:
+        site.watch(seconds)
+        assert not any(host.serves() for host in hosts)
+        site.expect(["GrapevineServiceDown"], ["ERROR: web "])
+        assert site.firing, "the alert has ended"
+
+    for host in hosts:
+        host.stop_program()
+    site.wait(lambda: site.firing and site.messages, "the page", ALL_ALERTS_SECONDS)
+    for host in hosts:
+        host.daemon.stop()
+    expect_outage(35)
+    for host in hosts:
+        host.daemon.start()
+    expect_outage(95)
+    for host in hosts:
+        host.run("service", "deregister", "web")
+    expect_outage(50)
+    site.hosts["gamma"].start_program()
+    site.hosts["gamma"].register(needs=1)
+    site.wait(lambda: not site.firing and len(site.messages) > 1, "the end", ALL_ALERTS_SECONDS)
+    assert site.hosts["gamma"].serves()
+    site.watch(30)
+    site.expect(["GrapevineServiceDown"], ["ERROR: web ", "Over: web "])
+
+
+SCENARIOS = (a_deploy_pages_nobody, reboots_of_redundant_hosts_page_nobody,
+             a_scale_in_of_ephemeral_hosts_pages_nobody, a_dead_rack_is_one_page,
+             a_daemon_with_another_token_is_noticed, an_outage_is_not_over_while_requests_fail)
+
+
+def passes(scenario: Callable[[Watched], None]) -> bool:
+    with Watched() as site:
+        try:
+            scenario(site)
+        except (AssertionError, OSError):
+            print(f"FAILED {scenario.__name__}\n{traceback.format_exc()}{site.describe()}\n"
+                  f"to repeat it: PYTHONPATH=tests/system python3 {sys.argv[0]} "
+                  f"{scenario.__name__}", flush=True)
+            return False
+    print(f"ok     {scenario.__name__}", flush=True)
+    return True
+
+
+def main() -> None:
+    chosen = [each for each in SCENARIOS
+              if any(word in each.__name__ for word in sys.argv[1:] or [""])]
+    if not chosen:
+        sys.exit("no such scenario; there are: " + ", ".join(each.__name__ for each in SCENARIOS))
+    with concurrent.futures.ThreadPoolExecutor(len(chosen)) as pool:
+        sys.exit(0 if all(list(pool.map(passes, chosen))) else 1)
+
+
+if __name__ == "__main__":
+    main()
