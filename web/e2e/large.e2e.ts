@@ -218,6 +218,33 @@ test("lists that are too long say what they leave out, and the texts of users st
   await closeClean(seen);
 });
 
+test("a service lists ten outages, its incident, and the time that is unknown", async () => {
+  const fake = await fakeOf(3);
+  const now = Date.now();
+  const ago = (hours: number) => now - hours * 3_600_000;
+  fake.trouble = {
+    is_ok: false, problem_count: 1,
+    problems: [{ id: "short:web", kind: "service_short", severity: "error", text: "web is short", reason: "", cure: "", since_ms: now,
+      service: "web", is_dismissable: false, is_due: true, count: 0, details: [], consequences: [] }],
+    services: [{ name: "web", state: "short", needs: 2, available: 1, starting: 0, drained: 0, failing: 0, crashed: 0, flapping: 0, lost: 0 }],
+  };
+  fake.history = { entries: [{ at_ms: now, last_at_ms: now, kind: "incident", event: "opened", severity: "error", host: "", text: "began", count: 1 }] };
+  for (let hour = 1; hour <= 11; hour += 1) {
+    fake.rows.push([ago(hour), ago(hour), "up", "web"], [ago(hour + 0.25), ago(hour + 0.25), "down", "web"]);
+  }
+  fake.rows.push([ago(18), ago(15), "stopped", ""]);
+  const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big/services/web");
+  const { page } = seen;
+  const strip = page.getByRole("img", { name: "11 outages, 2 h 45 min; 3 h unknown" });
+  const drawnAt = (hours: number) => strip.evaluate((svg, x) => [...svg.querySelectorAll("path")]
+    .filter((path) => path.isPointInFill(new DOMPoint(x, 2))).map((path) => path.getAttribute("class")), 1_000 * (1 - hours / 24));
+  expect([await drawnAt(20), await drawnAt(16), await drawnAt(5.15)]).toEqual([["up"], [], ["down"]]);
+  await page.getByText("and 1 earlier outage").waitFor();
+  await page.getByText("alert due").waitFor();
+  await page.locator(".timeline").getByText("Incidents").waitFor();
+  await closeClean(seen);
+});
+
 test("while the daemon is stopped, pages open that were not open before", async () => {
   const fake = await fakeOf(3);
   const seen = await openPage(browser, fake.server.url, "made.up", "#/o/big");

@@ -3,12 +3,14 @@ import "./common/base.css";
 import "./parts/parts.css";
 import "./parts/status.css";
 import "./shell/layout.css";
+import { escapeRenderedText } from "./common/direction";
 import { startTheme } from "./common/theme";
 import { logInByAddress } from "./daemon/login";
 import { watchDaemon } from "./daemon/presence";
 import { followOtherTabs } from "./daemon/session";
 import { Layout } from "./shell/layout";
 
+escapeRenderedText();
 startTheme();
 followOtherTabs();
 watchDaemon();

@@ -95,6 +95,8 @@ export class FakeDaemon {
   /** Fields that replace those of a quiet overlay. */
   trouble: Partial<OverlayStatus> = {};
   history: Partial<History> = {};
+  /** The answer to every statement of SQL. */
+  rows: (string | number)[][] = [];
   private readonly sockets = new Set<Duplex>();
   private readonly subscriptions: { socket: Duplex; id: string; events: boolean; members: boolean }[] = [];
   private position = 1;
@@ -163,7 +165,9 @@ export class FakeDaemon {
       case "/v1/overlays/big/topology": return madeUpTopology(this.members);
       case "/v1/overlays/big/events": return { items: [], next: "fa4e-1" };
       case "/v1/overlays/big/services": return { services: [] };
-      case "/v1/overlays/big/sql": return { columns: [], rows: [], is_truncated: false, age_ms: 0 };
+      case "/v1/overlays/big/services/web": return { instances: [], missing: [] };
+      case "/v1/overlays/big/status/services/web": return { ...this.trouble.services?.[0], instances: [] };
+      case "/v1/overlays/big/sql": return { columns: [], rows: this.rows, is_truncated: false, age_ms: 0 };
       case "/v1/overlays/big/rtt":
         return { from: this.members[0], to: this.members[0], estimated_us: 300, error_percent: 10, unknown: [] };
       case `/v1/overlays/big/events/${madeUpId(0)}/1/1/trace`: return madeUpTrace(this.members);

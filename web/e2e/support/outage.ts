@@ -65,10 +65,11 @@ export class Outage {
       // The daemons are stopped before this timer.
       this.report("web-3", turn % 2 === 0 ? "passing" : "critical").catch(() => undefined);
     }, 400);
-    const wanted = "condition:template_failing:nginx crashed:payments failing:web flapping:search member:db-1";
+    // Not the ids: that of the flapping service depends on which symptom was seen first.
+    const wanted = "condition member_dead service_crashed service_failing service_flapping";
     await until(wanted, kPatienceMs, async () => {
       const { problems, drains } = await this.status();
-      return drains.length === 1 && problems.map(({ id }) => id).sort().join(" ") === wanted;
+      return drains.length === 1 && problems.map(({ kind }) => kind).sort().join(" ") === wanted;
     });
   }
 

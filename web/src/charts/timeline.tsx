@@ -7,8 +7,8 @@ import type { HistoryEntry } from "../daemon/openapi";
 import "./charts.css";
 
 export const kLanes = {
-  member: "Members", instance: "Instances", condition: "Conditions", drain: "Drains", failover: "Failovers",
-  reconfiguration: "Reconfigurations",
+  incident: "Incidents", outage: "Outages", member: "Members", instance: "Instances", condition: "Conditions",
+  drain: "Drains", failover: "Failovers", reconfiguration: "Reconfigurations",
 } satisfies Partial<Record<HistoryEntry["kind"], string>>;
 
 /** In pixels. Marks of one lane that are nearer become one. */
@@ -19,10 +19,11 @@ const kTickGap = 130;
 /** Below this width, the titles stand above their lanes. */
 const kNarrowWidth = 520;
 const kToneRanks: Tone[] = ["info", "well", "paused", "warning", "error"];
+const kRecoveries: HistoryEntry["event"][] = ["returned", "passing", "ended", "restored", "failed_back", "up", "closed"];
 
 export function toneOf({ severity, event }: HistoryEntry): Tone {
   if (severity !== "info") return severity;
-  return event === "drained" ? "paused" : ["returned", "passing", "ended", "restored", "failed_back"].includes(event) ? "well" : "info";
+  return event === "drained" ? "paused" : kRecoveries.includes(event) ? "well" : "info";
 }
 
 interface Mark {

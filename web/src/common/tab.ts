@@ -3,6 +3,7 @@ import { signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { silentSince } from "../daemon/presence";
 import type { OverlayStatus } from "../daemon/openapi";
+import { escapeDirection } from "./direction";
 
 type Level = "well" | "warning" | "error";
 
@@ -43,7 +44,7 @@ export function Tab({ title }: { title: string }) {
   const isSilent = silentSince.value !== null;
   useLayoutEffect(() => {
     const mark = isSilent ? "?" : count === 0 ? "" : String(count);
-    document.title = mark === "" ? title : `(${mark}) ${title}`;
+    document.title = escapeDirection(mark === "" ? title : `(${mark}) ${title}`);
     document.querySelector("link[rel=icon]")?.setAttribute("href", mark === "" ? `${import.meta.env.BASE_URL}icon.svg`
       : iconOf(!isSilent && count > kIconCountMax ? "!" : mark, kIconColors[isSilent ? "silent" : level]));
   }, [title, count, level, isSilent]);

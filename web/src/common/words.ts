@@ -37,6 +37,14 @@ export function ageText(milliseconds: number): string {
   return `${Math.floor(seconds / 86_400)} d`;
 }
 
+/** More exact than an age: 12 s, 1 min 59 s, 3 h 20 min, 2 d 5 h. */
+export function lengthText(milliseconds: number): string {
+  const [unit_ms, next_ms] = milliseconds < 3_600_000 ? [60_000, 1_000]
+    : milliseconds < 172_800_000 ? [3_600_000, 60_000] : [86_400_000, 3_600_000];
+  const rest_ms = milliseconds % unit_ms;
+  return ageText(milliseconds) + (milliseconds > unit_ms && rest_ms >= next_ms ? ` ${ageText(rest_ms)}` : "");
+}
+
 const kTime = { hour: "2-digit", minute: "2-digit", second: "2-digit" } as const;
 const kDate = { day: "numeric", month: "short" } as const;
 const kFormats = {

@@ -721,9 +721,13 @@ export interface components {
             severity: "warning" | "error";
             service?: string;
         };
+        Alert: {
+            kind: "service_down" | "service_short" | "partition" | "instances_broken" | "member_dead" | "condition";
+            service?: string;
+        };
         OverlayProblem: {
             id: string;
-            kind: "member_dead" | "zone_unreachable" | "isolated" | "service_crashed" | "service_failing" | "service_flapping" | "service_short" | "condition";
+            kind: "member_dead" | "zone_unreachable" | "isolated" | "service_crashed" | "service_failing" | "service_flapping" | "service_short" | "condition" | "service_warning";
             severity: "warning" | "error";
             text: string;
             reason: string;
@@ -736,6 +740,9 @@ export interface components {
             count: number;
             details: components["schemas"]["ProblemDetail"][];
             consequences: components["schemas"]["Consequence"][];
+            absorbed?: string[];
+            is_due?: boolean;
+            alerts?: components["schemas"]["Alert"][];
         };
         Drain: {
             host: string;
@@ -761,6 +768,7 @@ export interface components {
             crashed: number;
             flapping: number;
             lost: number;
+            warning?: number;
         };
         OverlayStatus: {
             overlay: string;
@@ -800,6 +808,7 @@ export interface components {
             crashed: number;
             flapping: number;
             lost: number;
+            warning?: number;
             instances: components["schemas"]["InstanceState"][];
         };
         DismissalBody: {
@@ -808,10 +817,20 @@ export interface components {
         Dismissed: {
             dismissed: string[];
         };
+        RetirementBody: {
+            names: string[];
+            kind?: string;
+            dry_run?: boolean;
+        };
+        Retired: {
+            hosts: string[];
+            services: string[];
+            skipped: string[];
+        };
         HistoryEntry: {
             at_ms: number;
-            kind: "member" | "instance" | "condition" | "drain" | "reconfiguration" | "away" | "failover";
-            event: "joined" | "died" | "returned" | "left" | "passing" | "warning" | "failing" | "crashed" | "flapping" | "lost" | "removed" | "began" | "ended" | "drained" | "restored" | "reconfigured" | "stopped" | "vanished" | "failed_over" | "failed_back";
+            kind: "member" | "instance" | "condition" | "drain" | "reconfiguration" | "away" | "failover" | "outage" | "incident";
+            event: "joined" | "died" | "returned" | "left" | "passing" | "warning" | "failing" | "crashed" | "flapping" | "lost" | "removed" | "began" | "ended" | "drained" | "restored" | "reconfigured" | "stopped" | "vanished" | "failed_over" | "failed_back" | "down" | "up" | "opened" | "closed";
             severity: "info" | "warning" | "error";
             host: string;
             zone?: string;
@@ -1291,6 +1310,7 @@ export type ConfirmBody = components['schemas']['ConfirmBody'];
 export type AppliedBody = components['schemas']['AppliedBody'];
 export type ProblemDetail = components['schemas']['ProblemDetail'];
 export type Consequence = components['schemas']['Consequence'];
+export type Alert = components['schemas']['Alert'];
 export type OverlayProblem = components['schemas']['OverlayProblem'];
 export type Drain = components['schemas']['Drain'];
 export type Failover = components['schemas']['Failover'];
@@ -1300,6 +1320,8 @@ export type InstanceState = components['schemas']['InstanceState'];
 export type ServiceStatus = components['schemas']['ServiceStatus'];
 export type DismissalBody = components['schemas']['DismissalBody'];
 export type Dismissed = components['schemas']['Dismissed'];
+export type RetirementBody = components['schemas']['RetirementBody'];
+export type Retired = components['schemas']['Retired'];
 export type HistoryEntry = components['schemas']['HistoryEntry'];
 export type History = components['schemas']['History'];
 export type QueryCall = components['schemas']['QueryCall'];

@@ -19,7 +19,7 @@ interface GraphColors {
 
 export function graphColors(): GraphColors {
   return {
-    status: ["alive", "suspect", "dead", "left"].map((name) => themeColor(`--status-${name}`)),
+    status: ["alive", "suspect", "dead", "left", "suspect"].map((name) => themeColor(`--status-${name}`)),
     link: themeColor("--link-line"),
     text: themeColor("--text"),
     quiet: themeColor("--text-quiet"),
@@ -116,6 +116,9 @@ function addShape(context: Context, status: number, x: number, y: number, radius
       context.moveTo(x + radius, y - radius);
       context.lineTo(x - radius, y + radius);
       break;
+    case 4: // troubled: a square
+      context.rect(x - radius, y - radius, 2 * radius, 2 * radius);
+      break;
     default: // alive: a disc; left: a ring
       context.moveTo(x + radius, y);
       context.arc(x, y, radius, 0, 2 * Math.PI);
@@ -137,7 +140,7 @@ function drawMembers(context: Context, scene: Scene): void {
     context.fillStyle = color;
     context.strokeStyle = color;
     context.lineWidth = Math.max(1.5, radius * 0.45);
-    if (code < 2) context.fill();
+    if (code < 2 || code === 4) context.fill();
     else context.stroke();
   });
 }

@@ -28,12 +28,13 @@ const kGroupGap = 30;
 /** Width to height of the picture. */
 const kAspect = 1.8;
 
-const kStatusCode: Record<Status, number> = { alive: 0, suspect: 1, dead: 2, left: 3 };
+const kStatusCode: Record<LayoutMember["status"], number> = { alive: 0, suspect: 1, dead: 2, left: 3, troubled: 4 };
 
 export interface LayoutMember {
   id: string;
   name: string;
-  status: Status;
+  /** troubled: it is alive, and has problems. */
+  status: Status | "troubled";
   isSelf: boolean;
   group: string;
   /** Coordinates in microseconds, if they are known. */

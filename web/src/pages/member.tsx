@@ -10,6 +10,7 @@ import type { OverlayStore } from "../daemon/overlay_store";
 import { may } from "../daemon/session";
 import type { RoundTrip, Topology } from "../daemon/openapi";
 import { HistoryCard } from "../parts/history_card";
+import { HostBadge, useTroubledHosts } from "../parts/host_trouble";
 import { Drains, Problems } from "../parts/problems";
 import { RecordCard } from "../parts/record_card";
 import { ServicesCard } from "../parts/services_card";
@@ -115,6 +116,7 @@ export default function MemberPage({ store, route }: PageProperties) {
   const member = store.table.members.get(route.entry) ??
     [...store.table.members.values()].find((each) => each.name === route.entry);
   const status = store.status.value;
+  const { troubled, problem } = useTroubledHosts(store);
   const isHere = ({ host, host_id }: { host: string; host_id: string }) =>
     (member === undefined ? [host, host_id].includes(route.entry) : host_id === member.id);
   const problems = status?.problems.filter(({ details }) => details.some(isHere)) ?? [];
@@ -136,13 +138,14 @@ export default function MemberPage({ store, route }: PageProperties) {
     <div class="sections">
       <div class="row title">
         <h1 class="wrap">{member.name}{member.is_self ? " (this member)" : ""}</h1>
-        <StatusBadge status={member.status} />
+        <HostBadge member={member} troubled={troubled} />
         {member.labels[store.zoneLabel] !== undefined && <span class="quiet">in {member.labels[store.zoneLabel]}</span>}
         <span class="spring" />
         {canForget && (
           <button type="button" class="danger" onClick={() => forget(store, member)}>Forget …</button>
         )}
       </div>
+      <p class="problem" role="alert">{problem}</p>
       <Problems store={store} problems={problems} isWhole />
       <Drains store={store} drains={status?.drains.filter(isHere) ?? []} />
       {status !== null && <ServicesCard key={`services of ${member.id}`} store={store} member={member} />}

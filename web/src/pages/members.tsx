@@ -6,10 +6,11 @@ import { choiceFilter, filter, go, overlayAddress, sortFilter } from "../common/
 import { ageText, counted, microsText } from "../common/words";
 import { kStatuses, type KnownMember, type Status } from "../daemon/members";
 import { LongTable, type Column } from "../drawing/long_table";
+import { ZoneChoice } from "../parts/filters";
+import { HostBadge, useTroubledHosts } from "../parts/host_trouble";
 import { memberRows, type SortKey } from "../parts/member_rows";
-import { StatusBadge } from "../parts/status";
 
-function columnsOf(overlay: string, zoneLabel: string): Column<KnownMember>[] {
+function columnsOf(overlay: string, zoneLabel: string, troubled: ReadonlySet<string>): Column<KnownMember>[] {
   return [
     {
       key: "name", title: "Name", width: "2fr", isSortable: true,
@@ -17,8 +18,8 @@ function columnsOf(overlay: string, zoneLabel: string): Column<KnownMember>[] {
         <a href={overlayAddress(overlay, "members", member.id)}>{member.name}{member.is_self ? " (this member)" : ""}</a>
       ),
     },
-    { key: "status", title: "Status", width: "7rem", isSortable: true,
-      cell: (member) => <StatusBadge status={member.status} /> },
+    { key: "status", title: "Status", width: troubled.size > 0 ? "12.5rem" : "7rem", isSortable: true,
+      cell: (member) => <HostBadge member={member} troubled={troubled} /> },
     ...(zoneLabel === "" ? [] : [{ key: "zone", title: "Zone", width: "1fr",
       cell: (member: KnownMember) => member.labels[zoneLabel] }]),
     { key: "since", title: "For", width: "5rem", isNumber: true, isSortable: true,
@@ -38,19 +39,20 @@ function columnsOf(overlay: string, zoneLabel: string): Column<KnownMember>[] {
 
 export default function Members({ store }: PageProperties) {
   const [text, setText] = filter("search");
-  const [status, setStatus] = choiceFilter<Status | "">("status", ["", ...kStatuses]);
-  const [zone, setZone] = filter("zone");
+  const [status, setStatus] = choiceFilter<Status | "" | "troubled">("status", ["", "troubled", ...kStatuses]);
+  const [zone] = filter("zone");
   const { sort, onSort } = sortFilter<SortKey>(["name", "status", "rtt", "since", "address", "life"]);
   const { zoneLabel } = store;
   const version = store.membersVersion.value;
-  const zones = useMemo(() => [...new Set([...store.table.members.values()].map(({ labels }) => labels[zoneLabel] ?? ""))]
-    .filter((each) => each !== "").sort(), [version, zoneLabel]);
+  const { troubled, problem } = useTroubledHosts(store);
   const rows = useMemo(() => {
-    const members = [...store.table.members.values()].filter(({ labels }) => zone === "" || labels[zoneLabel] === zone);
-    return memberRows(members, { text, status, sort: sort.key, isDown: sort.isDown });
-  }, [version, text, status, zone, zoneLabel, sort.key, sort.isDown]);
+    const members = [...store.table.members.values()].filter(({ labels }) => zone === "" || labels[zoneLabel] === zone)
+      .filter(({ id }) => status !== "troubled" || troubled.has(id));
+    return memberRows(members, { text, status: status === "troubled" ? "alive" : status, sort: sort.key, isDown: sort.isDown });
+  }, [version, text, status, zone, zoneLabel, troubled, sort.key, sort.isDown]);
   // New columns draw all rows again: once a second, for the ages.
-  const columns = useMemo(() => columnsOf(store.name, zoneLabel), [store.name, zoneLabel, store.samplesVersion.value]);
+  const columns = useMemo(() => columnsOf(store.name, zoneLabel, troubled),
+    [store.name, zoneLabel, troubled, store.samplesVersion.value]);
   const total = counted(store.table.members.size, "member");
   return (
     <div class="full-height">
@@ -58,16 +60,14 @@ export default function Members({ store }: PageProperties) {
         <h1>Members</h1>
         <TextField label="Search" class="quiet" type="search" placeholder="name, address, label, id" value={text}
           onText={setText} />
-        <Choice<Status | ""> label="Status" class="quiet" value={status} onChoose={setStatus}
-          options={[["", "all"], ...kStatuses.map((each) => [each, each] as const)]} />
-        {(zones.length > 0 || zone !== "") && (
-          <Choice label="Zone" class="quiet" value={zone} onChoose={setZone}
-            options={[["", "all"], ...zones.map((each) => [each, each] as const)]} />
-        )}
+        <Choice<typeof status> label="Status" class="quiet" value={status} onChoose={setStatus}
+          options={[["", "all"], ...kStatuses.map((each) => [each, each] as const), ["troubled", "alive, has problems"]]} />
+        <ZoneChoice store={store} />
         <span class="quiet" role="status">
           {rows.length === store.table.members.size ? total : `${rows.length.toLocaleString("en")} of ${total}`}
         </span>
       </div>
+      <p class="problem" role="alert">{problem}</p>
       <LongTable label="Members" columns={columns} rows={rows} idOf={(member) => member.id} sort={sort}
         onSort={onSort}
         onOpen={(member) => go(overlayAddress(store.name, "members", member.id))}

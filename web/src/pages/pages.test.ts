@@ -63,6 +63,12 @@ test("the graph shows links of observers or measured round trips", () => {
   expect(contentOf(members, null, "measured", "zone").links).toEqual([["a", "b"]]);
 });
 
+test("the graph marks a living member that has problems", () => {
+  const members = [member("a"), member("b"), member("c", { status: "dead" })];
+  expect(contentOf(members, null, "none", "zone", "", new Set(["b", "c"])).members.map(({ status }) => status))
+    .toEqual(["alive", "troubled", "dead"]);
+});
+
 test("members are grouped by zone, or by a label", () => {
   const members = [member("a", { labels: { rack: "r1" } }), member("b")];
   const topology = { members: [{ id: "a", x_us: null, y_us: null, zone: "fra" }], links: [], links_left_out: 0 };

@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
 import { marksOf } from "../charts/timeline";
-import type { HistoryEntry, InstanceState, OverlayProblem } from "../daemon/openapi";
+import { lengthText } from "../common/words";
+import type { HistoryEntry, InstanceState, OverlayProblem, ServiceInstance } from "../daemon/openapi";
 import { remarkOf } from "../parts/history_card";
 import { addressText } from "../parts/instance_parts";
 import { causeAddress } from "../parts/problems";
 import { shownStatus } from "../parts/services_card";
-import { instanceRows } from "./service";
+import { commonPairs, instanceRows } from "./service";
 import { serviceRows } from "./services";
 
 function entry(at_ms: number, more: Partial<HistoryEntry> = {}): HistoryEntry {
@@ -30,6 +31,8 @@ test("a problem leads to its service, its host, or the members of its zone", () 
     is_dismissable: false, count: 1, details: [{ host: "a", host_id: "a1", reason: "", since_ms: 0 }], consequences: [] };
   expect(causeAddress("o", problem)).toBe("#/o/o/members/a1");
   expect(causeAddress("o", { ...problem, kind: "service_failing", service: "web" })).toBe("#/o/o/services/web");
+  expect(causeAddress("o", { ...problem, kind: "member_dead", details: [...problem.details, ...problem.details] }))
+    .toBe("#/o/o/members?sort=status");
   expect(causeAddress("o", { ...problem, kind: "zone_unreachable", zone: "a&b" })).toBe("#/o/o/members?zone=a%26b");
 });
 
@@ -48,6 +51,20 @@ test("broken instances come first, also if they are no longer registered", () =>
   const instance = (host: string, state: InstanceState["state"]) => ({ host, host_id: host, instance: "web", state, since_ms: 0 });
   const rows = instanceRows([instance("a", "passing"), instance("b", "drained"), instance("c", "crashed")], []);
   expect(rows.map(({ host }) => host)).toEqual(["c", "b", "a"]);
+});
+
+test("of 13 pairs of metadata, a rare one is left out", () => {
+  const rows = Array.from({ length: 12 }, (_, index) => {
+    const metadata: ServiceInstance["metadata"] = { slot: String(index), version: "2" };
+    return { listed: { metadata } };
+  });
+  const pairs = commonPairs(rows as ReturnType<typeof instanceRows>);
+  expect([pairs.length, pairs.at(-1)]).toEqual([12, ["version=2", 12]]);
+});
+
+test("the length of an outage has up to two units", () => {
+  expect([59, 60, 119, 3_601, 7_140, 190_800].map((seconds) => lengthText(seconds * 1_000)))
+    .toEqual(["59 s", "1 min", "1 min 59 s", "1 h", "1 h 59 min", "2 d 5 h"]);
 });
 
 test("an instance on a dead host is not shown as passing", () => {

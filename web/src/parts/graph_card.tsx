@@ -1,5 +1,6 @@
 // The graph of all members, with the choice of its lines and groups.
 import { useMemo, useState } from "preact/hooks";
+import { escapeDirection } from "../common/direction";
 import { Choice } from "../common/form";
 import { choiceFilter, filter, go, overlayAddress } from "../common/router";
 import { counted, microsText } from "../common/words";
@@ -9,7 +10,7 @@ import type { Topology } from "../daemon/openapi";
 import { Graph } from "../drawing/graph";
 import type { GraphContent } from "../drawing/graph_view";
 import { kDrawnMembersMax, type LayoutMember } from "../drawing/layout";
-import { StatusBadge } from "./status";
+import { HostBadge, useTroubledHosts } from "./host_trouble";
 
 type Links = "observers" | "measured" | "none";
 /** "zone", "distance", or a label as "label:KEY". */
@@ -32,14 +33,15 @@ export function labelKeys(members: Iterable<KnownMember>): string[] {
  * zone of a member is the value of its label `zoneLabel`, if there is one: the dead keep it.
  */
 export function contentOf(members: readonly KnownMember[], topology: Topology | null, links: Links,
-                          arrangement: Arrangement, zoneLabel = ""): GraphContent {
+                          arrangement: Arrangement, zoneLabel = "", troubled: ReadonlySet<string> = new Set()): GraphContent {
   const places = new Map(topology?.members.map((each) => [each.id, each]));
   const label = arrangement.startsWith("label:") ? arrangement.slice(6) : zoneLabel;
   const drawn = members.map((member): LayoutMember => {
     const place = places.get(member.id);
     const group = label === "" ? (place?.zone ?? "") : (member.labels[label] ?? "");
-    return { id: member.id, name: member.name, status: member.status, isSelf: member.is_self,
-      group: arrangement === "distance" ? "" : group, x_us: place?.x_us ?? null, y_us: place?.y_us ?? null };
+    const status = member.status === "alive" && troubled.has(member.id) ? "troubled" : member.status;
+    return { id: member.id, name: escapeDirection(member.name), status, isSelf: member.is_self,
+      group: arrangement === "distance" ? "" : escapeDirection(group), x_us: place?.x_us ?? null, y_us: place?.y_us ?? null };
   });
   return { members: drawn, links: linksOf(members, topology, links), byCoordinates: arrangement === "distance",
     arrangement };
@@ -55,13 +57,15 @@ function linksOf(members: readonly KnownMember[], topology: Topology | null, lin
   return members.filter((member) => member.is_rtt_measured === true).map((member) => [self.id, member.id]);
 }
 
-function Description({ member, isChosen }: { member: KnownMember | undefined; isChosen: boolean }) {
+function Description({ member, isChosen, troubled }: {
+  member: KnownMember | undefined; isChosen: boolean; troubled: ReadonlySet<string>;
+}) {
   if (member === undefined) {
-    return <span class="quiet">The purple ring marks this member. Ctrl and the wheel zoom; arrow keys choose a member.</span>;
+    return <span class="quiet">Purple ring: this member. Square: has problems. Ctrl and the wheel zoom; arrow keys choose.</span>;
   }
   return (
     <>
-      <strong>{member.name}</strong> <StatusBadge status={member.status} />
+      <strong>{member.name}</strong> <HostBadge member={member} troubled={troubled} />
       {member.rtt_us !== undefined && <span>{microsText(member.rtt_us)} away</span>}
       {Object.entries(member.labels).map(([key, value]) => <span key={key} class="label">{key}={value}</span>)}
       {isChosen && <span class="quiet">Press Enter to open its page.</span>}
@@ -79,8 +83,9 @@ export function GraphCard({ store }: { store: OverlayStore }) {
   // Only the detector with rings has observers.
   const shownLinks = links === "" ? ((topology?.links.length ?? 0) === 0 ? "measured" : "observers") : links;
   const members = useMemo(() => [...store.table.members.values()], [version]);
-  const content = useMemo(() => contentOf(members, topology, shownLinks, arrangement, store.zoneLabel),
-    [members, topology, shownLinks, arrangement, store.zoneLabel]);
+  const { troubled, problem } = useTroubledHosts(store);
+  const content = useMemo(() => contentOf(members, topology, shownLinks, arrangement, store.zoneLabel, troubled),
+    [members, topology, shownLinks, arrangement, store.zoneLabel, troubled]);
   const shown = store.table.members.get(hovered === "" ? selected : hovered);
   const open = (id: string) => go(overlayAddress(store.name, "members", id));
   return (
@@ -99,10 +104,11 @@ export function GraphCard({ store }: { store: OverlayStore }) {
           ["none", "none"],
         ]} />
       </div>
+      <p class="problem" role="alert">{problem}</p>
       <Graph label={`Graph of ${counted(members.length, "member")}`} content={content} selected={selected}
         onHover={setHovered} onSelect={setSelected} onOpen={open} />
       <p class="row description" aria-live="polite">
-        <Description member={shown} isChosen={shown !== undefined && shown.id === selected} />
+        <Description member={shown} troubled={troubled} isChosen={shown !== undefined && shown.id === selected} />
         {arrangement === "distance" && (
           <span class="quiet">The picture has two dimensions, the network more: neighbours here can be far apart.</span>
         )}

@@ -7,11 +7,10 @@ import { ageText, dayText, momentText, timeText } from "../common/words";
 import type { Change } from "../daemon/members";
 import type { OverlayStore } from "../daemon/overlay_store";
 import type { History, HistoryEntry } from "../daemon/openapi";
+import { chosenSpanMs, SpanChoice } from "./filters";
 import { useFollowed } from "./follow";
 import { Mark } from "./status";
 
-const kSpansMs = { "24h": 86_400_000, "15m": 900_000, "1h": 3_600_000, "6h": 21_600_000, "7d": 604_800_000 };
-const kSpans = [["15m", "15 minutes"], ["1h", "hour"], ["6h", "6 hours"], ["24h", "24 hours"], ["7d", "7 days"]] as const;
 /** Entries in one request, about 100 kB. The reader gets older ones with a button. */
 const kEntriesMax = 500;
 /** Entries in words at first, and after each "Show more". */
@@ -114,12 +113,11 @@ function Entries({ overlay, history, onOlder }: { overlay: string; history: Hist
 
 /** `subject` is the name of a service or member. Without it, the reader can choose one. */
 export function HistoryCard({ store, subject }: { store: OverlayStore; subject?: string }) {
-  const [span, setSpan] = choiceFilter("last", ["24h", ...kSpans.map(([key]) => key)]);
   const [kind, setKind] = choiceFilter("kind", ["", ...Object.keys(kLanes)]);
   const [typed, setTyped] = filter("name");
   const [until, setUntil] = filter("until");
   const until_ms = /^\d{1,15}$/.test(until) ? Number(until) : 0;
-  const wanted = { span_ms: kSpansMs[span], until_ms, name: subject ?? typed.trim(), kind };
+  const wanted = { span_ms: chosenSpanMs(), until_ms, name: subject ?? typed.trim(), kind };
   // The protocol of the overlay decides where the history comes from.
   const isKnown = store.overlay.value !== null;
   const { value: history, problem } = useFollowed(store,
@@ -138,7 +136,7 @@ export function HistoryCard({ store, subject }: { store: OverlayStore; subject?:
         {!store.isGossiperl && (
           <Choice label="Kind" class="quiet" value={kind} onChoose={setKind} options={[["", "All"], ...Object.entries(kLanes)]} />
         )}
-        <Choice label="The last" class="quiet" value={span} onChoose={setSpan} options={kSpans} />
+        <SpanChoice />
         {until_ms > 0 && <button type="button" onClick={() => setUntil("")}>Until {momentText(to_ms)}: back to now</button>}
       </div>
       <p class="problem" role="alert">{problem}</p>

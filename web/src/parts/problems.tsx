@@ -8,17 +8,27 @@ import type { Drain, Failover, OverlayProblem } from "../daemon/openapi";
 import { may } from "../daemon/session";
 import { Mark, Since } from "./status";
 
+/** More problems are shown on request, so that the history stays within reach. */
+const kShownFirst = 10;
+
 /** The page that explains a problem: that of its service, of its first host, or the list of members. */
 export function causeAddress(overlay: string, { kind, service, zone, details }: OverlayProblem): string {
   if (service !== undefined) return overlayAddress(overlay, "services", service);
   const members = overlayAddress(overlay, "members");
   if (kind === "zone_unreachable") return `${members}?zone=${encodeURIComponent(zone ?? "")}`;
-  return kind === "isolated" ? members : overlayAddress(overlay, "members", details[0]?.host_id);
+  const isOfSeveral = kind === "isolated" || (kind === "member_dead" && details.length > 1);
+  return isOfSeveral ? `${members}?sort=status` : overlayAddress(overlay, "members", details[0]?.host_id);
 }
 
-function dismiss(store: OverlayStore, { id, text }: OverlayProblem): void {
+/** The problems of a service, and those that affect it. */
+export function problemsOf(problems: readonly OverlayProblem[], name: string): OverlayProblem[] {
+  return problems.filter((each) => each.service === name || each.consequences.some(({ service }) => service === name));
+}
+
+function dismiss(store: OverlayStore, { id, text, service }: OverlayProblem): void {
+  const effect = service === undefined ? "Its hosts are retired until they return." : "Its crashed instances are deregistered.";
   confirmAndDo({ title: "Dismiss this problem?", button: "Dismiss",
-    text: `"${text}" is removed from the list on all hosts. It stays in the history.` },
+    text: `"${text}" is removed from the list on all hosts. ${effect} The problem stays in the history.` },
   "The problem is dismissed.", () => store.request("POST", ["status", "dismissals"], { body: { problem: id } }));
 }
 
@@ -32,7 +42,7 @@ function Cure({ text }: { text: string }) {
   );
 }
 
-function Details({ overlay, problem: { details, count } }: { overlay: string; problem: OverlayProblem }) {
+function Details({ overlay, problem: { id, absorbed = [], details, count } }: { overlay: string; problem: OverlayProblem }) {
   return (
     <ul class="details">
       {details.map(({ host, host_id, instance, reason, since_ms }) => (
@@ -43,6 +53,7 @@ function Details({ overlay, problem: { details, count } }: { overlay: string; pr
         </li>
       ))}
       {count > details.length && <li class="quiet">and {(count - details.length).toLocaleString("en")} more</li>}
+      <li class="quiet">Incident <code>{id}</code>{absorbed.length > 0 && `, with ${counted(absorbed.length, "other symptom")}`}</li>
     </ul>
   );
 }
@@ -56,6 +67,7 @@ function ProblemItem({ store, problem, isWhole }: { store: OverlayStore; problem
       <Mark tone={severity} label={severity} />
       <div class="line">
         <h3 id={titleId}><a href={causeAddress(store.name, problem)}>{problem.text}</a></h3>
+        {problem.is_due === true && <span class="label due" title="It has lasted long enough to page somebody.">alert due</span>}
         <Since store={store} at_ms={problem.since_ms} />
       </div>
       <p class="why">{problem.reason}</p>
@@ -91,11 +103,16 @@ function ProblemItem({ store, problem, isWhole }: { store: OverlayStore; problem
 export function Problems({ store, problems, total = 0, isWhole = false }: {
   store: OverlayStore; problems: readonly OverlayProblem[]; total?: number; isWhole?: boolean;
 }) {
+  const [isExpanded, setExpanded] = useState(false);
   if (problems.length === 0) return null;
+  const shown = isExpanded ? problems : problems.slice(0, kShownFirst);
   return (
     <section class="card problems" aria-labelledby="problems-title">
       <h2 id="problems-title" class="visually-hidden">Problems</h2>
-      <ol>{problems.map((each) => <ProblemItem key={each.id} store={store} problem={each} isWhole={isWhole} />)}</ol>
+      <ol>{shown.map((each) => <ProblemItem key={each.id} store={store} problem={each} isWhole={isWhole} />)}</ol>
+      {shown.length < problems.length && (
+        <p><button type="button" onClick={() => setExpanded(true)}>Show {counted(problems.length - shown.length, "more problem")}</button></p>
+      )}
       {total > problems.length && <p class="quiet">{counted(total - problems.length, "more problem is", "more problems are")} not listed.</p>}
     </section>
   );

@@ -1,19 +1,19 @@
 // The services on the host of a member.
 import { overlayAddress } from "../common/router";
 import type { KnownMember } from "../daemon/members";
-import type { ServiceInstance, Table } from "../daemon/openapi";
+import type { ServiceInstance } from "../daemon/openapi";
 import type { OverlayStore } from "../daemon/overlay_store";
+import { select } from "../daemon/sql";
 import { useFollowed } from "./follow";
 import { addressText, Checks, kOpenChecksMax } from "./instance_parts";
 import { kTones, Since, StatusBadge, type State } from "./status";
 
 /** The routes of services list by name, so this asks the table `services`. */
 async function load(store: OverlayStore, member: string, signal: AbortSignal) {
-  const sql = `select id, name, address, port, status, status_age_ms from services
-    where member = '${member.replaceAll("'", "''")}' order by is_available, name, id`;
-  const { rows } = await store.request<Table>("POST", ["sql"], { body: { sql }, signal });
-  return rows.map(([id, name, address, port, status, age_ms]) => ({
-    id: String(id), name: String(name), address: String(address), port: Number(port),
+  const { rows } = await select(store, `select id, name, address, port, status, status_age_ms, weight from services
+    where member = ? order by is_available, name, id`, [member], signal);
+  return rows.map(([id, name, address, port, status, age_ms, weight]) => ({
+    id: String(id), name: String(name), address: String(address), port: Number(port), weight: Number(weight),
     status: status as ServiceInstance["status"], since_ms: store.now() - Number(age_ms),
   }));
 }
@@ -38,7 +38,8 @@ export function ServicesCard({ store, member }: { store: OverlayStore; member: K
             <StatusBadge status={shownStatus(instance.status, member.status)} />
             <span class="wrap">
               <a href={overlayAddress(store.name, "services", instance.name)}><strong>{instance.name}</strong></a>{" "}
-              {instance.id !== instance.name && instance.id} <span class="mono quiet">{addressText(instance)}</span>
+              {instance.id !== instance.name && instance.id} <span class="mono quiet">{addressText(instance)}</span>{" "}
+              <span class="quiet">weight {instance.weight}</span>
             </span>
             {!isGone && <Since store={store} at_ms={instance.since_ms} />}
             {!isGone && (
