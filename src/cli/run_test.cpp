@@ -88,7 +88,8 @@ INSTANTIATE_TEST_SUITE_P(
                 "error: 'grapevine nothing-like-it' is not a command\n  cure: known are: service, "
                 "containers, dns, xds, render, agent, reload, info, token, overlay, invite, join, "
                 "leave, rejoin, "
-                "members, forget, owners, status, retire, dismiss, history, ui, top, rtt, reachability, "
+                "members, forget, owners, status, retire, dismiss, history, ui, top, rtt, "
+                "reachability, "
                 "sql, aggregate, estimate, summary, "
                 "publish, subscribe, trace, query, state, record, keys, operator, config, wipe, "
                 "demo, lab, sim, version, completion, help\n"},

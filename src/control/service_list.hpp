@@ -104,8 +104,8 @@ public:
     /// connection sends it, so lists hold no memory for answers.
     [[nodiscard]] Answer answer(Instant now, const std::string& question,
                                 const std::function<std::string()>& make) const;
-    /// A list of the rows or stand-ins that `choose` returns, in their order. Callers with the same `key` share
-    /// it while one of them holds it.
+    /// A list of the rows or stand-ins that `choose` returns, in their order. Callers with the same
+    /// `key` share it while one of them holds it.
     [[nodiscard]] std::shared_ptr<const ServiceList> part(
         const std::vector<std::string>& key,
         const std::function<std::vector<const ServiceRow*>()>& choose) const;

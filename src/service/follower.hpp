@@ -49,8 +49,8 @@ public:
     };
     /// `is_settled`, `is_partial` or `obstacle` has changed.
     struct Turned {};
-    /// Say hello there. Once in each audit, so that a partition heals although its sides have retired
-    /// each other.
+    /// Say hello there. Once in each audit, so that a partition heals although its sides have
+    /// retired each other.
     struct Contact {
         Endpoint address;
     };

@@ -66,8 +66,9 @@ public:
     [[nodiscard]] bool has_unknown_hosts() const;
     /// The map has no entry of some living member.
     [[nodiscard]] bool has_undescribed_members() const;
-    /// Entries of hosts that nobody misses, after kAbandonedAge or kRetiredAge; at most kAbandonedMax. Only one
-    /// host gets them, the living one with the lowest id: it removes them for all.
+    /// Entries of hosts that nobody misses, after kAbandonedAge or kRetiredAge; at most
+    /// kAbandonedMax. Only one host gets them, the living one with the lowest id: it removes them
+    /// for all.
     [[nodiscard]] std::vector<EntryName> abandoned(Instant now) const;
     /// What the map has of our own host, and how it is described as a member.
     [[nodiscard]] Entries own_entries() const;

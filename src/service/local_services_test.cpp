@@ -577,12 +577,14 @@ TEST_F(LocalServicesTest, restore_of_a_shared_id_covers_its_programs_that_have_e
     EXPECT_FALSE(view("web-80").maintenance);
 }
 
-TEST_F(LocalServicesTest, a_restored_instance_needs_a_new_result_and_a_closed_port_never_fails_open) {
+TEST_F(LocalServicesTest,
+       a_restored_instance_needs_a_new_result_and_a_closed_port_never_fails_open) {
     const auto check = [&](const Health::Result& result, int times) {
         for (; times > 0; --times) {
             local->run_checks(moment, "web");
             while (const auto action = local->poll()) {
-                if (const auto* run = std::get_if<Health::Run>(&*action)) local->ran(moment, *run, result);
+                if (const auto* run = std::get_if<Health::Run>(&*action))
+                    local->ran(moment, *run, result);
             }
         }
         return status();

@@ -22,7 +22,8 @@ public:
     static constexpr std::int64_t kPermanentMs = 30 * 86'400'000LL;
     /// Readers of a service that ends on purpose have this time to notice that.
     static constexpr std::int64_t kFarewellMs = 2000;
-    /// A reader says so this often, and counts until kReadLifeMs after the time that it has written.
+    /// A reader says so this often, and counts until kReadLifeMs after the time that it has
+    /// written.
     static constexpr std::int64_t kReadRefreshMs = 60'000;
     static constexpr std::int64_t kReadLifeMs = 360'000;
     static constexpr std::int64_t kLostLifeMs = 86'400'000;

@@ -30,7 +30,8 @@ public:
     static constexpr std::int64_t kNamingMs = 15'000;
     /// An incident that has paged ends after this time without symptoms.
     static constexpr std::int64_t kCalmMs = 10'000;
-    /// A symptom that returns within this time continues its incident, which then needs as long a calm.
+    /// A symptom that returns within this time continues its incident, which then needs as long a
+    /// calm.
     static constexpr std::int64_t kRelapseMs = 60'000;
 
     /// An incident that had paged when the last daemon ended. It pages at once if it still holds.
@@ -58,8 +59,8 @@ private:
         bool is_listed = false;
         bool has_relapsed = false;
         bool is_resumed = false;
-        /// This host reached at most half of the members. When it reaches all again, its view counts
-        /// for the pager, so what it saw must end at once.
+        /// This host reached at most half of the members. When it reaches all again, its view
+        /// counts for the pager, so what it saw must end at once.
         bool is_of_minority = false;
         std::optional<control::ProblemView> present{};  ///< During `follow`.
     };

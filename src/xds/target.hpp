@@ -17,8 +17,8 @@ namespace grapevine::xds {
 /// of a service ("web"), or one of DNS with or without its domain ("blue.web.service.fra").
 ///
 /// An empty list fails all calls, while a client without an answer keeps its list. So nothing
-/// changes while the overlay starts, does not run, or was never joined. An overlay or zone that is not known may only
-/// be starting too, and its list becomes empty after kPatience.
+/// changes while the overlay starts, does not run, or was never joined. An overlay or zone that is
+/// not known may only be starting too, and its list becomes empty after kPatience.
 class Target {
 public:
     /// Longer than a catalogue takes to settle (5 s), shorter than clients wait for a list (15 s).

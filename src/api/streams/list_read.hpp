@@ -22,7 +22,8 @@ struct ListWait {
 };
 
 /// Calls `answer` with the services of the overlay that the path names, now or later. Refuses the
-/// call if the lists cannot be trusted: the overlay was left, has failed, does not start, or was never joined.
+/// call if the lists cannot be trusted: the overlay was left, has failed, does not start, or was
+/// never joined.
 void read_lists(Service& service, const CallPointer& call,
                 std::function<void(control::Services&)> answer, ListWait wait = {});
 

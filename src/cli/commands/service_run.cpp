@@ -55,7 +55,8 @@ public:
         if (registered) return true;
         const ExitCode code = registered.error().code;
         if (code == ExitCode::unreachable || code == ExitCode::timed_out) return false;
-        // The daemon is in trouble, as with a full disk. That must not keep the program from running.
+        // The daemon is in trouble, as with a full disk. That must not keep the program from
+        // running.
         const std::string& problem = registered.error().problem;
         if (problem.ends_with(":unavailable") || problem.ends_with(":internal")) {
             console_.err << fmt::format("starting anyway: {}\n",

@@ -68,7 +68,8 @@ std::map<std::string, std::uint64_t> costs_after(std::uint64_t seed, int hosts) 
 TEST(EphemeralHosts, two_days_after_many_the_costs_are_those_of_a_fresh_group) {
     grapevine::testing::for_each_seed(1, [](std::uint64_t seed) {
         const auto fresh = costs_after(seed, 0);
-        for (const auto& [name, cost] : costs_after(seed, grapevine::testing::is_soak() ? 2000 : 120)) {
+        for (const auto& [name, cost] :
+             costs_after(seed, grapevine::testing::is_soak() ? 2000 : 120)) {
             fmt::print("{}: {}, fresh {}\n", name, cost, fresh.at(name));
             EXPECT_TRUE((Growth{name, cost, fresh.at(name)}.is_level())) << name;
         }

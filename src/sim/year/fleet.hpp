@@ -15,8 +15,8 @@
 
 namespace grapevine::sim::year {
 
-/// web has an HTTP check and fails open, api holds a connection as a library does, and the one db is watched as
-/// a process.
+/// web has an HTTP check and fails open, api holds a connection as a library does, and the one db
+/// is watched as a process.
 enum class Service : std::uint8_t { web, api, db };
 inline constexpr std::array kServices = {Service::web, Service::api, Service::db};
 [[nodiscard]] std::string name_of(Service service);
