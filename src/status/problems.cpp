@@ -235,7 +235,8 @@ std::string id_of(const control::Condition& condition) {
            (condition.subject.empty() ? "" : ":" + condition.subject);
 }
 
-/// The id of a condition of its host that has broken this instance; empty if there is none.
+/// If a condition of the host explains why this instance is broken, returns the id of that
+/// condition. Otherwise returns an empty string.
 std::string cause_on_host(const HostView& host, const InstanceView& instance) {
     if (!host.is_present() || instance.state == InstanceState::warning) return {};
     for (const control::Condition& each : host.bulletin.conditions) {
