@@ -23,7 +23,8 @@ list(TRANSFORM ours REPLACE ".+" "$<TARGET_FILE:\\0>")
 pkg_check_modules(OPENSSL_ARCHIVES REQUIRED openssl)
 target_link_libraries(grapevine-static PRIVATE gv_flags -Wl,--start-group ${ours}
   boost_json boost_url sqlite3 ${OPENSSL_ARCHIVES_STATIC_LIBRARIES} ${THRIFT_LIBRARIES}
-  ${RE2_STATIC_LIBRARIES} ${YAML_LIBRARIES} ${NGHTTP2_LIBRARIES} -Wl,--end-group)
+  ${RE2_STATIC_LIBRARIES} ${YAML_LIBRARIES} ${NGHTTP2_LIBRARIES} ${SODIUM_LIBRARIES}
+  -Wl,--end-group)
 target_link_options(grapevine-static PRIVATE -static-pie ${link_options}
   LINKER:--wrap=X509_get_default_cert_file)
 

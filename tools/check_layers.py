@@ -78,6 +78,7 @@ BANNED_HEADERS = [
     (r"sqlite3\.h", "the store", {"sql"}),
     (r"boost/(asio|beast)(/.*|\.hpp)", "the event loop", set()),
     (r"openssl/.*", "OpenSSL", {"crypto"}),
+    (r"sodium\.h", "libsodium", {"crypto"}),
     (r"nghttp2/.*", "libnghttp2", set()),
     (r"thrift/.*", "libthrift", {"wire"}),
 ]

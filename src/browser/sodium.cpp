@@ -16,11 +16,6 @@
 // bytes. It is for simulations only, whose keys follow from a public seed: nothing is wiped, and
 // times are not constant.
 
-/// The headers hold a key of OpenSSL by this name. Here it is the private half of a `BootKey`.
-struct evp_pkey_st {
-    grapevine::crypto::Secret<32> secret;
-};
-
 /// Implemented in web/src/wasm/sodium.ts. Keys have 32 bytes, unless a size is given.
 namespace grapevine::browser::sodium {
 
@@ -83,10 +78,6 @@ KeyedHash::Value KeyedHash::operator()(const Key& key, ByteView message) const {
 
 // -- Key pairs -----------------------------------------------------------------------------------
 
-void Identity::Deleter::operator()(evp_pkey_st* key) const {
-    delete key;
-}
-
 Identity Identity::from_seed(std::span<const std::uint8_t, 32> seed) {
     Identity identity;
     identity.seed_ = Secret<32>(seed);
@@ -106,20 +97,16 @@ bool verify(const PublicKey& public_key, ByteView message, const Signature& sign
     return sodium::verify(signature.data(), public_key.data(), message.data(), message.size());
 }
 
-void BootKey::Deleter::operator()(evp_pkey_st* key) const {
-    delete key;
-}
-
 BootKey BootKey::from_seed(std::span<const std::uint8_t, 32> seed) {
     BootKey pair;
-    pair.key_.reset(new evp_pkey_st{Secret<32>(seed)});
+    pair.private_half_ = Secret<32>(seed);
     sodium::public_half(pair.public_half_.data(), seed.data());
     return pair;
 }
 
 std::optional<Secret<32>> BootKey::agree(const Public& other) const {
     Secret<32> agreed;
-    if (sodium::agree(agreed.writable().data(), key_->secret.view().data(), other.data())) {
+    if (sodium::agree(agreed.writable().data(), private_half_.view().data(), other.data())) {
         return agreed;
     }
     return std::nullopt;

@@ -2,21 +2,17 @@
 
 #include <array>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <span>
 
 #include "crypto/secret.hpp"
-
-struct evp_pkey_st;
 
 namespace grapevine::crypto {
 
 /// A member's key pair for one start: X25519 (RFC 7748). It is never stored, so that recorded
 /// datagrams cannot be opened after the process ends: forward secrecy per boot.
 ///
-/// The caller provides the random seed, which is the private half. Wiped on destruction, in
-/// OpenSSL's memory. Moves, does not copy.
+/// The caller provides the random seed, which is the private half. Wiped on destruction.
 class BootKey {
 public:
     using Public = std::array<std::uint8_t, 32>;
@@ -30,13 +26,10 @@ public:
     [[nodiscard]] std::optional<Secret<32>> agree(const Public& other) const;
 
 private:
-    struct Deleter {
-        void operator()(evp_pkey_st* key) const;
-    };
     BootKey() = default;
 
     Public public_half_{};
-    std::unique_ptr<evp_pkey_st, Deleter> key_;
+    Secret<32> private_half_;
 };
 
 }  // namespace grapevine::crypto

@@ -2,14 +2,11 @@
 
 #include <array>
 #include <cstdint>
-#include <memory>
 #include <span>
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "crypto/secret.hpp"
-
-struct evp_pkey_st;
 
 namespace grapevine::crypto {
 
@@ -29,8 +26,8 @@ protected:
 /// The identity of a node: an Ed25519 key pair (RFC 8032), made once and stored. Ed25519 because
 /// signing needs no random numbers: it is deterministic and cannot repeat a nonce.
 ///
-/// The caller provides the random seed, which is the private key. Wiped on destruction, in our
-/// memory and in OpenSSL's. Moves, does not copy. About 40 us a signature.
+/// The caller provides the random seed, which is the private key. Wiped on destruction.
+/// About 25 us a signature.
 class Identity final : public Signer {
 public:
     static Identity from_seed(std::span<const std::uint8_t, 32> seed);
@@ -42,21 +39,17 @@ public:
     [[nodiscard]] Signature sign(ByteView message) const override;
 
 private:
-    struct Deleter {
-        void operator()(evp_pkey_st* key) const;
-    };
     Identity() = default;
 
     Secret<32> seed_;
     PublicKey public_key_{};
     MemberId member_;
-    std::unique_ptr<evp_pkey_st, Deleter> key_;
 };
 
 /// The first eight bytes, big endian, of the SHA-256 of the key (see base/ids.hpp).
 MemberId member_id_of(const PublicKey& public_key);
 
-/// Also false for a key that is not a point of the curve. About 100 us.
+/// Also false for a key that is not a point of the curve, or of small order. About 70 us.
 bool verify(const PublicKey& public_key, ByteView message, const Signature& signature);
 
 }  // namespace grapevine::crypto

@@ -40,4 +40,8 @@ std::optional<ByteView> open_signed(MemberId author, std::string_view place, Byt
     return content;
 }
 
+ByteView unverified_content(ByteView bytes) {
+    return bytes.subspan(std::min(bytes.size(), sizeof(PublicKey) + sizeof(Signature)));
+}
+
 }  // namespace grapevine::crypto

@@ -19,4 +19,7 @@ Bytes sign_bytes(const Signer& author, std::string_view place, ByteView content)
 /// 100 us.
 std::optional<ByteView> open_signed(MemberId author, std::string_view place, ByteView bytes);
 
+/// The content, for a caller that has another proof of it. Empty if `bytes` is too short.
+ByteView unverified_content(ByteView bytes);
+
 }  // namespace grapevine::crypto
