@@ -175,7 +175,7 @@ void Node::introduce(Instant now, MemberId peer) {
     note_contact(now, peer);
     membership_.heard_from(now, peer);
     settle(now);
-    begin_sync(now, peer);
+    if (now >= filling_until_) begin_sync(now, peer);
     state_.introduce(moment(now), peer);
     if (zones_.is_inside(peer)) link(now, peer);
     finish(now);
@@ -189,6 +189,7 @@ void Node::advance(Instant now) {
     };
     advance(membership_, now);
     advance(*detector_, now);
+    follow_overload(now);
     advance_roll_call(now);
     advance(paths_, now);
     if (now >= path_watch_.deadline()) advance(path_watch_, now);
@@ -269,6 +270,7 @@ Outcome<void> Node::forget(Instant now, MemberId member) {
 }
 
 void Node::leave(Instant now) {
+    state_.send_batch();
     events_.push_gathered();
     settle(now);
     has_left_ = true;
@@ -345,7 +347,7 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
             [&](const wire::RumorFeedback& feedback) {
                 rumors_.handle_feedback(now, from, feedback);
             },
-            [&](const wire::SyncDigest& digest) { handle_digest(from, digest); },
+            [&](const wire::SyncDigest& digest) { handle_digest(now, from, digest); },
             [&](const wire::SyncEntries& entries) { handle_entries(now, from, entries); },
             [&](const wire::SyncPull& pull) { handle_pull(from, pull); },
             [&](const wire::StateDelta& delta) {

@@ -201,6 +201,7 @@ public:
     [[nodiscard]] const Counters& counters() const { return counters_; }
     /// As set by the last `configure`.
     [[nodiscard]] const ProtocolConfig& config() const { return config_; }
+    [[nodiscard]] int slowdown() const { return slowdown_; }
     [[nodiscard]] const Coordinates& coordinates() const { return coordinates_; }
     [[nodiscard]] const Paths& paths() const { return paths_; }
     [[nodiscard]] const PathWatch& path_watch() const { return path_watch_; }
@@ -259,7 +260,7 @@ private:
     void follow_own_record(const wire::MemberRecord& record);
     void begin_life();
     void follow_own_streams(Instant now);
-    void handle_digest(MemberId from, const wire::SyncDigest& digest);
+    void handle_digest(Instant now, MemberId from, const wire::SyncDigest& digest);
     void handle_entries(Instant now, MemberId from, const wire::SyncEntries& entries);
     void handle_pull(MemberId from, const wire::SyncPull& pull);
     bool handle_delta(Instant now, MemberId from, const wire::StateDelta& delta);
@@ -289,6 +290,8 @@ private:
     [[nodiscard]] std::optional<wire::RumorItem> item_for(MemberId to, MemberId member) const;
     [[nodiscard]] bool is_competent(const wire::Accusation& accusation) const;
     void pass_on(MemberId from, const wire::Accusation& accusation);
+    void follow_overload(Instant now);
+    void apply_slowdown(Instant now);
     [[nodiscard]] bool is_worth_telling() const;
     [[nodiscard]] std::optional<MemberId> pick_lost();
     void send_probe(MemberId to, ProbeMessage& message);
@@ -355,6 +358,7 @@ private:
     void flush(Instant now, Waiting& waiting);
 
     ProtocolConfig config_;
+    int slowdown_ = 1;  ///< Multiplies the intervals of gossip while the group is overloaded.
     Random random_;
     Membership membership_;
     Telling telling_;
@@ -399,7 +403,9 @@ private:
     MemberId told_by_ = kNobody;  ///< The sender of the data that is being handled.
     /// The data that is being handled came by anti-entropy: it is old, although we lacked it.
     bool is_repair_ = false;
-    Instant next_sync_{};        ///< We start no exchange before this time.
+    Instant next_sync_{};  ///< We start no exchange before this time.
+    /// While we lack much, one member is sending it to us until then.
+    Instant filling_until_{};
     Instant catch_up_ = kNever;  ///< When the next exchange is due if the last brought much.
     Instant next_reconnect_;
     /// The deadline of the machines that events do not concern. Most inputs are events, and asking

@@ -152,7 +152,7 @@ bool Node::settle_detector(Instant now) {
             membership_.missed(now, missed.member);
             paths_.missed(now, missed.member);
             // The silence of the only other member says nothing more.
-            if (membership_.peer_count() > 1) roll_call_.missed(now, config_);
+            if (membership_.peer_count() > 1 && slowdown_ == 1) roll_call_.missed(now, config_);
         },
         [&](const Detector::Answered& answer) { answered(now, answer); },
         [&](const Detector::Declared& declared) {

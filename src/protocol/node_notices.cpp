@@ -28,16 +28,11 @@ void Node::configure(Instant now, const ProtocolConfig& config) {
     assert(config.detector == config_.detector && config.dissemination == config_.dissemination);
     assert(config.zone_label == config_.zone_label);
     config_ = config;
-    membership_.configure(config_);
     zones_.configure(config_);
-    detector_->configure(config_);
-    paths_.configure(config_);
     path_watch_.configure(config_);
-    rumors_.configure(config_);
     events_.configure(now, config_);
     channels_.configure(now, config_);
-    state_.use_interval(config_.sync_interval);
-    state_events_.configure(now, for_state_stream(config_));
+    apply_slowdown(now);
     finish(now);
 }
 

@@ -13,6 +13,8 @@ constexpr std::size_t kEntryPacketsMax = 8;
 /// If an exchange had to fetch more than this, another one follows at once.
 constexpr std::size_t kCatchUpThreshold = 32;
 constexpr Duration kRecordsCatchUpPause = std::chrono::milliseconds(50);
+/// A view with more empty buckets than this, in which a peer has members, lacks much.
+constexpr int kLackingBucketsMax = 16;
 /// Items of one pull. With 27 bytes at most each, they fit one packet.
 constexpr std::size_t kPullItemsMax = 40;
 
@@ -21,14 +23,20 @@ constexpr std::size_t kPullItemsMax = 40;
 // -- Anti-entropy --
 
 void Node::begin_sync(Instant now, MemberId peer) {
-    next_sync_ = now + jittered(random_, config_.sync_interval);
+    next_sync_ = now + jittered(random_, slowdown_ * config_.sync_interval);
     ++counters_.syncs_begun;
     post(peer, wire::SyncDigest{reconciler_.buckets()});
     post(peer, notices_.digest(false));
 }
 
-void Node::handle_digest(MemberId from, const wire::SyncDigest& digest) {
+void Node::handle_digest(Instant now, MemberId from, const wire::SyncDigest& digest) {
     std::vector<std::uint8_t> buckets = reconciler_.differing(digest.buckets);
+    // A member that starts meets many at once, and each would send it the same records.
+    const auto is_lacking = [&](std::uint8_t bucket) { return reconciler_.buckets()[bucket] == 0; };
+    if (std::ranges::count_if(buckets, is_lacking) > kLackingBucketsMax) {
+        if (now < filling_until_) return;
+        filling_until_ = now + slowdown_ * config_.sync_interval / 2;
+    }
     // In random order, so that a later exchange covers the buckets that this one leaves out.
     random_.shuffle(std::span(buckets));
     std::size_t bytes = 0;
@@ -93,7 +101,7 @@ void Node::handle_entries(Instant now, MemberId from, const wire::SyncEntries& t
          records_.pack(lacks, kEntryPacketsMax * kBudget, random_.next())) {
         post(from, std::move(delta));
     }
-    if (fetched > kCatchUpThreshold) catch_up_ = now + kRecordsCatchUpPause;
+    if (fetched > kCatchUpThreshold) catch_up_ = now + slowdown_ * kRecordsCatchUpPause;
 }
 
 /// We are accused with an incarnation that we never had. Either this is a lie, or this disk was

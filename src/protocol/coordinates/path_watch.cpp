@@ -23,6 +23,7 @@ PathWatch::PathWatch(const ProtocolConfig& config, const Peers& zone, const Peer
 
 void PathWatch::configure(const ProtocolConfig& config) {
     timeout_ = std::max(config.ping_timeout, kWatchTimeoutMin);
+    overload_.configure(config);
     gap_ = timeout_ * 3 / 25;
     lateness_max_ = std::max(config.lateness_max, timeout_ / 3);
 }
@@ -51,7 +52,8 @@ void PathWatch::watch(Instant now, const std::vector<MemberId>& members) {
 std::vector<PathWatch::Verdict> PathWatch::verdicts() const {
     std::vector<Verdict> all;
     for (const auto& [member, watched] : members_) {
-        if (watched.is_silent) all.push_back({member, *watched.is_silent, watched.round_trip});
+        if (watched.is_silent || is_cut_off_)
+            all.push_back({member, watched.is_silent == true, watched.round_trip, is_cut_off_});
     }
     return all;
 }
@@ -98,7 +100,10 @@ bool PathWatch::continue_probe(Instant now, MemberId member, Series& probe) {
     // We were asleep, and the answer may wait in our socket.
     if (now - probe.due > lateness_max_) return false;
     if (probe.sent > kBurstPings) {
+        probe.due = probe.began + overload_.patience(now, zone_.peer_count());
+        if (now < probe.due) return true;
         if (witnessed_at_ > probe.began + timeout_) judge(watched, /*is_silent=*/true);
+        if (heard_at_ < probe.began && !std::exchange(is_cut_off_, true)) ++version_;
         return false;
     }
     if (!spend(1)) return false;
@@ -114,6 +119,8 @@ bool PathWatch::continue_probe(Instant now, MemberId member, Series& probe) {
 void PathWatch::handle(Instant now, MemberId from, const ProbeMessage& message) {
     const auto* const ack = std::get_if<wire::Ack>(&message);
     if (ack == nullptr) return;
+    heard_at_ = now;
+    if (std::exchange(is_cut_off_, false)) ++version_;
     const auto place_in = [&](const Series& series) {
         return ack->sequence.value() - series.first;
     };
@@ -127,10 +134,16 @@ void PathWatch::handle(Instant now, MemberId from, const ProbeMessage& message) 
         return witnesses_.clear();
     }
     const auto probe = probes_.find(from);
+    // It was only slow. In a large service its next turn is many seconds away.
+    if (const auto late = members_.find(from); probe == probes_.end() && late != members_.end() &&
+                                               late->second.is_silent == true && spend(1))
+        return begin_probe(now, from);
     if (probe == probes_.end() || place_in(probe->second) >= probe->second.sent) return;
     if (place_in(probe->second) == 0) {
         const Duration sample = now - probe->second.began;
         std::optional<Duration>& kept = members_.at(from).round_trip;
+        const Duration usual = std::max(timeout_ / 2, 2 * kept.value_or(timeout_ / 2));
+        if (sample > usual) overload_.answered_late(now, from, sample - usual);
         // A busy host makes a round trip longer, and nothing makes it shorter.
         kept = !kept || sample < *kept ? sample : *kept + (sample - *kept) / 8;
         outbox_.push(Measured{from, sample});
@@ -199,6 +212,7 @@ void PathWatch::take_turn(Instant now) {
 }
 
 void PathWatch::advance(Instant now) {
+    overload_.woke(now, deadline());
     for (auto probe = probes_.begin(); probe != probes_.end();) {
         const bool goes_on =
             probe->second.due > now || continue_probe(now, probe->first, probe->second);

@@ -12,6 +12,7 @@
 #include "base/random.hpp"
 #include "base/time.hpp"
 #include "protocol/coordinates/paths.hpp"
+#include "protocol/detection/overload.hpp"
 
 namespace grapevine::protocol {
 
@@ -57,6 +58,8 @@ public:
         MemberId member;
         bool is_silent = false;
         std::optional<Duration> round_trip{};  ///< Smoothed; it stays during a silence.
+        /// Nobody at all has answered during a whole burst and since, so the verdict is old.
+        bool is_stale = false;
     };
 
     /// `zone` and `all` outlive it: the peers of our zone, and those of the overlay.
@@ -109,6 +112,7 @@ private:
     const Peers& zone_;
     const Peers& all_;
     Random random_;
+    Overload overload_;
     Duration timeout_{};
     Duration gap_{};  ///< Between the pings of a burst.
     Duration lateness_max_{};
@@ -122,6 +126,8 @@ private:
     MemberId last_answerer_ = kNobody;
     /// When the last ping was sent of a witness that has answered all.
     Instant witnessed_at_ = Instant::min();
+    Instant heard_at_ = Instant::min();  ///< The last answer of anybody.
+    bool is_cut_off_ = false;
     std::uint32_t budget_ = kBudgetPings;
     std::uint32_t next_sequence_ = kSequencesFrom;
     std::uint64_t version_ = 0;

@@ -104,6 +104,8 @@ public:
 
     /// Our own slowness: 0 (well) .. 8. Timeouts are multiplied by this plus one.
     [[nodiscard]] virtual std::uint32_t local_health() const = 0;
+    /// How much longer it waits for a silent member now (overload.hpp).
+    [[nodiscard]] virtual Duration patience(Instant /*now*/) const { return {}; }
 
 protected:
     void send(MemberId to, ProbeMessage message) {

@@ -36,10 +36,12 @@ Rings::Rings(MemberId self, const ProtocolConfig& config, std::uint64_t seed)
       order_(self, config.ring_count),
       phases_(config.ring_count, config.ring_period) {
     check_times(config);
+    overload_.configure(config);
 }
 
 void Rings::configure(const ProtocolConfig& config) {
     check_times(config);
+    overload_.configure(config);
     assert(config.ring_count == config_.ring_count);
     if (config.ring_period != config_.ring_period) phases_.use_period(config.ring_period);
     config_ = config;
@@ -123,6 +125,8 @@ bool Rings::settle_duty(Instant now, MemberId from, const wire::Ack& ack) {
         loss_.answered();
         swim_.health().probe_succeeded();
         round_trip = now - duty.sent_at;
+    } else if (now >= phases_from_ && now - duty.sent_at > config_.ring_timeout) {
+        overload_.answered_late(now, from, now - duty.sent_at - config_.ring_timeout);
     }
     duty.is_answered = true;
     duty.answer_by = kNever;
@@ -204,7 +208,7 @@ void Rings::unreachable(Instant now, MemberId member) {
     }
     if (Confirmation* confirmation = confirmation_of(member)) {
         // During the pause, each ping would cause the next error at once.
-        if (!confirmation->is_bursting && now >= confirmation->paused_until)
+        if (!confirmation->is_bursting && now >= end_of_pause(now, *confirmation))
             step(now, *confirmation);
         return;
     }
@@ -247,6 +251,7 @@ void Rings::advance(Instant now) {
 /// again and get their whole time. The phases do not change.
 void Rings::notice_lateness(Instant now) {
     const Instant due = own_deadline();
+    overload_.woke(now, due);
     if (now - due <= config_.lateness_max) return;
     ++counters_.late_wakeups;
     // The packets that waited in our socket arrive together, and do not show phases.

@@ -10,6 +10,7 @@
 #include "base/time.hpp"
 #include "protocol/detection/detector.hpp"
 #include "protocol/detection/loss_estimate.hpp"
+#include "protocol/detection/overload.hpp"
 #include "protocol/detection/ring_order.hpp"
 #include "protocol/detection/ring_phases.hpp"
 #include "protocol/detection/swim.hpp"
@@ -51,6 +52,7 @@ namespace grapevine::protocol {
 ///   are asked, up to kBurstRoundsMax times.
 /// - If we lose many acks of living members (loss_estimate.hpp), two bursts must agree; if we
 ///   lose nearly half, three.
+/// - While the group is overloaded (overload.hpp), the observer waits before it asks others.
 /// - If our driver woke us late, answers may wait in our socket. Then confirmations start
 ///   again, requests of others are dropped, and no member is accused.
 ///
@@ -104,6 +106,9 @@ public:
     [[nodiscard]] Instant deadline() const override;
 
     [[nodiscard]] std::uint32_t local_health() const override { return swim_.local_health(); }
+    [[nodiscard]] Duration patience(Instant now) const override {
+        return overload_.patience(now, swim_.members().size());
+    }
     /// A burst is in progress, for us or for others.
     [[nodiscard]] bool is_confirming() const override { return !bursts_.empty(); }
 
@@ -135,7 +140,7 @@ private:
     struct Confirmation {
         MemberId subject;
         Cause cause = Cause::unanswered;
-        Instant paused_until{};        ///< The end of `ring_pause`.
+        Instant began_at{};
         ProbeSequence sequence;        ///< Of our pings.
         ProbeSequence burst_sequence;  ///< Of the requests of this burst.
         std::uint8_t pings_left = 0;
@@ -198,6 +203,8 @@ private:
     [[nodiscard]] Confirmation* confirmation_of(MemberId subject) {
         return find_by(confirmations_, &Confirmation::subject, subject);
     }
+    /// Until then it only repeats its ping.
+    [[nodiscard]] Instant end_of_pause(Instant now, const Confirmation& confirmation) const;
     [[nodiscard]] std::uint8_t agreements_wanted() const;
     [[nodiscard]] bool may_doubt(Instant now, MemberId member);
 
@@ -219,6 +226,7 @@ private:
     RingOrder order_;
     RingPhases phases_;
     LossEstimate loss_;
+    Overload overload_;
 
     std::array<Duty, kRingsMax> duties_{};
     std::array<MemberId, kRingsMax> observers_{};

@@ -37,8 +37,7 @@ bool Rings::begin_confirmation(Instant now, MemberId subject, Cause cause) {
     if (confirmation_of(subject) != nullptr) return true;
     if (confirmations_.size() >= kConfirmationsMax) return false;
     ++counters_.confirmations;
-    confirmations_.push_back(
-        {.subject = subject, .cause = cause, .paused_until = now + config_.ring_pause});
+    confirmations_.push_back({.subject = subject, .cause = cause, .began_at = now});
     restart(now, confirmations_.back());
     return true;
 }
@@ -46,10 +45,10 @@ bool Rings::begin_confirmation(Instant now, MemberId subject, Cause cause) {
 void Rings::restart(Instant now, Confirmation& confirmation) {
     const MemberId subject = confirmation.subject;
     const Cause cause = confirmation.cause;
-    const Instant paused_until = confirmation.paused_until;
+    const Instant began_at = confirmation.began_at;
     confirmation = {.subject = subject,
                     .cause = cause,
-                    .paused_until = paused_until,
+                    .began_at = began_at,
                     .sequence = next_sequence(kNoRing)};
     confirmation.pings_left = kRetries;
     step(now, confirmation);
@@ -71,11 +70,16 @@ void Rings::advance_confirmations(Instant now) {
     }
 }
 
+Instant Rings::end_of_pause(Instant now, const Confirmation& confirmation) const {
+    // Also for a closed port: the farewell of a daemon that restarts is late too.
+    return confirmation.began_at + std::max(config_.ring_pause, patience(now));
+}
+
 void Rings::step(Instant now, Confirmation& confirmation) {
     if (confirmation.is_bursting) {
         conclude(now, confirmation);
-    } else if (now < confirmation.paused_until) {
-        confirmation.next_at = std::min(confirmation.paused_until, now + config_.ring_period);
+    } else if (const Instant end = end_of_pause(now, confirmation); now < end) {
+        confirmation.next_at = std::min(end, now + config_.ring_period);
         send(confirmation.subject, wire::Ping{confirmation.sequence, {}});
     } else if (confirmation.pings_left > 0) {
         --confirmation.pings_left;
@@ -165,6 +169,8 @@ std::uint8_t Rings::agreements_wanted() const {
 }
 
 void Rings::conclude(Instant now, Confirmation& confirmation) {
+    // The overload has shown since the others were asked.
+    if (now < end_of_pause(now, confirmation)) return restart(now, confirmation);
     const MemberId subject = confirmation.subject;
     if (confirmation.votes.empty()) {
         if (++confirmation.round < kBurstRoundsMax && ask_others(now, confirmation)) return;

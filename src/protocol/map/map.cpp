@@ -93,10 +93,27 @@ void SharedMap::born() {
 // -- Sending --
 
 void SharedMap::told(const Cell& cell) {
-    Bytes bytes = encode(cell);
-    if (untold_bytes_ + bytes.size() > kStateSpreadBytesMax) tell_spread();
-    untold_bytes_ += bytes.size();
-    untold_.push_back(std::move(bytes));
+    if (!is_of_services(cell.id.key)) return add_to_spread(encode(cell));
+    batch_.note_write(moment_.now);
+    const Duration pause = batch_pause();
+    if (!batch_.is_open() && pause == Duration::zero()) return add_to_spread(encode(cell));
+    batch_.add(moment_.now, pause, encode(cell));
+}
+
+Duration SharedMap::batch_pause() const {
+    if (slowdown_ == 1 && !batch_.is_busy(moment_.now)) return {};
+    return ServiceBatch::pause_for(view_().members) * (slowdown_ + 1) / 2;
+}
+
+void SharedMap::send_batch() {
+    for (Bytes& cell : batch_.take()) add_to_spread(std::move(cell));
+    tell_spread();
+}
+
+void SharedMap::add_to_spread(Bytes cell) {
+    if (untold_bytes_ + cell.size() > kStateSpreadBytesMax) tell_spread();
+    untold_bytes_ += cell.size();
+    untold_.push_back(std::move(cell));
     if (untold_.size() == kStateSpreadCellsMax) tell_spread();
 }
 
@@ -184,6 +201,7 @@ void SharedMap::take_merged(const std::optional<Cell>& held, const Cell& merged,
     const bool is_repair = damaged_.count() > 0 && damaged_.ids().contains(encode(merged.id));
     if (!keep(merged, CellOrigin::member)) return drop_input(counters_.dropped_full);
     ++counters_.taken;
+    if (source == Source::told && is_of_services(merged.id.key)) batch_.note_write(moment_.now);
     // By the time up to which subscribers have heard of expiries.
     const bool was_dead = held && is_dead(*held, milliseconds_of(before(expired_up_to_.first, 1)));
     if (was_dead && is_tombstone(merged)) return;
@@ -230,6 +248,7 @@ void SharedMap::settle() {
         changed_.clear();
         outbox_.push(std::move(changed));
     }
+    if (moment_.now >= batch_.deadline()) send_batch();
     tell_spread();
 }
 

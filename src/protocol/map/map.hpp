@@ -28,6 +28,7 @@
 #include "protocol/map/repair_watch.hpp"
 #include "protocol/map/reported_cells.hpp"
 #include "protocol/map/room.hpp"
+#include "protocol/map/service_batch.hpp"
 #include "protocol/ranges/range_sync.hpp"
 #include "wire/limits.hpp"
 #include "wire/messages.hpp"
@@ -261,6 +262,8 @@ public:
     /// the newest cells and do not pause: the stream does not bring what was written before.
     void introduce(Moment moment, MemberId peer);
     void peer_left(MemberId peer);
+    /// Sends the changes of services that wait (service_batch.hpp).
+    void send_batch();
 
     [[nodiscard]] Bytes answer_fetch(ByteView question) const;
     /// The answer to a `Fetch`; nothing if no answer arrived.
@@ -312,6 +315,8 @@ public:
 
     /// Sets the time between two comparisons.
     void use_interval(Duration interval) { interval_ = interval; }
+    /// Multiplies the waits for replies and for further changes, while the group is overloaded.
+    void use_slowdown(int slowdown) { slowdown_ = slowdown; }
     void advance(Moment moment);
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
     [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
@@ -385,6 +390,9 @@ private:
                                  Stamp stamp);
     Outcome<void> write_loaded(const StateEntry& entry);
     void told(const Cell& cell);
+    void add_to_spread(Bytes cell);
+    /// See ServiceBatch; zero while the group is calm.
+    [[nodiscard]] Duration batch_pause() const;
     void tell_spread();
     Outcome<StateEntry> entry_after(const Outcome<void>& written, std::string_view key,
                                     CellKind kind, Stamp stamp);
@@ -439,6 +447,7 @@ private:
 
     MemberId self_;
     Duration interval_;
+    int slowdown_ = 1;
     Hash hash_;
     std::function<View()> view_;
     Random random_;
@@ -490,6 +499,7 @@ private:
     RepairWatch repairs_;
     Instant upkeep_at_{};  ///< When the floor is checked next.
 
+    ServiceBatch batch_;
     std::vector<Bytes> untold_;  ///< Our writes of this input, not sent yet.
     std::size_t untold_bytes_ = 0;
     std::vector<Persist::Write> unwritten_;

@@ -112,9 +112,13 @@ void SharedMap::begin_if_due(MemberId peer) {
 
 void SharedMap::begin(MemberId peer) {
     ++counters_.exchanges;
+    const Duration batch_wait =
+        has_caught_up() ? ServiceBatch::kPausesMax * batch_pause() : Duration();
+    const std::uint64_t settle_ms =
+        kSettleMs + static_cast<std::uint64_t>(batch_wait / std::chrono::milliseconds(1));
     // Above zero even if the clock of the host shows 1970, because a range must not be empty.
     std::uint64_t end_ms =
-        is_catching_up() ? dating_ms() + 1 : std::max(dating_ms(), kSettleMs + 1) - kSettleMs;
+        is_catching_up() ? dating_ms() + 1 : std::max(dating_ms(), settle_ms + 1) - settle_ms;
     // Cells of a clock that is a little ahead must not wait until ours has reached them.
     const std::uint64_t last_ms = milliseconds_of(clock_.last());
     if (last_ms > dating_ms() + kSettleMs && !is_ahead()) end_ms = last_ms + 1;
@@ -155,7 +159,7 @@ void SharedMap::step() {
         }
     }
     if (exchange_->ranges.is_done()) return finish_exchange(true);
-    exchange_->quiet_at = moment_.now + kPatience;
+    exchange_->quiet_at = moment_.now + slowdown_ * kPatience;
 }
 
 void SharedMap::note_progress(bool is_complete) {
@@ -183,7 +187,7 @@ void SharedMap::finish_exchange(bool is_complete) {
     if (is_catching_up()) return;
     const Duration pause = jittered(random_, interval_);
     next_exchange_ =
-        moment_.now + (has_needs ? std::min<Duration>(kMapCatchUpPause, pause) : pause);
+        moment_.now + (has_needs ? std::min<Duration>(slowdown_ * kMapCatchUpPause, pause) : pause);
 }
 
 void SharedMap::note_left_out(std::uint64_t count) {
@@ -214,7 +218,9 @@ bool SharedMap::agree(MemberId from, const wire::StateHello& theirs) {
         adopt_salt(theirs.salt);
     }
     const std::size_t ours = cells_.count();
-    if (theirs.cells > ours && may_copy()) want_newest(from, theirs.cells - ours);
+    // In an overloaded group, what we lack is probably on its way.
+    if (theirs.cells > ours && may_copy() && (slowdown_ == 1 || !has_caught_up()))
+        want_newest(from, theirs.cells - ours);
     return true;
 }
 
@@ -484,7 +490,8 @@ void SharedMap::advance(Moment moment) {
 }
 
 Instant SharedMap::deadline() const {
-    Instant due = std::min({next_step_, returned_.deadline(), damaged_.deadline()});
+    Instant due =
+        std::min({next_step_, batch_.deadline(), returned_.deadline(), damaged_.deadline()});
     if (exchange_) due = std::min(due, exchange_->quiet_at);
     if (cells_.count() == 0) return due;
     return std::min({due, upkeep_at_, expiry_deadline()});

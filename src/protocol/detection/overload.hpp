@@ -1,0 +1,85 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "protocol/membership/config.hpp"
+
+namespace grapevine::protocol {
+
+/// How much longer an observer waits for a silent member, because the group is overloaded.
+///
+/// The problem: hosts that lack processor time answer late and are declared dead. Each death and
+/// refutation costs every member more time, so the overload feeds itself.
+///
+/// The idea: overload delays answers, while a crash and a lossy link prevent them. So the evidence
+/// is an answer that comes after its timeout, or a late timer of our own. One slow member or one
+/// pause of this host says nothing about the group. Therefore another member counts once, and the
+/// patience follows the third longest of the recent delays.
+///
+/// The price: during an overload, a host that loses its power is found up to kPeriodsMax later.
+class Overload {
+public:
+    static constexpr std::size_t kWitnesses = 3;
+    /// An observer with little work gets a processor much sooner than a member with a backlog,
+    /// and backlogs grow with the group. So the delay is multiplied by its size, within these.
+    static constexpr std::size_t kFactorMin = 16;
+    /// Enough for 300 daemons on two cores. With thousands, jitter would count as a full overload.
+    static constexpr std::size_t kFactorMax = 300;
+    /// These two count ring periods.
+    static constexpr int kPeriodsMax = 10;
+    static constexpr int kMemoryPeriods = 5;
+    /// A further delay replaces the shortest.
+    static constexpr std::size_t kDelaysMax = 16;
+
+    void configure(const ProtocolConfig& config) {
+        period_ = config.ring_period;
+        jitter_ = config.lateness_max / 8;
+    }
+
+    void answered_late(Instant now, MemberId member, Duration delay) {
+        std::erase_if(delays_, [&](const Delay& each) { return each.member == member; });
+        add(now, member, delay);
+    }
+    void woke(Instant now, Instant due) {
+        // Timers that were due during the same pause are one delay.
+        if (now - due <= jitter_ || due <= woke_at_) return;
+        woke_at_ = now;
+        add(now, kNobody, now - due);
+    }
+
+    [[nodiscard]] Duration patience(Instant now, std::size_t members) const {
+        const auto factor = static_cast<int>(std::clamp(members, kFactorMin, kFactorMax));
+        std::size_t count = 0;
+        for (const Delay& each : delays_) {
+            if (now < each.until && ++count == kWitnesses)
+                return std::min(factor * each.length, kPeriodsMax * period_);
+        }
+        return {};
+    }
+
+private:
+    struct Delay {
+        MemberId member;  ///< kNobody: ourselves.
+        Duration length;
+        Instant until;
+    };
+
+    void add(Instant now, MemberId member, Duration length) {
+        std::erase_if(delays_, [&](const Delay& each) { return each.until <= now; });
+        if (delays_.size() == kDelaysMax) delays_.pop_back();
+        delays_.insert(
+            std::ranges::lower_bound(delays_, length, std::ranges::greater(), &Delay::length),
+            {member, length, now + kMemoryPeriods * period_});
+    }
+
+    Duration period_{};
+    Duration jitter_{};          ///< Timers of a calm host can be this late.
+    std::vector<Delay> delays_;  ///< Longest first.
+    Instant woke_at_{};
+};
+
+}  // namespace grapevine::protocol
