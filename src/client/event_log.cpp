@@ -142,7 +142,8 @@ std::uint64_t EventLog::append(Instant now, LogItem item) {
     return offset;
 }
 
-void EventLog::append(Instant now, std::span<LogItem> items) {
+void EventLog::append(Instant now, std::span<LogItem> items,
+                      const std::function<bool()>& is_time_over) {
     // Readers must not miss the first items of a batch that is larger than the log.
     std::size_t unread_bytes = 0;
     for (LogItem& item : items) {
@@ -154,7 +155,7 @@ void EventLog::append(Instant now, std::span<LogItem> items) {
         unread_bytes += cost;
         add(now, cost, item);
     }
-    if (!items.empty()) wake_readers();
+    if (!items.empty()) wake_readers(is_time_over);
 }
 
 void EventLog::add(Instant now, std::size_t cost, LogItem& item) {
@@ -211,12 +212,13 @@ bool EventLog::is_repeated(const LogItem& item) const {
     return last != last_sequences_.end() && id->sequence <= last->second;
 }
 
-void EventLog::wake_readers() {
+void EventLog::wake_readers(const std::function<bool()>& is_time_over) {
     if (waking_depth_++ == 0)
         std::erase_if(wakes_, [](const auto& wake) { return wake.expired(); });
     // By index, because woken readers may create handles. Locked one by one, because one reader may
     // end another.
     for (std::size_t index = 0, count = wakes_.size(); index < count; ++index) {
+        if (index > 0 && is_time_over && is_time_over()) break;
         if (const auto wake = wakes_[index].lock()) (*wake)();
     }
     --waking_depth_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -49,7 +50,10 @@ public:
     std::uint64_t append(Instant now, control::LogItem item);
     /// The same for several, with one waking. Events are copied, into the memory of those that were
     /// dropped, so the caller can reuse its own. Other items are moved.
-    void append(Instant now, std::span<control::LogItem> items);
+    void append(Instant now, std::span<control::LogItem> items,
+                const std::function<bool()>& is_time_over = {});
+    /// Asks `is_time_over` between two readers. If that ends it, the caller must repeat it later.
+    void wake_readers(const std::function<bool()>& is_time_over = {});
     /// Leaves out the offsets of `count` items that were lost before they came here, so that
     /// readers miss them. All earlier items are dropped.
     void lose(std::uint64_t count);
@@ -84,8 +88,10 @@ public:
     /// not append, or create or destroy handles.
     void on_want(std::function<void()> changed) { readers_->changed = std::move(changed); }
 
-    /// At most so many are woken by an append.
-    [[nodiscard]] std::size_t reader_count() const { return wakes_.size(); }
+    /// Of those that an append wakes, or of their topics: one can have many subscriptions.
+    [[nodiscard]] std::size_t reader_count() const {
+        return std::max(wakes_.size(), readers_->topics.size());
+    }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     [[nodiscard]] std::size_t count() const { return protected_.size() + items_.size(); }
     /// Asserts what must hold between any two calls.
@@ -111,7 +117,6 @@ private:
 
     void add(Instant now, std::size_t cost, control::LogItem& item);
     [[nodiscard]] Item copy_of_event(const control::LogItem& item);
-    void wake_readers();
     void make_room(Instant now);
     void drop_oldest();
     void drop_protected();

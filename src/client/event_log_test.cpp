@@ -238,6 +238,20 @@ TEST(EventLog, wakes_until_the_handle_is_gone) {
     EXPECT_EQ(woken, 1);
 }
 
+TEST(EventLog, a_waking_ends_when_its_time_is_over_and_can_be_repeated) {
+    EventLog log({}, "aa");
+    std::string woken;
+    const auto first = log.on_append([&] { woken += "a"; });
+    const auto second = log.on_append([&] { woken += "b"; });
+    std::vector items(1, event("t"));
+    log.append(at(0s), items, [] { return true; });
+    EXPECT_EQ(woken, "a");
+    log.wake_readers();
+    EXPECT_EQ(woken, "aab");
+    const auto topics = log.want({"x", "x", "y"});
+    EXPECT_EQ(log.reader_count(), 3U);
+}
+
 TEST(EventLog, knows_what_its_readers_want_as_long_as_they_read) {
     EventLog log({}, "aa");
     int changes = 0;

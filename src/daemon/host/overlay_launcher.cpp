@@ -54,8 +54,10 @@ Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     return store.erase(sessions_bucket_of(name));
 }
 
+constexpr Duration kVisitMax = std::chrono::milliseconds(1);
+
 /// Whether the thread of an overlay may write these news to the readers itself. Its probes wait
-/// meanwhile, so that must take about a millisecond at most.
+/// meanwhile, so that should take less than kVisitMax.
 bool is_short_work(const std::vector<control::LogItem>& items, std::size_t reader_count) {
     constexpr std::size_t kCostMax = std::size_t{128} * 1024;
     constexpr std::size_t kWriteCost = 4096;  // A system call takes as long as so many bytes.
@@ -266,7 +268,7 @@ OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
         lifetime_.guard([this, name](std::vector<control::LogItem>& items, bool& is_taken) {
             const HostedOverlay* const target = overlays_.get(name);
             is_taken = target != nullptr && is_short_work(items, target->log->reader_count());
-            if (is_taken) take_items(*target, items, true);
+            if (is_taken) take_items(*target, items, true, host_.loop.now() + kVisitMax);
         });
     sinks.news = [&loop = host_.loop, news = entry.news, on_news,
                   on_events](std::vector<control::LogItem>& items) {
@@ -383,7 +385,7 @@ void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal)
 // -- Running --
 
 void OverlayLauncher::take_items(const HostedOverlay& entry, std::vector<control::LogItem>& items,
-                                 bool is_whole) const {
+                                 bool is_whole, Instant until) const {
     // Copies, because a woken reader may remove the overlay.
     const auto log = entry.log;
     const auto company = entry.company;
@@ -396,7 +398,12 @@ void OverlayLauncher::take_items(const HostedOverlay& entry, std::vector<control
         company->note(item);
         if (aggregates) aggregates->note(item);
     }
-    log->append(host_.loop.now(), items);
+    const auto is_time_over = [&] {
+        if (until == kNever || host_.loop.now() < until) return false;
+        host_.loop.post([log] { log->wake_readers(); });
+        return true;
+    };
+    log->append(host_.loop.now(), items, std::ref(is_time_over));
     if (aggregates && !was_complete && company->is_complete()) aggregates->refresh();
 }
 
@@ -467,7 +474,8 @@ void OverlayLauncher::set_service_files(const std::string& name) {
     for (const ServiceFile& file : host_.service_files.files) {
         if (file.is_for(name)) specs.insert(specs.end(), file.specs.begin(), file.specs.end());
     }
-    entry.services->set_files(specs);
+    using enum service::Registry::Files;
+    entry.services->set_files(specs, host_.service_files.problems.empty() ? all : partial);
 }
 
 // -- Closing --

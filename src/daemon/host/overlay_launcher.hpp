@@ -121,8 +121,9 @@ private:
     /// Passes on what has happened in an overlay.
     void take_news(const std::string& name);
     /// `is_whole`: none were lost after them.
-    void take_items(const HostedOverlay& entry, std::vector<control::LogItem>& items,
-                    bool is_whole) const;
+    /// Readers that are not served by `until` get a later turn of the loop.
+    void take_items(const HostedOverlay& entry, std::vector<control::LogItem>& items, bool is_whole,
+                    Instant until = kNever) const;
 
     Context host_;
     OverlayTable& overlays_;
