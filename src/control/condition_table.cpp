@@ -85,7 +85,9 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::member_flapping, "member_flapping", Severity::warning, ConditionScope::overlay,
      "a member has died three times within five minutes, and its return is not believed "
      "yet; the subject is its name",
-     "check its link and its load; a restart of its daemon ends the wait"},
+     "check its link and its load; a restart of its daemon ends the wait",
+     // Every host sees it by itself, and all of them would tell all others.
+     ConditionAudience::this_host},
     {ConditionKind::members_missing, "members_missing", Severity::warning, ConditionScope::overlay,
      "fewer members than `wait_for` asks for have been there since the start",
      "start the other hosts and check the seeds, or lower `wait_for`"},
@@ -213,8 +215,9 @@ constexpr ConditionRule kConditionRules[] = {
      "that the text names, and create the container again; `grapevine containers "
      "--dry-run` checks the labels"},
     {ConditionKind::container_engine_failing, "container_engine_failing", Severity::error,
-     ConditionScope::client, "`grapevine containers` cannot follow Docker or Podman",
-     "start the engine, or name its socket with `--engine`"},
+     ConditionScope::client,
+     "`grapevine containers` is not running, or cannot follow Docker or Podman",
+     "start both, or name the engine's socket with `--engine`"},
 };
 
 constexpr bool has_each_kind_in_order() {

@@ -11,6 +11,11 @@ namespace grapevine::control {
 /// A report that is not repeated ends after this time.
 inline constexpr Duration kReportLifetime = std::chrono::seconds(30);
 
+/// The check of the type ttl that `grapevine containers` renews for each of its instances. The
+/// program cannot report its own absence, so the daemon does after this time without a renewal.
+inline constexpr const char* kContainerLease = "grapevine containers";
+inline constexpr Duration kContainerSilenceMax = std::chrono::seconds(15);
+
 /// Renderers that have conditions at one daemon.
 /// At the limit: refused.
 inline constexpr std::size_t kReportersMax = 64;

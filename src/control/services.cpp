@@ -37,13 +37,17 @@ bool is_letter_or_digit(char letter) {
            (letter >= '0' && letter <= '9');
 }
 
-/// Not longer than `max`, and without control characters.
-Outcome<void> check_text(const std::string& field, const std::string& text, std::size_t max) {
+/// free: a client of Consul has written it for people, and it is escaped wherever it is shown.
+enum class TextKind : std::uint8_t { plain, free };
+
+/// Not longer than `max`, and without control characters unless it is free.
+Outcome<void> check_text(const std::string& field, const std::string& text, std::size_t max,
+                         TextKind kind = TextKind::plain) {
     if (text.size() > max) {
         return refuse(Refusal::Code::over_limit, fmt::format("has {} bytes", text.size()),
                       fmt::format("give at most {}", max), field);
     }
-    if (is_printable(text)) return {};
+    if (kind == TextKind::free ? !text.contains('\0') : is_printable(text)) return {};
     return refuse(Refusal::Code::invalid, "has a control character", "leave it out", field);
 }
 
@@ -230,7 +234,7 @@ Outcome<void> complete_type(ServiceCheck& check, const ServiceSpec& spec, const 
 
 Outcome<void> check_by_consul(const ServiceCheck& check, const ConsulCheck& given,
                               const std::string& at) {
-    GV_TRY_VOID(check_text(at + ".Name", given.title, kCheckNameBytesMax));
+    GV_TRY_VOID(check_text(at + ".Name", given.title, kCheckNameBytesMax, TextKind::free));
     GV_TRY_VOID(check_text(at + ".TLSServerName", given.server_name, kCheckNameBytesMax));
     // These two may have several lines.
     for (const auto& [name, size] :
@@ -425,10 +429,11 @@ Outcome<ServiceSpec> completed_as_stored(ServiceSpec spec) {
     GV_TRY_VOID(check_range("weight", spec.weight, 1, kWeightMax));
     GV_TRY_VOID(check_range("needs", spec.needs, 0, kServiceNeedsMax));
     GV_TRY_VOID(check_count("tags", spec.tags.size(), kServiceTagsMax));
+    const TextKind kind = spec.consul ? TextKind::free : TextKind::plain;
     for (const std::string& tag : spec.tags) {
         if (tag.empty())
             return refuse(Refusal::Code::invalid, "a tag is empty", "leave it out", "tags");
-        GV_TRY_VOID(check_text("tags", tag, kServiceTagBytesMax));
+        GV_TRY_VOID(check_text("tags", tag, kServiceTagBytesMax, kind));
     }
     std::ranges::sort(spec.tags);
     const auto repeated = std::ranges::unique(spec.tags);
@@ -436,7 +441,7 @@ Outcome<ServiceSpec> completed_as_stored(ServiceSpec spec) {
     GV_TRY_VOID(check_count("metadata", spec.metadata.size(), kServiceTagsMax));
     for (const auto& [key, value] : spec.metadata) {
         GV_TRY_VOID(check_text("metadata", key, kServiceTextBytesMax));
-        GV_TRY_VOID(check_text("metadata." + key, value, kServiceValueBytesMax));
+        GV_TRY_VOID(check_text("metadata." + key, value, kServiceValueBytesMax, kind));
     }
     GV_TRY_VOID(check_count("checks", spec.checks.size(), kServiceChecksMax));
     for (std::size_t index = 0; index < spec.checks.size(); ++index) {

@@ -212,7 +212,8 @@ struct Registrar {
     Applicant applicant{};
     std::vector<std::string> names{};  ///< Patterns of the services that it may change; none: all.
     std::string
-        address{};  ///< The IP address that the request came from, if no proxy passed it on.
+        address{};         ///< The IP address that the request came from, if no proxy passed it on.
+    bool repeats = false;  ///< It registers again whatever the daemon has lost.
 };
 
 /// What a caller does to an instance that is registered.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -195,6 +196,7 @@ struct ServiceTally {
     std::uint64_t warning = 0;  ///< Of the available ones.
     std::uint64_t overdue = 0;  ///< Starting or drained for longer than a deploy takes.
     bool is_wanted = false;     ///< Somebody reads it, or its last instance went unasked.
+    bool has_reserve = false;   ///< Readers use instances whose daemon is silent.
     friend bool operator==(const ServiceTally&, const ServiceTally&) = default;
 
     [[nodiscard]] std::uint64_t broken() const { return failing + crashed + flapping + lost; }
@@ -222,6 +224,10 @@ struct StatusView {
     std::vector<FailoverView> failovers{};
     std::vector<ServiceTally> services{};  ///< By name.
     friend bool operator==(const StatusView&, const StatusView&) = default;
+
+    [[nodiscard]] bool is_isolated() const {
+        return std::ranges::count(problems, ProblemKind::isolated, &ProblemView::kind) > 0;
+    }
 };
 
 struct InstanceDiagnosis {

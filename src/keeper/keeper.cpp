@@ -88,15 +88,14 @@ void Keeper::take_news(std::vector<control::LogItem>& items, bool is_whole) {
     }
     // Most news are events, and they must not pay for the services.
     if (is_whole && std::ranges::all_of(items, is_event)) return;
-    std::erase_if(items, [&](const control::LogItem& item) {
-        return registry_.follower().note(now, item.what);
-    });
+    registry_.follower().take_news(now, items);
     if (!is_whole) registry_.follower().read_again();
     advance();
 }
 
-void Keeper::set_files(const std::vector<control::ServiceSpec>& specs) {
-    for (const auto& [id, refusal] : registry_.set_files(moment(), specs))
+void Keeper::set_files(const std::vector<control::ServiceSpec>& specs,
+                       service::Registry::Files files) {
+    for (const auto& [id, refusal] : registry_.set_files(moment(), specs, files))
         driver_.log(control::Severity::error, "services",
                     fmt::format("'{}' is not registered: {}", id, describe(refusal)));
     advance();
@@ -185,6 +184,7 @@ void Keeper::put(control::ServiceSpec spec, const control::Registrar& by, Reply<
     const auto storing = [&]() -> Outcome<StoreNumber> {
         service::Registration wanted{.spec = GV_TRY(control::completed(std::move(spec)))};
         wanted.by = by.applicant;
+        wanted.is_repeated = by.repeats;
         GV_TRY_VOID(check_rights(registry_.local(), wanted.spec, by, driver_.check_scope()));
         if (by.process) {
             wanted.process =

@@ -50,7 +50,7 @@ public:
     /// Takes the entries of services out of `items`, which are news of the overlay. `is_whole`:
     /// none were lost after them.
     void take_news(std::vector<control::LogItem>& items, bool is_whole);
-    void set_files(const std::vector<control::ServiceSpec>& specs);
+    void set_files(const std::vector<control::ServiceSpec>& specs, service::Registry::Files files);
     /// Once a second, and when the overlay starts, fails or gets other settings.
     void tick(const Surroundings& surroundings);
     void take_paths(const std::vector<service::PathVerdict>& verdicts);

@@ -146,11 +146,13 @@ void Keeper::watch(const LocalServices::Watch& watch) {
     auto opened = driver_.watch_process(
         process, [ended, pid = process.pid] { ended(fmt::format("process {} has ended", pid)); });
     if (opened) return (void)watches_.emplace(watch.id, *std::move(opened));
-    // A successor may have started while the daemon was away. It gets the time to connect.
     const service::Registration* const known = registry_.local().find(watch.id);
-    const bool has_successor = watch.is_holder && known != nullptr && known->spec.port != 0 &&
-                               driver_.is_listening(address_of(known->spec), known->spec.port);
-    if (!has_successor) ended(opened.error().message);
+    if (!watch.is_inherited || known == nullptr) return ended(opened.error().message);
+    const control::ServiceSpec& spec = known->spec;
+    const bool is_open = spec.port != 0 && driver_.is_listening(address_of(spec), spec.port);
+    registry_.local().process_missing(
+        moment(), watch.id, is_open ? LocalServices::Port::open : LocalServices::Port::closed);
+    advance();
 }
 
 std::string Keeper::address_of(const control::ServiceSpec& spec) const {

@@ -1,5 +1,6 @@
 #include "overlay/services.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 #include <fmt/core.h>
 #include <utility>
@@ -27,6 +28,32 @@ std::string distance_text(std::int64_t ahead_ms) {
                        ahead_ms > 0 ? "ahead of" : "behind");
 }
 
+/// Requests fail while other hosts do not know of a removal, a failure or a drain. The note of a
+/// new instance only says that it starts.
+bool is_urgent(const service::EntryWrites& entries) {
+    return std::ranges::any_of(entries, [&](const auto& entry) {
+        const service::EntryName& name = entry.first;
+        if (!entry.second) return name.kind == service::EntryKind::instance;
+        const service::EntryName instance{name.host, service::EntryKind::instance, name.id};
+        return name.is_trouble() && std::ranges::none_of(entries, [&](const auto& other) {
+                   return other.first == instance;
+               });
+    });
+}
+
+/// Leaves the last host to the next page, so that its manifest arrives with all its instances.
+void end_between_hosts(service::EntryPage& page) {
+    if (page.next.empty() || page.entries.empty()) return;
+    const auto last = service::parse_key(page.entries.back().key);
+    if (!last) return;
+    const auto first = std::ranges::lower_bound(
+        page.entries, service::key_of({last->host, service::EntryKind::statuses}), {},
+        &control::StateEntryView::key);
+    if (first == page.entries.begin()) return;
+    page.entries.erase(first, page.entries.end());
+    page.next = page.entries.back().key;
+}
+
 Outcome<void> write_entries(protocol::SharedMap& map, protocol::Moment moment,
                             const Overlay& overlay, const service::EntryWrites& entries) {
     const auto erase = [&](bool are_troubles) -> Outcome<void> {
@@ -52,7 +79,9 @@ Outcome<void> write_entries(protocol::SharedMap& map, protocol::Moment moment,
     }
     GV_TRY_VOID(map.put_all(moment, values));
     // After the statuses, so that no reader sees a status whose explanation is gone.
-    return erase(/*are_troubles=*/true);
+    GV_TRY_VOID(erase(/*are_troubles=*/true));
+    if (is_urgent(entries)) map.send_batch();
+    return {};
 }
 
 }  // namespace
@@ -77,9 +106,13 @@ service::EntryPage read_services(const Overlay& overlay, Instant now, const Endp
     // An empty map does not store that it was in sync.
     page.is_complete = map.has_caught_up() || map.floor().view().synced != Stamp() ||
                        (overlay.seeds().has_cache() && map.cells().count() == 0);
-    page.may_be_first = may_be_first(now, overlay, bound);
+    // This visits every member, and only the last page is asked for it.
+    if (page.next.empty()) page.may_be_first = may_be_first(now, overlay, bound);
+    page.is_newcomer =
+        !overlay.seeds().has_cache() && overlay.node().membership().member_count() > 1;
     for (protocol::StateEntry& entry : listed.entries)
         page.entries.push_back(service_entry(std::move(entry), moment));
+    end_between_hosts(page);
     return page;
 }
 
@@ -149,7 +182,7 @@ std::optional<std::vector<service::PathVerdict>> path_verdicts(const Overlay& ov
     if (std::exchange(version, watch.version()) == watch.version()) return std::nullopt;
     std::vector<service::PathVerdict> verdicts;
     for (const protocol::PathWatch::Verdict& each : watch.verdicts())
-        verdicts.push_back({each.member, each.is_silent, each.round_trip});
+        verdicts.push_back({each.member, each.is_silent, each.round_trip, each.is_stale});
     return verdicts;
 }
 

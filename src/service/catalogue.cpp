@@ -89,6 +89,7 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
         std::exchange(host.statuses, held ? *std::move(statuses) : PublishedStatuses());
     std::ranges::sort(host.statuses.exceptions);
     std::ranges::sort(host.statuses.checks);
+    if (before.is_restarting && held && !host.statuses.is_restarting) host.has_restarted = true;
     if (before.has_notes != host.statuses.has_notes) lists_.drop_rows(host);
     for (auto& [id, instance] : host.instances) {
         if (instance.is_consul &&
@@ -247,7 +248,7 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
     const bool is_here = control::is_present(member.status);
     if (is_here != host.is_present() || !host.status) {
         host.is_seen_going = host.is_present();
-        host.is_refused = host.is_off = false;
+        host.is_refused = host.is_off = host.has_restarted = false;
         host.since = now;
     }
     // A list of the members can show a death before its report says how it was found.
@@ -325,6 +326,42 @@ void Catalogue::set_has_reserve(MemberId id, bool has_reserve) {
 
 // -- What follows from the facts --
 
+namespace {
+
+/// When many daemons restart together, the last ones wait for processors or for their turn. So a
+/// grace that has not ended goes on while many hosts arrive. Readers still probe the ports.
+Instant prolonged_grace(Instant now, const HostTable& table, const HostRecord& host) {
+    // Single restarts stay below this rate, and 100 daemons on two busy cores stay above it.
+    constexpr std::size_t kArrivals = 12;
+    constexpr Duration kWindow = std::chrono::seconds(20);
+    constexpr Duration kProlongationMax = std::chrono::seconds(60);
+    const Instant end = host.grace_until();
+    if (now < end || !host.face.is_up || end != host.since + HostRecord::kRestartGrace) return end;
+    std::vector<Instant> arrivals;
+    for (const auto& [id, other] : table.records()) {
+        if (other.is_present()) arrivals.push_back(other.since);
+    }
+    if (arrivals.size() < kArrivals) return end;
+    std::ranges::sort(arrivals, std::ranges::greater());
+    return std::min(arrivals[kArrivals - 1] + kWindow, end + kProlongationMax);
+}
+
+/// A daemon that has lost its state returns as another member, at which the programs register
+/// again. No drain would reach the instances of the old one, so they stay only for that long.
+Instant end_of_grace(Instant now, const HostTable& table, const HostRecord& host,
+                     const HostDescription& old) {
+    constexpr Duration kHandOver = std::chrono::seconds(3);
+    Instant end = prolonged_grace(now, table, host);
+    for (const MemberId id : table.names().namesakes(old.name)) {
+        const HostRecord& other = table.records().at(id);
+        if (other.is_present() && other.face.description.addresses == old.addresses)
+            end = std::min(end, other.since + kHandOver);
+    }
+    return end;
+}
+
+}  // namespace
+
 void Catalogue::derive(Instant now, HostRecords::iterator found,
                        const HostDescription* description) {
     const MemberId id = found->first;
@@ -348,9 +385,10 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
         face.description = decode_host(host.described->content).value();
     const bool is_there = host.status && control::is_present(*host.status);
     if (is_there) face.status = control::MemberStatus::alive;
+    const Instant grace_until = is_there ? now : end_of_grace(now, table_, host, face.description);
     // Without a description there is no address to send requests to.
     const bool is_in_grace =
-        !is_there && !is_retired && now < host.grace_until() && !face.description.addresses.empty();
+        !is_retired && now < grace_until && !face.description.addresses.empty();
     face.is_up = is_there || is_in_grace;
     const bool is_changed = face != host.face;
     if (is_changed) show(id, host, std::move(face));
@@ -358,10 +396,16 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
         derive(now, found, instance_id, instance, is_changed);
 
     timers_.erase({host.due, id});
-    host.due = is_in_grace                      ? host.grace_until()
+    host.due = is_in_grace                      ? grace_until
                : host.status && !host.is_member ? host.since + kRememberedMax
                                                 : kNever;
     if (host.due != kNever) timers_.emplace(host.due, id);
+    if (is_there && is_changed) {
+        for (const MemberId each : table_.names().namesakes(host.face.description.name)) {
+            const auto other = table_.records().find(each);
+            if (other->second.face.is_up && !other->second.is_present()) derive(now, other);
+        }
+    }
     // Until the start is over, the entries of a remembered host may not have been read.
     const bool has_entries = !host.instances.empty() || host.reported || host.described ||
                              !host.notes.empty() || host.retirement;

@@ -189,6 +189,21 @@ TEST_F(CatalogueTest, an_announced_restart_keeps_them_for_thirty_seconds) {
     EXPECT_FALSE(all("web").front().is_unwatched);
 }
 
+TEST_F(CatalogueTest, a_daemon_that_returns_as_another_member_shortens_its_grace) {
+    serve(kOther);
+    say(kOther, {{1, Status::passing}}, true);
+    member(kOther, control::MemberStatus::left);
+    catalogue.take_member(now, {MemberId(9), "host-2", control::MemberStatus::alive});
+    pass(5s);
+    control::MemberView successor{MemberId(10), "host-2", control::MemberStatus::alive};
+    successor.addresses = {Endpoint::v4(10, 0, 0, 2, 9471)};
+    catalogue.take_member(now, successor);
+    pass(2999ms);
+    EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
+    pass(1ms);
+    EXPECT_EQ(available("web"), Texts());
+}
+
 TEST_F(CatalogueTest, a_restart_counts_also_if_its_announcement_arrives_after_the_farewell) {
     serve(kOther);
     member(kOther, control::MemberStatus::left);
@@ -197,6 +212,28 @@ TEST_F(CatalogueTest, a_restart_counts_also_if_its_announcement_arrives_after_th
     pass(28'999ms);
     EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
     pass(1ms);
+    EXPECT_EQ(available("web"), Texts());
+}
+
+TEST_F(CatalogueTest, a_farewell_keeps_them_until_the_host_says_that_it_is_for_good) {
+    serve(kOther);
+    PublishedStatuses statuses{.next_number = 2, .exceptions = {}, .has_notes = true};
+    take(kOther, "", encode(statuses).value());
+    member(kOther, control::MemberStatus::left);
+    EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
+    statuses.has_left = true;
+    take(kOther, "", encode(statuses).value());
+    EXPECT_EQ(available("web"), Texts());
+}
+
+TEST_F(CatalogueTest, the_end_of_a_restart_keeps_them_if_it_arrives_before_the_member) {
+    serve(kOther);
+    say(kOther, {{1, Status::passing}}, true);
+    member(kOther, control::MemberStatus::dead);
+    say(kOther, {{1, Status::passing}});
+    EXPECT_EQ(available("web"), Texts{"host-2/web-1"});
+    member(kOther, control::MemberStatus::alive);
+    member(kOther, control::MemberStatus::dead);
     EXPECT_EQ(available("web"), Texts());
 }
 
@@ -372,6 +409,31 @@ TEST_F(CatalogueTest, a_host_is_listed_during_a_restart_that_it_announced_late) 
     pass(HostRecord::kRestartGrace);
     EXPECT_FALSE(catalogue.host(kOther).value().is_listed());
     EXPECT_GT(catalogue.indexes().hosts, restarting);
+}
+
+TEST_F(CatalogueTest, the_grace_of_a_restart_goes_on_while_many_hosts_arrive) {
+    std::uint64_t next_id = 10;
+    const auto listed_for = [&](int arrivals, Duration first) {
+        serve(kOther);
+        pass(1min);
+        say(kOther, {{1, Status::passing}}, true);
+        member(kOther, control::MemberStatus::left);
+        const Instant left = now;
+        for (; !available("web").empty(); pass(1s)) {
+            if (now >= left + first && arrivals-- > 0)
+                member(MemberId(next_id++), control::MemberStatus::alive);
+        }
+        return now - left;
+    };
+    EXPECT_EQ(listed_for(11, 15s), 30s);
+    EXPECT_EQ(listed_for(12, 15s), 35s);
+    EXPECT_EQ(listed_for(200, 15s), 90s);
+
+    EXPECT_EQ(listed_for(0, 0s), 30s);
+    for (int count = 0; count < 12; ++count)
+        member(MemberId(next_id++), control::MemberStatus::alive);
+    say(kOther, {{1, Status::passing}}, true);
+    EXPECT_TRUE(available("web").empty()) << "a grace that has ended does not begin again";
 }
 
 TEST_F(CatalogueTest, statuses_that_a_load_finds_before_their_instance_stay) {

@@ -21,6 +21,20 @@ auto opening_of(MemberId host, std::string place, std::string value) {
     };
 }
 
+/// Nothing for news that is no entry of services.
+std::optional<EntryChange> change_in(const control::LogItem::What& news) {
+    const auto* const state = std::get_if<control::LogItem::State>(&news);
+    if (state == nullptr || !state->key.starts_with(kPrefix)) return std::nullopt;
+    return EntryChange{state->key, state->entry ? &*state->entry : nullptr};
+}
+
+/// A reading takes microseconds for each instance and host, and should use little of a processor.
+Duration pause_between_readings(const Catalogue& catalogue) {
+    const std::size_t count = catalogue.size() + 2 * catalogue.host_table().records().size();
+    return std::clamp<Duration>(std::chrono::milliseconds(count), Follower::kRereadPause,
+                                Settling::kWaitMax);
+}
+
 }  // namespace
 
 void Follower::start(Instant now, bool has_seeds) {
@@ -48,18 +62,29 @@ void Follower::stop(Refusal reason) {
 
 // -- What the overlay reports --
 
-bool Follower::note(Instant now, const control::LogItem::What& news) {
-    using Item = control::LogItem;
-    const auto* const state = std::get_if<Item::State>(&news);
-    const bool is_ours = state != nullptr && state->key.starts_with(kPrefix);
+void Follower::take_news(Instant now, std::vector<control::LogItem>& items) {
     // The reading that follows a start finds whatever is reported before it.
-    if (!is_running_) return is_ours;
+    if (is_running_) {
+        std::vector<EntryChange> changes;
+        for (const control::LogItem& item : items) {
+            if (const auto change = change_in(item.what)) changes.push_back(*change);
+        }
+        const ProvenEntries proven =
+            proven_by_manifests(overlay_, catalogue_.host_table(), changes);
+        for (const control::LogItem& item : items) note(now, item.what, proven);
+    }
+    std::erase_if(items, [](const auto& item) { return change_in(item.what).has_value(); });
+}
+
+void Follower::note(Instant now, const control::LogItem::What& news, const ProvenEntries& proven) {
+    using Item = control::LogItem;
     std::visit(
         Overloaded{
             [&](const Item::State& changed) {
-                if (!is_ours) return;
+                const auto change = change_in(news);
+                if (!change) return;
                 if (reading_) reading_->changed_keys.insert(changed.key);
-                take_entry(now, changed.key, changed.entry ? &*changed.entry : nullptr);
+                take_entry(now, *change, proven);
             },
             [&](const Item::StateReload&) { read_again(); },
             [&](const Item::Member& changed) { take_member(now, changed.member, changed.kind); },
@@ -75,11 +100,10 @@ bool Follower::note(Instant now, const control::LogItem::What& news) {
             [](const auto& /*nothing about services*/) {},
         },
         news);
-    return is_ours;
 }
 
-void Follower::take_entry(Instant now, const std::string& key,
-                          const control::StateEntryView* entry) {
+void Follower::take_entry(Instant now, const EntryChange& change, const ProvenEntries& proven) {
+    const auto& [key, entry] = change;
     auto name = parse_key(key);
     if (!name) return;
     Catalogue::Entry taken{.name = *std::move(name)};
@@ -89,6 +113,8 @@ void Follower::take_entry(Instant now, const std::string& key,
         if (catalogue_.confirm(taken.name, taken.digest)) return;
         if (taken.name.kind == EntryKind::host) {
             taken.open = opening_of(taken.name.host, signed_place(overlay_, key), entry->value);
+        } else if (proven.contains(entry)) {
+            taken.content = crypto::unverified_content(value);
         } else if (taken.name.is_signed()) {
             taken.content =
                 crypto::open_signed(taken.name.host, signed_place(overlay_, key), value);
@@ -158,9 +184,12 @@ void Follower::take_page(Instant now, std::uint64_t number, const Outcome<EntryP
     Reading* const reading = reading_of(now, number, page.has_value());
     if (reading == nullptr) return;
     const std::uint64_t index = catalogue_.indexes().all;
+    std::vector<EntryChange> changes;
     for (const control::StateEntryView& entry : page->entries) {
-        if (!reading->changed_keys.contains(entry.key)) take_entry(now, entry.key, &entry);
+        if (!reading->changed_keys.contains(entry.key)) changes.push_back({entry.key, &entry});
     }
+    const ProvenEntries proven = proven_by_manifests(overlay_, catalogue_.host_table(), changes);
+    for (const EntryChange& change : changes) take_entry(now, change, proven);
     if (page->next.empty()) catalogue_.end_load(now);
     reading->has_repaired = reading->has_repaired || catalogue_.indexes().all != index;
     reading->is_audit = reading->is_audit && !page->is_reloading;
@@ -171,12 +200,16 @@ void Follower::take_page(Instant now, std::uint64_t number, const Outcome<EntryP
 void Follower::end_reading(Instant now, const EntryPage& last) {
     if (reading_ && reading_->is_audit && reading_->has_repaired) ++repairs_;
     reading_.reset();
-    next_reading_ = now + kAuditInterval;
+    // Otherwise the entries of hosts that have ended could pile up faster than audits remove them.
+    constexpr Duration kBacklogPause = std::chrono::seconds(5);
+    const bool has_backlog =
+        catalogue_.host_table().abandoned(now).size() == HostTable::kAbandonedMax;
+    next_reading_ = now + (has_backlog ? kBacklogPause : kAuditInterval);
     if (settling_) {
-        if (!is_loaded_) settling_->had_instances = catalogue_.size() > 0;
+        if (!is_loaded_) settling_->had_instances = catalogue_.size() > 0 && !last.is_newcomer;
         settling_->is_read = true;
         settling_->is_synced = last.is_synced && !last.is_reloading;
-        if (settling_->has_steady_view) next_reading_ = now + kRereadPause;
+        if (settling_->has_steady_view) next_reading_ = now + pause_between_readings(catalogue_);
     }
     is_complete_ = is_complete_ || (last.is_complete && !last.is_reloading);
     may_be_first_ = last.may_be_first;
@@ -188,16 +221,21 @@ void Follower::follow_completeness(Instant now) {
     const bool is_first = may_be_first_ && !expects_others_;
     // The first member stays complete when others join it.
     if (!has_seeds_ || (is_first && now >= started_at_ + Settling::kWaitMax)) is_complete_ = true;
-    if (!is_complete_ && !reading_) next_reading_ = std::min(next_reading_, now + kRereadPause);
+    if (!is_complete_ && !reading_)
+        next_reading_ = std::min(next_reading_, now + pause_between_readings(catalogue_));
     const bool was_partial = std::exchange(is_partial_, !is_complete_ && !is_first);
     if (was_partial != is_partial_) outbox_.push(Turned{});
 }
 
 void Follower::advance(Instant now) {
     catalogue_.advance(now);
-    if (settling_) {
-        settling_->has_unknown_hosts = catalogue_.host_table().has_unknown_hosts();
-        settling_->lacks_entries = catalogue_.host_table().has_undescribed_members();
+    // Both questions visit every host, so they are asked only when their answer counts.
+    if (settling_ && settling_->is_read) {
+        const HostTable& table = catalogue_.host_table();
+        if (settling_->had_instances || !has_seeds_)
+            settling_->has_unknown_hosts = table.has_unknown_hosts();
+        if (settling_->is_synced && !settling_->had_instances)
+            settling_->lacks_entries = table.has_undescribed_members();
     }
     follow_completeness(now);
     // A request should wait for a view that is about to be complete, and not be refused.

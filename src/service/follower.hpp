@@ -12,6 +12,7 @@
 #include "base/outbox.hpp"
 #include "control/log.hpp"
 #include "service/catalogue.hpp"
+#include "service/manifest.hpp"
 #include "service/settling.hpp"
 
 namespace grapevine::service {
@@ -24,7 +25,7 @@ namespace grapevine::service {
 /// kAuditInterval. A reading replaces what the catalogue held, so no mistake lasts. An audit that
 /// finds a difference shows a bug, and is counted.
 ///
-/// Signatures are checked here, once for each value, and in small pages, so that ten thousand do
+/// Signatures are checked here, at most once a value, and in small pages, so that ten thousand do
 /// not hold up the API. A machine (protocol/machine.hpp), without randomness.
 class Follower {
 public:
@@ -65,8 +66,8 @@ public:
     void start(Instant now, bool has_seeds);
     /// The overlay does not run, for this reason.
     void stop(Refusal reason);
-    /// True: it is an entry of services, and of no use to others.
-    bool note(Instant now, const control::LogItem::What& news);
+    /// Removes the entries of services from `items`, because they are of no use to others.
+    void take_news(Instant now, std::vector<control::LogItem>& items);
     /// Its settings say that other members exist, so it is not the first one.
     void set_expects_others(bool expects) { expects_others_ = expects; }
     /// Some of what the overlay reported was lost.
@@ -105,7 +106,8 @@ private:
     void read(bool is_audit);
     /// Null if the answer belongs to an earlier reading. A refusal ends the reading.
     Reading* reading_of(Instant now, std::uint64_t number, bool is_answered);
-    void take_entry(Instant now, const std::string& key, const control::StateEntryView* entry);
+    void note(Instant now, const control::LogItem::What& news, const ProvenEntries& proven);
+    void take_entry(Instant now, const EntryChange& change, const ProvenEntries& proven);
     void take_member(Instant now, const control::MemberView& member, control::MemberEvent kind);
     void end_reading(Instant now, const EntryPage& last);
     void follow_completeness(Instant now);

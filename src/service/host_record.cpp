@@ -50,15 +50,22 @@ control::Fallback HostRecord::fallback_of(const InstanceRecord& instance, Status
     if (is_available(shown_as)) return none;
     const bool only_fails = std::ranges::count(statuses.failing, instance.number) > 0;
     if (face.is_up) return only_fails ? failing_checks : none;
+    // A farewell alone may be that of a restart; SecondOpinions limits that doubt.
+    const bool is_gone = statuses.has_left || (face.is_retired && is_retired_by_person);
     const bool may_serve = (only_fails || is_available(statuses.status_of(instance.number))) &&
-                           !is_gone_for_good() && !face.description.addresses.empty();
+                           !is_gone && !face.description.addresses.empty();
     return may_serve ? silent_daemon : none;
 }
 
 Instant HostRecord::grace_until() const {
     if (is_off) return Instant::min();
     if (is_seen_going) {
-        if (statuses.is_restarting) return since + kRestartGrace;
+        // A farewell can overtake the entry that explains it. Releases without notes write none
+        // when they leave for good.
+        const bool may_restart =
+            has_restarted || (status == control::MemberStatus::left && statuses.has_notes);
+        if (statuses.is_restarting || (may_restart && !statuses.has_left))
+            return since + kRestartGrace;
         return is_refused ? since + kRefusedGrace : Instant::min();
     }
     const bool is_announced = statuses.is_restarting && !GV_MUTANT(grace_for_witnesses);

@@ -59,6 +59,8 @@ struct HostFace {
 
 /// All that is known of one host.
 struct HostRecord {
+    /// The news that a member has left can arrive before the entry that says that it restarts.
+    static constexpr Duration kAnnouncementDelay = std::chrono::seconds(2);
     static constexpr Duration kRefusedGrace = std::chrono::seconds(5);
     static constexpr Duration kRestartGrace = std::chrono::seconds(30);
 
@@ -90,6 +92,8 @@ struct HostRecord {
     Instant silent_since = kNever;
     bool is_seen_going = false;
     bool is_refused = false;
+    /// Its statuses say that its restart is over, but the member has not returned here yet.
+    bool has_restarted = false;
     control::HostStatus forgotten_as{};  ///< How it had gone, if the members have forgotten it.
     Instant forgotten_at{};
     std::optional<HeldEntry> retirement;

@@ -199,7 +199,7 @@ bool HostTable::has_undescribed_members() const {
     return std::ranges::any_of(hosts_, [&](const auto& entry) {
         const HostRecord& host = entry.second;
         return entry.first != self_ && host.status == control::MemberStatus::alive &&
-               !host.described && !host.reported;
+               !host.reported && (!host.described || !host.instances.empty());
     });
 }
 

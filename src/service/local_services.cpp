@@ -64,13 +64,15 @@ LocalServices::LocalServices(Instant now, ServiceStore store, const StoredServic
         if (!numbers.insert(registration.number).second) registration.number = next_number_++;
         add(now, std::move(registration), instance.checks);
         instances_.at(id).is_stopping = instance.is_stopping;
-        // Its connection has ended with the last daemon, so only its process can show its end.
-        const Registration& added = *instance.registration;
-        if (added.is_program() && added.process && !is_watched(added))
-            outbox_.push(Watch{id, added.process, /*is_holder=*/true});
     }
     // To learn the stored statuses is no change.
-    while (health_.poll()) {
+    while (health_.poll() || outbox_.pop()) {
+    }
+    // Connections have ended with the last daemon, so only the process can show the end of any
+    // program.
+    for (const auto& [id, instance] : instances_) {
+        if (is_living_program(id))
+            outbox_.push(Watch{id, instance.registration.process, /*is_inherited=*/true});
     }
 }
 
@@ -95,6 +97,7 @@ void LocalServices::add(Instant now, Registration registration,
     instance.published = encode(publication_of(spec, instance.registration.number)).value();
     instance.is_stopping = false;
     instance.report_stored_at.clear();
+    instance.awaits_successor_until = kNever;
     health_.add(now, id, spec.checks, memories);
     if (!instance.holders.empty()) health_.connected(now, id);
     outbox_.push(Watch{
@@ -220,7 +223,7 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
     }
     if (held != nullptr) undo.replaced = former_of(id);
     if (held != nullptr && is_living_program(id) && held->process &&
-        held->process != wanted.process) {
+        held->process != wanted.process && instances_.at(id).awaits_successor_until == kNever) {
         std::vector<Process>& earlier = instances_.at(id).earlier;
         std::erase(earlier, *held->process);
         if (earlier.size() == kServiceProcessesMax) earlier.erase(earlier.begin());
@@ -551,6 +554,18 @@ void LocalServices::process_ended(Moment moment, const std::string& id, std::str
     finish(moment);
 }
 
+void LocalServices::process_missing(Moment moment, const std::string& id, Port port) {
+    const auto found = instances_.find(id);
+    if (found == instances_.end()) return;
+    Instance& instance = found->second;
+    instance.awaits_successor_until = kNever;
+    if (port == Port::closed)
+        return process_ended(moment, id, "its process has ended while the daemon was away");
+    // A check of the type connection has a deadline of its own.
+    if (is_watched(instance.registration))
+        instance.awaits_successor_until = moment.now + kSuccessorTime;
+}
+
 void LocalServices::run_checks(Moment moment, const std::string& id) {
     health_.run_now(moment.now, id);
     advance(moment);
@@ -577,6 +592,11 @@ void LocalServices::freeze(Moment moment) {
 
 void LocalServices::advance(Moment moment) {
     if (is_frozen_) return;
+    std::vector<std::string> unclaimed;
+    for (const auto& [id, instance] : instances_) {
+        if (moment.now >= instance.awaits_successor_until) unclaimed.push_back(id);
+    }
+    for (const std::string& id : unclaimed) process_missing(moment, id, Port::closed);
     health_.advance(moment.now);
     for (auto& [id, instance] : instances_) {
         for (auto& [number, holder] : instance.holders) {
@@ -592,6 +612,7 @@ Instant LocalServices::deadline() const {
     if (is_frozen_) return kNever;
     Instant earliest = std::min(health_.deadline(), retry_at_);
     for (const auto& [id, instance] : instances_) {
+        earliest = std::min(earliest, instance.awaits_successor_until);
         for (const auto& [number, holder] : instance.holders)
             earliest = std::min(earliest, holder.ask_to_end_at);
     }

@@ -49,15 +49,17 @@ struct ProgramIds {
 /// published. No instance has a better status than the worst of these checks.
 ///
 /// Instances of files and of the API are stored alike. A write that fails is repeated until the
-/// disk takes it. But a registration of the API is taken back if its write fails, unless it has a
-/// check of type connection: a session goes on without the disk, and registers again after a
-/// restart. Rights are not checked here. A machine (protocol/machine.hpp).
+/// disk takes it. But a registration of the API is taken back if its write fails, unless its
+/// registrant repeats it after a restart, as a session does. Such a one goes on without the disk.
+/// Rights are not checked here. A machine (protocol/machine.hpp).
 class LocalServices {
 public:
     using HolderId = std::uint64_t;
     /// Names a `Store`.
     using StoreNumber = std::uint64_t;
     static constexpr Duration kStoreRetry = std::chrono::seconds(1);
+    /// Programs register within a second after the daemon has started.
+    static constexpr Duration kSuccessorTime = std::chrono::seconds(3);
 
     /// Write this, and pass the result to `stored`.
     struct Store {
@@ -68,7 +70,7 @@ public:
     struct Watch {
         std::string id;
         std::optional<Process> process;
-        bool is_holder = false;  ///< It held a connection to the last daemon.
+        bool is_inherited = false;  ///< It ran when the last daemon ended.
     };
     struct Tell {
         HolderId holder = 0;
@@ -113,6 +115,10 @@ public:
     /// Nothing: the host could not run it.
     void ran(Moment moment, const Health::Run& run, std::optional<Health::Result> result);
     void process_ended(Moment moment, const std::string& id, std::string output);
+    /// Its process ended while no daemon ran. If its port is open, a successor has started
+    /// meanwhile, and the instance stays as it is for the time that this one needs to register.
+    enum class Port : std::uint8_t { closed, open };
+    void process_missing(Moment moment, const std::string& id, Port port);
     void run_checks(Moment moment, const std::string& id);
     void stored(Moment moment, StoreNumber number, bool is_written);
     /// The daemon ends. Stores the last reports, and ignores evidence from now on: connections end
@@ -170,6 +176,7 @@ private:
         std::map<std::string, Instant> report_stored_at{};  ///< By check.
         /// Registered it before the present process, and may outlive it. The newest is last.
         std::vector<Process> earlier{};
+        Instant awaits_successor_until = kNever;
     };
 
     /// An instance as it was before a registration replaced or removed it.

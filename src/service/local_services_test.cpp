@@ -621,5 +621,20 @@ TEST_F(LocalServicesTest, a_holder_whose_process_has_ended_is_not_listed_after_a
     EXPECT_EQ(status(), Status::passing) << "its child has connected";
 }
 
+TEST_F(LocalServicesTest, an_open_port_keeps_a_missing_program_listed_until_its_successor_is_due) {
+    Registration wanted = registration("web", {"process"});
+    for (const std::int64_t pid : {1, 2}) {
+        wanted.process.emplace().pid = pid;
+        ASSERT_TRUE(local->put(moment, wanted));
+        pass(1h);
+        restart();
+        local->process_missing(moment, "web", LocalServices::Port::open);
+        pass(LocalServices::kSuccessorTime - 1ms);
+        EXPECT_EQ(status(), Status::passing);
+    }
+    pass(1ms);
+    EXPECT_EQ(status(), Status::critical);
+}
+
 }  // namespace
 }  // namespace grapevine::service::local_services_test

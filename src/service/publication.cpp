@@ -139,6 +139,19 @@ void fields(auto& coder, Of<HostDescription> auto& host) {
     });
 }
 
+struct DescriptionEntry {
+    HostDescription host;
+    std::optional<crypto::Digest> manifest;
+};
+
+void fields(auto& coder, Of<DescriptionEntry> auto& entry) {
+    fields(coder, entry.host);
+    if (!coder.has_rest(entry.manifest.has_value())) return;
+    crypto::Digest manifest = entry.manifest.value_or(crypto::Digest());
+    coder.fixed("host.manifest", manifest);
+    coder.store(entry.manifest, manifest);
+}
+
 void PublishedStatuses::add(std::uint32_t number, Status status) {
     next_number = std::max(next_number, number + 1);
     if (status == Status::passing) return;
@@ -211,8 +224,8 @@ Result<Bytes> encode(const PublishedStatuses& statuses) {
     return try_encode_fields(statuses, kEntryContentBytes);
 }
 
-Result<Bytes> encode(const HostDescription& host) {
-    return try_encode_fields(host, kEntryContentBytes);
+Result<Bytes> encode(const HostDescription& host, const std::optional<crypto::Digest>& manifest) {
+    return try_encode_fields(DescriptionEntry{host, manifest}, kEntryContentBytes);
 }
 
 Result<PublishedInstance> decode_instance(ByteView bytes) {
@@ -232,6 +245,11 @@ Result<PublishedStatuses> decode_statuses(ByteView bytes) {
 
 Result<HostDescription> decode_host(ByteView bytes) {
     return decode_beginning<HostDescription>(bytes);
+}
+
+std::optional<crypto::Digest> manifest_in(ByteView description) {
+    const auto entry = decode_beginning<DescriptionEntry>(description);
+    return entry ? entry->manifest : std::nullopt;
 }
 
 std::string key_of(const EntryName& name) {

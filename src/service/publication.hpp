@@ -16,6 +16,7 @@
 #include "base/service_keys.hpp"
 #include "control/services.hpp"
 #include "control/state.hpp"
+#include "crypto/hash.hpp"
 
 // What a host publishes of its services, as entries of the shared map that only the daemons write:
 //
@@ -24,7 +25,7 @@
 //     .grapevine/s/MEMBER        the statuses of all its instances, and which services are read
 //                                there: one small entry
 //     .grapevine/s/MEMBER.       its name, addresses and labels, signed: for members that do not
-//                                know it, because it went before they started
+//                                know it, because it went before they started. See manifest.hpp
 //
 // So a change of a status costs some hundred bytes, however large the description of an instance
 // is. The outputs of checks stay on their host; notes.hpp has the entries that say why an instance
@@ -103,11 +104,13 @@ using AnsweredAddresses = std::map<MemberId, std::vector<Endpoint>>;
 /// These refuse a field above its limit, and more than kEntryContentBytes in all.
 [[nodiscard]] Result<Bytes> encode(const PublishedInstance& instance);
 [[nodiscard]] Result<Bytes> encode(const PublishedStatuses& statuses);
-[[nodiscard]] Result<Bytes> encode(const HostDescription& host);
+[[nodiscard]] Result<Bytes> encode(const HostDescription& host,
+                                   const std::optional<crypto::Digest>& manifest = {});
 /// Fields that later releases add at the end are ignored.
 Result<PublishedInstance> decode_instance(ByteView bytes);
 Result<PublishedStatuses> decode_statuses(ByteView bytes);
 Result<HostDescription> decode_host(ByteView bytes);
+[[nodiscard]] std::optional<crypto::Digest> manifest_in(ByteView description);
 
 /// In the order in which a host writes them.
 enum class EntryKind : std::uint8_t {
@@ -140,7 +143,7 @@ using EntryWrites = std::vector<std::pair<EntryName, std::optional<Bytes>>>;
 /// A part of all entries of services, by key.
 struct EntryPage {
     /// Some milliseconds of signatures.
-    static constexpr std::size_t kEntriesMax = 32;
+    static constexpr std::size_t kEntriesMax = 64;
 
     std::vector<control::StateEntryView> entries;
     std::string next;  ///< Ask for what is after this key; empty: that was all.
@@ -152,6 +155,8 @@ struct EntryPage {
     bool is_complete = false;
     /// The overlay has no seeds, or this host is one of them and no other member has answered.
     bool may_be_first = true;
+    /// It has met other members for the first time, so entries can be theirs and not of its disk.
+    bool is_newcomer = false;
 };
 
 [[nodiscard]] std::string key_of(const EntryName& name);

@@ -6,8 +6,31 @@
 #include <utility>
 
 #include "control/check_secrets.hpp"
+#include "control/reported_conditions.hpp"
+#include "service/manifest.hpp"
 
 namespace grapevine::service {
+namespace {
+
+bool has_unfollowed_container(const LocalServices& local, Instant now) {
+    // The clock starts with the daemon, and nobody could renew a lease before that.
+    if (now < Instant(control::kContainerSilenceMax)) return false;
+    return std::ranges::any_of(local.list(now), [&](const control::OwnService& own) {
+        const auto& checks = own.spec.checks;
+        const auto lease =
+            std::ranges::find(checks, control::kContainerLease, &control::ServiceCheck::name);
+        if (lease == checks.end()) return false;
+        const Instant expires_at = local.health()
+                                       .memories_of(own.spec.id)
+                                       .at(static_cast<std::size_t>(lease - checks.begin()))
+                                       .expires_at;
+        return expires_at == kNever || now >= expires_at -
+                                                  std::chrono::milliseconds(lease->ttl_ms) +
+                                                  control::kContainerSilenceMax;
+    });
+}
+
+}  // namespace
 
 Registry::Registry(Moment moment, std::string overlay, const ServiceStore& store,
                    const StoredServices& stored, std::uint64_t seed)
@@ -18,7 +41,11 @@ Registry::Registry(Moment moment, std::string overlay, const ServiceStore& store
       local_(moment.now, store, stored, seed),
       time_(moment),
       notes_(local_, time_, seed + 1),
-      catalogue_(moment.wall, stored.hosts) {}
+      catalogue_(moment.wall, stored.hosts) {
+    for (const auto& [id, instance] : stored.instances) {
+        if (instance.registration && instance.registration->is_file) unclaimed_.insert(id);
+    }
+}
 
 void Registry::start(Instant now, MemberId self, bool has_seeds) {
     self_ = self;
@@ -46,11 +73,14 @@ void Registry::announce_leave(Moment moment) {
 }
 
 std::vector<std::pair<std::string, Refusal>> Registry::set_files(
-    Moment moment, const std::vector<control::ServiceSpec>& specs) {
+    Moment moment, const std::vector<control::ServiceSpec>& specs, Files files) {
     std::vector<std::pair<std::string, Refusal>> refused;
     std::set<std::string> ids;
     for (const control::ServiceSpec& spec : specs)
         ids.insert(spec.id.empty() ? spec.name : spec.id);
+    std::erase_if(unclaimed_,
+                  [&](const std::string& id) { return files == Files::all || ids.contains(id); });
+    ids.insert(unclaimed_.begin(), unclaimed_.end());
     local_.keep_files(moment, ids);
     for (const control::ServiceSpec& spec : specs) {
         const auto put = [&]() -> Outcome<LocalServices::StoreNumber> {
@@ -118,7 +148,7 @@ void Registry::feed_publisher() {
     const bool is_missed = local_.size() > 0 || (has_services_ && reads_ && !reads_->empty());
     // The description also says that this host is expected, to those that start after its death.
     if (is_missed || ((has_joined || has_services_) && !has_left_ && !is_restarting_))
-        encoded[{self_, EntryKind::host}] = encode(*description);
+        encoded[{self_, EntryKind::host}] = encode(*description, manifest_of(wanted));
     notes_.add_entries(self_, encoded);
     if (has_services_) {
         PublishedStatuses statuses = local_.statuses();
@@ -197,6 +227,13 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
                          {overlay_},
                          "other hosts see an earlier state of this host: " + describe(*unencoded_),
                          "shorten or remove what is named here"});
+    }
+    if (has_unfollowed_container(local_, now)) {
+        found.push_back(
+            {control::ConditionKind::container_engine_failing,
+             {overlay_},
+             "'grapevine containers' is not running, so the lists do not follow the containers",
+             "run 'systemctl start grapevine-containers', or deregister its instances"});
     }
     for (const auto& [name, policy] : selector_.unmatched()) {
         found.push_back({control::ConditionKind::policy_unmatched,

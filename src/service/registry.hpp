@@ -58,9 +58,12 @@ public:
     void announce_restart(Moment moment, std::vector<std::uint32_t> listening = {});
     /// This host leaves the overlay now, on purpose.
     void announce_leave(Moment moment);
-    /// The services that files define; others of files are removed. Returns those that are refused.
+    /// partial: a file is bad, and what it defined before this daemon started is not known.
+    enum class Files : std::uint8_t { all, partial };
+    /// The services that files define. Others of files are removed, unless they can be those of a
+    /// bad file. Returns those that are refused.
     std::vector<std::pair<std::string, Refusal>> set_files(
-        Moment moment, const std::vector<control::ServiceSpec>& specs);
+        Moment moment, const std::vector<control::ServiceSpec>& specs, Files files = Files::all);
     /// The marks of the services that have readers on this host; see ReaderBook. Until the first
     /// call, those of the last run stay.
     void set_reads(std::vector<std::uint32_t> marks) { reads_ = std::move(marks); }
@@ -117,7 +120,8 @@ private:
     ServiceStore store_;
     std::vector<std::string> damaged_;
     std::vector<std::string> surplus_;
-    std::optional<Error> unencoded_;  ///< Why an entry of this host cannot be published.
+    std::set<std::string> unclaimed_;  ///< Stored ids of files that no file has defined since.
+    std::optional<Error> unencoded_;   ///< Why an entry of this host cannot be published.
     LocalServices local_;
     OverlayTime time_;
     NoteWriter notes_;

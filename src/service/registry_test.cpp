@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
+#include "control/reported_conditions.hpp"
 #include "crypto/signed_bytes.hpp"
 
 namespace grapevine::service::registry_test {
@@ -49,6 +50,10 @@ struct RegistryTest : testing::Test {
         registry->start(moment.now, self.member(), /*has_seeds=*/false);
         drain();
     }
+    void note(const control::LogItem::What& news) {
+        std::vector<control::LogItem> items{{0, moment.wall, news}};
+        registry->follower().take_news(moment.now, items);
+    }
     void write(const crypto::Identity& signer, const EntryName& name,
                const std::optional<Bytes>& content) {
         control::LogItem::State news{key_of(name), std::nullopt};
@@ -63,7 +68,7 @@ struct RegistryTest : testing::Test {
             entry.value = as_text(value);
             news.entry = entry;
         }
-        registry->follower().note(moment.now, news);
+        note(news);
     }
     void perform(const Registry::Action& action) {
         Follower& follower = registry->follower();
@@ -212,15 +217,29 @@ TEST_F(RegistryTest, a_description_that_its_host_has_not_signed_is_never_used) {
     const crypto::Identity other = identity_of(2);
     for (const crypto::Identity* signer : {&std::as_const(self), &other}) {
         control::LogItem::Member news{control::MemberEvent::updated, member_of(other)};
-        registry->follower().note(moment.now, news);
+        note(news);
         write(other, {other.member(), EntryKind::statuses}, encode(PublishedStatuses()).value());
         write(*signer, {other.member(), EntryKind::host},
               encode(HostDescription{"described"}).value());
         news.kind = control::MemberEvent::forgotten;
-        registry->follower().note(moment.now, news);
+        note(news);
         EXPECT_EQ(registry->catalogue().host_table().description_of(other.member())->name,
                   signer == &other ? "described" : "member");
     }
+}
+
+TEST_F(RegistryTest, a_lease_of_a_container_that_is_not_renewed_is_a_condition) {
+    control::ServiceSpec spec{.name = "web"};
+    spec.checks.push_back(
+        {.type = control::CheckType::ttl, .name = control::kContainerLease, .ttl_ms = 86'400'000});
+    ASSERT_TRUE(registry->local().put(moment, {.spec = control::completed(spec).value()}));
+    moment.now += std::chrono::minutes(1);
+    ASSERT_TRUE(registry->local().report(moment, "web", {.check = {}, .status = Status::passing}));
+    std::vector<control::Condition> found;
+    registry->add_conditions(moment.now + control::kContainerSilenceMax - Duration(1), found);
+    EXPECT_TRUE(found.empty());
+    registry->add_conditions(moment.now + control::kContainerSilenceMax, found);
+    EXPECT_EQ(found.at(0).kind, control::ConditionKind::container_engine_failing);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "control/choice/wishes.hpp"
@@ -34,6 +35,11 @@ public:
     void set_reserve_time(Duration time) { reserve_time_ = time; }
     /// True if this host has begun or ceased to count as isolated.
     bool follow_isolation(Instant now);
+    /// No daemon answers our pings. That is known seconds before the others count as dead, and all
+    /// instances are asked meanwhile. True if it has changed.
+    bool set_cut_off(bool is_cut_off) {
+        return std::exchange(is_cut_off_, is_cut_off) != is_cut_off;
+    }
     /// `paths`: whether each watched host is silent for this one.
     [[nodiscard]] Verdicts judge(Instant now, const control::ServiceList& list,
                                  const std::map<MemberId, bool>& paths);
@@ -65,6 +71,7 @@ private:
     Duration reserve_time_ = Catalogue::kRememberedMax;
     Instant isolated_until_ = Instant::min();
     bool is_isolated_ = false;
+    bool is_cut_off_ = false;
     std::set<std::vector<Endpoint>> living_addresses_;
     std::uint64_t addresses_index_ = 0;  ///< Of the hosts, when that was made.
 };

@@ -126,6 +126,15 @@ TEST_F(SecondOpinionsTest, an_instance_fails_open_behind_a_silent_daemon_too) {
     EXPECT_EQ(used(5s), "3");
 }
 
+TEST_F(SecondOpinionsTest, the_last_instance_stays_while_a_farewell_may_be_that_of_a_restart) {
+    add({2, 3});
+    report(3, {.has_left = true});
+    become({2, 3}, left);
+    EXPECT_EQ(used(0s), "2");
+    EXPECT_EQ(used(1900ms), "2");
+    EXPECT_EQ(used(1200ms), "");
+}
+
 TEST_F(SecondOpinionsTest, a_preferred_primary_stays_until_its_port_has_answered) {
     add({2}, {{std::string(control::kWhenSilentKey), "prefer"}});
     add({3});

@@ -61,6 +61,7 @@ bool is_unmatched(const control::Outlook& outlook, const control::ServiceRows& r
 void Selector::start() {
     watched_.clear();
     is_silent_.clear();
+    opinions_.set_cut_off(false);
     are_all_old_ = are_hosts_old_ = true;
 }
 
@@ -75,6 +76,8 @@ void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdic
     std::map<MemberId, bool> is_silent;
     std::map<std::string, std::vector<Duration>> round_trips;
     for (const PathVerdict& verdict : verdicts) {
+        // It has never answered, so nothing is known of it.
+        if (verdict.is_stale && !verdict.is_silent && !is_silent_.contains(verdict.host)) continue;
         is_silent[verdict.host] = verdict.is_silent;
         const HostDescription* const host = catalogue_.host_table().description_of(verdict.host);
         if (host == nullptr || !verdict.round_trip || zone_label_.empty()) continue;
@@ -84,6 +87,8 @@ void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdic
     if (const HostDescription* const own = catalogue_.own_description())
         round_trips.erase(std::string(control::zone_of(own->labels, zone_label_)));
     if (zone_order_.take(now, std::move(round_trips))) are_all_old_ = true;
+    if (opinions_.set_cut_off(std::ranges::any_of(verdicts, &PathVerdict::is_stale)))
+        are_all_old_ = true;
     if (std::exchange(is_silent_, is_silent) != is_silent) are_all_old_ = true;
 }
 

@@ -23,6 +23,7 @@ struct PathVerdict {
     MemberId host;
     bool is_silent = false;
     std::optional<Duration> round_trip{};
+    bool is_stale = false;
 };
 
 /// Keeps the control::Outlook of each service that is read on this host, and has the paths to the

@@ -299,8 +299,9 @@ bool Registration::is_program() const {
 }
 
 bool Registration::needs_disk() const {
-    return !is_file && std::ranges::count(spec.checks, control::CheckType::connection,
-                                          &control::ServiceCheck::type) == 0;
+    return !is_file && !is_repeated &&
+           std::ranges::count(spec.checks, control::CheckType::connection,
+                              &control::ServiceCheck::type) == 0;
 }
 
 void ServiceStore::save(Moment moment, const std::string& id, const StoredInstance& instance,

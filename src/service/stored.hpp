@@ -68,6 +68,7 @@ struct Registration {
     bool has_old_row = false;
     std::optional<Process> process{};
     control::Applicant by{};
+    bool is_repeated = false;  ///< See control::Registrar::repeats. It is not stored.
     friend bool operator==(const Registration&, const Registration&) = default;
 
     /// A process or a connection keeps it alive.

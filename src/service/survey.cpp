@@ -53,8 +53,6 @@ bool Survey::is_present(MemberId id) const {
 }
 
 Instant Survey::counts_until(MemberId id) const {
-    // The news that a member has left can arrive before the entry that says that it restarts.
-    constexpr Duration kAnnouncementDelay = std::chrono::seconds(2);
     // After that, the others would have told us of a living member.
     constexpr Duration kDiscoveryTime = std::chrono::seconds(5);
     const HostTable& table = catalogue_.host_table();
@@ -67,7 +65,7 @@ Instant Survey::counts_until(MemberId id) const {
     if (host.face.is_retired || host.statuses.has_left || !host.statuses.reads ||
         (host.status && table.dismissed().contains(id)))
         return Instant::min();
-    if (host.is_gone_for_good()) return host.since + kAnnouncementDelay;
+    if (host.is_gone_for_good()) return host.since + HostRecord::kAnnouncementDelay;
     const bool is_dated = host.is_seen_going || (host.status && !host.is_member);
     if (!is_dated && host.statuses.is_restarting && host.reported)
         return host.reported->written + Catalogue::kReaderLife;

@@ -247,26 +247,34 @@ void KeeperDriver::take(const overlay::Overlay::Action& action) {
         news.member.is_refused = change.is_refused;
         if (change.kind == protocol::MemberChange::Kind::forgotten)
             news.kind = control::MemberEvent::forgotten;
-        post_news(std::move(news));
+        post_news({std::move(news)});
     }
     if (const auto* const changed = std::get_if<Overlay::StateChanged>(&action)) {
+        std::vector<LogItem::What> news;
+        news.reserve(changed->keys.size());
         for (const std::string& key : changed->keys)
-            post_news(overlay::service_news(world_.overlay(host_), now, key));
+            news.emplace_back(overlay::service_news(world_.overlay(host_), now, key));
+        post_news(std::move(news));
     } else if (std::holds_alternative<Overlay::StateReloaded>(action)) {
-        post_news(LogItem::StateReload{});
+        post_news({LogItem::StateReload{}});
     } else if (const auto* const view = std::get_if<Overlay::ViewSettled>(&action)) {
-        post_news(LogItem::View{view->size, {}});
+        post_news({LogItem::View{view->size, {}}});
     }
 }
 
-void KeeperDriver::post_news(LogItem::What news) {
+void KeeperDriver::post_news(std::vector<LogItem::What> news) {
+    const bool is_whole = news_to_lose_ == 0;
     std::vector<LogItem> items;
-    if (news_to_lose_ > 0) {
-        --news_to_lose_;
-    } else {
-        items.push_back({0, world_.wall(host_), std::move(news)});
+    for (LogItem::What& each : news) {
+        if (news_to_lose_ > 0) {
+            --news_to_lose_;
+        } else {
+            items.push_back({0, world_.wall(host_), std::move(each)});
+        }
     }
-    post([this, items = std::move(items)]() mutable { keeper_.take_news(items, !items.empty()); });
+    post([this, items = std::move(items), is_whole]() mutable {
+        keeper_.take_news(items, is_whole);
+    });
 }
 
 void KeeperDriver::tell_paths() {

@@ -117,7 +117,7 @@ private:
     /// The same through the queue, in order.
     void post(Task task);
     void run_next();
-    void post_news(control::LogItem::What news);
+    void post_news(std::vector<control::LogItem::What> news);
     /// Runs `question` on the overlay, and later passes its outcome on.
     template <typename T>
     void ask(std::function<Outcome<T>(overlay::Overlay&, Instant)> question, Reply<T> done);

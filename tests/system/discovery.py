@@ -58,7 +58,10 @@ class Case(unittest.TestCase):
         # With the most patient profile, a loaded machine causes no false deaths.
         daemon = Agent("--name", name, "--bind", bind, "--profile", "wan", *overlay, *arguments)
         self.addCleanup(daemon.__exit__)
-        return daemon.start(PATIENCE)
+        daemon.start(PATIENCE)
+        if beside:  # Until it has joined, it refuses lookups.
+            self.becomes(lambda: daemon.ask_overlay("GET", "/services").status, 200)
+        return daemon
 
     def ok(self, daemon, *arguments, **more):
         code, out, err = daemon.run(*arguments, **more)

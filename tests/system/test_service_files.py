@@ -180,6 +180,21 @@ class ServiceFiles(HostTest):
         self.reload(OK)
         self.assertEqual(self.ports(), {"db": 4})
 
+    def test_a_bad_file_keeps_its_definition_over_a_restart(self):
+        for name in ("web", "db"):
+            self.write(f"{name}.toml", service(name))
+        self.start()
+        self.write("web.toml", service("web", "prot = 2"))
+        self.agent.stop()
+        self.start()
+        self.assertEqual(self.ports(), {"web": 1, "db": 1})
+        (self.files / "db.toml").unlink()
+        self.reload(FAILED)
+        self.assertEqual(self.ports(), {"web": 1})
+        (self.files / "web.toml").unlink()
+        self.reload(OK)
+        self.assertEqual(self.ports(), {})
+
     def test_services_beyond_the_bytes_of_a_host_are_named(self):
         for index in range(150):
             self.write(f"{index:03}.toml", service(f"s{index}", metadata(16)))

@@ -87,6 +87,16 @@ interval = "0s"
                     "--url", daemon.url, "--token-file", daemon.state / "token", env=environment())
         return lambda: target.exists() and target.read_text().split()[1:]
 
+    def test_readers_of_whole_lists_lose_a_program_that_ends_while_its_daemon_restarts(self):
+        one, two = self.group(2)
+        self.serve(one)
+        server = self.serve(two)
+        self.becomes(lambda: dns(one), ["192.0.2.1", "192.0.2.2"])
+        two.stop()
+        server.kill()
+        self.becomes(lambda: dns(one), ["192.0.2.1"])
+        self.assertEqual(healthy(one), ["192.0.2.1"])
+
     def test_a_reader_without_gossip_keeps_the_instances_that_work(self):
         one, two, proxy = self.group(3, SLOW_DEATHS)
         server, both = self.serve(one), ["192.0.2.1", "192.0.2.2"]

@@ -498,6 +498,7 @@ control::OverlayView Pump::view() const {
     view.counters.emplace_back("members_left_behind",
                                overlay_->node().events().left_behind(loop_.now()) +
                                    overlay_->node().channels().left_behind(loop_.now()));
+    view.counters.emplace_back("gossip_slowdown", overlay_->node().slowdown());
     view.counters.emplace_back("datagrams_held", writes_->held());
     view.counters.emplace_back("datagrams_held_dropped_total", writes_->dropped());
     const PublishQueue& publishes = parts_->events.publishes();

@@ -132,7 +132,11 @@ void Writes::write_map_when_due() {
     // While the disk fails, each write tries whether it works again.
     if (is_map_due_ || !wanting_.empty() || failure_ || changes_.by_key.size() >= kMapCellsEnough)
         return write_map();
-    if (!map_timer_.is_armed()) map_timer_.arm(loop_.now() + kMapPause);
+    if (map_timer_.is_armed()) return;
+    const Instant now = loop_.now();
+    map_planned_at_ =
+        std::clamp(map_planned_at_ + kMapInterval, now + kMapPause, now + kMapInterval);
+    map_timer_.arm(map_planned_at_);
 }
 
 void Writes::write_map() {

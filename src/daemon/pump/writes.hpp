@@ -38,6 +38,8 @@ public:
     static constexpr Duration kPatience = std::chrono::seconds(3);
     /// Longer than a change takes to reach the readers of all members.
     static constexpr Duration kMapPause = std::chrono::milliseconds(200);
+    /// While other members keep writing. A transaction costs more than many cells in it.
+    static constexpr Duration kMapInterval = std::chrono::seconds(1);
     /// So many changed cells are written without that pause, which keeps transactions short.
     static constexpr std::size_t kMapCellsEnough = 256;
 
@@ -129,7 +131,8 @@ private:
     std::vector<std::weak_ptr<Wanted>> waiting_;  ///< Answers.
     storage::BucketChanges changes_;              ///< Of the shared map.
     Wanting wanting_;                             ///< Requests that wait for these changes.
-    bool is_map_due_ = false;                     ///< They wait only for `writing_`.
+    Instant map_planned_at_ = Instant::min();
+    bool is_map_due_ = false;  ///< They wait only for `writing_`.
     std::shared_ptr<storage::BucketChanges> writing_;
     runtime::Timer patience_;
     runtime::Timer map_timer_;  ///< Ends kMapPause, or the pause after a failure.

@@ -57,8 +57,9 @@ std::vector<ServiceInstance> instances_on(const protocol::Node& node, MemberId i
         status = shown.host_status;
     }
     const bool is_present = status && control::is_present(*status);
-    const bool may_have_grace =
-        host.statuses.is_restarting || status == control::MemberStatus::dead;
+    const bool may_have_grace = host.statuses.is_restarting ||
+                                status == control::MemberStatus::dead ||
+                                (status == control::MemberStatus::left && !host.statuses.has_left);
     const bool is_in_grace = !is_present && may_have_grace && shown.is_unwatched;
     const service::HostDescription& described = host.description;
     const bool is_described = !described.addresses.empty();

@@ -228,7 +228,7 @@ void ServiceWorld::read_files(HostIndex host) {
         for (const Process& process : instances[id].processes) machine.holds.erase(process.owner);
         instances[id] = {.port = port, .is_file = true};
     }
-    machine.daemon->services().set_files(specs);
+    machine.daemon->services().set_files(specs, service::Registry::Files::all);
 }
 
 void ServiceWorld::report(HostIndex host, const std::string& id, service::Status status) {

@@ -1,5 +1,6 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
+#include <utility>
 
 #include "sim/year/episodes.hpp"
 #include "sim/year/judge.hpp"
@@ -66,10 +67,12 @@ std::map<std::string, std::uint64_t> costs_after(std::uint64_t seed, int hosts) 
 }
 
 TEST(EphemeralHosts, two_days_after_many_the_costs_are_those_of_a_fresh_group) {
-    grapevine::testing::for_each_seed(1, [](std::uint64_t seed) {
+    // The large number takes many minutes, so only the first seed of a soak has it.
+    constexpr int kUsual = 120;
+    int hosts = grapevine::testing::is_soak() ? 2000 : kUsual;
+    grapevine::testing::for_each_seed(1, [&](std::uint64_t seed) {
         const auto fresh = costs_after(seed, 0);
-        for (const auto& [name, cost] :
-             costs_after(seed, grapevine::testing::is_soak() ? 2000 : 120)) {
+        for (const auto& [name, cost] : costs_after(seed, std::exchange(hosts, kUsual))) {
             fmt::print("{}: {}, fresh {}\n", name, cost, fresh.at(name));
             EXPECT_TRUE((Growth{name, cost, fresh.at(name)}.is_level())) << name;
         }

@@ -37,6 +37,22 @@ TEST(Judge, has_nothing_against_a_confirmed_drain_or_a_page_that_is_needed) {
     });
 }
 
+TEST(Judge, a_host_that_loses_its_link_turns_to_its_own_instance_within_the_allowance) {
+    for_each_seed(10, [](std::uint64_t seed) {
+        Fleet fleet(seed);
+        while (fleet.size() < 13) fleet.grow();
+        std::size_t chosen = 0;
+        const auto look = [&] { chosen = fleet.host(1).daemon->choose("web").size(); };
+        // With the other seeds, the first lookup comes after the fault.
+        if (seed % 2 == 0) fleet.on_step = look;
+        fleet.run(10s);
+        fleet.on_step = look;
+        fleet.unplug(1);
+        fleet.run(kFaultAllowance - Fleet::kStep);
+        EXPECT_EQ(chosen, 1U);
+    });
+}
+
 TEST(Judge, counts_a_page_for_which_nobody_was_needed) {
     for_each_seed(3, [](std::uint64_t seed) {
         EXPECT_EQ(scores_of(seed, Need::nobody, crash_and_wait).of(Score::needless), 1U);

@@ -154,7 +154,7 @@ Outcome<control::Decided<control::KeysView>> AdminRequests::rotate_keys(
         return refuse(Refusal::Code::over_limit,
                       fmt::format("{} members to go on without, more than {}",
                                   wanted.without.size(), kRotationWithoutMax),
-                      "remove dead members that will not return: grapevine forget", "without");
+                      "remove dead members that will not return: grapevine retire", "without");
     }
     for (const std::string& member : wanted.without) {
         order.without.push_back(GV_TRY(find_awaited(member)));
