@@ -102,6 +102,8 @@ public:
 
 private:
     void look() override {
+        // Another host has reported them.
+        if (!undelivered_.is_null() && done_anywhere() != last_done_) undelivered_ = nullptr;
         if (steady_at_ && context_.moment.has_come(*steady_at_)) {
             steady_at_.reset();
             pace_.look_at(context_.moment.now);
@@ -148,6 +150,7 @@ private:
             json::array& list = (*found)[read.name].get_array();
             list = with_unfinished(list, items_at(handled_, read.name), context_.view,
                                    steady_at_ ? Contact::fresh : Contact::steady);
+            add_undelivered(list, items_at(undelivered_, read.name), items_at(handled_, read.name));
         }
         present_ = *std::move(found);
         fingerprint_ = fingerprint_of(spec_.reads, present_);
@@ -166,7 +169,10 @@ private:
 
     void finish(const Outcome<std::string>& result) override {
         waits_since_ = kNever;
-        if (!result) return;
+        if (!result) {
+            if (std::ranges::any_of(spec_.reads, &Selection::is_due_only)) undelivered_ = present_;
+            return;
+        }
         announce_done(fingerprint_);
         if (const auto action = last_line(*result); spec_.is_announced && !action.empty()) {
             context_.reports.announce(fmt::format("render.handler.{}", spec_.name),
@@ -180,6 +186,8 @@ private:
         is_start_owed_ = false;
         pace_.note_done();
         causes_.forget_taken();
+        // They may be over by now.
+        if (!std::exchange(undelivered_, nullptr).is_null()) pace_.look_at(context_.moment.now);
         if (handled_ == present_) return;
         handled_ = present_;
         save(json::object{{"lists", handled_}});
@@ -187,6 +195,7 @@ private:
 
     json::value handled_;  ///< Null before the first start.
     json::value present_;
+    json::value undelivered_;  ///< The lists of a failed run that had due problems, or null.
     std::string fingerprint_;  ///< Of `present_`.
     Causes causes_;
     std::string cause_;  ///< Of `present_`.

@@ -112,8 +112,7 @@ void Clerk::wish_for_hosts(const Overview& overview, bool has_company, Wishes& w
 
 service::EntryWrites Clerk::follow(const Overview& overview, const control::StatusView& view,
                                    const Reads& reads) {
-    const bool is_isolated = std::ranges::count(view.problems, control::ProblemKind::isolated,
-                                                &control::ProblemView::kind) > 0;
+    const bool is_isolated = view.is_isolated();
     Wishes wishes;
     wish_for_hosts(overview, view.members > 1 && !is_isolated, wishes);
     for (const auto& [name, evidence] : collect(overview, view)) {

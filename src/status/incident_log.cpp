@@ -30,7 +30,7 @@ IncidentLog::IncidentLog(History& history) : history_(history) {
 void IncidentLog::follow_outages(std::int64_t now_ms, const control::StatusView& view,
                                  std::vector<control::HistoryEntry>& entries) {
     for (const control::ServiceTally& tally : view.services) {
-        if (tally.verdict == control::ServiceVerdict::down)
+        if (tally.verdict == control::ServiceVerdict::down && !tally.has_reserve)
             outages_.try_emplace(tally.name, Outage{now_ms});
     }
     for (auto each = outages_.begin(); each != outages_.end();) {
@@ -46,7 +46,7 @@ void IncidentLog::follow_outages(std::int64_t now_ms, const control::StatusView&
         const auto tally =
             std::ranges::lower_bound(view.services, name, {}, &control::ServiceTally::name);
         const bool is_known = tally != view.services.end() && tally->name == name;
-        const bool serves = is_known && tally->available > 0;
+        const bool serves = is_known && (tally->available > 0 || tally->has_reserve);
         if (is_known && !serves &&
             (tally->verdict == control::ServiceVerdict::down || tally->starting > 0)) {
             ++each;
@@ -67,8 +67,7 @@ std::vector<control::HistoryEntry> IncidentLog::follow(std::int64_t now_ms,
                                                        const control::StatusView& view) {
     std::vector<control::HistoryEntry> entries;
     // An isolated host does not know which services work.
-    if (std::ranges::count(view.problems, control::ProblemKind::isolated,
-                           &control::ProblemView::kind) > 0) {
+    if (view.is_isolated()) {
         std::erase_if(outages_, [](const auto& each) { return !each.second.is_recorded; });
     } else {
         follow_outages(now_ms, view, entries);

@@ -242,8 +242,7 @@ void Incidents::follow(std::int64_t now_ms, control::StatusView& view) {
     Services services;
     for (const control::ServiceTally& tally : view.services) services.emplace(tally.name, &tally);
     // An isolated host does not know that anything is over.
-    const bool is_isolated = std::ranges::count(view.problems, control::ProblemKind::isolated,
-                                                &control::ProblemView::kind) > 0;
+    const bool is_isolated = view.is_isolated();
     assign(std::exchange(view.problems, {}));
     for (Incident& incident : incidents_) {
         if (incident.present) {

@@ -65,6 +65,11 @@ auto find_host(auto& hosts, MemberId id) {
 void forget(HostView& host, std::string_view reason) {
     host.presence = Presence::forgotten;
     host.is_dismissed = true;
+    // What was out on purpose is not lost with its host.
+    std::erase_if(host.instances, [](const InstanceView& each) {
+        using enum InstanceState;
+        return each.state == drained || each.state == stopping || each.state == stopped;
+    });
     for (InstanceView& instance : host.instances)
         set_gone(instance, InstanceState::stopped, reason, host.since_ms);
 }

@@ -248,6 +248,17 @@ std::string cause_on_host(const HostView& host, const InstanceView& instance) {
     return {};
 }
 
+/// Their loss is no problem of its own, but it explains a shortage.
+std::string ephemeral_losses(const std::string& service, const Overview& overview) {
+    Hosts gone;
+    for (const HostView& host : overview.hosts) {
+        if (host.is_ephemeral && !host.is_present() &&
+            std::ranges::count(host.instances, service, &InstanceView::service) > 0)
+            gone.push_back(&host);
+    }
+    return gone.empty() ? "" : "; it ran on ephemeral hosts that are gone: " + names_of(gone);
+}
+
 ProblemView shortage_of(const ServiceTally& tally, const Overview& overview) {
     const auto expected = overview.expected.find(tally.name);
     const bool is_lost = expected != overview.expected.end() && expected->second.lost_ms != 0;
@@ -264,7 +275,8 @@ ProblemView shortage_of(const ServiceTally& tally, const Overview& overview) {
             .kind = ProblemKind::service_short,
             .severity = Severity::error,
             .text = consequence_for(tally).text,
-            .reason = fmt::format("{}, and {}", demand, supply),
+            .reason =
+                fmt::format("{}, and {}{}", demand, supply, ephemeral_losses(tally.name, overview)),
             .cure = fmt::format(
                 "{}; {}", tally.drained > 0 ? "restore or start instances" : "start more instances",
                 tally.available > 0
@@ -278,14 +290,14 @@ void add_service_problems(const Overview& overview, const Tallies& tallies,
                           std::vector<ProblemView>& problems) {
     using enum InstanceState;
     constexpr std::array kWorstFirst = {crashed, flapping, failing, warning};
-    std::map<std::tuple<const InstanceState*, std::string, std::string>, std::vector<ProblemDetail>>
-        broken;
+    std::map<std::tuple<std::size_t, std::string, std::string>, std::vector<ProblemDetail>> broken;
     for (const HostView& host : overview.hosts) {
         for (const InstanceView& instance : host.instances) {
-            const auto* const state = std::ranges::find(kWorstFirst, instance.state);
-            if (state == kWorstFirst.end()) continue;
+            const auto rank = static_cast<std::size_t>(
+                std::ranges::find(kWorstFirst, instance.state) - kWorstFirst.begin());
+            if (rank == kWorstFirst.size()) continue;
             ProblemDetail& detail =
-                broken[{state, instance.service, cause_on_host(host, instance)}].emplace_back(
+                broken[{rank, instance.service, cause_on_host(host, instance)}].emplace_back(
                     detail_of(host, instance));
             if (detail.reason.empty()) detail.reason = "its host has not said why";
         }
@@ -302,8 +314,9 @@ void add_service_problems(const Overview& overview, const Tallies& tallies,
         if (lacks && tally.broken() == 0) add(shortage_of(tally, overview));
     }
     for (auto& [key, details] : broken) {
-        const auto& [state, name, cause_id] = key;
-        ProblemView problem = instance_problem(*state, tallies.at(name), std::move(details));
+        const auto& [rank, name, cause_id] = key;
+        ProblemView problem =
+            instance_problem(kWorstFirst.at(rank), tallies.at(name), std::move(details));
         const auto cause = cause_id.empty()
                                ? problems.end()
                                : std::ranges::find(problems, cause_id, &ProblemView::id);

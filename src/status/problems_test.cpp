@@ -6,6 +6,7 @@
 #include "base/random.hpp"
 #include "control/limits.hpp"
 #include "status/clerk.hpp"
+#include "status/incident_log.hpp"
 #include "status/incidents.hpp"
 #include "status/retirement.hpp"
 #include "support/seeds.hpp"
@@ -350,6 +351,38 @@ TEST_F(IncidentsTest, a_service_does_not_page_as_down_while_its_reserve_works) {
     host(9).bulletin.conditions.clear();
     pass(62);
     EXPECT_EQ(pages.back(), "+service_down member:h2");
+}
+
+TEST_F(IncidentsTest, the_history_has_no_outage_while_the_reserve_works) {
+    History history("demo", {});
+    IncidentLog log(history);
+    const auto entries = [&] {
+        (void)log.follow(now_ms, view());
+        return log.follow(now_ms += IncidentLog::kOutageMinMs, view()).size();
+    };
+    add(2, "db");
+    kill(2);
+    host(9).bulletin.conditions = {{control::ConditionKind::reserve_in_use, {}, "", ""}};
+    host(9).bulletin.conditions.front().subject = "db";
+    EXPECT_EQ(entries(), 0U);
+    host(9).bulletin.conditions.clear();
+    EXPECT_EQ(entries(), 1U);
+}
+
+TEST_F(IncidentsTest, of_a_replaced_host_only_the_services_that_served_are_missed) {
+    add(2, "db");
+    add(2, "standby", NoteKind::drained);
+    kill(2);
+    host(2).is_replaced = true;
+    pass(100);
+    EXPECT_EQ(pages, Texts{"+service_down short:db"});
+}
+
+TEST_F(IncidentsTest, a_shortage_names_the_ephemeral_hosts_that_are_gone) {
+    add(2, "web").needs = 1;
+    host(2).is_ephemeral = true;
+    set(2, Presence::left);
+    EXPECT_TRUE(view().problems.at(0).reason.ends_with("are gone: h2"));
 }
 
 TEST_F(IncidentsTest, a_reboot_is_no_page_and_a_rack_is_one_until_its_last_host_is_back) {

@@ -63,6 +63,13 @@ Tallies tally_services(const Overview& overview) {
         for (const InstanceView& instance : host.instances)
             count_instance(tallies[instance.service], host, instance, overview.now_ms);
     }
+    for (const HostView& host : overview.hosts) {
+        for (const control::Condition& each : host.bulletin.conditions) {
+            if (each.kind == control::ConditionKind::reserve_in_use && host.is_present() &&
+                tallies.contains(each.subject))
+                tallies.at(each.subject).has_reserve = true;
+        }
+    }
     for (auto& [name, tally] : tallies) {
         tally.name = name;
         judge_service(tally, overview.expected);

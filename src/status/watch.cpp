@@ -71,6 +71,9 @@ void Watch::date_shortages(Instant now, control::StatusView& view) const {
 const control::StatusView& Watch::view(Instant now) {
     if (!std::exchange(is_view_old_, false)) return view_;
     const Overview all = overview(now);
+    // A view takes some microseconds for each instance, and a large group changes every second.
+    rest_until_ = now + std::min<Duration>(std::chrono::seconds(registry_.catalogue().size() / 500),
+                                           kReviewPause / 2);
     control::StatusView next = find_problems(all);
     if (is_settled_ && !std::exchange(has_first_view_, true)) {
         date_shortages(now, next);
@@ -348,7 +351,7 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
         history_.expire(ms_of(now));
         chronicle_.sweep(ms_of(now));
     }
-    (void)view(now);
+    if (now >= rest_until_) (void)view(now);
 }
 
 }  // namespace grapevine::status

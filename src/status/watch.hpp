@@ -143,6 +143,7 @@ private:
     std::int64_t zero_ms_ = 0;  ///< The time of instant zero when `view_` was made.
     Instant settled_at_{};
     Instant review_at_{};
+    Instant rest_until_{};  ///< Before this, only a question renews the view.
     bool has_first_view_ = false;
     Outbox<Action> outbox_;
 };

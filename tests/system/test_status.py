@@ -118,6 +118,7 @@ def test_hosts_and_services_are_expected_through_a_power_cut_until_they_are_reti
         auto = overlay.add("auto", "--ephemeral")
         for host in (two, auto):
             host.register("web", 1, "--needs", 2)
+            host.get("/status")  # Otherwise it stores the number only at its next tick.
         becomes(lambda: two.ports("web"), [1, 1], "web is listed")
         warning = two.run("service", "drain", "web", "--wait", "0s")[2]
         check("1 of the 2 instances" in warning, "a drain names the shortage", warning)
@@ -138,7 +139,9 @@ def test_hosts_and_services_are_expected_through_a_power_cut_until_they_are_reti
         check("idle" in one.ok("retire", "--dry-run", "i*"), "a dry run names the host")
         all_list([one], "member:idle", "short:web")
         one.ok("retire", "i*", "auto")
-        one.ok("retire", "--service", "web")
+        one.ports("web")
+        code, _, warning = one.run("retire", "--service", "web")
+        check(code == 0 and "still has readers" in warning, "its readers are named", warning)
         all_list([one, two])
         idle.start()
         becomes(lambda: one.get("/status")["members"], 3, "a retired host can return")

@@ -2,6 +2,7 @@
 #include <ctime>
 #include <optional>
 
+#include "cli/commands/service.hpp"
 #include "cli/daemon_command.hpp"
 #include "cli/status/history_view.hpp"
 #include "cli/status/report.hpp"
@@ -61,6 +62,7 @@ struct RetireCommand : OverlayCommand {
                           {"dry_run", *is_dry_run}};
         if (*is_host != *is_service) body["kind"] = *is_host ? "host" : "service";
         const json::value answer = GV_TRY(remote.send("POST", "/retirements", body));
+        if (!*is_json) warn_of_readers(items_at(answer, "services"));
         return print(answer, [this](const json::value& done, const Paint&) {
             std::string text;
             for (const char* kind : {"hosts", "services"}) {
@@ -72,6 +74,22 @@ struct RetireCommand : OverlayCommand {
                 text += fmt::format("skipped: {}\n", safe_text(text_at(done, "skipped")));
             return text;
         });
+    }
+
+private:
+    /// Only a courtesy, so a daemon that cannot tell is no failure.
+    void warn_of_readers(const json::array& services) {
+        // Each question can wait for a silent host.
+        constexpr std::size_t kAskedMax = 10;
+        for (std::size_t index = 0; index < std::min(services.size(), kAskedMax); ++index) {
+            const std::string name(
+                services[index].is_string() ? services[index].get_string().c_str() : "");
+            const auto found = remote.get(service_path(name) + "/readers");
+            if (!found || items_at(*found, "readers").empty()) continue;
+            console.err << fmt::format(
+                "warning: '{0}' still has readers; see: grapevine service readers {0}\n",
+                safe_text(name));
+        }
     }
 };
 

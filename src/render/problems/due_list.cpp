@@ -1,5 +1,6 @@
 #include "render/problems/due_list.hpp"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -8,6 +9,13 @@
 #include "control/status.hpp"
 
 namespace grapevine::render {
+namespace {
+
+std::string id_of_row(const json::value& row) {
+    return string_at(row, "id");
+}
+
+}  // namespace
 
 bool is_critical_alert(const json::value& alert) {
     using enum control::AlertKind;
@@ -39,8 +47,27 @@ json::array with_unfinished(const json::array& due, const json::array& reported,
         if (is_in_doubt && value_at(row, "is_critical") == true) rows[id] = &row;
     }
     json::array list;
-    for (const auto& [id, row] : rows) list.push_back(*row);
+    for (const auto& [id, row] : rows) {
+        list.push_back(*row);
+        // People recognize the end of an incident by the text that they were sent.
+        const auto* const sent = std::ranges::find(reported, id, id_of_row);
+        if (sent != reported.end() &&
+            (truth_at(*sent, "is_critical") || !truth_at(*row, "is_critical")))
+            list.back().get_object()["text"] = value_at(*sent, "text");
+    }
     return list;
+}
+
+void add_undelivered(json::array& list, const json::array& failed, const json::array& reported) {
+    const std::size_t size_max = list.size() + kProblemsMax;
+    for (const json::value& row : failed) {
+        const std::string id = id_of_row(row);
+        const auto* const place = std::ranges::lower_bound(list, id, {}, id_of_row);
+        const bool is_listed = place != list.end() && id_of_row(*place) == id;
+        if (!is_listed && list.size() < size_max &&
+            std::ranges::count(reported, id, id_of_row) == 0)
+            list.insert(place, row);
+    }
 }
 
 }  // namespace grapevine::render

@@ -22,4 +22,8 @@ bool is_critical_alert(const json::value& alert);
 json::array with_unfinished(const json::array& due, const json::array& reported, const View& view,
                             Contact contact);
 
+/// Adds the rows of a `failed` run that nobody has been told of, so that an outage of the receiver
+/// loses no incident. At most kProblemsMax.
+void add_undelivered(json::array& list, const json::array& failed, const json::array& reported);
+
 }  // namespace grapevine::render

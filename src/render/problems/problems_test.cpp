@@ -131,6 +131,30 @@ TEST_F(DueProblems, are_reported_when_due_when_critical_and_when_over) {
     EXPECT_EQ(reported(), Texts{"removed x"});
 }
 
+TEST_F(DueProblems, one_that_ends_while_the_receiver_fails_is_reported_afterwards) {
+    add_host("b");
+    start();
+    run(1min);
+    bool works = false;
+    for (Host& each : hosts) each.succeeds = [&](const Command&) { return works; };
+    set_due("service_down");
+    run(2min);
+    problems.clear();
+    (void)reported();
+    works = true;
+    run(10min);
+    EXPECT_EQ(reported(), (Texts{"added x", "removed x"}));
+}
+
+TEST_F(DueProblems, the_end_has_the_text_that_was_sent) {
+    report_outage();
+    set_due("service_down", "other words");
+    run(1min);
+    problems.clear();
+    run(1min);
+    EXPECT_EQ(host.runs.at(0).input.at_pointer("/changes/0/old/text"), "it is broken");
+}
+
 TEST_F(DueProblems, a_new_daemon_gets_time_to_find_them_again) {
     report_outage();
     problems.clear();
@@ -170,6 +194,9 @@ TEST(DueList, keeps_a_limited_number_of_rows) {
     for (std::size_t index = 0; index <= kProblemsMax; ++index)
         reported.push_back(json::object{{"id", to_json(index)}});
     EXPECT_EQ(with_unfinished({}, reported, View(), Contact::fresh).size(), kProblemsMax);
+    json::array list;
+    add_undelivered(list, reported, {});
+    EXPECT_EQ(list.size(), kProblemsMax);
 }
 
 }  // namespace
