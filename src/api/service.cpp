@@ -43,6 +43,15 @@ Outcome<std::optional<std::uint64_t>> Call::query_number(std::string_view name) 
                              fmt::format("give {} to {}", parameter->min, parameter->max), name);
 }
 
+Outcome<bool> Call::query_truth(std::string_view key, bool otherwise) const {
+    const auto value = query_value(key);
+    if (!value) return otherwise;
+    if (*value == "1" || *value == "true") return true;
+    if (*value == "0" || *value == "false") return false;
+    return grapevine::refuse(Refusal::Code::invalid,
+                             fmt::format("\"{}\" is neither 1 nor 0", *value), "give 1 or 0", key);
+}
+
 std::vector<std::string> Call::query_values(std::string_view name) const {
     std::vector<std::string> values;
     for (const auto& [key, value] : query) {
@@ -112,7 +121,7 @@ Checked<void> Service::check_room_for_stream() const {
 }
 
 void Service::add_stream(Instant now, std::shared_ptr<Stream> stream) {
-    stream->heartbeat_at = now + kHeartbeatPeriod;
+    stream->heartbeat_at = now + stream->heartbeat_period();
     streams_.push_back(std::move(stream));
 }
 
@@ -145,7 +154,7 @@ void Service::advance(Instant now) {
     for (const auto& stream : streams_) {
         if (stream->heartbeat_at > now) continue;
         stream->advance();
-        stream->heartbeat_at = now + kHeartbeatPeriod;
+        stream->heartbeat_at = now + stream->heartbeat_period();
     }
     reap_streams();
 }

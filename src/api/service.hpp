@@ -38,6 +38,7 @@ struct Call {
     [[nodiscard]] std::optional<std::string> query_value(std::string_view name) const;
     /// Of a key of the route that is a whole number; refused out of its range.
     [[nodiscard]] Outcome<std::optional<std::uint64_t>> query_number(std::string_view name) const;
+    [[nodiscard]] Outcome<bool> query_truth(std::string_view key, bool otherwise) const;
     [[nodiscard]] std::vector<std::string> query_values(std::string_view name) const;
     /// Media type of the body, lower case; empty if none is stated.
     [[nodiscard]] std::string body_type() const;

@@ -51,7 +51,7 @@ std::size_t find_bad_escape(std::string_view text) {
     return index;
 }
 
-Outcome<void> parse_query(std::string_view text, Target& target) {
+Outcome<void> parse_query(std::string_view text, Letters in_values, Target& target) {
     while (!text.empty()) {
         const std::string_view pair = text.substr(0, text.find('&'));
         text.remove_prefix(std::min(text.size(), pair.size() + 1));
@@ -59,7 +59,7 @@ Outcome<void> parse_query(std::string_view text, Target& target) {
         const std::size_t equals = std::min(pair.find('='), pair.size());
         std::string key = GV_TRY(percent_decode(pair.substr(0, equals), Plus::is_space, "query"));
         const std::string_view raw = pair.substr(std::min(pair.size(), equals + 1));
-        std::string value = GV_TRY(percent_decode(raw, Plus::is_space, key));
+        std::string value = GV_TRY(percent_decode(raw, Plus::is_space, key, in_values));
         target.query.emplace_back(std::move(key), std::move(value));
     }
     return {};
@@ -106,7 +106,8 @@ bool has_control_character(std::string_view text) {
         text, [](char letter) { return (letter >= 0 && letter < 0x20) || letter == 0x7f; });
 }
 
-Outcome<std::string> percent_decode(std::string_view text, Plus plus, std::string_view field) {
+Outcome<std::string> percent_decode(std::string_view text, Plus plus, std::string_view field,
+                                    Letters letters) {
     const auto encoded = boost::urls::make_pct_string_view(text);
     if (!encoded) {
         return refuse(
@@ -117,6 +118,7 @@ Outcome<std::string> percent_decode(std::string_view text, Plus plus, std::strin
     boost::urls::encoding_opts options;
     options.space_as_plus = plus == Plus::is_space;
     std::string decoded = encoded->decode(options);
+    if (letters == Letters::any) return to_utf8(decoded);
     if (!is_utf8(decoded)) {
         return refuse(Refusal::Code::invalid, "not valid UTF-8",
                       "encode text as UTF-8, then percent-encode it", field);
@@ -132,8 +134,8 @@ std::string percent_encode(std::string_view text) {
     return boost::urls::encode(text, boost::urls::unreserved_chars);
 }
 
-Outcome<Target> parse_target(std::string_view text) {
-    GV_TRY_VOID(check_size("target", text.size(), kTargetBytesMax));
+Outcome<Target> parse_target(std::string_view text, Letters in_values, std::size_t bytes_max) {
+    GV_TRY_VOID(check_size("target", text.size(), bytes_max));
     if (!text.starts_with('/')) {
         return refuse(Refusal::Code::invalid, "the request target is not an absolute path",
                       "begin it with a slash: /v1/info", "target");
@@ -151,7 +153,7 @@ Outcome<Target> parse_target(std::string_view text) {
         if (segment.size() == path.size()) break;
         path.remove_prefix(segment.size() + 1);
     }
-    GV_TRY_VOID(parse_query(text.substr(std::min(text.size(), question + 1)), target));
+    GV_TRY_VOID(parse_query(text.substr(std::min(text.size(), question + 1)), in_values, target));
     return target;
 }
 

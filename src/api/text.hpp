@@ -38,9 +38,14 @@ enum class Plus : std::uint8_t {
     is_space,  ///< In queries, as forms write it.
 };
 
-/// Decodes percent-encoding. Refuses incomplete escapes, control characters and ill-formed UTF-8.
+/// plain: control characters and ill-formed UTF-8 are refused. any: the first stay, and the second
+/// is replaced as by `to_utf8`.
+enum class Letters : std::uint8_t { plain, any };
+
+/// Decodes percent-encoding. Refuses incomplete escapes.
 [[nodiscard]] Outcome<std::string> percent_decode(std::string_view text, Plus plus,
-                                                  std::string_view field);
+                                                  std::string_view field,
+                                                  Letters letters = Letters::plain);
 
 /// All but unreserved letters (RFC 3986, section 2.3) become %XX.
 [[nodiscard]] std::string percent_encode(std::string_view text);
@@ -51,9 +56,11 @@ struct Target {
 };
 
 /// Parses a target in origin form ("/path?query", RFC 9112 section 3.2.1). Refuses a fragment, the
-/// absolute form, a missing leading slash, and more than `kTargetBytesMax` bytes. A key without "="
+/// absolute form, a missing leading slash, and more than `bytes_max` bytes. A key without "="
 /// has the value "". Empty segments stay: they match no route.
-[[nodiscard]] Outcome<Target> parse_target(std::string_view target);
+[[nodiscard]] Outcome<Target> parse_target(std::string_view target,
+                                           Letters in_values = Letters::plain,
+                                           std::size_t bytes_max = kTargetBytesMax);
 
 /// Decimal digits only; no sign, and no leading zero except in "0".
 [[nodiscard]] std::optional<std::uint64_t> parse_whole(std::string_view text);

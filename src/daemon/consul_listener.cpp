@@ -43,6 +43,10 @@ Outcome<std::unique_ptr<ConsulListener>> ConsulListener::open(runtime::Loop& loo
         http.further_binds.push_back(*Endpoint::parse(address));
     }
     http.may_come_later = true;
+    http.target_bytes_max = kConsulTargetBytesMax;
+    static_assert(kHttpHeaderBytesMax + kConsulTargetBytesMax < UINT16_MAX,
+                  "Beast throws on a longer field");
+    http.header_bytes_max += kConsulTargetBytesMax;
     http.connections_max = connections_max;
     auto server = runtime::HttpServer::listen(
         loop, http,

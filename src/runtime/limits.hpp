@@ -64,7 +64,7 @@ inline constexpr std::size_t kHttpReservedConnectionsMax = 32;
 /// Bytes of all requests that are being handled, and of their answers: 64 of the largest bodies.
 /// At the limit: the answer to new requests is 503.
 inline constexpr std::size_t kHttpHeldBytesMax = std::size_t{128} * 1024 * 1024;
-/// Path and query of a request, on all listeners. RFC 9110 recommends at least 8,000 bytes.
+/// Path and query of a request, by default. RFC 9110 recommends at least 8,000 bytes.
 /// At the limit: 414.
 inline constexpr std::size_t kHttpTargetBytesMax = std::size_t{8} * 1024;
 /// Bytes of the header of an answer to a check, a webhook or a command, with the interim answers

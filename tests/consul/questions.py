@@ -86,6 +86,23 @@ def reports(both: Comparison) -> None:
     both.get("health/service/job")
 
 
+def texts_with_lines(both: Comparison) -> None:
+    text = "it is down\r\n\tat \x1b[1mPool.get"
+    both.put(REGISTER, {"Name": "web", "Tags": [text, "a\tb"], "Meta": {"about": text},
+                        "Check": {"Name": text, "Notes": text, **PASSING}})
+    read_service(both, "web", "web")
+    both.get(f"health/service/web?tag={quote(text)}", *(
+        f"agent/services?filter={quote(expression)}"
+        for expression in ("Port == 0\n\tand Service == web\n", r'"a\tb" in Tags')))
+    for note in (quote(text), "caf%E9"):
+        both.put(f"agent/check/fail/service:web?note={note}")
+        both.get("agent/checks", "health/service/web?passing")
+    for path in ("agent/service/maintenance/web", "agent/maintenance"):
+        both.put(f"{path}?enable=true&reason={quote(text)}")
+        both.get("agent/checks")
+        both.put(f"{path}?enable=false")
+
+
 def checks_come_and_go(both: Comparison) -> None:
     both.put(REGISTER, {"Name": "web", "Check": PASSING})
     both.put(CHECK, {"ID": "c2", "Name": "has a database", "Notes": "n", "ServiceID": "web", **TTL})
@@ -165,11 +182,15 @@ def filters(both: Comparison) -> None:
             "Checks.Type == ttl", "Node.Meta.rack == r1", "Service.Weights.Warning == 1",
             "not (Service.Port == 80 or Service.Port == 81)",
             "Service.Port == 81 and Node.Node == one", 'Service.Kind == ""',
+            "Service.Connect.Native == false", "Service.Connect.Native == true",
+            'Service.Proxy.DestinationServiceName == ""', "Service.Proxy.Upstreams is empty",
+            "Service.Proxy.DestinationServiceName != web", "Service.Proxy.LocalServicePort == 0",
             'Service.TaggedAddresses.lan_ipv4.Address == "192.0.2.7"'],
         "agent/services": ["Service == web", "v2 in Tags", "Meta.env == prod", 'Kind == ""',
                            "EnableTagOverride == false"],
         "agent/checks": ["Status == critical", "Name == ready", 'ServiceID == "web-2"'],
-        "catalog/service/web": ["ServicePort == 81", "NodeMeta.rack == r1", "v1 in ServiceTags"],
+        "catalog/service/web": ["ServicePort == 81", "NodeMeta.rack == r1", "v1 in ServiceTags",
+                                "ServiceConnect.Native != true"],
         "catalog/nodes": ["Node == one", "Meta.rack != r1"],
         "catalog/node/one": ["Service == db"],
         "catalog/node-services/one": ["Port == 80"],
@@ -293,7 +314,6 @@ def odd_registrations(both: Comparison) -> None:
     different: list[tuple[str, tuple[int, int], dict[str, Any]]] = [
         (STRICTER, (200, 400), {"Port": 70000}),
         (STRICTER, (200, 400), {"Port": -1}),
-        (STRICTER, (200, 400), {"Tags": ["two\nlines"]}),
         (STRICTER, (200, 400), {"Check": {"TTL": "0s"}}),
         (STRICTER, (200, 400), {"Address": "http://web"}),
         (STRICTER, (200, 400), {"Check": {"TCP": "localhost", **every}}),
@@ -339,6 +359,6 @@ def what_is_missing(both: Comparison) -> None:
 def ask_all(both: Comparison) -> None:
     for questions in (an_empty_agent, every_field_reads_back, reports, checks_come_and_go, probes,
                       maintenance, queries, filters, fabio, keys, blocking, events,
-                      odd_registrations, what_is_missing):
+                      texts_with_lines, odd_registrations, what_is_missing):
         questions(both)
         both.clear()

@@ -57,6 +57,7 @@ PLACES = list_of(having(Node=TEXT, Coord=having(Vec=list_of({"type": "number"}))
 ENTRY = having(Key=TEXT, Flags=NUMBER, ModifyIndex=NUMBER, Value=EVENT["properties"]["Payload"])
 CONSUL_ANSWERS = {
     "GET agent/self": having(Config=having(Datacenter=TEXT, NodeName=TEXT)),
+    "GET agent/version": having(HumanVersion=TEXT),
     "GET agent/members": list_of(having(Name=TEXT, Addr=TEXT, Port=PORT, Status=NUMBER)),
     "GET agent/services": map_of(SERVICE), "GET agent/checks": map_of(CHECK),
     "GET agent/service/{service}": SERVICE, "GET agent/health/service/id/{service}": HEALTH,

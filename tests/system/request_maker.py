@@ -124,6 +124,7 @@ SERVICE = record(
 # Each route with the schema of its body.
 CONSUL_ROUTES = {
     **{f"GET {path}": None for path in """agent/self agent/members agent/services agent/checks
+       agent/version
        agent/service/{service} agent/health/service/id/{service} agent/health/service/name/{service}
        catalog/datacenters catalog/nodes catalog/node/{member} catalog/node-services/{member}
        catalog/services catalog/service/{service} health/service/{service} health/checks/{service}

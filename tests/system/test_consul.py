@@ -42,6 +42,33 @@ class Base(Case):
 
 
 class Services(Base):
+    def test_texts_of_several_lines_are_taken_and_shown_as_text(self):
+        text = "one\n\ttwo\x1b[2J"
+        self.register("web", Tags=[text], Meta={"about": text},
+                      Check={"Name": text, "TTL": "1h", "Status": "passing"})
+        self.ask("PUT", "agent/check/fail/service:web?note=one%0A%09two%1B%5B2J")
+        self.becomes(lambda: self.health("web"), ["critical"])
+        self.assertEqual(self.get("agent/checks")["service:web"]["Output"], text)
+        self.assertEqual(self.get("catalog/services")["web"], [text])
+        for command in (["show", "web"], ["list"], ["results", "web"]):
+            self.assertNotRegex(self.ok(self.one, "service", *command), "\x1b|\n\ttwo")
+
+    def test_a_note_can_be_a_long_stack_trace(self):
+        self.register("web", Check={"TTL": "1h", "Status": "passing"})
+        path = "agent/check/fail/service:web?note=".ljust(32 * 1024 - len("/v1/"), "x")
+        self.ask("PUT", path + "x", status=414)
+        self.ask("PUT", path)
+        self.becomes(lambda: self.health("web"), ["critical"])
+
+    def test_filters_see_no_mesh_and_no_peers(self):
+        self.register("web")
+        for expression, count in (("Service.PeerName==``%0Aand%09Node.PeerName==``", 1),
+                                  ("Service.Connect.Native==false", 1),
+                                  ("Service.Proxy.DestinationServiceName==web", 0)):
+            self.becomes(lambda: len(self.get(f"health/service/web?filter={expression}")), count)
+        self.assertEqual(self.get("agent/version")["HumanVersion"],
+                         self.get("agent/self")["Config"]["Version"])
+
     def test_a_registration_shows_on_every_route(self):
         odd = '<b>"\\ü'
         self.register("web", ID="web/1", Port=80, Tags=[odd], Meta={odd: odd},

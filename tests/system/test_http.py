@@ -22,6 +22,7 @@ from request_maker import frame
 
 TARGET_BYTES_MAX = 8 * 1024
 HEADER_BYTES_MAX = 16 * 1024
+CONSUL_TARGET_BYTES_MAX = 32 * 1024
 LAST = b"OPTIONS / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
 STATE = "/v1/overlays/demo/state/"
 OLD_LOGIN = {"Authorization": "Basic dTpw"}  # u:p
@@ -142,10 +143,17 @@ class Messages(WithDaemon):
 
     def test_a_long_target_is_414_and_a_long_header_431(self) -> None:
         request = b"GET /%s HTTP/1.1\r\nHost: localhost\r\nA: %s\r\n\r\n"
-        self.expect(request % (b"a" * (TARGET_BYTES_MAX - 1), b""), [404, 0])
-        for size in (TARGET_BYTES_MAX, HEADER_BYTES_MAX, 10 * HEADER_BYTES_MAX):
-            self.expect(request % (b"a" * size, b""), [414])
-        self.expect(request % (b"", b"a" * 2 * HEADER_BYTES_MAX), [431])
+        usual = (TARGET_BYTES_MAX, HEADER_BYTES_MAX, 204)
+        of_consul = (CONSUL_TARGET_BYTES_MAX, CONSUL_TARGET_BYTES_MAX + HEADER_BYTES_MAX, 200)
+        for address, (target_max, header_max, last) in (
+                (self.api, usual), (self.old, usual), (self.consul, of_consul)):
+            for target, field, wanted in (
+                    (target_max - 1, 0, [404, last]), (target_max, 0, [414]),
+                    (header_max, 0, [414]), (10 * header_max, 0, [414]),
+                    (0, 2 * header_max, [431]), (0, 65534, [431])):  # Beast throws on the last.
+                with self.subTest(address=address, target=target, field=field):
+                    sent = request % (b"a" * target, b"a" * field) + LAST
+                    self.assertEqual(statuses(exchange(address, sent)), wanted)
 
     def test_empty_lines_before_a_request_are_skipped(self) -> None:
         self.expect(b"\r\n\r\nOPTIONS / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx\r\n",

@@ -108,6 +108,15 @@ Attempt<void> show_self(const Call& call) {
     return {};
 }
 
+Attempt<void> show_version(const Call& call) {
+    // The date is that of Consul's own builds without one.
+    call.reply.document(object_of({{"SHA", ""},
+                                   {"BuildDate", "1970-01-01T00:00:01Z"},
+                                   {"HumanVersion", std::string(kConsulVersion)},
+                                   {"FIPS", ""}}));
+    return {};
+}
+
 Attempt<void> list_members(const Call& call) {
     json::array members;
     if (GV_TRY(call.query.truth("wan"))) {
@@ -452,6 +461,7 @@ Attempt<void> update_check(const Call& call) {
 
 constexpr Route kAgentRoutes[] = {
     {"GET", "agent/self", show_self},
+    {"GET", "agent/version", show_version},
     {"GET", "agent/members", list_members},
     {"PUT", "agent/maintenance", set_maintenance},
     {"GET", "agent/services", list_own_services, Follows::nothing, sample_service},

@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 #include <fmt/core.h>
 
+#include "api/consul/limits.hpp"
 #include "api/problem.hpp"
 #include "api/text.hpp"
 #include "base/text.hpp"
@@ -163,7 +164,7 @@ std::unexpected<Failure> unsupported(std::string_view what, std::string_view why
 // -- Requests --
 
 Attempt<std::string> methods_of(const Request& request) {
-    const Target target = GV_TRY(parse_target(request.target));
+    const Target target = GV_TRY(parse_target(request.target, Letters::any, kConsulTargetBytesMax));
     const std::string path = GV_TRY(route_path(target));
     const std::vector<const Route*> found = GV_TRY(routes_at(path));
     std::string methods;
@@ -173,7 +174,7 @@ Attempt<std::string> methods_of(const Request& request) {
 }
 
 Attempt<Query> Query::read(const Request& request) {
-    Target target = GV_TRY(parse_target(request.target));
+    Target target = GV_TRY(parse_target(request.target, Letters::any, kConsulTargetBytesMax));
     const std::string path = GV_TRY(route_path(target));
     Query query;
     query.route = GV_TRY(find_route(request.method == "HEAD" ? "GET" : request.method, path));

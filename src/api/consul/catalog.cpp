@@ -180,6 +180,12 @@ std::vector<const ServiceRow*> chosen_rows(const Call& call, const control::Outl
     return control::Choice(outlook, policy, std::move(rows)).used();
 }
 
+bool may_differ_from_its_checks(const control::ServiceList& list) {
+    return list.has_fallbacks() || std::ranges::any_of(list.rows(), [](const auto& row) {
+               return row->instance.is_unwatched;
+           });
+}
+
 /// For clients such as Traefik, which read all instances and go by their checks.
 control::ServiceRows with_stand_ins(const Call& call, const control::Outlook& outlook,
                                     const control::ServiceList& list) {
@@ -189,6 +195,14 @@ control::ServiceRows with_stand_ins(const Call& call, const control::Outlook& ou
     for (auto& row : rows) {
         if (std::ranges::binary_search(chosen, row->stand_in.get())) row = row->stand_in;
     }
+    // Its program has ended while its daemon restarts, so its checks still say that it passes.
+    std::erase_if(rows, [&](const auto& row) {
+        const ServiceInstance& one = row->instance;
+        const auto opinion = outlook.opinions.find({one.host_id, one.id});
+        return one.is_available && opinion != outlook.opinions.end() &&
+               opinion->second == control::Opinion::refuses &&
+               !std::ranges::binary_search(chosen, row.get());
+    });
     return rows;
 }
 
@@ -231,8 +245,8 @@ Attempt<void> list_instances(const Call& call, Describe form) {
     };
     for (const std::string& name : names) {
         control::ServiceView view = call.services->find(name);
-        const bool chooses =
-            must_pass || (form == &Documents::health_entries && view.list->has_fallbacks());
+        const bool chooses = must_pass || (form == &Documents::health_entries &&
+                                           may_differ_from_its_checks(*view.list));
         const auto outlook = chooses ? call.services->outlook(name) : nullptr;
         if (chooses) view = call.services->find(name);  // Its index may have risen.
         const auto rows = [&] {

@@ -70,6 +70,19 @@ bool has_failing(const std::vector<ListedCheck>& checks) {
         checks, [](const ListedCheck& check) { return !is_available(check.status); });
 }
 
+/// Answers omit these fields, but filters name them to leave out proxies and peers.
+void add_mesh_fields(json::object& service) {
+    service["PeerName"] = "";
+    service["Connect"].emplace_object()["Native"] = false;
+    json::object& proxy = service["Proxy"].emplace_object();
+    for (const char* name :
+         {"DestinationServiceName", "DestinationServiceID", "LocalServiceAddress", "Mode"})
+        proxy[name] = "";
+    proxy["LocalServicePort"] = 0;
+    proxy["Upstreams"].emplace_array();
+    proxy["MeshGateway"].emplace_object()["Mode"] = "";
+}
+
 /// With the fields that all documents have.
 json::object indexed(std::uint64_t index) {
     json::object object(20);  // Room for the largest one.
@@ -138,6 +151,7 @@ ListedCheck maintenance_check(const std::string& id, const std::string& reason) 
 
 Documents Documents::sample() {
     Documents documents;
+    documents.is_sample = true;
     documents.host.id.assign(16, '0');
     return documents;
 }
@@ -147,7 +161,7 @@ ServiceRow Documents::sample_row() {
                                    .checks = {{.id = "any"}}};
     for (const char* name :
          {"lan", "lan_ipv4", "lan_ipv6", "wan", "wan_ipv4", "wan_ipv6", "virtual"})
-        listing.given.addresses.push_back({.name = name, .address = ""});
+        listing.given.addresses.push_back({.name = name, .address = "any", .port = 1});
     ServiceRow row;
     row.consul = std::make_shared<control::ConsulListing>(std::move(listing));
     return row;
@@ -162,11 +176,12 @@ json::object Documents::node() const {
     node["Datacenter"] = datacenter;
     json::object& tagged = node["TaggedAddresses"].emplace_object();
     // Without keys in the sample, so that a filter may name any.
-    if (!host.name.empty()) {
+    if (!is_sample) {
         tagged = object_of({{"lan", address}, {"wan", address}});
         for (const std::string& name : names_of_family(address)) tagged[name] = address;
     }
     node["Meta"] = object_of(host.labels);
+    if (is_sample) node["PeerName"] = "";
     return node;
 }
 
@@ -183,6 +198,7 @@ json::object Documents::service(const ServiceRow& row) const {
     service["Weights"] = weights_of(row);
     service["EnableTagOverride"] = row.consul && row.consul->given.is_tag_override_enabled;
     service["Datacenter"] = datacenter;
+    if (is_sample) add_mesh_fields(service);
     if (!row.consul) return service;
     const control::ConsulService& given = row.consul->given;
     if (json::object tagged = tagged_addresses_of(row); !tagged.empty())
@@ -209,6 +225,7 @@ json::object Documents::check(const ListedCheck& listed, const ServiceRow* row) 
     check["Interval"] = is_run ? control::go_duration_text(listed.interval_ms) : "";
     check["Timeout"] = is_run ? control::go_duration_text(listed.timeout_ms) : "";
     check["Definition"].emplace_object();
+    if (is_sample) check["PeerName"] = "";
     return check;
 }
 
@@ -255,7 +272,7 @@ json::array Documents::catalog_entries(const ServiceRow& row) const {
     json::object fields = service(row);
     for (const std::string_view key :
          {"ID", "Kind", "Tags", "Address", "TaggedAddresses", "Port", "SocketPath", "Meta",
-          "Weights", "EnableTagOverride", "Locality"}) {
+          "Weights", "EnableTagOverride", "Locality", "Connect", "Proxy"}) {
         if (json::value* const value = fields.if_contains(key))
             entry[std::string("Service").append(key)] = std::move(*value);
     }

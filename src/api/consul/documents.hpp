@@ -54,6 +54,7 @@ struct Documents {
     control::ServiceHost host;
     std::string datacenter;
     std::uint64_t index = 0;
+    bool is_sample = false;
 };
 
 /// For filters of services.

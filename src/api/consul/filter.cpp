@@ -17,16 +17,16 @@ bool is_written_as(const json::value& field, std::string_view text) {
     return field.is_number() && parse_whole(text) == field.to_number<std::uint64_t>();
 }
 
-/// The type of the field that a selector names.
-Outcome<json::kind> kind_at(const json::value& sample, std::span<const std::string> path) {
-    if (path.empty()) return sample.kind();
+/// The field that a selector names. Null: it is a key of a map, whose values are texts.
+Outcome<json::value> sample_at(const json::value& sample, std::span<const std::string> path) {
+    if (path.empty()) return sample;
     if (sample.is_array() && !sample.get_array().empty())
-        return kind_at(sample.get_array().front(), path);
+        return sample_at(sample.get_array().front(), path);
     std::vector<std::string_view> known;
     if (const json::object* const object = sample.if_object()) {
-        if (object->empty() && path.size() == 1) return json::kind::string;
+        if (object->empty() && path.size() == 1) return json::value();
         if (const auto* const field = object->if_contains(path.front()))
-            return kind_at(*field, path.subspan(1));
+            return sample_at(*field, path.subspan(1));
         for (const auto& field : *object) known.emplace_back(field.key());
     }
     return refuse(
@@ -58,7 +58,7 @@ private:
     }
 
     bool is_at_end() {
-        while (rest_.starts_with(' ')) rest_.remove_prefix(1);
+        rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n"), rest_.size()));
         return rest_.empty();
     }
     bool take_sign(std::string_view sign) {
@@ -67,11 +67,12 @@ private:
         return true;
     }
     std::string_view next_word() {
-        return is_at_end() ? rest_ : rest_.substr(0, rest_.find_first_of(" ()[]=!<>&|~,'\"`"));
+        return is_at_end() ? rest_
+                           : rest_.substr(0, rest_.find_first_of(" \t\r\n()[]=!<>&|~,'\"`"));
     }
     bool take_word(std::string_view word) { return next_word() == word && take_sign(word); }
 
-    /// A word, a "text" with \" and \\, or a `text`.
+    /// A word, a "text" with \", \\, \n, \r and \t, or a `text`.
     Outcome<std::string> value() {
         std::string text(next_word());
         if (!text.empty() && take_sign(text)) return text;
@@ -80,8 +81,11 @@ private:
         for (; !rest_.starts_with(quote); rest_.remove_prefix(1)) {
             if (quote == '"' && rest_.starts_with('\\')) {
                 rest_.remove_prefix(1);
-                if (!rest_.starts_with('\\') && !rest_.starts_with('"'))
+                const std::size_t escape = std::string_view("\\\"nrt").find(rest_.substr(0, 1));
+                if (rest_.empty() || escape == std::string_view::npos)
                     return expected("a second backslash");
+                text += std::string_view("\\\"\n\r\t")[escape];
+                continue;
             }
             if (rest_.empty()) return expected("a closing quote");
             text += rest_.front();
@@ -168,7 +172,10 @@ private:
     }
 
     Outcome<void> complete(Filter& filter) {
-        const json::kind field = GV_TRY(kind_at(sample_, filter.selector_));
+        json::value sample = GV_TRY(sample_at(sample_, filter.selector_));
+        const json::kind field = sample.is_null() ? json::kind::string : sample.kind();
+        if (sample == "" || sample == false || sample == 0)
+            filter.when_omitted_ = std::move(sample);
         const bool is_collection = field == json::kind::array || field == json::kind::object;
         const bool fits = is_collection
                               ? filter.kind_ == Kind::contains || filter.kind_ == Kind::is_empty
@@ -215,6 +222,7 @@ bool Filter::holds_below(const json::value& value, std::span<const std::string> 
     }
     const json::value* const field =
         value.is_object() ? value.get_object().if_contains(path.front()) : nullptr;
+    if (field == nullptr && !when_omitted_.is_null()) return holds(when_omitted_) != is_negated_;
     // A key that the metadata does not have is empty, and equal to nothing.
     if (field == nullptr) return (kind_ == Kind::is_empty) != is_negated_;
     return holds_below(*field, path.subspan(1));

@@ -22,8 +22,8 @@ namespace grapevine::api::consul {
 /// Anything else is refused, because a filter that is ignored selects the wrong instances.
 class Filter {
 public:
-    /// `sample` has the fields that selectors may name. Its empty objects take any key. An empty
-    /// text keeps everything.
+    /// `sample` has the fields that selectors may name. Its empty objects take any key. Entries may
+    /// omit those that are "", 0 or false there. An empty text keeps everything.
     static Outcome<Filter> parse(std::string_view text, const boost::json::value& sample);
 
     [[nodiscard]] bool keeps(const boost::json::value& entry) const;
@@ -50,6 +50,7 @@ private:
     bool is_negated_ = false;
     std::vector<std::string> selector_;
     std::string value_;
+    boost::json::value when_omitted_;
     Pattern pattern_;
 };
 

@@ -28,6 +28,9 @@ inline constexpr std::size_t kConsulValuesBytesMax = std::size_t{8} * 1024 * 102
 /// Keys of the shared map whose last change is remembered for blocking queries.
 /// At the limit: all keys count as changed once.
 inline constexpr std::size_t kConsulChangedKeysMax = 10'000;
+/// Path and query of a request. The note of a failure is in the query, and can be a stack trace.
+/// At the limit: 414.
+inline constexpr std::size_t kConsulTargetBytesMax = std::size_t{32} * 1024;
 /// Events that Consul's API lists, as in Consul.
 /// At the limit: the oldest is forgotten.
 inline constexpr std::size_t kConsulEventsMax = 256;

@@ -145,15 +145,6 @@ namespace {
 constexpr std::size_t kPageItemsDefault = 100;
 
 /// "1", "true", "0", "false"; `otherwise` when the key is absent.
-Outcome<bool> read_truth(const Call& call, std::string_view key, bool otherwise) {
-    const auto value = call.query_value(key);
-    if (!value) return otherwise;
-    if (*value == "1" || *value == "true") return true;
-    if (*value == "0" || *value == "false") return false;
-    return refuse(Refusal::Code::invalid, fmt::format("\"{}\" is neither 1 nor 0", *value),
-                  "give 1 or 0", key);
-}
-
 Outcome<EventBody> read_event(const Call& call) {
     const auto topic = call.query_value("topic");
     if (call.body_type() == "application/json") {
@@ -176,7 +167,7 @@ Outcome<EventBody> read_event(const Call& call) {
     GV_TRY_VOID(check_topic(*topic, "topic"));
     GV_TRY_VOID(check_payload(call.request.body.size(), "payload"));
     const ByteView bytes = as_bytes(call.request.body);
-    const bool is_traced = GV_TRY(read_truth(call, "trace", false));
+    const bool is_traced = GV_TRY(call.query_truth("trace", false));
     auto after = GV_TRY(read_event_ids(call.query_values("after"), "after"));
     return EventBody{*topic, Bytes(bytes.begin(), bytes.end()), is_traced, std::move(after)};
 }
@@ -189,10 +180,10 @@ struct FollowRequest {
 Outcome<FollowRequest> read_follow(const Call& call) {
     FollowRequest follow;
     const Events events =
-        GV_TRY(read_truth(call, "events", true)) ? Events::wanted : Events::unwanted;
+        GV_TRY(call.query_truth("events", true)) ? Events::wanted : Events::unwanted;
     follow.filter.topics = GV_TRY(check_topics(call.query_values("topic"), events, "topic"));
-    follow.filter.with_members = GV_TRY(read_truth(call, "members", false));
-    follow.filter.with_records = GV_TRY(read_truth(call, "records", false));
+    follow.filter.with_members = GV_TRY(call.query_truth("members", false));
+    follow.filter.with_records = GV_TRY(call.query_truth("records", false));
     follow.filter.state_prefixes = call.query_values("state");
     if (follow.filter.state_prefixes.size() > kStreamTopicsMax) {
         return refuse(Refusal::Code::over_limit, "there are too many prefixes of keys",

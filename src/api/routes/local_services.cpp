@@ -244,13 +244,21 @@ std::optional<Meant> meant_by(Service& service, const Call& call, control::Servi
     return Meant{std::move(services), std::move(ids)};
 }
 
+void put_instance(control::Services& services, ServiceSpec spec, const CallPointer& call) {
+    control::Registrar by = registrar_of(*call);
+    const auto repeats = call->query_truth("repeated", false);
+    if (!repeats) return call->refuse(repeats.error());
+    by.repeats = *repeats;
+    services.put(std::move(spec), by, answer_own(call));
+}
+
 void handle_add_program(Service& service, const CallPointer& call) {
     auto spec = decode<ServiceSpec>(call->request.body);
     if (!spec) return call->refuse(spec.error());
     const auto services = services_of(service, *call);
     if (!services) return;
     spec->id = services->id_for_program(*spec);
-    services->put(*std::move(spec), registrar_of(*call), answer_own(call));
+    put_instance(*services, *std::move(spec), call);
 }
 
 void handle_put_service(Service& service, const CallPointer& call) {
@@ -265,7 +273,7 @@ void handle_put_service(Service& service, const CallPointer& call) {
                                     "leave the id out of the body", "id"});
     }
     const auto services = services_of(service, *call);
-    if (services) services->put(*std::move(spec), registrar_of(*call), answer_own(call));
+    if (services) put_instance(*services, *std::move(spec), call);
 }
 
 void handle_import_service(Service& service, const CallPointer& call) {
@@ -431,6 +439,9 @@ void handle_end_host_maintenance(Service& service, const CallPointer& call) {
 
 Routes local_service_routes() {
     constexpr std::uint64_t kHolderMax = std::numeric_limits<std::int64_t>::max();
+    constexpr std::string_view kRepeated =
+        "1: the caller registers it again whenever the daemon lacks it. So it is listed even if "
+        "the disk does not take it.";
     return {
         Route("POST /v1/overlays/{overlay}/services", "addProgram", Access::publish,
               handle_add_program)
@@ -438,6 +449,7 @@ Routes local_service_routes() {
                    "As putService, and the name is required. If a living program on another port "
                    "has the id, this one gets ID-PORT. Each of the two then answers to ID, and to "
                    "ID with its own port.")
+            .flag("repeated", kRepeated)
             .takes<ServiceSpec>()
             .answers<OwnService>(),
         Route("PUT /v1/overlays/{overlay}/services/{service}", "putService", Access::publish,
@@ -445,6 +457,7 @@ Routes local_service_routes() {
             .about("Register an instance on this host",
                    "Adds it, or replaces the one with this id. To repeat it is harmless. Answers "
                    "when all members are about to know it.")
+            .flag("repeated", kRepeated)
             .takes<ServiceSpec>()
             .answers<OwnService>(),
         Route("POST /v1/overlays/{overlay}/service-imports", "importService", Access::publish,

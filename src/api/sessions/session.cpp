@@ -63,9 +63,11 @@ void Session::send(std::string_view json) {
 void Session::advance() {
     if (!is_open()) return;
     if (control_.log(overlay()) != log_) return end("overlay_removed");
-    // A copy, because a part may end the session.
-    const auto parts = parts_;
-    for (const auto& [name, part] : parts) part->advance();
+    if (++heartbeats_ % (kHeartbeatPeriod / kSessionHeartbeatPeriod) == 0) {
+        // A copy, because a part may end the session.
+        const auto parts = parts_;
+        for (const auto& [name, part] : parts) part->advance();
+    }
     if (is_open() && !is_backed_up()) write(": heartbeat\n\n");
     pump();
 }

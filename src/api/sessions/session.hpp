@@ -12,6 +12,9 @@
 
 namespace grapevine::api {
 
+/// A library takes its lists for stale after three of these.
+inline constexpr std::chrono::milliseconds kSessionHeartbeatPeriod(2000);
+
 /// One thing that a session carries: a subscription, a lookup, a registration or a query handler.
 class SessionPart {
 public:
@@ -56,6 +59,7 @@ public:
     void send(std::string_view json);
 
     void advance() override;
+    [[nodiscard]] Duration heartbeat_period() const override { return kSessionHeartbeatPeriod; }
     void end(std::string_view reason) override;
 
     control::ServiceOwner number = control::kUnknownOwner;  ///< Set by the service.
@@ -68,6 +72,7 @@ private:
     std::shared_ptr<control::Log> log_;
     std::shared_ptr<void> append_handle_;
     std::map<std::string, std::shared_ptr<SessionPart>> parts_;
+    std::int64_t heartbeats_ = 0;
     std::string items_;      ///< Of one read.
     std::string last_read_;  ///< The name of the part that had the last turn.
 };

@@ -61,12 +61,15 @@ struct SessionNotice {
     std::string_view subscription{};
     std::string_view id{};
     std::optional<control::QueryCall> query{};
+    std::optional<std::uint64_t> heartbeat_ms{};
 };
 void add_fields(AnswerFields& to, const SessionNotice& notice) {
     to.name("SessionNotice");
     to.add("type", notice.type, {.one_of = {"session", "query", "drain", "removed"}});
     to.add_optional("subscription", notice.subscription, {"The name of the part."});
     to.add_optional("id", notice.id, {"Of the session, in its first item."});
+    to.add_optional("heartbeat_ms", notice.heartbeat_ms,
+                    {"In the first item: the longest pause between two lines of the stream."});
     to.add_optional("query", notice.query);
 }
 
@@ -113,7 +116,8 @@ void handle_open_session(Service& service, const CallPointer& call) {
                                                    call->caller.token_id(), call->start_events());
     const std::string id = service.add_session(call->now, session);
     session->start();
-    session->send(encode(SessionNotice{.type = "session", .id = id}));
+    session->send(encode(SessionNotice{
+        .type = "session", .id = id, .heartbeat_ms = kSessionHeartbeatPeriod.count()}));
 }
 
 /// The session of the path, if it has room for the part of the path.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <sstream>
 
+#include "api/sessions/session.hpp"
 #include "api/sessions/session_cursor.hpp"
 #include "api/testing/bench.hpp"
 #include "api/testing/schema_check.hpp"
@@ -91,6 +92,15 @@ TEST_F(Sessions, a_gap_does_not_name_events_that_the_reader_has) {
     EXPECT_EQ(items[0].at("first"), 5);
 }
 
+TEST_F(Sessions, heartbeats_come_as_often_as_the_first_item_says) {
+    const std::chrono::milliseconds period(items.at(0).at("heartbeat_ms").as_int64());
+    for (int count = 1; count <= 3; ++count) {
+        EXPECT_EQ(bench.api.deadline(), bench.now + count * period);
+        bench.api.advance(bench.api.deadline());
+        EXPECT_EQ(stream->take(), ": heartbeat\n\n");
+    }
+}
+
 TEST_F(Sessions, other_topics_are_no_gap_and_move_the_cursor_with_a_heartbeat) {
     append(1);
     put("subscriptions/1", R"({"topics":["t"]})");
@@ -98,7 +108,9 @@ TEST_F(Sessions, other_topics_are_no_gap_and_move_the_cursor_with_a_heartbeat) {
     append(3);
     append(4, "other");
     EXPECT_EQ(take(), Texts{"event"});
-    bench.api.advance(bench.now + kHeartbeatPeriod);
+    for (Duration passed = kSessionHeartbeatPeriod; passed <= kHeartbeatPeriod;
+         passed += kSessionHeartbeatPeriod)
+        bench.api.advance(bench.now + passed);
     EXPECT_EQ(take("cursor"), Texts{"at:life1-5," + kPublisher + "-3-0:4"});
 }
 

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "api/api.hpp"
 #include "base/time.hpp"
 #include "control/control.hpp"
 
@@ -22,6 +23,7 @@ public:
 
     /// Sends a heartbeat. Ends the stream of a removed overlay.
     virtual void advance() = 0;
+    [[nodiscard]] virtual Duration heartbeat_period() const { return kHeartbeatPeriod; }
     /// Sends the reason, and closes.
     virtual void end(std::string_view reason) = 0;
     [[nodiscard]] bool is_closed() const { return is_closed_; }

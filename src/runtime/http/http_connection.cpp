@@ -253,7 +253,7 @@ void HttpConnection::feed() {
     if (!admit_request()) return;
     if (parser_->is_done()) return dispatch();
     // Beast has no limit for the line before a chunk, and for the fields after the last one.
-    if (input_.size() > server_->options.header_bytes_max)
+    if (input_.size() > std::min(server_->options.header_bytes_max, kHttpHeaderBytesMax))
         return refuse_request(http::error::header_limit);
     if (phase_ == Phase::header) await_body();
     read();
@@ -271,7 +271,7 @@ bool HttpConnection::parse() {
 /// False if the request was refused. Runs before the body is parsed, because Beast adds the fields
 /// after the last chunk to the header, and a proxy has not checked those.
 bool HttpConnection::accept_head() {
-    auto request = read_request_head(parser_->get());
+    auto request = read_request_head(parser_->get(), server_->options.target_bytes_max);
     if (!request) {
         HttpCounters& counters = server_->counters;
         const bool is_too_long = request.error().status == 414;
@@ -320,7 +320,8 @@ void HttpConnection::refuse_request(error_code reason) {
         // Beast has the target only if it has seen the whole first line.
         const std::string_view target = parser_->get().target();
         const std::size_t bytes = target.empty() ? unparsed().find('\n') : target.size();
-        if (bytes > kHttpTargetBytesMax) return refuse_and_linger(target_too_long());
+        const std::size_t bytes_max = server_->options.target_bytes_max;
+        if (bytes > bytes_max) return refuse_and_linger(target_too_long(bytes_max));
         return refuse_and_linger(problem(431, fmt::format("the header is longer than {} bytes",
                                                           server_->options.header_bytes_max)));
     }

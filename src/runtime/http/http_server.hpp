@@ -111,6 +111,7 @@ struct HttpServerOptions {
     std::optional<HttpTls> tls{};           ///< TLS 1.2 or later instead of plain text, over TCP.
 
     std::size_t header_bytes_max = kHttpHeaderBytesMax;  ///< Beyond: 431.
+    std::size_t target_bytes_max = kHttpTargetBytesMax;  ///< A part of the header. Beyond: 414.
     std::size_t body_bytes_max = kHttpBodyBytesMax;      ///< Beyond: 413.
     /// When all are taken, the connection that has been idle for longest after an answer makes
     /// room. If none is idle, further ones get 503, except for requests of `reserved_paths`.

@@ -67,15 +67,15 @@ std::optional<std::string_view> take_authority(std::string_view& target) {
 
 }  // namespace
 
-HttpResponse target_too_long() {
+HttpResponse target_too_long(std::size_t target_bytes_max) {
     return problem(414, fmt::format("path and query are longer than {} bytes; ask for less at once",
-                                    kHttpTargetBytesMax));
+                                    target_bytes_max));
 }
 
 std::expected<HttpRequest, HttpResponse> read_request_head(
-    const boost::beast::http::request_header<>& head) {
+    const boost::beast::http::request_header<>& head, std::size_t target_bytes_max) {
     std::string_view target = head.target();
-    if (target.size() > kHttpTargetBytesMax) return std::unexpected(target_too_long());
+    if (target.size() > target_bytes_max) return std::unexpected(target_too_long(target_bytes_max));
     HttpRequest request;
     request.method = std::string(head.method_string());
     request.headers = headers_of(head);

@@ -14,9 +14,9 @@ namespace grapevine::runtime {
 ///
 /// A target in absolute form ("http://host/path") becomes its path and the field Host.
 [[nodiscard]] std::expected<HttpRequest, HttpResponse> read_request_head(
-    const boost::beast::http::request_header<>& head);
+    const boost::beast::http::request_header<>& head, std::size_t target_bytes_max);
 
 /// 414.
-[[nodiscard]] HttpResponse target_too_long();
+[[nodiscard]] HttpResponse target_too_long(std::size_t target_bytes_max);
 
 }  // namespace grapevine::runtime

@@ -859,6 +859,7 @@ export interface components {
             type: "session" | "query" | "drain" | "removed";
             subscription?: string;
             id?: string;
+            heartbeat_ms?: number;
             query?: components["schemas"]["QueryCall"];
         };
         PositionItem: {
