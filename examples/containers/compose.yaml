@@ -2,12 +2,15 @@
 services:
   web:
     image: busybox
-    command: sh -c "mkdir -p /www && hostname > /www/index.html && exec httpd -f -h /www"
-    stop_signal: SIGKILL  # This server ignores SIGTERM.
+    command:
+      - sh
+      - -c
+      - mkdir -p /www; hostname > /www/index.html; trap 'exit 0' TERM; httpd -f -h /www & wait
     ports: ["80"]  # The engine chooses a port of the host.
     labels:
       grapevine.name: web
       grapevine.check: /
+      grapevine.meta.version: "${VERSION:-1}"
       traefik.enable: "true"
       traefik.http.routers.web.rule: Host(`web.example.com`)
 

@@ -5,43 +5,36 @@
 #include <set>
 #include <utility>
 
-#include "base/json.hpp"
-#include "base/text.hpp"
 #include "containers/labels.hpp"
 #include "containers/limits.hpp"
 
 namespace grapevine::containers {
-
-void Inventory::Entry::note_exit(Instant now, std::int64_t code) {
-    // 130 and 143 stand for SIGINT and SIGTERM.
-    if (is_stopped || code == 0 || code == 130 || code == 143) return crash.reset();
-    crash = Crash{code, crash ? crash->first_at : now, now,
-                  crash && crash->code == code && crash->is_out_of_memory};
-}
-
-std::optional<Refusal> Inventory::Entry::judge_crash(Instant now, const Container& read) {
-    const bool is_running = read.state != State::ended;
-    if (std::exchange(was_running, is_running) && !is_running && read.exit_code != 0)
-        note_exit(now, read.exit_code);
-    if (!crash) return std::nullopt;
-    if (is_running && read.run != container.run) crash->calm_since = now;
-    crash->is_out_of_memory |= read.is_out_of_memory;
-    const Instant ends_at = crash->calm_since + (is_running ? kRecovery : kCrashMemory);
-    const Instant shown_at = crash->first_at + kPatience;
-    if (name.empty() || now >= ends_at) crash.reset();
-    if (!crash) return std::nullopt;
-    inspect_at = std::min(inspect_at, now < shown_at ? shown_at : ends_at);
-    if (now < shown_at) return std::nullopt;
-    return Refusal{.message = fmt::format("it has crashed with exit code {}{}", crash->code,
-                                          crash->is_out_of_memory ? ", out of memory" : ""),
-                   .cure = "read its log; this ends when it has run for a minute, or is removed"};
-}
 
 Inventory::Entry* Inventory::entry_of(const std::string& id) {
     if (id.empty()) return nullptr;
     if (entries_.size() < kContainersMax || entries_.contains(id)) return &entries_[id];
     has_changed_ |= !std::exchange(is_full_, true);
     return nullptr;
+}
+
+Inventory::Entry* Inventory::network_owner_of(const Container& container) {
+    const std::string& owner = container.network_owner;
+    if (owner.empty()) return nullptr;
+    if (entries_.contains(owner)) return &entries_.at(owner);
+    for (auto& [id, entry] : entries_) {
+        if (entry.container.name == owner) return &entry;
+    }
+    return nullptr;
+}
+
+Container Inventory::resolved(const Container& container) {
+    if (container.network_owner.empty()) return container;
+    const Entry* owner = network_owner_of(container);
+    // The owner can share the network of a third one. The count ends a circle.
+    for (std::size_t left = entries_.size();
+         left > 0 && owner != nullptr && !owner->container.network_owner.empty(); --left)
+        owner = network_owner_of(owner->container);
+    return in_network_of(owner != nullptr ? owner->container : Container(), container);
 }
 
 void Inventory::note_problem(Instant now, Refusal why) {
@@ -58,24 +51,49 @@ void Inventory::subscribed(Instant now) {
 void Inventory::lost(Instant now, Refusal why) {
     is_subscribed_ = false;
     subscribe_at_ = now + kRetryPause;
+    for (auto& [id, entry] : entries_) entry.ending.events_lost();
     note_problem(now, std::move(why));
 }
 
 void Inventory::event(Instant now, std::string_view line) {
-    const boost::json::value event = json_or_null(line);
-    const std::string action = string_at(event, "Action");
-    const boost::json::value& actor = value_at(event, "Actor");
-    // Each run of a health check makes three events of this kind.
-    if (string_at(event, "Type") != "container" || action.starts_with("exec")) return;
-    if (Entry* const entry = entry_of(string_at(actor, "ID"))) {
-        if (action == "stop" || action == "start") entry->is_stopped = action == "stop";
-        // After a quick restart, no inspection has the exit code.
-        const std::string code = string_at(value_at(actor, "Attributes"), "exitCode");
-        if (action == "die" || action == "stop")
-            entry->note_exit(now, parse_number<std::uint16_t>(code).value_or(0));
-        entry->inspect_at = std::min(entry->inspect_at, now);
-        entry->again_at = now + kSecondLook;
+    const Event event = read_event(line);
+    Entry* const entry = entry_of(event.container);
+    if (entry == nullptr) return;
+    entry->ending.event(now, event, kind_);
+    entry->inspect_at = std::min(entry->inspect_at, now);
+    entry->again_at = now + kSecondLook;
+    // The server may have closed its port already, so this does not wait for the inspection.
+    if (entry->has_instances() && entry->ending.is_signalled(now)) {
+        entry->container.state = State::stopping;
+        derive_instances(now, event.container);
     }
+}
+
+void Inventory::stops_listed(Instant now, const Outcome<boost::json::value>& answer) {
+    list_stops_at_ =
+        now + std::clamp(20 * (now - stops_asked_at_), kStopPollInterval, kStopPollIntervalMax);
+    if (!answer) return;  // The ordinary list reports an engine that fails.
+    const Listing listing = read_listing(*answer);
+    for (auto& [id, entry] : entries_) {
+        if (entry.name.empty()) continue;
+        const bool was_signalled = entry.ending.is_signalled(now);
+        if (std::ranges::count(listing.stopping, id) > 0) {
+            entry.ending.listed_as_stopping(now);
+        } else if (was_signalled && std::ranges::count(listing.running, id) > 0) {
+            entry.ending.listed_as_running();
+        }
+        if (entry.ending.is_signalled(now) != was_signalled)
+            entry.inspect_at = std::min(entry.inspect_at, now);
+    }
+}
+
+Instant Inventory::stops_due_at() const {
+    const bool is_needed =
+        is_subscribed_ && kind_ != EngineKind::docker &&
+        std::ranges::any_of(entries_, [](const auto& one) {
+            return !one.second.name.empty() && one.second.container.state != State::ended;
+        });
+    return is_needed ? list_stops_at_ : kNever;
 }
 
 void Inventory::listed(Instant now, const Outcome<boost::json::value>& answer) {
@@ -87,62 +105,90 @@ void Inventory::listed(Instant now, const Outcome<boost::json::value>& answer) {
                                         : answer.error());
     }
     // Engines answer before they have subscribed; a second list covers the time in between.
-    const Duration pause = std::exchange(is_first_list_, false) ? kRetryPause : kListInterval;
-    list_at_ = std::min(list_at_, now + pause);
+    const bool is_first = std::exchange(is_first_list_, false);
+    list_at_ = std::min(list_at_, now + (is_first ? kRetryPause : kListInterval));
     has_listed_ = has_changed_ = true;
     is_full_ = false;
     if (is_subscribed_) {
         problem_.reset();
         drop_unwatched_at_ = kNever;
     }
-    const std::vector<std::string> running = running_ids(*answer);
-    for (const std::string& id : running) entry_of(id);
-    const std::set<std::string> ids(running.begin(), running.end());
+    Listing listing = read_listing(*answer);
+    std::set<std::string> ids(listing.running.begin(), listing.running.end());
+    ids.insert(listing.stopping.begin(), listing.stopping.end());
+    for (const std::string& id : ids) entry_of(id);
     for (auto& [id, entry] : entries_) {
         // The labels of a container never change.
         const bool is_unlabelled =
             !entry.instances && entry.instances.error().code == Refusal::Code::not_found;
         if (!is_unlabelled || !ids.contains(id)) entry.inspect_at = std::min(entry.inspect_at, now);
+        if (Entry* const owner = network_owner_of(entry.container))
+            owner->inspect_at = std::min(owner->inspect_at, now);
+    }
+    if (!is_first) return;
+    // They may have crashed while nobody listened. The running ones are inspected first.
+    listing.ended.resize(
+        std::min({listing.ended.size(), kEndedContainersMax, kContainersMax - entries_.size()}));
+    for (const std::string& id : listing.ended) {
+        if (Entry* const entry = entry_of(id))
+            entry->inspect_at = std::min(entry->inspect_at, now + Duration(1));
     }
 }
 
 void Inventory::inspected(Instant now, const std::string& id,
                           const Outcome<boost::json::value>& answer) {
     Entry& entry = entries_.at(id);
-    --inspections_;
-    entry.is_inspecting = false;
-    entry.is_new = false;
-    std::optional<Refusal> failure;
     const Instant failing_since = std::min(now, std::exchange(entry.failing_since, kNever));
-    if (answer) {
-        Container read = read_container(*answer);
-        if (const auto specs = instances_of(read, engine_);
-            specs || specs.error().code != Refusal::Code::not_found)
-            entry.name = read.name;
-        failure = entry.judge_crash(now, read);
-        // A renamed container keeps its ids, and so its drain. One that takes its name gets others.
-        for (const auto& [other, held] : entries_) {
-            if (other != id && held.container.name == read.name && held.has_instances())
-                read.name = id.substr(0, kShortIdBytes);
-        }
-        if (read.run == entry.container.run) read.name = entry.container.name;
-        if (read.state == State::ended || read.run != entry.ended_run) entry.ended_run.clear();
-        if (!entry.ended_run.empty()) read = {};
-        update(id, entry, std::move(read));
-    } else if (answer.error().code == Refusal::Code::not_found) {
+    if (answer) return take_description(now, id, read_container(*answer));
+    if (answer.error().code == Refusal::Code::not_found) {
         entry.ended_run.clear();
-        entry.crash.reset();
-        update(id, entry, {});
-    } else {
-        entry.failing_since = failing_since;
-        failure = entry.failure;
-        if (now >= failing_since + kPatience) {
-            failure = {
-                .message = "the engine does not describe it: " + answer.error().message,
-                .cure = "try 'docker inspect' or 'podman inspect', and read the engine's log"};
-        }
-        entry.inspect_at = std::min(entry.inspect_at, now + kRetryPause);
+        entry.ending = {};
+        update(now, id, {});
+        return end_inspection(now, entry, std::nullopt);
     }
+    entry.failing_since = failing_since;
+    entry.inspect_at = std::min(entry.inspect_at, now + kRetryPause);
+    if (now < failing_since + kPatience) return end_inspection(now, entry, entry.failure);
+    end_inspection(
+        now, entry,
+        Refusal{.message = "the engine does not describe it: " + answer.error().message,
+                .cure = "try 'docker inspect' or 'podman inspect', and read the engine's log"});
+}
+
+void Inventory::take_description(Instant now, const std::string& id, Container read) {
+    Entry& entry = entries_.at(id);
+    if (const auto specs = instances_of(resolved(read), engine_);
+        specs || specs.error().code != Refusal::Code::not_found)
+        entry.name = read.name;
+    if (entry.name.empty()) entry.ending = {};
+    const auto question =
+        entry.name.empty() ? std::nullopt : entry.ending.inspected(now, epoch_, read, kind_);
+    const WallTime finished_at = read.finished_at;
+    if (entry.ending.is_signalled(now)) read.state = State::stopping;
+    // A renamed container keeps its ids, and so its drain. One that takes its name gets others.
+    for (const auto& [other, held] : entries_) {
+        if (other != id && held.container.name == read.name && held.has_instances())
+            read.name = id.substr(0, kShortIdBytes);
+    }
+    if (read.run == entry.container.run) read.name = entry.container.name;
+    if (read.state == State::ended || read.run != entry.ended_run) entry.ended_run.clear();
+    if (!entry.ended_run.empty()) read = {};
+    update(now, id, std::move(read));
+    if (question) return outbox_.push(Explain{id, *question, finished_at});
+    end_inspection(now, entry, entry.ending.problem(now));
+}
+
+void Inventory::explained(Instant now, const std::string& id, std::string_view answer) {
+    Entry& entry = entries_.at(id);
+    if (const auto next = entry.ending.explained(epoch_, answer, kind_))
+        return outbox_.push(Explain{id, *next, entry.container.finished_at});
+    end_inspection(now, entry, entry.ending.problem(now));
+}
+
+void Inventory::end_inspection(Instant now, Entry& entry, std::optional<Refusal> failure) {
+    --inspections_;
+    entry.is_inspecting = entry.is_new = false;
+    entry.inspect_at = std::min(entry.inspect_at, entry.ending.next_change(now));
     has_changed_ |= entry.failure != failure;
     entry.failure = std::move(failure);
 }
@@ -151,20 +197,31 @@ void Inventory::process_ended(Instant now, const std::string& id) {
     Entry& entry = entries_.at(id);
     entry.ended_run = entry.container.run;
     entry.inspect_at = std::min(entry.inspect_at, now);
-    update(id, entry, {});
+    update(now, id, {});
 }
 
-void Inventory::update(const std::string& id, Entry& entry, Container container) {
-    if (container == entry.container) return;
-    const std::string watched_run = entry.has_instances() ? entry.container.run : "";
-    entry.container = std::move(container);
+void Inventory::update(Instant now, const std::string& id, Container container) {
+    if (container == entries_.at(id).container) return;
+    entries_.at(id).container = std::move(container);
+    for (const auto& [each, entry] : entries_) {
+        if (each == id || !entry.container.network_owner.empty()) derive_instances(now, each);
+    }
+}
+
+void Inventory::derive_instances(Instant now, const std::string& id) {
+    Entry& entry = entries_.at(id);
+    const Container& container = entry.container;
+    const bool may_be_brief =
+        entry.has_instances() || (entry.instances && !container.network_owner.empty());
     entry.instances = std::vector<control::ServiceSpec>();
-    if (entry.container.state != State::ended)
-        entry.instances = instances_of(entry.container, engine_);
+    if (container.state != State::ended && container.state != State::stopping)
+        entry.instances = instances_of(resolved(container), engine_);
+    if (!entry.instances && may_be_brief) entry.quiet_until = now + kPatience;
     has_changed_ = true;
-    if (watched_run == (entry.has_instances() ? entry.container.run : "")) return;
+    const std::string run = entry.has_instances() ? container.run : "";
+    if (std::exchange(entry.watched_run, run) == run) return;
     entry.is_watched = false;
-    outbox_.push(Watch{id, entry.has_instances() ? entry.container.pid : 0});
+    outbox_.push(Watch{id, entry.has_instances() ? container.pid : 0});
 }
 
 void Inventory::advance(Instant now) {
@@ -177,13 +234,23 @@ void Inventory::advance(Instant now) {
         is_listing_ = true;
         outbox_.push(List{});
     }
+    if (now >= stops_due_at()) {
+        list_stops_at_ = kNever;
+        stops_asked_at_ = now;
+        outbox_.push(ListStops{});
+    }
     if (now >= drop_unwatched_at_) {
         drop_unwatched_at_ = kNever;
         for (auto& [id, entry] : entries_) {
-            if (!entry.is_watched) update(id, entry, {});
+            // One without labels may own the network of one that is watched.
+            if (!entry.is_watched && !entry.name.empty()) update(now, id, {});
         }
     }
     for (auto& [id, entry] : entries_) {
+        if (now >= entry.quiet_until) {
+            entry.quiet_until = kNever;
+            has_changed_ = true;
+        }
         if (now >= entry.again_at)
             entry.inspect_at = std::min(entry.inspect_at, std::exchange(entry.again_at, kNever));
     }
@@ -208,11 +275,11 @@ void Inventory::advance(Instant now) {
 }
 
 Instant Inventory::deadline() const {
-    Instant earliest = std::min(subscribe_at_, drop_unwatched_at_);
+    Instant earliest = std::min({subscribe_at_, drop_unwatched_at_, stops_due_at()});
     if (!is_subscribed_) return earliest;
     if (!is_listing_) earliest = std::min(earliest, list_at_);
     for (const auto& [id, entry] : entries_) {
-        earliest = std::min(earliest, entry.again_at);
+        earliest = std::min({earliest, entry.again_at, entry.quiet_until});
         if (inspections_ < kInspectionsMax) earliest = std::min(earliest, entry.due_at());
     }
     return earliest;
@@ -231,8 +298,10 @@ std::optional<Wanted> Inventory::take_wanted() {
         if (entry.failure && !problem_) wanted.problems.emplace(name, *entry.failure);
         if (entry.instances) {
             for (const control::ServiceSpec& spec : *entry.instances)
-                wanted.instances[spec.id] = {name, entry.container.state, spec};
-        } else if (entry.instances.error().code != Refusal::Code::not_found) {
+                wanted.instances[spec.id] = {name, entry.container.state, spec,
+                                             entry.container.created_at};
+        } else if (entry.instances.error().code != Refusal::Code::not_found &&
+                   entry.quiet_until == kNever) {
             wanted.problems.emplace(name, entry.instances.error());
         }
     }

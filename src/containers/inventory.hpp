@@ -12,6 +12,7 @@
 #include "base/outbox.hpp"
 #include "base/time.hpp"
 #include "containers/container.hpp"
+#include "containers/ending.hpp"
 #include "control/services.hpp"
 
 namespace grapevine::containers {
@@ -22,19 +23,20 @@ struct Wanted {
         std::string container;
         State state = State::working;
         control::ServiceSpec spec;
+        WallTime created_at{};  ///< Of the container.
     };
     std::map<std::string, Instance> instances{};  ///< By their ids.
     std::map<std::string, Refusal> problems{};    ///< By the name of the container.
     std::optional<Refusal> engine_problem{};
-    bool is_complete = false;  ///< Each running container was inspected at least once.
+    bool is_complete = false;  ///< Each container was inspected at least once.
 };
 
 /// Knows which containers of one engine run. A machine without clock and sockets.
 ///
 /// It subscribes to events and then lists the containers, again after each reconnect. Events and
-/// lists are only reasons to inspect a container; only the answer to that, or the end of its
-/// process, changes what is listed. While the engine is away, containers with a watched process
-/// stay until it ends, and the others for `linger`.
+/// lists are only reasons to inspect a container; only the answer to that, a signal to stop, or the
+/// end of its process changes what is listed. While the engine is away, containers with a watched
+/// process stay until it ends, and the others for `linger`.
 ///
 /// Bounds: limits.hpp.
 class Inventory {
@@ -44,11 +46,13 @@ public:
     /// Podman sends the event of a health check before it stores the result.
     static constexpr Duration kSecondLook = std::chrono::milliseconds(500);
     static constexpr Duration kRetryPause = std::chrono::seconds(1);
-    /// A crash or a failing inspection is a problem only after this time: `rm -f` causes both.
-    static constexpr Duration kPatience = std::chrono::seconds(5);
-    /// How long a crash is a problem if the container runs again, and if it does not.
-    static constexpr Duration kRecovery = std::chrono::minutes(1);
-    static constexpr Duration kCrashMemory = std::chrono::hours(24);
+    /// How often Podman is asked which containers it stops. Less often if the answers would take
+    /// more than a twentieth of its time.
+    static constexpr Duration kStopPollInterval = std::chrono::milliseconds(500);
+    static constexpr Duration kStopPollIntervalMax = std::chrono::seconds(3);
+    /// A failing inspection or a lost network is a problem only after this time: removals and
+    /// restarts cause both.
+    static constexpr Duration kPatience = Ending::kPatience;
 
     /// Open the stream of events. Answer with `subscribed` and `event`, and at last `lost`.
     struct Subscribe {};
@@ -58,15 +62,30 @@ public:
     struct Inspect {
         std::string id;
     };
+    /// Answer with `stops_listed`.
+    struct ListStops {};
+    /// Answer with `explained`.
+    struct Explain {
+        std::string id;
+        Ending::Question question;
+        WallTime finished_at;
+    };
     /// Replaces the watch of this container; pid 0 ends it. If the process is verified to be that
     /// of the container, answer with `watching`, and later with `process_ended`.
     struct Watch {
         std::string id;
         std::int64_t pid = 0;
     };
-    using Action = std::variant<Subscribe, List, Inspect, Watch>;
+    using Action = std::variant<Subscribe, List, Inspect, ListStops, Explain, Watch>;
 
     Inventory(std::string engine, Duration linger) : engine_(std::move(engine)), linger_(linger) {}
+
+    void set_kind(EngineKind kind) { kind_ = kind; }
+    [[nodiscard]] EngineKind kind() const { return kind_; }
+    /// The engine dates containers and events by the clock of the host.
+    void set_wall(Instant now, WallTime wall) {
+        epoch_ = now - std::chrono::milliseconds(wall.unix_ms);
+    }
 
     void subscribed(Instant now);
     void event(Instant now, std::string_view line);
@@ -74,6 +93,9 @@ public:
     void listed(Instant now, const Outcome<boost::json::value>& answer);
     /// The refusal `not_found` means that there is no such container.
     void inspected(Instant now, const std::string& id, const Outcome<boost::json::value>& answer);
+    void stops_listed(Instant now, const Outcome<boost::json::value>& answer);
+    /// The answer is empty if the request has failed.
+    void explained(Instant now, const std::string& id, std::string_view answer);
     void watching(const std::string& id) { entries_.at(id).is_watched = true; }
     void process_ended(Instant now, const std::string& id);
 
@@ -85,38 +107,38 @@ public:
     [[nodiscard]] std::optional<Wanted> take_wanted();
 
 private:
-    struct Crash {
-        std::int64_t code = 0;
-        Instant first_at{};
-        Instant calm_since{};  ///< Its last end or start.
-        bool is_out_of_memory = false;
-    };
     struct Entry {
         Container container{};
         Outcome<std::vector<control::ServiceSpec>> instances{};
         std::string name{};  ///< Empty unless it has asked to be listed. It outlasts the end.
-        std::optional<Crash> crash{};
+        Ending ending{};
         std::optional<Refusal> failure{};  ///< The crash, or why inspections fail.
         Instant failing_since = kNever;
         /// Its process has ended, though the engine may still say that it runs.
         std::string ended_run{};
+        std::string watched_run{};
+        Instant quiet_until = kNever;  ///< If it is set, a refusal in `instances` is not shown yet.
         Instant inspect_at = kNever;
         Instant again_at = kNever;
         bool is_inspecting = false;
         bool is_new = true;
         bool is_watched = false;
-        bool was_running = false;  ///< At the last inspection.
-        bool is_stopped = false;   ///< It was asked to end.
 
-        void note_exit(Instant now, std::int64_t code);
-        [[nodiscard]] std::optional<Refusal> judge_crash(Instant now, const Container& read);
         [[nodiscard]] bool has_instances() const { return instances && !instances->empty(); }
         [[nodiscard]] Instant due_at() const { return is_inspecting ? kNever : inspect_at; }
     };
 
     /// Null at the limit.
     Entry* entry_of(const std::string& id);
-    void update(const std::string& id, Entry& entry, Container container);
+    /// Null if it has none, or that is unknown.
+    Entry* network_owner_of(const Container& container);
+    /// With the network that it shares.
+    [[nodiscard]] Container resolved(const Container& container);
+    void take_description(Instant now, const std::string& id, Container read);
+    void end_inspection(Instant now, Entry& entry, std::optional<Refusal> failure);
+    void update(Instant now, const std::string& id, Container container);
+    void derive_instances(Instant now, const std::string& id);
+    [[nodiscard]] Instant stops_due_at() const;
     void note_problem(Instant now, Refusal why);
 
     std::string engine_;
@@ -124,6 +146,10 @@ private:
     std::map<std::string, Entry> entries_;
     Outbox<Action> outbox_;
     std::optional<Refusal> problem_;
+    EngineKind kind_ = EngineKind::docker;
+    Instant epoch_{};  ///< 1970.
+    Instant list_stops_at_{};
+    Instant stops_asked_at_{};
     Instant subscribe_at_{};
     Instant list_at_ = kNever;
     Instant drop_unwatched_at_ = kNever;

@@ -1,5 +1,6 @@
 #include "containers/inventory.hpp"
 
+#include <fmt/core.h>
 #include <gtest/gtest.h>
 #include <set>
 
@@ -13,6 +14,7 @@ namespace json = boost::json;
 using namespace std::chrono_literals;
 
 constexpr Duration kLinger = 15s;
+constexpr const char* kEarly = "1970-01-01T00:00:00.001Z";  ///< The tests begin in 1970.
 
 /// An inventory, and an engine that answers at once.
 struct Engine : testing::Test {
@@ -20,18 +22,39 @@ struct Engine : testing::Test {
         running[id] =
             json_or_null(R"({"Id": ")" + id + R"(", "Name": "/)" + id +
                          R"(", "State": {"Status": "running", "Pid": )" + std::to_string(pid) +
-                         R"(}, "Config": {"Labels": {"grapevine.name": ")" + name + "\"}}}");
+                         R"(}, "Config": {"Labels": {"grapevine.port": "0", "grapevine.name": ")" +
+                         name + "\"}}}");
     }
     void end(const std::string& id, int code, bool is_out_of_memory = false) {
-        running[id].at("State") =
-            json::object{{"Status", "exited"}, {"ExitCode", code}, {"OOMKilled", is_out_of_memory}};
+        running[id].at("State") = json::object{{"Status", "exited"},
+                                               {"ExitCode", code},
+                                               {"OOMKilled", is_out_of_memory},
+                                               {"FinishedAt", kEarly}};
         notify(id, "die", code);
     }
-    void notify(const std::string& id, const std::string& action = "start", int code = 0) {
-        inventory.event(
-            now, R"({"Type": "container", "Action": ")" + action + R"(", "Actor": {"ID": ")" + id +
-                     R"(", "Attributes": {"exitCode": ")" + std::to_string(code) + "\"}}}");
+    /// `number` is the exit code or the signal.
+    void notify(const std::string& id, const std::string& action = "start", int number = 0) {
+        const std::string line = fmt::format(
+            R"({{"Type": "container", "Action": "{}", "timeNano": {}, "Actor": {{"ID": "{}", )"
+            R"("Attributes": {{"{}": "{}"}}}}}})",
+            action, now.time_since_epoch().count(), id, action == "kill" ? "signal" : "exitCode",
+            number);
+        memory[id] += line + "\n";
+        inventory.event(now, line);
         settle();
+    }
+    json::object& part(const std::string& id, const char* name) {
+        return running.at(id).at(name).as_object();
+    }
+    void restart_program(EngineKind kind = EngineKind::docker) {
+        inventory = Inventory("/engine", kLinger);
+        inventory.set_kind(kind);
+        pass(1ms);
+    }
+    [[nodiscard]] std::string failing() const {
+        std::string names;
+        for (const auto& [name, why] : wanted.problems) names += name + " ";
+        return names;
     }
     void go_away() {
         is_away = true;
@@ -44,6 +67,14 @@ struct Engine : testing::Test {
         if (!running.contains(id)) return refuse(Refusal::Code::not_found, "no such container");
         return running.at(id);
     }
+    [[nodiscard]] json::value list() const {
+        json::array all;
+        for (const auto& [id, one] : running) {
+            const std::string status = string_at(value_at(one, "State"), "Status");
+            all.push_back(json::object{{"Id", id}, {"State", status.empty() ? "running" : status}});
+        }
+        return all;
+    }
     void perform(const Inventory::Action& action) {
         if (const auto* const inspect = std::get_if<Inventory::Inspect>(&action)) {
             asked.push_back(inspect->id);
@@ -51,14 +82,15 @@ struct Engine : testing::Test {
         } else if (const auto* const watch = std::get_if<Inventory::Watch>(&action)) {
             watched[watch->id] = watch->pid;
             if (watch->pid > 1) inventory.watching(watch->id);
+        } else if (const auto* const explain = std::get_if<Inventory::Explain>(&action)) {
+            inventory.explained(now, explain->id,
+                                explain->question == Ending::Question::past_events
+                                    ? memory[explain->id]
+                                    : podman_says[explain->id]);
         } else if (std::holds_alternative<Inventory::List>(action)) {
-            json::array list;
-            for (const auto& [id, one] : running) {
-                const bool has_ended = string_at(value_at(one, "State"), "Status") == "exited";
-                list.push_back(
-                    json::object{{"Id", id}, {"State", has_ended ? "exited" : "running"}});
-            }
-            inventory.listed(now, json::value(list));
+            inventory.listed(now, list());
+        } else if (std::holds_alternative<Inventory::ListStops>(action)) {
+            inventory.stops_listed(now, list());
         } else if (is_away) {
             inventory.lost(now, {.message = "away"});
         } else {
@@ -93,6 +125,8 @@ struct Engine : testing::Test {
     Inventory inventory{"/engine", kLinger};
     Wanted wanted;
     std::map<std::string, json::value> running;
+    TextMap memory;  ///< The past events of each container.
+    TextMap podman_says;
     std::set<std::string> broken;
     std::map<std::string, std::int64_t> watched;  ///< The process 1 cannot be watched.
     std::vector<std::string> asked;
@@ -200,7 +234,7 @@ TEST_F(Engine, a_crash_is_a_problem_until_the_container_is_removed_or_a_day_has_
     EXPECT_EQ(wanted.problems.at("b").message, "it has crashed with exit code 137, out of memory");
     running.erase("b");
     notify("b", "destroy");
-    pass(Inventory::kCrashMemory - Inventory::kPatience - 1ms);
+    pass(Ending::kCrashMemory - Inventory::kPatience - 1ms);
     EXPECT_EQ(wanted.problems.size(), 1U);
     pass(1ms);
     EXPECT_TRUE(wanted.problems.empty());
@@ -215,7 +249,7 @@ TEST_F(Engine, a_loop_of_crashes_is_a_problem_until_the_container_has_run_for_a_
         notify("a", "die", 3);
         EXPECT_EQ(wanted.problems.size(), pid < 15 ? 0U : 1U) << pid;
     }
-    pass(Inventory::kRecovery - 1ms);
+    pass(Ending::kRecovery - 1ms);
     EXPECT_EQ(wanted.problems.size(), 1U);
     pass(1ms);
     EXPECT_TRUE(wanted.problems.empty());
@@ -234,6 +268,106 @@ TEST_F(Engine, other_ends_are_no_crashes) {
     running.erase("removed");
     pass(Inventory::kListInterval);
     EXPECT_TRUE(wanted.problems.empty());
+}
+
+TEST_F(Engine, a_signal_to_stop_takes_it_out_until_it_has_outlived_its_timeout) {
+    for (const char* id : {"a", "b"}) start(id);
+    part("b", "Config")["StopSignal"] = "SIGQUIT";
+    part("b", "Config")["StopTimeout"] = 60;
+    settle();
+    for (const int reload : {1, 3, 10}) notify("a", "kill", reload);
+    EXPECT_EQ(listed(), "ab");
+    notify("a", "kill", kSigterm);
+    notify("b", "kill", 3);
+    EXPECT_EQ(listed(), "");
+    pass(kStopTimeoutMin + Ending::kKillTime - 1ms);
+    EXPECT_EQ(listed(), "");
+    pass(1ms);
+    EXPECT_EQ(listed(), "a");
+    for (const char* id : {"a", "b"}) end(id, 1);
+    pass(Ending::kPatience);
+    EXPECT_EQ(failing(), "a ");
+    start("b", 8);
+    notify("b");
+    EXPECT_EQ(listed(), "b");
+}
+
+TEST_F(Engine, the_stops_of_podman_are_found_without_an_event) {
+    inventory.set_kind(EngineKind::podman);
+    for (const char* id : {"slow", "quick", "crashed", "reloaded"}) start(id);
+    settle();
+    part("slow", "State")["Status"] = "stopping";
+    pass(Inventory::kStopPollInterval);
+    EXPECT_FALSE(wanted.instances.contains("slow:0"));
+    notify("reloaded", "kill");
+    podman_says["slow"] = podman_says["quick"] = podman_says["reloaded"] =
+        R"({"State": {"StoppedByUser": true}})";
+    for (const char* id : {"slow", "quick", "crashed", "reloaded"}) end(id, 137);
+    pass(Inventory::kListInterval);
+    notify("slow", "rename");
+    pass(Inventory::kListInterval);
+    EXPECT_EQ(failing(), "crashed reloaded ");
+    restart_program(EngineKind::podman);
+    EXPECT_EQ(failing(), "crashed reloaded ");
+}
+
+TEST_F(Engine, crashes_are_found_again_after_a_restart_of_this_program) {
+    for (const char* id : {"failed", "full", "killed", "loop", "stopped"}) start(id);
+    settle();
+    for (const char* id : {"failed", "loop"}) end(id, 3);
+    end("full", 137, true);
+    for (const char* id : {"killed", "stopped"}) end(id, 137);
+    notify("stopped", "stop");
+    start("loop", 8);
+    for (const char* key : {"StartedAt", "FinishedAt"}) part("loop", "State")[key] = kEarly;
+    notify("loop");
+    pass(Ending::kPatience);
+    restart_program();
+    EXPECT_EQ(failing(), "failed full killed loop ");
+    memory.clear();
+    restart_program();
+    EXPECT_EQ(failing(), "failed full ");
+    now += Ending::kCrashMemory;
+    restart_program();
+    EXPECT_EQ(failing(), "");
+}
+
+TEST_F(Engine, what_it_kills_at_its_own_restart_has_not_crashed) {
+    start("a");
+    settle();
+    go_away();
+    part("a", "State") = json::object{{"Status", "exited"}, {"ExitCode", 137}};
+    is_away = false;
+    pass(Inventory::kListInterval);
+    EXPECT_EQ(listed() + failing(), "");
+}
+
+TEST_F(Engine, a_container_follows_the_owner_of_its_network) {
+    for (const char* id : {"a", "owner"}) start(id);
+    part("a", "Config")["Labels"].as_object().erase("grapevine.port");
+    running["a"].as_object()["HostConfig"] = json::object{{"NetworkMode", "container:owner"}};
+    part("owner", "Config").clear();
+    for (const unsigned port : {8080U, 8081U}) {
+        running["owner"].as_object()["NetworkSettings"] = json_or_null(
+            R"({"Ports": {"80/tcp": [{"HostPort": ")" + std::to_string(port) + "\"}]}}");
+        inventory.event(now, R"({"Type": "network", "Action": "connect",
+            "Actor": {"ID": "n", "Attributes": {"container": "owner"}}})");
+        settle();
+        EXPECT_EQ(wanted.instances.at("a:80").spec.port, port);
+    }
+    end("owner", 0);
+    pass(Inventory::kPatience - 1ms);
+    EXPECT_EQ(listed() + failing(), "");
+    pass(1ms);
+    EXPECT_EQ(failing(), "a ");
+}
+
+TEST_F(Engine, ended_containers_beyond_the_limit_are_not_inspected) {
+    for (std::size_t each = 0; each <= kEndedContainersMax; ++each)
+        running[std::to_string(each)] = json_or_null(R"({"State": {"Status": "exited"}})");
+    pass(Inventory::kListInterval);
+    EXPECT_EQ(asked.size(), kEndedContainersMax);
+    EXPECT_FALSE(wanted.engine_problem);
 }
 
 TEST_F(Engine, a_renamed_container_keeps_its_id_while_it_runs) {

@@ -41,6 +41,12 @@ std::unexpected<Refusal> bad_label(const Setting& setting, std::string message,
     return refuse(Refusal::Code::invalid, std::move(message), cure, setting.label);
 }
 
+std::unexpected<Refusal> network_lost() {
+    return refuse(Refusal::Code::unavailable,
+                  "the container whose network it shares has ended or restarted",
+                  "restart this container while that one runs");
+}
+
 bool is_ignored(const Settings& settings) {
     return settings.contains("ignore") && settings.at("ignore").value == "true";
 }
@@ -72,6 +78,10 @@ bool is_unpublished(const Port& port) {
     return port.host_port == 0;
 }
 
+bool is_borrowed(const Port& port) {
+    return port.is_borrowed;
+}
+
 Port port_of(const Container& container, std::uint16_t number) {
     Port found{.number = number};
     for (const Port& port : container.ports) {
@@ -90,9 +100,19 @@ Outcome<Port> chosen_port(const Container& container, const Settings& settings) 
     for (const auto& [label, value] : container.labels) {
         if (is_traefik_port(label)) return port_of(container, GV_TRY(number_of({label, value})));
     }
+    if (container.network == Network::lost) return network_lost();
     std::vector<Port> ports = container.ports;
-    if (!std::ranges::all_of(ports, is_unpublished)) std::erase_if(ports, is_unpublished);
-    if (ports.empty()) return Port();
+    for (const auto is_unlikely : {is_borrowed, is_unpublished}) {
+        if (!std::ranges::all_of(ports, is_unlikely)) std::erase_if(ports, is_unlikely);
+    }
+    if (ports.empty()) {
+        const bool is_direct = container.network == Network::host || settings.contains("network");
+        return bad_label(
+            {"grapevine.port"},
+            "it is missing, and the container neither publishes nor exposes a port",
+            fmt::format("{} the port on which it listens, or write grapevine.port=0 if it has none",
+                        is_direct ? "give" : "publish"));
+    }
     for (const Port& other : ports) {
         if (other.number == ports.front().number) continue;
         return bad_label({"grapevine.port"},
@@ -164,7 +184,12 @@ std::vector<Choice> registrator_choices(const Container& container) {
     read_registrator(by_port, container.variables, Source::variable);
     read_registrator(by_port, container.labels, Source::label);
     std::vector<Port> ports = container.ports;
-    if (!container.is_on_host_network) std::erase_if(ports, is_unpublished);
+    // Docker does not show the publications of a container that has ended.
+    const bool was_published = container.state == State::ended && container.publishes;
+    if (container.network != Network::host && !was_published) std::erase_if(ports, is_unpublished);
+    std::erase_if(ports, [&](const Port& port) {
+        return port.is_borrowed && !by_port.contains(port.number);
+    });
     std::vector<Choice> choices;
     for (const Port& port : ports) {
         Settings settings = by_port[port.number];
@@ -191,6 +216,9 @@ struct Destination {
 
 Outcome<Destination> destination_of(const Container& container, const Port& port,
                                     const Settings& settings, const Setting& blamed) {
+    if (port.number != 0 && container.network == Network::lost) return network_lost();
+    if (port.number != 0 && container.network == Network::none)
+        return bad_label(blamed, "the container is in no network", "connect it to one");
     if (const auto network = settings.find("network"); network != settings.end()) {
         std::vector<std::string_view> names;
         for (const auto& [name, address] : container.addresses) {
@@ -202,7 +230,7 @@ Outcome<Destination> destination_of(const Container& container, const Port& port
             fmt::format("the container has no address in \"{}\"", network->second.value),
             names.empty() ? "leave this label out" : nearest_cure(network->second.value, names));
     }
-    if (container.is_on_host_network || port.number == 0) return Destination{"", port.number};
+    if (container.network == Network::host || port.number == 0) return Destination{"", port.number};
     if (port.host_port != 0 && !is_loopback(port.host_address))
         return Destination{port.host_address, port.host_port};
     // On another host the same private address belongs to another container.
@@ -210,8 +238,11 @@ Outcome<Destination> destination_of(const Container& container, const Port& port
         blamed,
         fmt::format("other hosts cannot reach port {} of the container: it is {}", port.number,
                     port.host_port == 0 ? "not published" : "published on loopback only"),
-        fmt::format("publish it with -p {}, or name a network that they reach in the label "
-                    "grapevine.network",
+        fmt::format("publish it{0} with -p {1} (Compose: ports: [\"{1}\"]), or name a network that "
+                    "they reach in the label grapevine.network",
+                    container.network_owner.empty()
+                        ? ""
+                        : " on the pod or container that owns its network,",
                     port.number));
 }
 
@@ -297,7 +328,7 @@ Outcome<ServiceSpec> instance_of(const Container& container, const Choice& choic
         .name = "unnamed",
         .address = to.address,
         .port = to.port,
-        .metadata = {{"container", container.id.substr(0, kShortIdBytes)}, {kEngineKey, engine}}};
+        .metadata = {{kContainerKey, container.id.substr(0, kShortIdBytes)}, {kEngineKey, engine}}};
     if (spec.id.size() > kServiceTextBytesMax) {
         return refuse(
             Refusal::Code::over_limit,
@@ -336,6 +367,10 @@ Outcome<void> add_traefik_tags(ServiceSpec& spec, const Container& container,
 
 Outcome<std::vector<ServiceSpec>> instances_of(const Container& container,
                                                const std::string& engine) {
+    // It has the labels of its service, but runs another command.
+    const auto one_off = container.labels.find("com.docker.compose.oneoff");
+    if (one_off != container.labels.end() && one_off->second == "True" && !container.publishes)
+        return refuse(Refusal::Code::not_found, "'compose run' has started it, without ports");
     std::vector<Choice> choices = GV_TRY(own_choices(container));
     if (choices.empty()) choices = registrator_choices(container);
     const char* const reason =

@@ -12,6 +12,8 @@ namespace grapevine::containers {
 
 /// The key of the metadata that names the engine's socket. It marks an instance as ours.
 inline constexpr const char* kEngineKey = "container_engine";
+/// The one that has the short id of the container.
+inline constexpr const char* kContainerKey = "container";
 
 /// All instances of the container, or none: the refusal has the label as its `field`. Its code is
 /// `not_found` if the container does not ask to be listed, which is no error.

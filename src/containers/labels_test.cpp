@@ -113,16 +113,63 @@ TEST(Labels, the_address_is_one_that_other_hosts_reach) {
     EXPECT_EQ(outline(web({}, {{80}})), "bad grapevine.name");
     EXPECT_EQ(outline(web({{"grapevine.network", "bridge"}})), "web shop-1:80 172.17.0.2:80");
     Container on_host = web({{"grapevine.port", "8080"}}, {});
-    on_host.is_on_host_network = true;
+    on_host.network = Network::host;
     EXPECT_EQ(outline(on_host), "web shop-1:8080 :8080");
 }
 
 TEST(Labels, the_port_is_guessed_only_if_there_is_one) {
-    EXPECT_EQ(outline(web({}, {})), "web shop-1:0 :0");
+    EXPECT_EQ(outline(web({}, {})), "bad grapevine.port");
+    EXPECT_EQ(outline(web({{"grapevine.port", "0"}}, {})), "web shop-1:0 :0");
     EXPECT_EQ(outline(web({}, {kHttp, {443}})), "web shop-1:80 :32768");
     EXPECT_EQ(outline(web({}, {kHttp, kAdmin})), "bad grapevine.port");
     EXPECT_EQ(outline(web({{"grapevine.port", "9000"}}, {kHttp, kAdmin})),
               "web shop-1:9000 :32769");
+}
+
+TEST(Labels, a_container_of_compose_run_is_listed_only_with_the_ports_of_its_service) {
+    Container once = web({{"com.docker.compose.oneoff", "True"}}, {{80}});
+    EXPECT_EQ(outline(once), "not listed");
+    once.publishes = true;
+    once.ports = {kHttp};
+    EXPECT_EQ(outline(once), "web shop-1:80 :32768");
+}
+
+TEST(Labels, a_shared_network_has_the_ports_of_its_owner) {
+    Container owner = shop({}, {kHttp, kAdmin});
+    EXPECT_EQ(outline(in_network_of(owner, web({}, {{9000}}))), "web shop-1:9000 :32769");
+    EXPECT_EQ(outline(in_network_of(owner, web({}, {{81}}))), "bad grapevine.name");
+    EXPECT_EQ(outline(in_network_of(owner, web({}, {}))), "bad grapevine.port");
+    EXPECT_EQ(outline(in_network_of(owner, shop({{"SERVICE_NAME", "web"}}, {}))), "not listed");
+    EXPECT_EQ(outline(in_network_of(owner, shop({{"SERVICE_80_NAME", "web"}}, {}))),
+              "web shop-1:80 :32768");
+    owner.started_at = {1};
+    EXPECT_EQ(outline(in_network_of(owner, web({}, {{80}}))), "bad ");
+}
+
+TEST(Container, only_rootless_modes_have_a_network_without_an_address) {
+    for (const std::string mode : {"bridge", "none", "pasta", "slirp4netns"}) {
+        const Container read = read_container(json_or_null(
+            R"({"NetworkSettings": {"SandboxKey": "/n"}, "HostConfig": {"NetworkMode": ")" + mode +
+            "\"}}"));
+        EXPECT_EQ(read.network == Network::none, mode == "bridge" || mode == "none") << mode;
+    }
+}
+
+TEST(Container, times_and_signals_are_read_in_each_spelling) {
+    const auto time = [](const char* text) {
+        return read_container(boost::json::object{{"Created", text}}).created_at.unix_ms;
+    };
+    EXPECT_EQ(time("2026-12-27T04:59:29.178736377Z"), 1798347569178);
+    EXPECT_EQ(time("2026-12-27T10:29:29.1+05:30"), 1798347569100);
+    EXPECT_EQ(time("2026-12-26T23:59:29-05:00"), 1798347569000);
+    for (const char* bad : {"", "0001-01-01T00:00:00Z", "2026-13-01T00:00:00Z", "2026-12-27"})
+        EXPECT_EQ(time(bad), 0) << bad;
+    const std::map<std::string, int> signals = {
+        {"", 15}, {"3", 3}, {"quit", 3}, {"SIGWINCH", 28}, {"SIGRTMIN+3", 37}};
+    for (const auto& [name, number] : signals) {
+        const auto inspected = json_or_null(R"({"Config": {"StopSignal": ")" + name + "\"}}");
+        EXPECT_EQ(read_container(inspected).stop_signal, number) << name;
+    }
 }
 
 TEST(Labels, those_of_traefik_become_tags_with_the_published_port) {

@@ -9,6 +9,12 @@ namespace grapevine::containers {
 /// Running containers of one engine, with or without labels. A bridge of Linux has 1,024 ports.
 /// At the limit: further ones are not looked at, and that is a condition.
 inline constexpr std::size_t kContainersMax = 4096;
+/// Ended containers that are searched for crashes after each connection to the engine.
+/// At the limit: older ones are not looked at.
+inline constexpr std::size_t kEndedContainersMax = 512;
+/// Drains whose container is remembered.
+/// At the limit: the oldest is forgotten, and only its time tells whether it is a container's own.
+inline constexpr std::size_t kContainerDrainsMax = 1024;
 /// Instances of one container, one for each listed port.
 /// At the limit: the container is not listed.
 inline constexpr std::size_t kContainerInstancesMax = 16;

@@ -4,6 +4,7 @@
 
 #include "base/json.hpp"
 #include "containers/labels.hpp"
+#include "containers/limits.hpp"
 #include "control/reported_conditions.hpp"
 
 namespace grapevine::containers::registrar_test {
@@ -12,7 +13,7 @@ namespace {
 namespace json = boost::json;
 using namespace std::chrono_literals;
 
-constexpr Duration kLinger = 15s;
+constexpr Duration kLinger = 9s;
 
 /// A registrar, and a daemon that answers at once.
 struct Daemon : testing::Test {
@@ -21,28 +22,42 @@ struct Daemon : testing::Test {
         std::string status = "starting";
         std::string output{};
         Instant reported_at{};
+        std::string container{};
+        std::int64_t port = 0;
     };
 
     void want(const std::map<std::string, State>& states, bool is_complete = true) {
         Wanted wanted{.is_complete = is_complete};
         for (const auto& [id, state] : states)
-            wanted.instances[id] = {id, state, {.id = id, .name = "web"}};
+            wanted.instances[id] = {
+                id,
+                state,
+                {.id = id, .name = "web", .metadata = {{kContainerKey, container}}},
+                created_at};
         registrar.want(wanted);
         settle();
     }
 
+    [[nodiscard]] json::value view(const std::string& id) const {
+        const Instance& one = instances.at(id);
+        json::array checks;
+        checks.push_back(json::object{{"check", json::object{{"name", "container"}}},
+                                      {"status", one.status},
+                                      {"output", one.output},
+                                      {"age_ms", (now - one.reported_at) / 1ms}});
+        const json::object metadata{{kEngineKey, one.engine}, {kContainerKey, one.container}};
+        json::object own{
+            {"service", json::object{{"id", id}, {"port", one.port}, {"metadata", metadata}}},
+            {"checks", checks}};
+        if (drained_at_ms.contains(id)) {
+            own["maintenance"] = "";
+            own["maintenance_at_ms"] = drained_at_ms.at(id);
+        }
+        return own;
+    }
     [[nodiscard]] json::value list() const {
         json::array services;
-        for (const auto& [id, one] : instances) {
-            json::array checks;
-            checks.push_back(json::object{{"check", json::object{{"name", "container"}}},
-                                          {"status", one.status},
-                                          {"output", one.output},
-                                          {"age_ms", (now - one.reported_at) / 1ms}});
-            const json::object metadata{{kEngineKey, one.engine}};
-            services.push_back(json::object{
-                {"service", json::object{{"id", id}, {"metadata", metadata}}}, {"checks", checks}});
-        }
+        for (const auto& [id, one] : instances) services.push_back(view(id));
         return json::object{{"services", services}};
     }
     Outcome<json::value> answer(const Registrar::Request& request) {
@@ -51,18 +66,26 @@ struct Daemon : testing::Test {
         if (request.path == "/local-services") return list();
         if (request.path == "/conditions") return conditions = request.body;
         const std::string check = string_at(request.body, "check");
-        done += (check.empty()          ? request.method
+        done += (check.empty()          ? request.method + request.path
                  : check == "container" ? check
                                         : "lease") +
                 " " + id + ", ";
         if (id == refused) return refuse(Refusal::Code::invalid, "too large", "shorten it");
-        if (request.method == "PUT") instances.try_emplace(id);
+        if (request.method == "PUT") {
+            instances[id].container = string_at(value_at(request.body, "metadata"), kContainerKey);
+            instances[id].port = number_at(request.body, "port");
+            return view(id);
+        }
         if (!instances.contains(id)) return refuse(Refusal::Code::not_found, "no such service");
-        if (request.method == "DELETE") instances.erase(id);
+        if (request.path == "/maintenance") drained_at_ms.erase(id);
+        if (request.path.empty()) instances.erase(id);
+        if (request.method == "DELETE" && is_disk_full)
+            return refuse(Refusal::Code::invalid, "full");
         if (check == "container") {
             instances[id] = {.status = string_at(request.body, "status"),
                              .output = string_at(request.body, "output"),
-                             .reported_at = now};
+                             .reported_at = now,
+                             .container = instances[id].container};
         }
         return json::value();
     }
@@ -91,6 +114,10 @@ struct Daemon : testing::Test {
     std::map<std::string, Instance> instances;
     json::value conditions;
     std::string done;
+    std::string container;  ///< Of the instances that are wanted next, like `created_at`.
+    WallTime created_at;
+    std::map<std::string, std::int64_t> drained_at_ms;
+    bool is_disk_full = false;
     std::string refused;
     bool is_away = false;
 };
@@ -106,14 +133,14 @@ TEST_F(Daemon, the_state_is_reported_before_the_lease_and_starting_not_at_all) {
     EXPECT_EQ(instances.at("a").status, "critical");
 }
 
-TEST_F(Daemon, the_lease_is_renewed_three_times_in_its_life_and_the_state_twice) {
+TEST_F(Daemon, the_lease_is_renewed_three_times_in_its_life_and_the_state_hourly) {
     want({{"a", State::working}});
     requests();
     pass(kLinger / 3 - 1ms);
     EXPECT_EQ(requests(), "");
     pass(1ms);
     EXPECT_EQ(requests(), "lease a, ");
-    now += 12h;
+    now += 1h;
     settle();
     EXPECT_EQ(requests(), "container a, lease a, ");
 }
@@ -124,6 +151,7 @@ TEST_F(Daemon, what_an_earlier_run_left_is_removed_only_when_all_containers_are_
     want({}, false);
     pass(kLinger);
     EXPECT_EQ(requests(), "");
+    EXPECT_TRUE(conditions.is_null());
     want({{"kept", State::working}});
     EXPECT_EQ(requests(), "DELETE ended, PUT kept, lease kept, ");
 }
@@ -166,8 +194,48 @@ TEST_F(Daemon, a_refused_instance_costs_only_itself_and_is_tried_again) {
     EXPECT_TRUE(items_at(conditions, "conditions").empty());
 }
 
+TEST_F(Daemon, an_earlier_port_from_a_backup_is_corrected) {
+    want({{"a", State::working}});
+    instances.at("a").port = 8080;
+    pass(Registrar::kRoundMax);
+    EXPECT_EQ(instances.at("a").port, 0);
+}
+
+TEST_F(Daemon, a_drain_outlasts_a_restart_but_no_replacement_also_with_a_full_disk) {
+    is_disk_full = true;
+    want({{"a", State::working}});
+    drained_at_ms["a"] = 5;
+    want({});
+    want({{"a", State::working}});
+    EXPECT_TRUE(drained_at_ms.contains("a"));
+    requests();
+    container = "next";
+    want({{"a", State::working}});
+    EXPECT_EQ(requests(), "DELETE a, PUT a, DELETE/maintenance a, container a, lease a, ");
+    EXPECT_TRUE(items_at(conditions, "conditions").empty());
+}
+
+TEST_F(Daemon, a_drain_that_is_older_than_its_container_ends) {
+    drained_at_ms = {{"older", 4}, {"own", 5}};
+    created_at = {5};
+    want({{"older", State::working}, {"own", State::working}});
+    EXPECT_FALSE(drained_at_ms.contains("older"));
+    EXPECT_TRUE(drained_at_ms.contains("own"));
+}
+
+TEST_F(Daemon, the_container_of_a_drain_beyond_the_limit_is_forgotten) {
+    for (std::size_t each = 0; each <= kContainerDrainsMax; ++each) {
+        drained_at_ms[std::to_string(each)] = static_cast<std::int64_t>(each) + 1;
+        want({{std::to_string(each), State::working}});
+    }
+    container = "next";
+    for (const char* id : {"1", "0"}) want({{id, State::working}});
+    EXPECT_FALSE(drained_at_ms.contains("1"));
+    EXPECT_TRUE(drained_at_ms.contains("0"));
+}
+
 TEST_F(Daemon, conditions_keep_to_its_limits_and_are_repeated) {
-    Wanted wanted;
+    Wanted wanted{.is_complete = true};
     std::string text;
     while (text.size() <= control::kConditionTextBytesMax) text += "€";
     for (std::size_t each = 0; each <= control::kReportedConditionsMax; ++each)

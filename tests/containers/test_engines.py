@@ -3,6 +3,7 @@
 `./dev test containers` runs this, as root. Each host has its own network, mounts and engine.
 
     GRAPEVINE_ENGINE=docker   runs the dockerd of the path in the place of Podman
+    GRAPEVINE_COMPOSE=PATH    runs this program in the place of docker-compose
     GRAPEVINE_TIMED=1         also judges the times that it prints
     GV_REWRITE=1              records the engine's answers for tests/system/test_containers.py
 """
@@ -21,6 +22,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -33,6 +35,7 @@ from harness import KEY, TIMED, Failed, check, main, tell
 from networks import Namespace, Network
 
 ENGINE = os.environ.get("GRAPEVINE_ENGINE", "podman")
+COMPOSE = os.environ.get("GRAPEVINE_COMPOSE", "docker-compose")
 EXAMPLE = CHECKOUT / "examples/containers"
 TRAEFIK = CHECKOUT / "build/clients/programs/bin/traefik"
 BUSYBOX = shutil.which("busybox") or "busybox"
@@ -96,7 +99,7 @@ class Host(Namespace):
         mounts = self.launch("mounts", "unshare", "--mount", "sh", "-ec", MOUNTS, self.folder)
         becomes("", lambda: self.log("mounts"), "ready\n")
         self.enter = ["nsenter", f"--target={mounts.pid}", "--net", "--mount",
-                      f"--wd={os.getcwd()}"]
+                      "env", f"--chdir={os.getcwd()}"]
         self.daemon = stack.enter_context(Daemon(
             "--name", f"host{number}", "--overlay", "demo", "--key", KEY,
             "--seed", "192.0.2.1:9471", "--bind", f"{self.address}:9471",
@@ -284,13 +287,16 @@ def test_crashes_are_problems_and_other_ends_are_not() -> None:
     with three_hosts(1, *SLOW_DEATHS) as hosts:
         host = hosts[0]
         names = ("stopped", "removed", "killed")
-        # Podman does not always report a stop, so there the container has to obey SIGTERM.
-        trap = "trap 'exit 143' TERM; " * (ENGINE == "podman")
         for name in names:
             host.run(ENGINE, "run", "--detach", "--pull=never", f"--name={name}", *WEB, "busybox",
-                     "sh", "-c", trap + "httpd -f & wait")
+                     "sh", "-c", "httpd -f & wait")
         everywhere(hosts, "three are listed", **dict.fromkeys(names, "passing"))
-        host.run(ENGINE, "stop", "-t", "3", "stopped")
+        host.run(ENGINE, "kill", "--signal=HUP", "killed")
+        pid = host.inspect("stopped")["State"]["Pid"]
+        stop = host.launch("stop", ENGINE, "stop", "-t", "8", "stopped")
+        everywhere(hosts, "a reload is no stop", removed="passing", killed="passing")
+        check(os.path.exists(f"/proc/{pid}"), "a stop counts before the process ends")
+        stop.wait()
         host.run(ENGINE, "rm", "--force", *(["--time=0"] * (ENGINE == "podman")), "removed")
         host.run(ENGINE, "kill", "killed")
         host.run(ENGINE, "run", "--detach", "--pull=never", "--name=loop", "--restart=always", *WEB,
@@ -299,6 +305,12 @@ def test_crashes_are_problems_and_other_ends_are_not() -> None:
             r"'(\w+)': it has crashed with exit code (\d+)",
             " ".join(hosts[1].daemon.run("status")[1].split())))),
             [("killed", "137"), ("loop", "3")])
+        host.program.kill()
+        host.program.wait()
+        earlier = len(host.log("containers"))
+        host.follow()
+        becomes("they are found again after a restart of the program", lambda: set(re.findall(
+            r"'(\w+)': it has crashed", host.log("containers")[earlier:])), {"killed", "loop"})
         named = set(re.findall(r"container_failing: container '(\w+)'", host.log("containers")))
         check(named == {"killed", "loop"}, "the others never were a problem", named)
         host.remove_containers()
@@ -326,6 +338,64 @@ def test_each_kind_of_network_gives_an_address_that_works_or_a_cure() -> None:
         becomes("another host names those that it cannot reach", lambda: [
             text in " ".join(hosts[1].daemon.run("status")[1].split())
             for text in ("not published", "on loopback only")], [True, True])
+
+
+def answers(host: Host) -> list[str]:
+    """Of each available instance."""
+    return sorted(get((one["address"], one["port"]), "/", seconds=2)[1]
+                  for one in host.ask("services/web").get("instances", []))
+
+
+def says(host: Host, text: str) -> bool:
+    return text in " ".join(host.daemon.run("status")[1].split())
+
+
+def test_shared_and_changing_networks_are_followed() -> None:
+    with three_hosts(1, *SLOW_DEATHS) as hosts:
+        host, label = hosts[0], "--label=grapevine.name=web"
+        run = (ENGINE, "run", "--detach", "--pull=never")
+        idle = ("busybox", "sh", "-c", "trap 'exit 0' TERM; busybox sleep 1d & wait")
+        guest = (*SERVER[:-1], SERVER[-1].replace("hostname", "echo guest"))
+
+        def serve(claim: str, *names: str) -> None:
+            becomes(claim, lambda: answers(hosts[1]), list(names))
+
+        host.run(*run, "--name=owner", "--publish=80", *idle)
+        host.run(*run, "--name=guest", "--network=container:owner", label, *guest)
+        serve("a shared network has the ports of its owner", "guest")
+        check("'guest:80' as" in host.run(BINARY, "containers", "--engine", host.socket,
+                                          "--dry-run"), "a dry run agrees")
+        host.run(ENGINE, "stop", "owner")
+        host.run(ENGINE, "start", "owner")
+        becomes("a restart of the owner is named", lambda: says(hosts[1], "or restarted"), True)
+        serve("and takes it out")
+        host.run(ENGINE, "restart", "-t", "1", "guest")
+        serve("the cure works", "guest")
+        host.run(ENGINE, "rm", "--force", *(["--time=0"] * (ENGINE == "podman")), "guest")
+        serve("")
+        if ENGINE == "podman":
+            host.run("podman", "pod", "create", "--name=pod", "--publish=8080:80")
+            host.run(*run, "--pod=pod", label, *guest)
+            serve("a pod publishes the port", "guest")
+            host.run("podman", "pod", "rm", "--force", "--time=0", "pod")
+
+        host.run(ENGINE, "network", "create", "side")
+        host.start("moved", *WEB, "--network=side")
+        serve("", "moved")
+        host.run(ENGINE, "network", "disconnect", "side", "moved")
+        everywhere(hosts, "a disconnected one is gone")
+        host.run(ENGINE, "network", "connect", "side", "moved")
+        serve("it returns with its network", "moved")
+
+        host.run(ENGINE, "network", "create", "--driver=macvlan", "--opt=parent=lan",
+                 "--subnet=192.0.2.0/24", "--gateway=192.0.2.100", "direct")
+        host.start("direct", label, "--network=direct", "--ip=192.0.2.50", "--expose=80",
+                   "--label=grapevine.network=direct")
+        host.start("alone", label, "--network=none", "--label=grapevine.port=80")
+        host.start("unknown", label, "--network=host")
+        becomes("those without network or port are named", lambda: [
+            says(hosts[1], text) for text in ("in no network", "nor exposes a port")], [True, True])
+        serve("one in macvlan has its own address", "direct", "moved")
 
 
 def test_a_killed_container_is_gone_everywhere_at_once() -> None:
@@ -383,7 +453,10 @@ def test_the_lists_are_right_after_each_restart() -> None:
         host.kill("c5")
         everywhere(hosts, "in another pid namespace, events do the work", **passing(1, 6))
         host.program.kill()
-        everywhere(hosts, "nothing outlives the program for long")
+        becomes("its absence is a problem", lambda: says(hosts[1], "grapevine-containers"), True)
+        everywhere(hosts, "and the containers stay", **passing(1, 6))
+        host.follow()
+        becomes("that ends at its return", lambda: says(hosts[1], "grapevine-containers"), False)
 
 
 def failing_seconds(proxy: tuple[str, int], since: float) -> float:
@@ -427,7 +500,7 @@ def test_proxies_route_to_the_containers_of_the_compose_example() -> None:
             answers = [get((front.address, port), "/", site) for _ in range(30)]
             return {text if status == 200 else "failed" for status, text in answers}
 
-        compose = ("docker-compose", "--file", EXAMPLE / "compose.yaml")
+        compose = (COMPOSE, "--file", EXAMPLE / "compose.yaml")
         front.add_image("traefik:v3.7", TRAEFIK, '--change=ENTRYPOINT ["/bin/traefik"]')
         front.run(*compose, "--profile", "proxy", "up", "-d")
         for host in hosts[1:]:
@@ -462,6 +535,155 @@ def test_proxies_route_to_the_containers_of_the_compose_example() -> None:
         check(max(times["Traefik"], times["Caddy"]) < (3 if TIMED else 30),
               "both recipes stop using it", times)
         hosts[2].shell("nft delete table inet t")
+
+
+@contextlib.contextmanager
+def traffic(front: Host, what: str, may_fail: bool = False) -> Iterator[None]:
+    """Up to 50 requests a second through Traefik, without retries."""
+    def ask() -> tuple[int, str]:
+        return get((front.address, 8000), "/", "web.example.com", 2 if may_fail else PATIENCE)
+
+    def send() -> list[tuple[int, str]]:
+        results = [ask()]
+        while not done.wait(0.02):
+            results.append(ask())
+        return results
+
+    # Ten in a row reach each server that Traefik has.
+    becomes("", lambda: all(ask()[0] == 200 for _ in range(10)), True)
+    done = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        sent = pool.submit(send)
+        try:
+            yield
+        finally:
+            done.set()
+    failed = [one for one in sent.result() if one[0] != 200]
+    check(may_fail or not failed, f"{what}: {len(failed)} of {len(sent.result())} requests failed",
+          failed[:10])
+
+
+@contextlib.contextmanager
+def compose_hosts(engines: int) -> Iterator[list[Host]]:
+    """The example runs on the first ones, and Traefik on the last."""
+    with three_hosts(engines, *SLOW_DEATHS) as hosts:
+        settings = hosts[2].folder / "traefik.yml"
+        settings.write_text("global: {checkNewVersion: false}\n"
+                            + (EXAMPLE / "traefik.yml").read_text())
+        hosts[2].launch("traefik", TRAEFIK, f"--configFile={settings}")
+        for host in hosts[:engines]:
+            (host.folder / "bin").mkdir()
+            (host.folder / "bin/grapevine").symlink_to(pathlib.Path(BINARY).resolve())
+            host.variables.update(
+                COMPOSE_FILE=str(EXAMPLE / "compose.yaml"), COMPOSE=COMPOSE, ENGINE=ENGINE,
+                GRAPEVINE_URL=f"unix:{host.daemon.state}/api.sock",
+                PATH=f"{host.folder}/bin:{host.variables['PATH']}")
+            host.run(COMPOSE, "up", "-d")
+        lists_are_true(hosts, engines)
+        yield hosts
+
+
+def lists_are_true(hosts: list[Host], count: int) -> None:
+    """Each host lists that many, and each answers as the container that it is said to be."""
+    def judge(host: Host) -> tuple[int, list[Any], bool]:
+        listed = host.ask("services/web")
+        ids = sorted(one["metadata"]["container"] for one in listed.get("instances", []))
+        return len(ids), listed.get("missing", []), answers(host) == ids
+
+    becomes("", lambda: [judge(host) for host in hosts], [(count, [], True)] * len(hosts))
+
+
+def check_no_alarm(hosts: list[Host]) -> None:
+    becomes("all is well", lambda: hosts[2].daemon.run("status")[0], 0)
+    # A false crash would be reported before this true one.
+    hosts[0].run(ENGINE, "run", "--detach", "--pull=never", "--name=marker", "--publish=80",
+                 "--label=grapevine.name=marker", "busybox", "sh", "-c", "exit 3")
+    becomes("", lambda: says(hosts[2], "'marker': it has crashed"), True)
+    named = re.findall(r"container_failing: container '(?!marker).*", hosts[0].log("containers"))
+    check(not named, "no other container ever was a problem", named)
+    paged = json.loads(hosts[2].daemon.run("history", "--kind", "incident", "--json")[1])
+    check(not paged["entries"], "nothing has paged", paged)
+
+
+def test_the_commands_of_compose_leave_true_lists_and_no_alarm() -> None:
+    with compose_hosts(2) as hosts:
+        host, front = hosts[0], hosts[2]
+        # Those that stop a server without a drain can fail the requests of that moment.
+        # Compose 1 links `run` to the running containers of its service, which Podman refuses.
+        for command, count, may_fail in (
+                ("up -d --scale web=3", 4, False), ("restart web", 4, True),
+                ("up -d --scale web=1", 2, True), ("stop web", 1, True),
+                ("run -d web busybox sleep 8", 1, False), ("run -d web test -e /nothing", 1, False),
+                ("up -d", 2, False), ("up -d --force-recreate", 2, True)):
+            with traffic(front, command, may_fail):
+                host.run(COMPOSE, *command.split())
+                lists_are_true(hosts, count)
+        check(not re.search(r"[-_]run[-_]", host.log("containers")), "`run` was never listed")
+
+        with traffic(front, "a drain, a restart, and a replacement that the program misses"):
+            [own] = [one["id"] for one in host.ask("services/web")["instances"] if one["is_own"]]
+            host.run(BINARY, "service", "drain", own)
+            earlier = len(host.log("containers"))
+            host.run(COMPOSE, "restart", "web")
+            becomes("", lambda: "is running" in host.log("containers")[earlier:], True)
+            check([one["status"] for one in host.ask("services/web")["missing"]] == ["maintenance"],
+                  "a drain outlasts a restart")
+            host.run(COMPOSE, "stop", "web")
+            lists_are_true(hosts, 1)
+            host.program.kill()
+            host.run(COMPOSE, "up", "-d", "--force-recreate")
+            host.follow()
+            host.run(BINARY, "service", "wait", "web", "--count", "2", "--readers")
+            lists_are_true(hosts, 2)
+
+        with traffic(front, "a restart of both daemons and programs"):
+            for each in hosts[:2]:
+                each.program.terminate()
+                each.daemon.stop()
+            for each in hosts[:2]:
+                each.follow()
+                each.daemon.start()
+            lists_are_true(hosts, 2)
+
+        with traffic(front, "a restart of everything on one host", may_fail=True):
+            host.program.terminate()
+            host.daemon.stop()
+            host.run(COMPOSE, "stop")
+            host.engine.terminate()
+            host.engine.wait()
+            host.follow()
+            host.start_engine()
+            host.run(COMPOSE, "up", "-d")
+            host.daemon.start()
+            lists_are_true(hosts, 2)
+        check_no_alarm(hosts)
+
+
+def test_twenty_deploys_by_the_recipe_fail_no_request() -> None:
+    with compose_hosts(1) as hosts:
+        host, front = hosts[0], hosts[2]
+
+        def versions() -> list[str]:
+            return [one["metadata"]["version"] for one in front.ask("services/web")["instances"]]
+
+        with traffic(front, "twenty deploys on the only host"):
+            count = 1
+            for version in map(str, range(2, 22)):
+                if version == "19":
+                    count = 2
+                    host.run(COMPOSE, "up", "-d", "--no-recreate", "--scale", "web=2")
+                host.run("env", f"VERSION={version}", EXAMPLE / "deploy.sh", "web")
+                lists_are_true(hosts, count)
+                becomes("", versions, [version] * count)
+        check_no_alarm(hosts)
+        broken = host.folder / "broken.yaml"
+        broken.write_text("services: {web: {command: test -e /nothing}}")
+        with traffic(front, "a deploy of a broken version"):
+            host.run("env", f"COMPOSE_FILE={EXAMPLE / 'compose.yaml'}:{broken}", "START_SECONDS=2",
+                     EXAMPLE / "deploy.sh", "web", codes=(1,))
+            lists_are_true(hosts, 2)
+        left = host.run(ENGINE, "ps", "-aq", "--filter=label=grapevine.name=web").split()
+        check(versions() == ["21"] * 2 and len(left) == 2, "only the old version remains", left)
 
 
 if __name__ == "__main__":

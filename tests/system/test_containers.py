@@ -31,6 +31,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         engine = self.server.engine
         path = self.path.partition("?")[0].split("/")
+        if path[1] == "events" and "until=" in self.path:
+            return self.send_error(501)  # It remembers no events.
         if path[1] == "events":
             return self.stream(engine)
         status, answer = 200, engine.containers.get(path[2])
@@ -90,9 +92,10 @@ class Engine:
         for events in self.streams:
             events.put(None)
 
-    def add(self, name, labels, state="healthy", port=8080, pid=0):
+    def add(self, name, labels, state="healthy", port=8080, pid=0, **fields):
         made = copy.deepcopy(self.recorded["inspected"])
         made.update(Id=name.encode().hex().ljust(64, "0"), Name=f"/{name}")
+        made.update(fields)
         made["Config"]["Labels"] = labels
         for binding in made["NetworkSettings"]["Ports"]["80/tcp"]:
             binding["HostPort"] = str(port)
@@ -109,9 +112,10 @@ class Engine:
         del self.containers[container["Id"]]
         self.notify(container, "remove")
 
-    def notify(self, container, action):
+    def notify(self, container, action, **attributes):
         event = {**copy.deepcopy(self.recorded["event"]), "Action": action}
         event["Actor"]["ID"] = container["Id"]
+        event["Actor"]["Attributes"].update(attributes)
         for events in self.streams:
             events.put(json.dumps(event).encode() + b"\n")
 
@@ -135,7 +139,7 @@ class Containers(RenderTest):
             process = subprocess.Popen(
                 [*prefix, BINARY, "containers", "--engine", (engine or self.engine).socket,
                  "--url", f"unix:{(daemon or self.one).state}/api.sock",
-                 *(more or ("--linger", "10m"))],
+                 *more],
                 stdout=log, stderr=log, env=environment(), preexec_fn=end_with_parent)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
@@ -212,7 +216,7 @@ class Containers(RenderTest):
         self.becomes(lambda: "new:80" in str(seen.items), True)
         self.assertNotIn("stays:80", str(seen.items))
 
-    def test_nothing_outlives_the_program_for_long(self):
+    def test_with_linger_nothing_outlives_the_program_for_long(self):
         self.engine.add("orphan", self.labels)
         program = self.follow("--linger", "1s")
         self.becomes(lambda: list(self.listed()), ["orphan"])
@@ -221,6 +225,23 @@ class Containers(RenderTest):
             for view in self.ask("GET", "/local-services/orphan:80").json.get("checks", [])], True)
         program.kill()
         self.becomes(self.listed, {})
+
+    def test_a_stop_counts_at_its_signal_and_a_drain_ends_with_its_container(self):
+        name = self.service
+        old = self.engine.add(name, self.labels, Created="2020-01-01T00:00:00Z")
+        program = self.follow()
+        self.becomes(self.listed, {name: "passing"})
+        self.ask("PUT", f"/services/{name}:80/maintenance", {})
+        self.engine.notify(old, "kill", signal="15")
+        self.becomes(self.listed, {})
+        self.engine.notify(old, "start")
+        self.becomes(self.listed, {name: "maintenance"})
+        self.engine.remove(old)
+        self.becomes(self.listed, {})
+        program.kill()
+        self.engine.add(name, self.labels, Id="f" * 64, Created="2100-01-01T00:00:00Z")
+        self.follow()
+        self.becomes(self.listed, {name: "passing"})
 
     def test_a_daemon_that_was_away_gets_the_present_containers(self):
         three = self.enterContext(self.agent("three", *self.seed))

@@ -3,11 +3,15 @@
 #include <fstream>
 #include <unistd.h>
 
+#include "base/overloaded.hpp"
+#include "base/text.hpp"
 #include "cli/commands/service.hpp"
 #include "cli/daemon_command.hpp"
 #include "containers/labels.hpp"
 #include "containers/limits.hpp"
 #include "containers/registrar.hpp"
+#include "control/reported_conditions.hpp"
+#include "runtime/clock.hpp"
 #include "runtime/http/http_exchange.hpp"
 #include "runtime/log.hpp"
 #include "runtime/process/process.hpp"
@@ -17,11 +21,24 @@
 namespace grapevine::cli {
 namespace {
 
+using containers::EngineKind;
 using containers::Inventory;
 using containers::Registrar;
 
 constexpr const char* kEngineCure =
     "start Docker or podman.socket, or name the right socket with --engine";
+
+/// Podman's own API takes any version in its paths, but needs one.
+constexpr const char* kPodmanApi = "/v4.0.0/libpod";
+
+EngineKind engine_kind_of(const runtime::HttpResponse& answer) {
+    for (const auto& [name, value] : answer.headers) {
+        if (to_lower(name) != "libpod-api-version") continue;
+        const int major = parse_number<int>(value.substr(0, value.find('.'))).value_or(0);
+        return major < 5 ? EngineKind::podman_4 : EngineKind::podman;
+    }
+    return EngineKind::docker;
+}
 
 runtime::HttpExchange engine_exchange(const std::string& socket, const std::string& path) {
     return {.url = {.host = "localhost", .port = 80, .target = path},
@@ -62,8 +79,14 @@ Outcome<json::value> ask_daemon(Remote& remote, const Registrar::Request& reques
     const std::string path =
         (request.instance.empty() ? "" : "/services/" + percent_encoded(request.instance)) +
         request.path;
-    auto answer = request.body.is_null() ? remote.send_bytes(request.method, path)
-                                         : remote.send(request.method, path, request.body);
+    const bool is_registration = request.method == "PUT" && request.path.empty();
+    auto answer = request.body.is_null()
+                      ? remote.send_bytes(request.method, path)
+                      : remote.send(request.method, is_registration ? path + "?repeated=1" : path,
+                                    request.body);
+    // Daemons before 0.4.0 refuse that key.
+    if (is_registration && !answer && answer.error().code == ExitCode::failed)
+        answer = remote.send(request.method, path, request.body);
     if (answer) return *std::move(answer);
     const Failure& failure = answer.error();
     Refusal::Code code = Refusal::Code::invalid;
@@ -78,6 +101,19 @@ std::string container_path(const std::string& id) {
     return id.empty() ? "/containers/json?all=1" : "/containers/" + percent_encoded(id) + "/json";
 }
 
+std::string explanation_path(const Inventory::Explain& wanted, EngineKind kind) {
+    if (wanted.question == containers::Ending::Question::stopped_by_user)
+        return kPodmanApi + container_path(wanted.id);
+    const std::int64_t since =
+        wanted.finished_at.unix_ms / 1000 - containers::Ending::kRecovery / std::chrono::seconds(1);
+    std::string path = fmt::format("/events?since={}", std::max<std::int64_t>(since, 1));
+    add_query(path, "filters", fmt::format(R"({{"container":["{}"]}})", wanted.id));
+    // With `until`, Podman ends before it has read its log.
+    if (kind != EngineKind::docker) return path + "&stream=false";
+    const std::int64_t now_ms = runtime::wall_now().unix_ms;
+    return fmt::format("{}&until={}.{:03}", path, now_ms / 1000, now_ms % 1000);
+}
+
 Outcome<json::value> ask_engine(const std::string& socket, const std::string& id) {
     runtime::HttpClient client(engine_exchange(socket, "").options);
     return engine_answer(client.request("GET", "http://localhost" + container_path(id)));
@@ -87,13 +123,13 @@ Outcome<json::value> ask_engine(const std::string& socket, const std::string& id
 /// the daemon has a thread; everything else runs on the loop.
 class ContainerDriver {
 public:
-    ContainerDriver(Remote& remote, const std::string& socket, Duration linger)
+    ContainerDriver(Remote& remote, const std::string& socket, std::optional<Duration> linger)
         : remote_(remote),
           socket_(socket),
-          inventory_(socket, linger),
+          inventory_(socket, linger.value_or(control::kContainerSilenceMax)),
           registrar_(socket, linger) {}
 
-    /// Until SIGTERM or SIGINT. It leaves the instances to their leases.
+    /// Until SIGTERM or SIGINT. The instances stay.
     void run() {
         runtime::ignore_broken_pipes();
         loop_.on_signal({SIGTERM, SIGINT}, [this](int) { loop_.stop(); });
@@ -105,16 +141,16 @@ public:
 
 private:
     void step() {
+        inventory_.set_wall(loop_.now(), runtime::wall_now());
         inventory_.advance(loop_.now());
         while (const auto action = inventory_.poll()) {
-            if (const auto* const wanted = std::get_if<Inventory::Watch>(&*action)) {
-                watch(*wanted);
-            } else if (std::holds_alternative<Inventory::Subscribe>(*action)) {
-                subscribe();
-            } else {
-                const auto* const inspect = std::get_if<Inventory::Inspect>(&*action);
-                fetch(inspect != nullptr ? inspect->id : "");
-            }
+            std::visit(Overloaded{[this](const Inventory::Subscribe&) { subscribe(); },
+                                  [this](const Inventory::List&) { fetch(""); },
+                                  [this](const Inventory::Inspect& wanted) { fetch(wanted.id); },
+                                  [this](const Inventory::ListStops&) { list_stops(); },
+                                  [this](const Inventory::Explain& wanted) { explain(wanted); },
+                                  [this](const Inventory::Watch& wanted) { watch(wanted); }},
+                       *action);
         }
         if (auto wanted = inventory_.take_wanted()) registrar_.want(*std::move(wanted));
         registrar_.advance(loop_.now());
@@ -132,6 +168,7 @@ private:
 
     void fetch(const std::string& id) {
         const auto take = [this, id](const Outcome<runtime::HttpResponse>& answer) {
+            if (answer && answer->status == 200) inventory_.set_kind(engine_kind_of(*answer));
             if (id.empty()) inventory_.listed(loop_.now(), engine_answer(answer));
             if (!id.empty()) inventory_.inspected(loop_.now(), id, engine_answer(answer));
             step();
@@ -139,9 +176,35 @@ private:
         runtime::start_exchange(loop_, engine_exchange(socket_, container_path(id)), take);
     }
 
+    void list_stops() {
+        // Its filter `status` does not know "stopping".
+        const std::string path = kPodmanApi + container_path("");
+        const auto take = [this](const Outcome<runtime::HttpResponse>& answer) {
+            inventory_.stops_listed(loop_.now(), engine_answer(answer));
+            step();
+        };
+        runtime::start_exchange(loop_, engine_exchange(socket_, path), take);
+    }
+
+    void explain(const Inventory::Explain& wanted) {
+        const auto take = [this, id = wanted.id](const Outcome<runtime::HttpResponse>& answer) {
+            const bool is_answered = answer && answer->status == 200;
+            if (!is_answered) {
+                runtime::log::info("containers", "only its exit code tells how {:.12} ended: {}",
+                                   safe_text(id), safe_text(engine_answer(answer).error().message));
+            }
+            inventory_.explained(loop_.now(), id, is_answered ? answer->body : "");
+            step();
+        };
+        runtime::HttpExchange exchange =
+            engine_exchange(socket_, explanation_path(wanted, inventory_.kind()));
+        exchange.options.timeout = Inventory::kPatience;  // Inspections wait meanwhile.
+        runtime::start_exchange(loop_, std::move(exchange), take);
+    }
+
     void subscribe() {
         std::string path = "/events";
-        add_query(path, "filters", R"({"type":["container"]})");
+        add_query(path, "filters", R"({"type":["container","network"]})");
         runtime::HttpExchange exchange = engine_exchange(socket_, path);
         exchange.on_body = [this, is_open = false](std::string& text) mutable {
             if (!std::exchange(is_open, true)) inventory_.subscribed(loop_.now());
@@ -220,14 +283,14 @@ struct ContainersCommand : OverlayCommand {
                       "The Unix socket of Docker or Podman; else $DOCKER_HOST, $CONTAINER_HOST, or "
                       "the first of the usual ones that exists.",
                       NotEmpty{}};
-    DurationOption linger{this,
-                          "--linger",
-                          "How long containers stay listed when this program has ended.",
-                          {.preset = "15s", .min = "1s", .max = "1h"}};
+    DurationOption linger{
+        this,
+        "--linger",
+        "How long containers stay listed when this program has ended; else a day.",
+        {.min = "1s", .max = "1h"}};
     Flag is_dry{this, "--dry-run", "Show what would be listed, and why not; needs no daemon."};
 
     Attempt<void> run() override {
-        const std::int64_t linger_ms = linger.ms();
         if (*is_json) return fail(ExitCode::usage, "it prints no JSON", "leave out --json");
         // The path marks our instances, so each way to write it must give the same. If it cannot be
         // read, the first connection reports that.
@@ -239,7 +302,8 @@ struct ContainersCommand : OverlayCommand {
         // A daemon that is away may come; a wrong URL or several overlays stay.
         if (const auto found = remote.overlay(); !found && found.error().code == ExitCode::usage)
             return std::unexpected(found.error());
-        ContainerDriver(remote, socket, std::chrono::milliseconds(linger_ms)).run();
+        ContainerDriver(remote, socket, linger.is_given() ? std::optional(*linger) : std::nullopt)
+            .run();
         runtime::log::flush();
         return {};
     }
@@ -270,10 +334,18 @@ private:
     Attempt<void> show(const std::string& socket) const {
         const json::value listed = GV_TRY(attempt(ask_engine(socket, ""), ExitCode::unreachable));
         std::int64_t bad = 0;
-        for (const std::string& id : containers::running_ids(listed)) {
+        const containers::Listing listing = containers::read_listing(listed);
+        for (const std::string& id : listing.running) {
             const auto inspected = ask_engine(socket, id);
             containers::Container container{.name = id};
             if (inspected) container = containers::read_container(*inspected);
+            containers::Container owner = container;
+            for (std::size_t left = listing.running.size();
+                 left > 0 && !owner.network_owner.empty(); --left)
+                owner = containers::read_container(
+                    ask_engine(socket, owner.network_owner).value_or(nullptr));
+            if (!container.network_owner.empty())
+                container = containers::in_network_of(owner, std::move(container));
             const auto specs = inspected ? containers::instances_of(container, socket)
                                          : std::unexpected(inspected.error());
             std::string text = specs ? "" : "  not listed: " + describe(specs.error()) + "\n";
