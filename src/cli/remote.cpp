@@ -336,6 +336,8 @@ Attempt<runtime::HttpResponse> Remote::checked(const Exchange& exchange) {
         }
         return std::unexpected(std::move(failure));
     }
+    // A daemon that has lost its state has written a new token.
+    if (response->status == 401) is_open_ = false;
     if (response->status / 100 != 2) {
         return std::unexpected(failure_of(response->status, response->body, token_hint_));
     }

@@ -401,6 +401,26 @@ def test_the_commands_of_a_unit_follow_a_process():
         return check("web.service" not in verified.stderr, "systemd accepts the unit", verified)
 
 
+def test_programs_are_listed_whenever_they_and_the_daemon_run():
+    with Overlay() as overlay:
+        host = overlay.add("one")
+        process = subprocess.Popen(["sleep", "600"], preexec_fn=end_with_parent)
+        host.kill()
+        keeping = spawn(overlay, host, "service", "register", "web", "--port", 81, "--pid",
+                        process.pid, "--keep")
+        spawn(overlay, host, "service", "run", "web", "--port", 82, "--", "sleep", "600")
+        host.start()
+        expect(lambda: host.ports("web") == [81, 82], "a later daemon lists both")
+        host.kill()
+        shutil.rmtree(host.state)
+        host.start()
+        expect(lambda: host.ports("web") == [81, 82], "so does one without its state")
+        process.kill()
+        process.wait()
+        expect(lambda: keeping.poll() == 0, "the command ends with the process")
+        expect(lambda: host.ports("web") == [82], "which is no longer listed")
+
+
 if __name__ == "__main__":
     if len(sys.argv) > 1:
         main(globals())

@@ -103,7 +103,7 @@ class Keys(unittest.TestCase):
         code, out, err = self.daemons[0].run("keys", "rotate", "--wait", "--give-up", "3")
         self.assertEqual(code, 5, out)
         self.assertIn("m3 (dead for", err)
-        self.assertIn("grapevine forget", err)
+        self.assertIn("grapevine retire", err)
         self.assertTrue(until(lambda: self.keys(self.daemons[1])["stage"] == "install"))
         self.ok(self.daemons[0].run("keys", "rotate", "--without", "m3", "--wait", "--give-up",
                                     "60"))

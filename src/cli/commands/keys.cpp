@@ -15,12 +15,12 @@ namespace {
 
 constexpr auto kLookInterval = std::chrono::milliseconds(250);
 
-/// Only the driver's `forget` lets a stage go on. In the last stage, `keys rotate` would begin
+/// Only a retirement lets a stage go on. In the last stage, `keys rotate` would begin
 /// another rotation.
 std::string_view ways_past_the_dead(const json::value& answer) {
-    if (text_at(answer, "stage") == "remove") return "grapevine forget NAME";
+    if (text_at(answer, "stage") == "remove") return "grapevine retire NAME";
     return truth_at(answer, "is_driving")
-               ? "grapevine forget NAME, or grapevine keys rotate --without NAME"
+               ? "grapevine retire NAME, or grapevine keys rotate --without NAME"
                : "grapevine keys rotate --without NAME";
 }
 

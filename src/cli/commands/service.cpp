@@ -122,6 +122,14 @@ Attempt<void> prefer_socket(Remote& remote) {
     return {};
 }
 
+Attempt<void> check_awake(Connection connection, const Console& console) {
+    connection.timeout_seconds = std::min(connection.timeout_seconds, kAwakeSeconds);
+    connection.retry_seconds = 0;
+    const auto answer = Remote(connection, console).get("/v1/health");
+    if (answer || answer.error().code != ExitCode::timed_out) return {};
+    return std::unexpected(answer.error());
+}
+
 Attempt<json::value> register_program(Remote& remote, const std::string& id, json::object body) {
     body["id"] = id;
     auto added = remote.send("POST", "/services", body);
@@ -142,14 +150,26 @@ struct ServiceRegister : OverlayCommand {
     ServiceOptions options{this};
     NumberOption pid{this, "--pid PID", "Check: this process runs. Needs the daemon's Unix socket.",
                      Range{1, INT32_MAX}};
+    Flag is_kept{this, "--keep",
+                 "With --pid: run as long as it, and register whenever the daemon lacks it."};
+    TextOption unit{this, "--unit UNIT",
+                    "With --keep, in this unit: go on if it gets another main process."};
+    IfAwake if_awake{this};
 
     Attempt<void> run() override {
         const std::string& id = options.id->empty() ? *name : *options.id;
         json::object body = GV_TRY(options.body(*name));
+        if (*is_kept && *pid == 0)
+            return fail(ExitCode::usage, "--keep needs a process", "name it with --pid PID");
+        if (*if_awake && !*is_kept) GV_TRY_VOID(check_awake(connection, console));
         if (*pid == 0)
             return print(GV_TRY(remote.send("PUT", service_path(id), body)), local_service_page);
         body["checks"].as_array().push_back(
             json::object{{"type", "process"}, {"target", std::to_string(*pid)}});
+        body["id"] = id;
+        if (*is_kept)
+            return keep_registered(connection, console, std::move(body),
+                                   static_cast<std::int64_t>(*pid), *unit);
         // Without the socket, the daemon's refusal says what is needed.
         GV_TRY_VOID(prefer_socket(remote));
         return print(GV_TRY(register_program(remote, id, std::move(body))), local_service_page);
@@ -165,7 +185,11 @@ struct ServiceIdCommand : OverlayCommand {
 
 struct ServiceDeregister : ServiceIdCommand {
     using ServiceIdCommand::ServiceIdCommand;
+
+    IfAwake if_awake{this};
+
     Attempt<void> run() override {
+        if (*if_awake) GV_TRY_VOID(check_awake(connection, console));
         GV_TRY_VOID(remote.remove(service_path(*id)));
         // Each request removes one of the programs that answer to the id. With a port it means one.
         if (parse_number<std::uint16_t>(id->substr(id->rfind('-') + 1))) return {};

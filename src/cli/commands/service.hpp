@@ -46,8 +46,22 @@ std::string service_path(const std::string& id);
 
 /// Changes to the daemon's Unix socket if this user may, because the daemon knows the user there.
 Attempt<void> prefer_socket(Remote& remote);
+/// A daemon that takes longer for an answer must not hold up the start or stop of a program.
+inline constexpr double kAwakeSeconds = 2;
+/// Fails after that time if the daemon hangs. A request would wait longer, and the daemon would
+/// still carry it out when it wakes up.
+Attempt<void> check_awake(Connection connection, const Console& console);
+/// The flag that asks for that check.
+struct IfAwake : Flag {
+    explicit IfAwake(Command* command)
+        : Flag(command, "--if-awake", "Send nothing to a daemon that does not answer within 2s.") {}
+};
 /// Registers an instance that lives as long as a process or a connection. The answer has its id.
 Attempt<json::value> register_program(Remote& remote, const std::string& id, json::object body);
+/// Registers such an instance whenever the daemon lacks it, until the process `pid` has ended.
+/// The check of that process is the last in `body`. `unit`: ours in systemd, or empty.
+Attempt<void> keep_registered(const Connection& connection, const Console& console,
+                              json::object body, std::int64_t pid, const std::string& unit);
 
 enum class ReaderWait : std::uint8_t { whole_list, drain };
 /// Waits until the readers of a service have its list, and returns them. For a drain, `name` can

@@ -52,13 +52,15 @@ public:
     /// The first try, before the program starts: what the daemon refuses is a mistake of the user.
     Attempt<bool> begin() {
         const auto registered = put();
+        may_hold_ = registered.has_value();
         if (registered) return true;
         const ExitCode code = registered.error().code;
         if (code == ExitCode::unreachable || code == ExitCode::timed_out) return false;
-        // The daemon is in trouble, as with a full disk. That must not keep the program from
-        // running.
+        // The daemon is in trouble, as with a full disk or without its overlays and tokens. That
+        // must not keep the program from running.
         const std::string& problem = registered.error().problem;
-        if (problem.ends_with(":unavailable") || problem.ends_with(":internal")) {
+        if (code == ExitCode::not_found || problem.ends_with(":unauthenticated") ||
+            problem.ends_with(":unavailable") || problem.ends_with(":internal")) {
             console_.err << fmt::format("starting anyway: {}\n",
                                         safe_text(registered.error().message))
                          << std::flush;
@@ -77,9 +79,10 @@ public:
     /// The daemon has accepted the check of our process.
     [[nodiscard]] bool is_watched() const { return is_watched_; }
 
-    /// Takes it out of the lists, also those of a daemon that is started again.
+    /// Keeps it out of the lists of a daemon that is started again.
+    void note_stop() { is_stopping_ = true; }
+    /// Takes it out of the lists.
     Attempt<void> stop(Remote& remote) {
-        is_stopping_ = true;
         if (holder_ != 0) {
             GV_TRY(remote.send_bytes("PUT", path("/stopping")));
         } else {
@@ -165,10 +168,12 @@ private:
                 if (event && event->kind == "held") take_hold(json_or_null(event->data));
                 return !event || event->kind != "ended";
             };
-            const auto held =
-                remote_.stream(service_path(id()) + "/hold", kHoldSilenceMax, on_line);
-            holder_ = 0;
-            is_lost_ = !held && held.error().code == ExitCode::not_found;
+            if (may_hold_ || is_stopping_) {
+                const auto held =
+                    remote_.stream(service_path(id()) + "/hold", kHoldSilenceMax, on_line);
+                holder_ = 0;
+                is_lost_ = !held && held.error().code == ExitCode::not_found;
+            }
             pause(stop);
             // To register again would put an instance that is stopping back into the lists.
             if (!stop.stop_requested() && !is_stopping_) put_again();
@@ -177,6 +182,7 @@ private:
 
     void put_again() {
         const auto registered = put();
+        may_hold_ = registered || (has_held_ && !registered.error().problem.empty());
         // A daemon that is away has its own log; one that refuses us does not say so there.
         const std::string refusal =
             registered || registered.error().problem.empty() ? "" : describe(registered.error());
@@ -209,6 +215,8 @@ private:
     std::atomic<bool> is_watched_ = false;
     std::atomic<bool> is_stopping_ = false;
     bool is_lost_ = false;  ///< The daemon does not know the service.
+    /// Otherwise the instance with our id can be that of an earlier process.
+    bool may_hold_ = false;
     bool has_warned_ = false;
     std::string last_refusal_;
     std::jthread thread_;
@@ -261,7 +269,8 @@ struct ServiceRun : OverlayCommand {
         const PassedSignals signals;
         Registration registration(connection, console, options.id->empty() ? *name : *options.id,
                                   body, [this] { is_drained_ = true; });
-        const bool has_daemon = GV_TRY(registration.begin());
+        bool has_daemon = connection.retry_seconds > 0 || check_awake(connection, console);
+        if (has_daemon) has_daemon = GV_TRY(registration.begin());
         if (!has_daemon) {
             console.err
                 << "the daemon does not answer yet: the service is registered when it does\n"
@@ -294,8 +303,15 @@ private:
         return xds_address_of(remote);
     }
 
+    /// The successor of the program waits for our end, so a daemon that hangs gets little time.
+    [[nodiscard]] Connection for_last_words(const Registration& registration) const {
+        Connection named = registration.in_its_overlay(connection);
+        named.timeout_seconds = std::min(named.timeout_seconds, kAwakeSeconds);
+        return named;
+    }
+
     bool report(const Registration& registration, const std::string& crash) {
-        const Connection named = registration.in_its_overlay(connection);
+        const Connection named = for_last_words(registration);
         Remote asked(named, console);
         // If this fails, so does the request below.
         (void)prefer_socket(asked);
@@ -306,7 +322,7 @@ private:
     /// service until it misses the connection, so wait for it. If it watches our process, end at
     /// once: it would list the service for as long as we wait.
     void deregister(const Registration& registration) {
-        const Connection named = registration.in_its_overlay(connection);
+        const Connection named = for_last_words(registration);
         Remote asked(named, console);
         // If this fails, so does the request below.
         (void)prefer_socket(asked);
@@ -327,7 +343,9 @@ private:
         runtime::interrupt_requests_at(stop);
         const Connection named = registration.in_its_overlay(connection);
         Remote asked(named, console);
-        Attempt<void> done = prefer_socket(asked);
+        registration.note_stop();
+        Attempt<void> done = check_awake(named, console);
+        if (done) done = prefer_socket(asked);
         if (done) done = registration.stop(asked);
         if (done && !drain.is_given()) {
             done = check_confirmed(

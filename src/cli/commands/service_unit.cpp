@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/commands/service.hpp"
+#include "cli/commands/systemctl.hpp"
 #include "cli/daemon_command.hpp"
 #include "control/services.hpp"
 
@@ -43,6 +44,8 @@ struct ServiceUnit : OverlayCommand {
                        "The program and its arguments, behind --. None: print a drop-in."};
     ServiceOptions options{this};
     TextOption user{this, "--user USER", "With a program: who runs it. Default: root."};
+    TextOption unit{this, "--unit UNIT",
+                    "For a drop-in: read this unit, so that the drain precedes its ExecStop."};
 
     Attempt<void> run() override {
         const control::ServiceSpec spec = GV_TRY(checked_spec());
@@ -50,6 +53,9 @@ struct ServiceUnit : OverlayCommand {
             return fail(ExitCode::usage, "a drop-in keeps the user of its unit",
                         "leave --user out, or give the program behind --");
         }
+        if (!program->empty() && !unit->empty())
+            return fail(ExitCode::usage, "--unit is for a drop-in",
+                        "leave out --unit or the program");
         // The unit must go on working when the daemon joins a second overlay. Without a daemon, as
         // in the build of an image, it names none.
         const auto overlay = remote.overlay();
@@ -58,9 +64,14 @@ struct ServiceUnit : OverlayCommand {
         overlay_ = overlay.value_or("");
         std::string text = "[Unit]\n";
         if (!program->empty()) text += fmt::format("Description={}\n", spec.name);
-        text += "Wants=grapevine.service\nAfter=grapevine.service\n\n[Service]\n";
+        text += "Wants=grapevine.service\nAfter=grapevine-started.target\n\n[Service]\n";
         if (!program->empty()) text += GV_TRY(program_lines());
+        if (!unit->empty()) text += "ExecStop=\n";
         text += GV_TRY(registration_lines(spec));
+        if (!unit->empty()) text += GV_TRY(lines_of_its_stop());
+        if (program->empty() && unit->empty())
+            console.err
+                << "if the unit has an ExecStop or a short TimeoutStopSec, add --unit UNIT\n";
         if (!program->empty()) text += "\n[Install]\nWantedBy=multi-user.target\n";
         console.out << text;
         return {};
@@ -112,6 +123,22 @@ private:
         return lines + "Restart=on-failure\n";
     }
 
+    /// A drop-in can only append to ExecStop, so it repeats those of the unit after the drain.
+    [[nodiscard]] Attempt<std::string> lines_of_its_stop() const {
+        const std::string files = GV_TRY(ask_systemctl({"cat", "--", *unit}));
+        std::string lines;
+        for (const std::string& command : unit_values(files, "ExecStop")) {
+            // Not that of an earlier drop-in of ours.
+            if (!command.contains("grapevine service stop ")) lines += "ExecStop=" + command + "\n";
+        }
+        // A minute or more is shown as "1min 30s", "1h" or "infinity".
+        const std::string time =
+            GV_TRY(ask_systemctl({"show", "--value", "-pTimeoutStopUSec", "--", *unit}));
+        if (time == "1min\n" || (time.ends_with("s\n") && !time.contains(' ')))
+            lines += "# The drain can take 30 seconds.\nTimeoutStopSec=1min\n";
+        return lines;
+    }
+
     [[nodiscard]] Attempt<std::string> registration_lines(const control::ServiceSpec& spec) const {
         std::error_code error;
         const std::string self = std::filesystem::read_symlink("/proc/self/exe", error).string();
@@ -120,7 +147,7 @@ private:
                         "cannot find the path of this program: " + error.message(), "mount /proc");
         }
         const auto command = [&](const char* verb, const std::string& subject, const Texts& more) {
-            Texts words{self, "service", verb, subject};
+            Texts words{self, "service", verb, subject, "--if-awake"};
             words.insert(words.end(), more.begin(), more.end());
             if (!overlay_.empty()) words.insert(words.end(), {"--overlay", overlay_});
             return unit_words(words);
@@ -129,8 +156,10 @@ private:
         const std::string suffix = spec.port == 0 ? "" : fmt::format("-{}", spec.port);
         const std::string own = spec.id.ends_with(suffix) ? spec.id : spec.id + suffix;
         return fmt::format(
-            "# These commands run as root, also if the unit has User=.\n"
-            "ExecStartPost=+{} --retry 30 --pid $MAINPID\n"
+            "# These commands run as root, also if the unit has User=. None of them can fail it.\n"
+            "# The first stays in the background, and registers again what the daemon lacks.\n"
+            "ExecStartPost=-+/bin/sh -c '\"$$@\"; \"$$@\" --keep --unit \"$$0\" &' %n {} --pid "
+            "$MAINPID\n"
             "# The program gets its signal when the readers of the service have let go.\n"
             "ExecStop=-+{}\n"
             "# After a failure the instance stays visible, as critical.\n"
@@ -149,7 +178,7 @@ void add_service_unit(Commands& family) {
     family.add<ServiceUnit>("unit", "Print a unit of systemd that is a service, or a drop-in.",
                             R"(Examples:
   grapevine service unit web --port 8080 --http / --user www-data -- python3 -m http.server 8080
-  grapevine service unit db --port 5432 --tcp
+  grapevine service unit proxy --port 80 --tcp --unit nginx
 
 Save a unit as /etc/systemd/system/NAME.service, and a drop-in for an existing unit as
 /etc/systemd/system/UNIT.service.d/grapevine.conf. Then run 'systemctl daemon-reload'. The instance

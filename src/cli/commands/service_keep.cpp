@@ -1,0 +1,135 @@
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <thread>
+#include <utility>
+
+#include "base/text.hpp"
+#include "cli/commands/service.hpp"
+#include "cli/commands/systemctl.hpp"
+#include "runtime/process/process_watch.hpp"
+
+// Keeps a process registered that somebody else has started, usually systemd.
+//
+// It compares once a second and holds no connection: the daemon takes the end of a connection for
+// news about the program, and this process is stopped before the program is.
+namespace grapevine::cli {
+namespace {
+
+constexpr Duration kComparePause = std::chrono::seconds(1);
+
+bool is_running_process(std::int64_t pid) {
+    return pid > 0 && (::kill(static_cast<pid_t>(pid), 0) == 0 || errno == EPERM);
+}
+
+class KeptInstance {
+public:
+    KeptInstance(const Connection& connection, const Console& console, json::object body,
+                 std::int64_t pid)
+        : remote_(connection, console),
+          console_(console),
+          body_(std::move(body)),
+          pid_(pid),
+          id_(text_at(body_, "id")) {}
+
+    /// Prints each new reason why the instance cannot be registered.
+    void compare() {
+        const Attempt<void> done = repair();
+        const std::string problem = done ? "" : done.error().message;
+        if (std::exchange(problem_, problem) == problem) return;
+        console_.err << (done
+                             ? fmt::format("'{}' is registered\n", safe_text(id_))
+                             : fmt::format(
+                                   "'{}' runs on, and is registered when the daemon takes it: {}\n",
+                                   safe_text(id_), safe_text(problem)))
+                     << std::flush;
+    }
+
+private:
+    /// A later process on the same port counts too, or two would replace each other for ever.
+    [[nodiscard]] bool is_in_place(const json::value& own) const {
+        const json::value& service = value_at(own, "service");
+        if (text_at(service, "name") != text_at(body_, "name") ||
+            number_at(service, "port") != number_at(body_, "port"))
+            return false;
+        return std::ranges::any_of(items_at(own, "checks"), [&](const json::value& view) {
+            const json::value& check = value_at(view, "check");
+            const auto pid = parse_number<std::int32_t>(text_at(check, "target")).value_or(0);
+            return text_at(check, "type") == "process" && text_at(view, "status") == "passing" &&
+                   (pid == pid_ || (was_in_place_ && is_running_process(pid)));
+        });
+    }
+
+    Attempt<void> repair() {
+        GV_TRY_VOID(prefer_socket(remote_));
+        const auto own = remote_.get("/local-services/" + percent_encoded(id_));
+        if (!own && own.error().code != ExitCode::not_found) return std::unexpected(own.error());
+        if ((!own || !is_in_place(*own)) && is_running_process(pid_)) {
+            const json::value added = GV_TRY(remote_.send("POST", "/services?repeated=1", body_));
+            id_ = text_at(value_at(added, "service"), "id");
+        }
+        was_in_place_ = true;
+        return {};
+    }
+
+    Remote remote_;
+    const Console& console_;
+    json::value body_;
+    std::int64_t pid_;
+    std::string id_;  ///< As the daemon has chosen it.
+    std::string problem_;
+    bool was_in_place_ = false;
+};
+
+/// Until the process has ended.
+Attempt<void> compare_while_running(KeptInstance& instance, std::int64_t pid) {
+    runtime::Loop loop;
+    const auto watch = GV_TRY(attempt(
+        runtime::ProcessWatch::open(loop, runtime::identify_process(pid), [&] { loop.stop(); })));
+    runtime::Timer timer(loop, [&] {
+        instance.compare();
+        timer.arm(loop.now() + kComparePause);
+    });
+    timer.arm(loop.now());
+    loop.run();
+    return {};
+}
+
+/// The process that has taken over without a restart of the unit, as after an upgrade of nginx. 0:
+/// there is none.
+Attempt<std::int64_t> next_main_process(const std::string& unit, const Console& console,
+                                        std::int64_t ended) {
+    const Texts invocation{console.variable("INVOCATION_ID")};
+    if (unit.empty() || invocation.front().empty()) return 0;
+    // Systemd may not have noticed the end yet.
+    for (std::chrono::milliseconds pause(10); pause < std::chrono::seconds(10); pause *= 2) {
+        const std::string shown =
+            GV_TRY(ask_systemctl({"show", "-pMainPID,InvocationID", "--", unit}));
+        const Texts pids = unit_values(shown, "MainPID");
+        if (pids.empty() || unit_values(shown, "InvocationID") != invocation) break;
+        const std::int64_t pid = parse_number<std::int32_t>(pids.front()).value_or(0);
+        if (pid != ended) return pid;
+        std::this_thread::sleep_for(pause);
+    }
+    return 0;
+}
+
+}  // namespace
+
+Attempt<void> keep_registered(const Connection& connection, const Console& console,
+                              json::object body, std::int64_t pid, const std::string& unit) {
+    // `systemctl kill` sends these to all processes of a unit, to make its program reload.
+    for (const int number : {SIGHUP, SIGUSR1, SIGUSR2}) (void)std::signal(number, SIG_IGN);
+    // A unit can have a KillSignal that we ignore, and then waits for our request to end.
+    Connection brief = connection;
+    brief.timeout_seconds = std::min(brief.timeout_seconds, kAwakeSeconds);
+    while (pid != 0) {
+        body["checks"].as_array().back().as_object()["target"] = std::to_string(pid);
+        KeptInstance instance(brief, console, body, pid);
+        GV_TRY_VOID(compare_while_running(instance, pid));
+        pid = GV_TRY(next_main_process(unit, console, pid));
+    }
+    return {};
+}
+
+}  // namespace grapevine::cli
