@@ -18,7 +18,8 @@ macro(install_output path)
   install_text(${path} "${output}")
 endmacro()
 
-foreach(unit grapevine.service grapevine-render.service grapevine-containers.service)
+foreach(unit grapevine.service grapevine-render.service grapevine-containers.service
+             grapevine-started.target)
   file(READ "${source}/packaging/${unit}" text)
   string(REPLACE "=/usr/bin/grapevine" "=${prefix}/bin/grapevine" text "${text}")
   install_text(lib/systemd/system/${unit} "${text}")

@@ -14,7 +14,7 @@ import roots
 from package import output_of
 
 USER = 9470  # The number of the API's port; unlikely to be a user of the host.
-# BusyBox is for script checks, and for the init container of container/daemonset.yaml.
+# BusyBox is for script checks, and for the Kubernetes manifests in container/.
 PACKAGES = ["openssl", "libgcc-s1", "ca-certificates", "busybox", "base-files"]
 PLATFORMS = {"armhf": {"architecture": "arm", "variant": "v7"}}
 SECOND_NS = 10**9
@@ -40,7 +40,6 @@ def fill(root: Path, deb: Path, architecture: str) -> None:
     shutil.copytree(roots.unpacked(architecture, PACKAGES, LIST_PACKAGES), root, symlinks=True,
                     ignore=shutil.ignore_patterns("apt", "dev", "hostname", "resolv.conf", "man"))
     output_of("dpkg-deb", "--extract", deb, root)
-    (root / "etc/grapevine/grapevine.toml").unlink()  # Its group would exclude `--user`.
     (root / "bin/sh").symlink_to("busybox")
     (root / "etc/passwd").write_text(
         f"root:x:0:0::/:/bin/sh\ngrapevine:x:{USER}:{USER}::/var/lib/grapevine:/bin/sh\n")

@@ -29,7 +29,7 @@ GLIBC_MINOR_MAX = 34
 GLIBC_OF_RELEASE_BUILDS = "2.36"
 # Boost, SQLite and libstdc++ are linked in too; they ask for no notice with a program.
 LINKED_IN = ("libcli11-dev", "libfmt-dev", "libnghttp2-dev", "libprotozero-dev", "libre2-dev",
-             "libthrift-dev", "libtomlplusplus-dev", "libyaml-dev")
+             "libsodium-dev", "libthrift-dev", "libtomlplusplus-dev", "libyaml-dev")
 LINKED_INTO_STATIC = ("libc6-dev", "libssl-dev")
 # The folders of examples/ that the guides and tutorials name.
 EXAMPLES = ("alerts", "ansible", "chef", "containers", "datacenters", "gossip", "haproxy", "nginx",
@@ -139,7 +139,6 @@ def arrange_for_debian(build: Build, root: Path) -> None:
     share, config = root / "usr/share", root / "etc/grapevine"
     for folder in ("services.d", "render.d"):
         (config / folder).mkdir(parents=True)
-    (share / "grapevine/grapevine.toml").rename(config / "grapevine.toml")
     for name in ("files", "setup.sh", "uninstall.sh"):  # dpkg does their work.
         (share / "grapevine" / name).unlink()
     (share / "zsh/site-functions").rename(share / "zsh/vendor-completions")
@@ -169,7 +168,6 @@ def make_deb(build: Build, root: Path, output: Path) -> Path:
     control.mkdir()
     template = string.Template((HERE / "debian/control").read_text())
     (control / "control").write_text(template.substitute(vars(build), kibibytes=kibibytes))
-    (control / "conffiles").write_text("/etc/grapevine/grapevine.toml\n")
     (control / "md5sums").write_text("".join(
         f"{hashlib.md5(path.read_bytes()).hexdigest()}  {path.relative_to(root)}\n"
         for path in paths if path.is_file() and path.is_relative_to(root / "usr")))

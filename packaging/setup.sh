@@ -40,6 +40,7 @@ if command -v systemctl >/dev/null; then
     systemctl enable "$prefix/lib/systemd/system/grapevine.service"
     systemctl link "$prefix/lib/systemd/system/grapevine-render.service"
     systemctl link "$prefix/lib/systemd/system/grapevine-containers.service"
+    systemctl link "$prefix/lib/systemd/system/grapevine-started.target"
 fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload

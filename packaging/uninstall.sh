@@ -15,7 +15,7 @@ grep -qsF "=$prefix/bin/grapevine " "$prefix/lib/systemd/system/grapevine.servic
     fail "nothing is installed in $prefix: run /usr/local/share/grapevine/uninstall.sh"
 
 if command -v systemctl >/dev/null; then
-    for unit in grapevine-containers grapevine-render grapevine; do
+    for unit in grapevine-containers grapevine-render grapevine-started.target grapevine; do
         if [ -d /run/systemd/system ] && systemctl cat $unit >/dev/null 2>&1; then
             systemctl stop $unit
         fi

@@ -11,6 +11,18 @@ spec:
   ports:
     - {name: gossip, port: 9471, protocol: UDP}
 ---
+apiVersion: v1
+kind: Service
+metadata:
+  name: grapevine-dns
+spec:
+  # On the way to another node, a question could lose its source address in the pod network.
+  internalTrafficPolicy: Local
+  selector: {app.kubernetes.io/name: grapevine}
+  ports:
+    - {name: dns, port: 53, targetPort: 8600, protocol: UDP}
+    - {name: dns-tcp, port: 53, targetPort: 8600, protocol: TCP}
+---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -34,26 +46,44 @@ spec:
         # Kubernetes creates a hostPath for root, and does not apply fsGroup to it.
         - name: own-state
           image: localhost/grapevine:0.4.0
-          command: [busybox, install, -d, -m, "0700", -o, "9470", -g, "9470", /var/lib/grapevine]
+          command:
+            - sh
+            - -ec
+            - |
+              busybox chown -hR 9471:9470 /var/lib/grapevine /run/grapevine
+              busybox chmod 0700 /var/lib/grapevine
+              busybox chmod 0755 /run/grapevine
           securityContext:
             runAsUser: 0
-            capabilities: {drop: [ALL], add: [CHOWN, FOWNER]}
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL], add: [CHOWN, DAC_OVERRIDE, FOWNER]}
           volumeMounts:
             - {name: state, mountPath: /var/lib/grapevine}
+            - {name: socket, mountPath: /run/grapevine}
       containers:
         - name: grapevine
           image: localhost/grapevine:0.4.0
           env:
             - name: NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - name: POD_NETWORK
+              valueFrom: {configMapKeyRef: {name: grapevine, key: pod-network}}
             - name: GRAPEVINE_OVERLAY_KEYS
               valueFrom: {secretKeyRef: {name: grapevine, key: keys}}
             - {name: GRAPEVINE_OVERLAY_NAME, value: prod}
             - {name: GRAPEVINE_OVERLAY_BIND, value: "$(NODE_IP):9471"}
             - {name: GRAPEVINE_OVERLAY_SEEDS, value: "grapevine-seeds:9471"}
+            - {name: GRAPEVINE_HTTP_SOCKET, value: /run/grapevine/api.sock}
+            - {name: GRAPEVINE_HTTP_SOCKET_GROUP, value: "9470"}
+            - {name: GRAPEVINE_CHECK_NETWORKS, value: "$(POD_NETWORK)"}
+            - {name: GRAPEVINE_DNS_BIND, value: "$(NODE_IP):8600"}
+            - {name: GRAPEVINE_DNS_NETWORKS, value: "$(POD_NETWORK)"}
           ports:
             - {name: gossip, containerPort: 9471, protocol: UDP}
             - {name: copies, containerPort: 9471, protocol: TCP}
+            - {name: dns, containerPort: 8600, protocol: UDP}
+            - {name: dns-tcp, containerPort: 8600, protocol: TCP}
           livenessProbe:
             httpGet: {host: 127.0.0.1, port: 9470, path: /v1/health}
           readinessProbe:
@@ -62,6 +92,9 @@ spec:
           resources:
             requests: {cpu: 50m, memory: 64Mi}
           securityContext:
+            # Not the image's user 9470: on the socket, the daemon's own user is an administrator.
+            runAsUser: 9471
+            runAsGroup: 9470
             runAsNonRoot: true
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
@@ -69,6 +102,9 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           volumeMounts:
             - {name: state, mountPath: /var/lib/grapevine}
+            - {name: socket, mountPath: /run/grapevine}
       volumes:
+        - name: socket
+          hostPath: {path: /run/grapevine-kubernetes, type: DirectoryOrCreate}
         - name: state
           hostPath: {path: /var/lib/grapevine-kubernetes, type: DirectoryOrCreate}

@@ -4,9 +4,19 @@ case $1 in configure | abort-upgrade | abort-deconfigure | abort-remove) ;; *) e
 config=/etc/grapevine/grapevine.toml
 
 systemd-sysusers grapevine.conf
-# Not for the group: its members may read and publish, and with the keys they could do everything.
-if ! dpkg-statoverride --list $config >/dev/null; then
-    dpkg-statoverride --update --add grapevine root 0600 $config
+# It is no conffile, because dpkg asks when both we and the administrator have changed one. Only the
+# first installation creates it, so a deleted file stays deleted.
+if [ "$1" = configure ] && [ -z "$2" ] && [ ! -e $config ] && [ ! -L $config ]; then
+    # Not for the group: its members may read and publish, and with the keys they could do
+    # everything. By renaming, so that a full disk leaves no partial file.
+    install -m 0600 -o grapevine -g root /usr/share/grapevine/grapevine.toml $config.dpkg-tmp
+    mv $config.dpkg-tmp $config
+fi
+# Only a warning, because a drop-in can give the daemon another user or group.
+if [ -e $config ] && ! setpriv --reuid grapevine --regid grapevine --init-groups test -r $config
+then
+    echo "grapevine: the daemon's user cannot read its configuration." \
+        "Run: chown grapevine $config && systemctl restart grapevine" >&2
 fi
 [ -e /var/lib/grapevine ] || install -d -m 0700 -o grapevine -g grapevine /var/lib/grapevine
 

@@ -222,6 +222,33 @@ def test_a_drop_in_for_a_unit_with_its_own_user() -> None:
     alpha.shows("the stop has succeeded", "systemctl show --value -p Result shop", "success")
 
 
+def test_a_drop_in_for_a_unit_that_forks_and_has_its_own_stop() -> None:
+    beta = site().machines["beta"]
+    beta.run("""apt install -y nginx procps; cd /etc/systemd/system; mkdir nginx.service.d
+        for twice in 1 2; do
+            grapevine service unit ng --port 80 --tcp --unit nginx > nginx.service.d/grapevine.conf
+            systemctl daemon-reload
+        done
+        systemctl restart nginx; grapevine service wait ng; systemctl stop nginx""")
+    beta.shows("the drain has its time", "systemctl show --value -p TimeoutStopUSec nginx", "1min")
+    beta.shows("and comes first", "grapevine history ng | sed -n /crashed/p", "")
+    main_pid = "systemctl show --value -p MainPID nginx"
+    old = beta.run(f"systemctl start nginx; {main_pid}").strip()
+    beta.run("/etc/init.d/nginx upgrade")
+    beta.shows("nginx has another main process", f"{main_pid} | sed -n /^{old}$/p", "")
+    beta.run("grapevine service wait ng")
+
+    beta.shows("a shutdown stops the daemon later", "systemctl is-active grapevine-started.target",
+               "active")
+    beta.run("""mkdir -p /run/systemd/system/grapevine.service.d; cd $_
+        printf '[Service]\nExecStartPre=sleep 600\n' > slow.conf; systemctl daemon-reload
+        systemctl stop grapevine; systemctl --no-block start grapevine; systemctl restart nginx""")
+    beta.shows("a start does not wait for the daemon's",
+               "systemctl show --value -p NRestarts,SubState grapevine", "0 start-pre")
+    beta.run("""rm /run/systemd/system/grapevine.service.d/slow.conf; systemctl daemon-reload
+        systemctl restart grapevine; grapevine service wait ng; systemctl disable --now nginx""")
+
+
 def test_a_reload_fails_for_a_bad_service_file() -> None:
     alpha, file = site().machines["alpha"], "/etc/grapevine/services.d/db.toml"
     alpha.run(f"""printf 'name = "db"\nport = 5432\n' > {file}; systemctl reload grapevine""")
@@ -232,6 +259,55 @@ def test_a_reload_fails_for_a_bad_service_file() -> None:
                 "journalctl -u grapevine | grep -q 'db.toml.*prot' && echo yes", "yes")
     alpha.shows("the daemon runs on", "systemctl is-active grapevine", "active")
     alpha.run(f"rm {file}; systemctl reload grapevine")
+
+
+def test_programs_start_and_are_listed_whatever_their_daemon_does() -> None:
+    """`web` is restarted during each fault, and `wrapped` too. `steady` runs through all."""
+    alpha, gamma = site().machines["alpha"], site().machines["gamma"]
+    config, state = "/etc/grapevine/grapevine.toml", "/var/lib/grapevine"
+    server = "gunicorn --chdir /srv web:app --bind"
+    alpha.run(f"""systemctl stop grapevine; cp -a {state} /srv/backup; systemctl start grapevine
+        cd /etc/systemd/system
+        grapevine service unit steady --port 8082 --http / -- {server} :8082 > steady.service
+        systemctl daemon-reload; systemctl start steady
+        systemd-run -u wrapped -p KillMode=mixed \
+            grapevine service run wrapped --port 8083 --http / -- {server} :8083""")
+    start = "systemctl reset-failed; systemctl restart grapevine"
+    # Masked, because the start of a program would start the daemon too.
+    stop = "systemctl mask --now grapevine"
+    unmask = f"systemctl unmask grapevine; {start}"
+    faults = {
+        "stopped": (stop, unmask),
+        "broken": (f"echo typo >> {config}; systemctl restart grapevine || true",
+                   f"sed -i /^typo/d {config}; {start}"),
+        "hung": ("systemctl kill -s STOP grapevine", "systemctl kill -s CONT grapevine"),
+        "restored": (f"{stop}; rm -r {state}; cp -a /srv/backup {state}", unmask),
+        "without its state": (f"systemctl stop grapevine; rm -r {state}; {start}",
+                              "grapevine join " + gamma.run("grapevine invite 2>/dev/null")),
+    }
+    pids = "systemctl show --value -p MainPID steady web wrapped"
+    steady = alpha.run(pids).split()[0]
+    for fault, (begin, repair) in faults.items():
+        with load() as outcomes:
+            alpha.run(f"{begin}; systemctl reset-failed; systemctl restart web wrapped")
+            gamma.shows(f"the programs answer beside a daemon that is {fault}",
+                        "curl -s 192.0.2.1:808{0,2,3} | grep -c alpha", "3")
+            running = alpha.run(pids).split()
+            alpha.run(repair)
+            begun = time.monotonic()
+            alpha.shows("the daemon watches the new process",
+                        f"grapevine service results web --json | grep -c '\"{running[1]}\"' | "
+                        "sed s/^[1-9].*/yes/", "yes")
+            alpha.shows("all pass", "grapevine service list --here | "
+                        "grep -cE '^(steady|web|wrapped) .*passing'", "3")
+            gamma.run("""grapevine service wait steady; grapevine service wait wrapped
+                grapevine service wait web --count 2""")
+            tell(f"{fault}: listed {time.monotonic() - begun:.1f} s after the repair")
+        check(alpha.run(pids).split() == [steady, *running[1:]], "no program was killed")
+        # Nobody can drain that restart, and nginx does not repeat a POST that it has sent.
+        tell(f"failed: {failures(outcomes)} of {outcomes.total()}")
+        check(all("POST" in each for each in failures(outcomes)), "no GET fails", outcomes)
+    alpha.run("systemctl stop steady wrapped")
 
 
 def test_deploys_behind_nginx() -> None:
@@ -263,6 +339,8 @@ def test_deploys_behind_haproxy() -> None:
         apt install -y haproxy socat procps  # The reload of its unit needs kill.
         rm /etc/grapevine/render.d/*
         cp /usr/share/doc/grapevine/examples/haproxy/* /etc/grapevine/render.d
+        # Under the same name, or drains would wait five minutes for the template that is gone.
+        sed -i s/template.haproxy/template.nginx/ /etc/grapevine/render.d/*.toml
         sed -i s,/etc/nginx/conf.d,/etc/haproxy, /etc/systemd/system/grapevine-render.service.d/*
         systemctl daemon-reload; systemctl start grapevine-render""")
     gamma.shows("HAProxy serves both hosts", "curl -s localhost localhost | sort | cut -d' ' -f4",

@@ -67,7 +67,7 @@ class Packages(unittest.TestCase):
                 self.assertIn(flag.replace("-", r"\-"), page)
 
     def test_the_settings_in_comments_are_valid(self) -> None:
-        file = self.work / "etc/grapevine/grapevine.toml"
+        file = self.work / "usr/share/grapevine/grapevine.toml"
         text = re.sub(r"^#(?=\S)|^socket_group.*", "", file.read_text(), flags=re.M)
         file.write_text(text.replace("1:...", KEY))
         code, out, err = run("agent", "--check", "--config", file)
