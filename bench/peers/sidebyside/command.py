@@ -68,7 +68,8 @@ to standard error, the table to standard output. A measurement that fails is rep
 place, and the others go on; the exit code is then 1, and 3 when something to compare with is not
 installed.
 
-`bench/peers/run --bad-day` counts failed requests during faults. It has its own --help."""
+`bench/peers/run --bad-day` counts failed requests during faults, and `--fleet --hosts N` runs
+hundreds of hosts. Each has its own --help."""
 
 
 def parser():
