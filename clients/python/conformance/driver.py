@@ -87,6 +87,31 @@ async def tally(subscription: Any, first: int, last: int, size: int) -> list[str
     return kinds
 
 
+async def call(lookup: Any, outcomes: list[str], **options: Any) -> dict[str, object]:
+    errors = {"not_sent": grapevine.NotSent, "no_answer": grapevine.NoAnswer, "other": KeyError}
+    tried: list[str] = []
+
+    def attempt(instance: grapevine.Instance) -> str:
+        outcome = outcomes[min(len(tried), len(outcomes) - 1)]
+        tried.append(describe(instance))
+        if outcome in errors:
+            raise errors[outcome](outcome)
+        return outcome
+
+    async def attempt_later(instance: grapevine.Instance) -> str:
+        return attempt(instance)
+
+    try:
+        result = await done(lookup.call(attempt_later if IS_ASYNC else attempt, **options))
+    except (grapevine.NotSent, grapevine.NoAnswer, KeyError) as error:
+        result = error.args[0]
+    except grapevine.NoInstance:
+        result = "error: no instance"
+    except grapevine.Unavailable:
+        result = "error: unavailable"
+    return {"result": result, "attempts": len(tried), "instances": len(set(tried))}
+
+
 class Driver:
     client: Any = None
     group: grapevine.testing.Group
@@ -121,6 +146,9 @@ class Driver:
                 return subprocess.Popen(given["command"], close_fds=False).pid
             case "members":
                 return [f"{each.name} {each.status}" for each in await done(self.client.members())]
+            case "lookup_each":
+                names = [given["name"]] * given["count"]
+                return sum([bool((await done(self.client.lookup(each))).pick()) for each in names])
             case "entries":
                 return len(await done(self.client.entries(**given)))
             case "ask":
@@ -176,7 +204,13 @@ class Driver:
                 return sorted(f"{each.id} {each.endpoint} {each.url}" for each in part.instances)
             case "instances":
                 return sorted(map(describe, part.instances))
-            case "random" | "nearest":
+            case "is_stale":
+                return part.is_stale
+            case "failed":
+                part.failed(next(each for each in part.instances if each.id == given["id"]))
+            case "call":
+                return [await call(part, **given) for _ in range(given.pop("count", 1))][-1]
+            case "random" | "nearest" | "pick":
                 return sorted({describe(getattr(part, do)()) for _ in range(500)})
             case "owners":
                 return [part.owner(f"é{key}").id for key in range(given["count"])]

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import ctypes
+import logging
 import os
 import signal
 import threading
@@ -10,6 +11,7 @@ import time
 import traceback
 import unittest
 from collections.abc import Callable, Iterator
+from unittest import mock
 
 import grapevine
 import grapevine.aio
@@ -93,6 +95,7 @@ class ForkTest(unittest.TestCase):
         self.in_child(lambda: work(os.fork))
         self.in_child(lambda: work(fork_without_hooks))
 
+    @mock.patch("grapevine._lookup._OWN_LIST_SECONDS_MAX", DEADLINE_SECONDS)
     def test_a_lookup_is_current_at_its_first_read_and_follows_changes(self) -> None:
         lookup = self.client.lookup("db")
 
@@ -180,6 +183,21 @@ class ForkTest(unittest.TestCase):
 
         self.in_child(parent)
         self.wait_for_ports("orphan", [2])
+
+    def test_a_program_that_daemonizes_is_warned(self) -> None:
+        reader, writer = os.pipe()
+
+        def daemonize() -> None:
+            logging.getLogger("grapevine").addHandler(logging.StreamHandler(open(writer, "w")))
+            self.client.register("background", 1)
+            if os.fork() == 0 and os.fork() == 0:
+                for thread in set(threading.enumerate()) - {threading.current_thread()}:
+                    thread.join()
+
+        self.in_child(daemonize)
+        os.close(writer)
+        with open(reader) as log:
+            self.assertIn("'background' is no longer listed", log.read())
 
     def test_a_child_does_not_answer_the_queries_of_its_parent(self) -> None:
         handler = self.client.serve("who", lambda _: "parent")

@@ -18,13 +18,13 @@ task_format() { tool black --line-length 100 "$@" . ../conformance; }
 task_lint() {
     task_format --check
     flake8 --config ../../.flake8 . ../conformance
-    mypy --strict --cache-dir "$TOOLS/mypy" grapevine examples/*.py conformance/*.py \
-        ../conformance/*.py
+    PYTHONPATH=$TOOLS mypy --strict --cache-dir "$TOOLS/mypy" grapevine examples/*.py \
+        conformance/*.py ../conformance/*.py
 }
 
 # The suite runs on the wheel, the examples on what pip installs from a git URL.
 task_install() {
-    cp conformance/{driver,fork_test}.py examples/chat.py "$OUT"
+    cp conformance/{adapter_driver,driver,fork_test,library_test}.py examples/chat.py "$OUT"
     cd "$OUTSIDE" || exit
     mkdir clients
     cp -r "$LIBRARY" clients/python
@@ -35,18 +35,27 @@ task_install() {
     tool pip wheel "${offline[@]}" ./clients/python
     tool pip install "${offline[@]}" --target "$OUT/wheel" ./*.whl
     tool pip install "${offline[@]}" --target "$OUT" "git+file://$PWD#subdirectory=clients/python"
-    mv "$OUT"/{driver,fork_test}.py "$OUT/wheel"
-    readme_block python 1 >"$OUT/hello.py"
-    readme_block python 2 >"$OUT/hello_asyncio.py"
+    mv "$OUT"/{adapter_driver,driver,fork_test,library_test}.py "$OUT/wheel"
+    readme_block python 6 >"$OUT/hello.py"
+    readme_block python 7 >"$OUT/hello_asyncio.py"
     mkdir "$OUT/gunicorn_app"
-    readme_block python 3 >"$OUT/gunicorn_app/app.py"
-    readme_block python 4 >"$OUT/gunicorn_app/gunicorn.conf.py"
-    readme_block python 5 >"$OUT/fastapi_app.py"
+    readme_block python 4 >"$OUT/gunicorn_app/app.py"
+    readme_block python 5 >"$OUT/gunicorn_app/gunicorn.conf.py"
+    readme_block python 1 >"$OUT/fastapi_app.py"
+    readme_block python 2 >"$OUT/caller_httpx.py"
+    readme_block python 3 >"$OUT/caller_requests.py"
     # Gunicorn makes a control socket in XDG_RUNTIME_DIR, which the suite sets.
     local python=(env "PYTHONPATH=$OUT:$TOOLS" HOST=127.0.0.1 PORT=0 python3)
     program server-python env -C "$OUT/gunicorn_app" "${python[@]}" -m gunicorn \
         --preload --workers 2 --bind 127.0.0.1:0 app:app
     program server-asyncio "${python[@]}" "$OUT/fastapi_app.py"
+    program caller-python "${python[@]}" "$OUT/caller_requests.py"
+    program caller-asyncio "${python[@]}" "$OUT/caller_httpx.py"
+    local name
+    for name in httpx httpx-async requests; do
+        program "adapter-$name" "${python[@]}" "$OUT/wheel/adapter_driver.py" "$name"
+    done
+    program own-test "${python[@]}" "$OUT/wheel/library_test.py" --quiet
     program driver-python python3 "$OUT/wheel/driver.py"
     program driver-asyncio python3 "$OUT/wheel/driver.py" --asyncio
     program readme-python python3 "$OUT/hello.py"

@@ -1,9 +1,10 @@
 """Client of the Grapevine gossip daemon. `grapevine.aio` has the same for asyncio."""
 
 from ._client import Client
-from ._errors import Closed, Error, Refused, Unavailable
+from ._errors import Closed, Error, NoAnswer, NoInstance, NotSent, Refused, Unavailable
+from ._lookup import Lookup
 from ._queries import Handler
-from ._services import Lookup, Registration
+from ._registration import Registration
 from ._subscription import Subscription
 from ._values import (
     Answer,
@@ -45,6 +46,9 @@ __all__ = [
     "Member",
     "MemberChange",
     "Missed",
+    "NoAnswer",
+    "NoInstance",
+    "NotSent",
     "Query",
     "QueryResult",
     "Reader",

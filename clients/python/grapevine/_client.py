@@ -9,8 +9,9 @@ from ._discovery import Settings
 from ._endings import failure_of
 from ._errors import Refused
 from ._http import Http, escape
+from ._lookup import Lookup
 from ._queries import Handler
-from ._services import Lookup, Registration
+from ._registration import Registration
 from ._session import Session
 from ._subscription import Subscription
 from ._values import (
@@ -35,7 +36,7 @@ class Client:
     """One overlay of the daemon of this host, which need not run yet. Threads can share it.
 
     What is not given comes from GRAPEVINE_URL, GRAPEVINE_TOKEN and so on, or from the daemon's
-    files. A request waits up to `timeout` seconds for a daemon that is away or busy.
+    files. A call waits up to `timeout` seconds for a daemon that is away or busy.
     """
 
     def __init__(
@@ -55,19 +56,19 @@ class Client:
         self._http = Http(settings, timeout)
         self._session = Session(self._http)
 
-    def close(self) -> None:
+    def close(self, *, timeout: float | None = None) -> None:
         """Deregisters its instances, and ends its subscriptions, lookups and handlers."""
-        self._session.close()
+        self._session.begin_close(timeout=timeout)()
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
-        self._session.close(failure_of(error))
+        self._session.begin_close(failure_of(error))()
 
     def ready(self) -> None:
         """Waits until the daemon has all registrations and subscriptions of this client."""
-        self._session.wait_until_ready(self._http.timeout)
+        self._session.wait_until_ready(self._http.deadline())
 
     def request(self, method: str, path: str, body: object = None) -> Any:
         """Any route, with JSON both ways. A path without a leading / is below the overlay."""
@@ -75,10 +76,11 @@ class Client:
 
     def publish(self, topic: str, payload: str | bytes = b"", after: Sequence[str] = ()) -> str:
         """Returns the id of the event. Waits while a member cannot keep up."""
+        deadline = self._http.deadline()
         if self._session.has_waiting_parts:
-            self.ready()  # An earlier subscription must get this event.
+            self._session.wait_until_ready(deadline)  # An earlier subscription must get the event.
         body = {"topic": topic, "payload_base64": to_base64(payload), "after": _texts(after)}
-        return str(self.request("POST", "events", body)["id"])
+        return str(self._http.request("POST", "events", body, deadline)["id"])
 
     def subscribe(
         self,
@@ -145,10 +147,10 @@ class Client:
         return registration
 
     def lookup(self, name: str, tags: Sequence[str] = ()) -> Lookup:
-        """Keeps a copy of the available instances that have all these tags."""
-        self._session.add(lookup := Lookup(self._session, {"name": name, "tags": _texts(tags)}))
-        if self._session.id:
-            lookup._wait(lambda: lookup._version, self._http.timeout)
+        """Keeps a copy of the available instances with all these tags. Equal lookups share it."""
+        lookup = Lookup(self._session, name, _texts(tags))
+        with lookup._opening() as is_open:
+            lookup._wait(is_open, self._http.deadline())
         return lookup
 
     def members(self) -> list[Member]:
@@ -188,10 +190,10 @@ class Client:
     def entries(self, prefix: str = "") -> list[Entry]:
         """All keys of the shared map that begin with `prefix`, sorted."""
         found: list[Entry] = []
-        after = ""
+        after, deadline = "", self._http.deadline()
         while after is not None:
             query = f"limit=1000&prefix={escape(prefix)}&after={escape(after)}"
-            page = self.request("GET", f"state?{query}")
+            page = self._http.request("GET", f"state?{query}", None, deadline)
             found += map(read_entry, page["entries"])
             after = page["next"]
         return found
@@ -211,7 +213,7 @@ class Client:
             "filter": _texts(where),
             "timeout_ms": math.ceil(timeout * 1000),
         }
-        result = self._http.request("POST", "queries", body, timeout)
+        result = self._http.request("POST", "queries", body, self._http.deadline(timeout))
         answers = [
             Answer(each["member"]["name"], bytes_at(each, "payload") or b"")
             for each in result["answers"]

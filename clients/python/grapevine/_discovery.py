@@ -15,6 +15,7 @@ _SYSTEM_SOCKET = "/run/grapevine/api.sock"
 class Endpoint:
     url: str
     token: str = field(repr=False)
+    daemon_user: int | None = None  # Known if the token is that of a state folder.
 
 
 class Settings:
@@ -34,8 +35,9 @@ class Settings:
 
     def find(self) -> Endpoint:
         token = self.token or (self.token_file and _read_token(Path(self.token_file)))
+        user = _daemon_user(Path(self.token_file)) if token and not self.token else None
         if self.url:
-            return Endpoint(self.url.rstrip("/"), token)
+            return Endpoint(self.url.rstrip("/"), token, user)
         home = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")
         folders = [self.state] if self.state else [f"{home}/grapevine", "/var/lib/grapevine"]
         for folder in folders:
@@ -47,13 +49,27 @@ class Settings:
                 return Endpoint(f"unix:{run['socket']}", token)
             address = re.sub(r"^(0\.0\.0\.0|\[::\]):", "127.0.0.1:", run["http"])
             scheme = "https" if run["tls"] else "http"
-            return Endpoint(f"{scheme}://{address}", token or _read_token(Path(folder, "token")))
+            if not token:
+                path = Path(folder, "token")
+                token, user = _read_token(path), _daemon_user(path)
+            return Endpoint(f"{scheme}://{address}", token, user)
         if not self.state and os.path.exists(_SYSTEM_SOCKET):
             return Endpoint(f"unix:{_SYSTEM_SOCKET}", token)
         raise Unavailable(
             f"no readable run.json in {' or '.join(folders)}; "
             "start 'grapevine agent', or set GRAPEVINE_URL"
         )
+
+
+def _daemon_user(token_file: Path) -> int | None:
+    for path in (token_file, token_file.resolve()):
+        try:
+            return path.with_name("state.db").stat().st_uid
+        except FileNotFoundError:
+            continue
+        except OSError as failure:
+            raise Unavailable(f"cannot find the owner of the token: {failure}") from failure
+    return None
 
 
 def _read_token(path: Path) -> str:

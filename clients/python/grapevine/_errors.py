@@ -31,3 +31,15 @@ class Unavailable(Error):
 
 class Closed(Error):
     """The application has closed the client, or this part of it."""
+
+
+class NoInstance(Error):
+    """The daemon knows that the service has no available instance."""
+
+
+class NotSent(Error):
+    """Raise it in `Lookup.call` if the request has not reached the instance."""
+
+
+class NoAnswer(Error):
+    """Raise it in `Lookup.call` if the instance has failed, but may have got the request."""

@@ -10,10 +10,14 @@ The child connects when it first needs the daemon, because most children never d
 import os
 import socket
 import threading
+import time
 import weakref
 from collections.abc import Callable
 from typing import Protocol, TypeVar
 
+from ._errors import log
+
+_WATCH_SECONDS = 10  # A program that goes into the background ends its parent sooner.
 _Socket = TypeVar("_Socket", bound=socket.socket)
 
 
@@ -26,6 +30,7 @@ _lock = threading.RLock()  # Held during a fork, so that the child knows all of 
 _sockets: weakref.WeakSet[socket.socket] = weakref.WeakSet()
 _watchers: weakref.WeakSet[Inherited] = weakref.WeakSet()
 _process_id = os.getpid()
+parents_instances: dict[str, int] = {}  # The processes that have them, by service.
 
 
 def private_socket(make: Callable[[], _Socket]) -> _Socket:
@@ -59,8 +64,39 @@ def check_for_fork() -> None:
 
 
 def _after_fork_in_child() -> None:
+    parent_id = _process_id
     _lock.release()
     check_for_fork()
+    if parents_instances:
+        threading.Thread(
+            target=_warn_if_orphaned, args=[parent_id], name="grapevine fork", daemon=True
+        ).start()
+
+
+def _warn_if_orphaned(parent_id: int) -> None:
+    """The child cannot adopt the instances: it may as well be the worker of a crashed server."""
+    end = time.monotonic() + _WATCH_SECONDS
+    while parents_instances and time.monotonic() < end:
+        time.sleep(0.5)
+        for name, process_id in parents_instances.copy().items():
+            if _has_ended(process_id, parent_id) and parents_instances.pop(name, 0):
+                log.warning(
+                    "grapevine: the instance of '%s' is no longer listed, because the process that "
+                    "registered it has ended; a program that daemonizes must register after its "
+                    "last fork",
+                    name,
+                )
+
+
+def _has_ended(process_id: int, parent_id: int) -> bool:
+    """Opens no file, because a program that daemonizes closes and reuses all descriptors."""
+    if process_id == parent_id:
+        return os.getppid() != parent_id  # This also notices a zombie.
+    try:
+        os.kill(process_id, 0)
+    except OSError as error:
+        return isinstance(error, ProcessLookupError)
+    return False
 
 
 if hasattr(os, "register_at_fork"):

@@ -1,5 +1,6 @@
 """Requests to the daemon, and the rules for repeating them."""
 
+import contextlib
 import http.client
 import json
 import select
@@ -14,10 +15,13 @@ from typing import Any
 from ._discovery import Endpoint, Settings
 from ._errors import Closed, Refused, Unavailable
 from ._fork import check_for_fork, private_socket
+from ._port_owner import check_port_owner
+from ._waiting import Deadline, Signal
 
 _IDLE_CONNECTIONS_MAX = 8
 _IDLE_SECONDS_MAX = 30  # The daemon closes a connection after 60.
-NETWORK_ERRORS = (OSError, ValueError, http.client.HTTPException)
+_ANSWER_SECONDS = 0.1  # A repetition with less time would only make its outcome unknown.
+_NETWORK_ERRORS = (OSError, ValueError, http.client.HTTPException)
 
 
 def escape(text: str) -> str:
@@ -31,23 +35,36 @@ def pauses() -> Iterator[float]:
         pause = min(2 * pause, 0.5)
 
 
-def _connect(family: int, address: Any, timeout: float) -> socket.socket:
+def cut(connection: socket.socket) -> None:
+    """Wakes the thread that waits for it. TLS's own `shutdown` is not safe for that."""
+    with contextlib.suppress(OSError):  # It has ended already.
+        socket.socket.shutdown(connection, socket.SHUT_RDWR)
+
+
+def _limit(connection: socket.socket, deadline: Deadline) -> None:
+    if not (left := deadline.left()):
+        raise TimeoutError("timed out")
+    connection.settimeout(left)
+
+
+def _connect(family: int, address: Any, deadline: Deadline) -> socket.socket:
     made = private_socket(lambda: socket.socket(family))
     try:
-        made.settimeout(timeout)
-        made.connect(address)
+        with deadline.interrupting(lambda: cut(made)):
+            _limit(made, deadline)
+            made.connect(address)
     except BaseException:
         made.close()
         raise
     return made
 
 
-def _connect_tcp(host: str, port: int, timeout: float) -> socket.socket:
+def _connect_tcp(host: str, port: int, deadline: Deadline) -> socket.socket:
     """`socket.create_connection` would hide its socket from a fork until it is connected."""
     failure = OSError(f"{host} has no address")
     for family, _, _, _, address in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM):
         try:
-            made = _connect(family, address, timeout)
+            made = _connect(family, address, deadline)
         except OSError as error:
             failure = error
         else:
@@ -57,7 +74,7 @@ def _connect_tcp(host: str, port: int, timeout: float) -> socket.socket:
 
 
 class _Connection:
-    def __init__(self, endpoint: Endpoint, ca: str, timeout: float) -> None:
+    def __init__(self, endpoint: Endpoint, ca: str, deadline: Deadline) -> None:
         self.endpoint = endpoint
         self._used_at = time.monotonic()
         url = urllib.parse.urlsplit(endpoint.url)
@@ -66,11 +83,11 @@ class _Connection:
         try:
             if url.scheme == "unix":
                 path = endpoint.url.removeprefix("unix:")
-                self.http.sock = _connect(socket.AF_UNIX, path, timeout)
+                self.http.sock = _connect(socket.AF_UNIX, path, deadline)
             elif url.scheme == "https":
                 trust = ssl.create_default_context(cafile=ca or None)
                 self.http = http.client.HTTPSConnection(url.netloc, context=trust)
-                self.http.sock = _connect_tcp(self.http.host, self.http.port, timeout)
+                self.http.sock = _connect_tcp(self.http.host, self.http.port, deadline)
                 self.http.sock = private_socket(
                     lambda: trust.wrap_socket(
                         self.http.sock,
@@ -78,11 +95,16 @@ class _Connection:
                         do_handshake_on_connect=False,
                     )
                 )
-                self.http.sock.do_handshake()
+                secured = self.http.sock
+                with deadline.interrupting(lambda: cut(secured)):
+                    _limit(secured, deadline)
+                    secured.do_handshake()
             else:
                 self.http = http.client.HTTPConnection(url.netloc)
-                self.http.sock = _connect_tcp(self.http.host, self.http.port, timeout)
-        except NETWORK_ERRORS as failure:
+                self.http.sock = _connect_tcp(self.http.host, self.http.port, deadline)
+            if url.scheme != "unix" and endpoint.daemon_user is not None:
+                check_port_owner(self.http.sock, endpoint.daemon_user)
+        except _NETWORK_ERRORS as failure:
             self.http.close()
             raise Unavailable(f"cannot reach the daemon at {endpoint.url}: {failure}") from failure
         self.socket: socket.socket = self.http.sock
@@ -96,14 +118,15 @@ class _Connection:
         return not poller.poll(0)
 
     def send(
-        self, method: str, path: str, body: bytes | None, timeout: float
+        self, method: str, path: str, body: bytes | None, deadline: Deadline
     ) -> http.client.HTTPResponse:
         headers = {"Accept": "application/json", "Content-Type": "application/json"}
         if self.endpoint.token:
             headers["Authorization"] = f"Bearer {self.endpoint.token}"
         self._used_at = time.monotonic()
-        self.socket.settimeout(timeout)
+        _limit(self.socket, deadline)
         self.http.request(method, self._prefix + path, body, headers)
+        _limit(self.socket, deadline)
         response = self.http.getresponse()
         # http.client takes the end of the connection for the end of the header.
         if response.length is None and not response.chunked:
@@ -124,59 +147,80 @@ class _Connection:
 class Http:
     def __init__(self, settings: Settings, timeout: float) -> None:
         self.timeout = timeout
-        self.closed = threading.Event()
+        self.is_closed = False
+        self._closing = Signal(threading.RLock())
         self._settings = settings
         self._overlay = settings.overlay
         self._endpoint: Endpoint | None = None
         self._idle: list[_Connection] = []
         self._lock = threading.Lock()
 
-    def request(self, method: str, path: str, body: object = None, extra_seconds: float = 0) -> Any:
-        """Repeats the request until the timeout, while that cannot repeat its effect."""
-        deadline = time.monotonic() + self.timeout
+    def deadline(self, extra_seconds: float = 0) -> Deadline:
+        return Deadline.of_call(self.timeout + extra_seconds)
+
+    def close(self) -> None:
+        """Refuses further calls. `request_once` still works, for the deletion of parts."""
+        self.is_closed = True
+        self._closing.notify()
+
+    def check_open(self) -> None:
+        if self.is_closed:
+            raise Closed("the client is closed")
+
+    def pause(self, deadline: Deadline) -> None:
+        self._closing.wait(lambda: self.is_closed, deadline)
+
+    def request(
+        self, method: str, path: str, body: object = None, deadline: Deadline | None = None
+    ) -> Any:
+        """Repeats the request until the deadline, while that cannot repeat its effect."""
+        deadline = deadline or self.deadline()
         has_new_token = False
         for pause in pauses():
+            self.check_open()
             try:
-                return self.request_once(method, path, body, extra_seconds)
+                return self.request_once(method, path, body, deadline)
             except Refused as refused:
                 pause = max(pause, refused.retry_after)
                 if refused.status == 401 and not has_new_token:
                     has_new_token = True
                     self.reset()
-                elif refused.status not in (429, 503) or time.monotonic() + pause > deadline:
+                elif refused.status not in (429, 503) or _is_too_late(pause, deadline):
                     raise
             except Unavailable as failure:
                 self.reset()
-                if (failure.was_sent and method != "GET") or time.monotonic() + pause > deadline:
+                if (failure.was_sent and method != "GET") or _is_too_late(pause, deadline):
                     raise
-            self.closed.wait(pause)
+            self.pause(deadline.at_most(pause))
 
-    def request_once(
-        self, method: str, path: str, body: object = None, extra_seconds: float = 0
-    ) -> Any:
-        path = self._absolute(path)
+    def request_once(self, method: str, path: str, body: object, deadline: Deadline) -> Any:
+        path = self._absolute(path, deadline)
         content = None if body is None else json.dumps(body).encode()
-        connection = self._take()
+        connection = self._take(deadline)
         try:
-            response = connection.send(method, path, content, self.timeout + extra_seconds)
-            text = response.read().decode()
+            with deadline.interrupting(lambda: cut(connection.socket)):
+                response = connection.send(method, path, content, deadline)
+                if response.length != 0 and not response.will_close:
+                    _limit(connection.socket, deadline)
+                text = response.read().decode()
             is_json = "json" in response.headers.get("Content-Type", "")
             answer = json.loads(text) if is_json else text or None
         except Refused:
-            self._keep(connection)
+            self._keep(connection, deadline)
             raise
-        except NETWORK_ERRORS as failure:
+        except _NETWORK_ERRORS as failure:
             connection.http.close()
             raise Unavailable(f"no answer to {method} {path}: {failure}", True) from failure
-        self._keep(connection)
+        self._keep(connection, deadline)
         return answer
 
-    def open_session(self) -> tuple[socket.socket, http.client.HTTPResponse]:
+    def open_session(self, deadline: Deadline) -> tuple[socket.socket, http.client.HTTPResponse]:
         self.reset()
-        path = self._absolute("sessions")
-        connection = self._take()
+        path = self._absolute("sessions", deadline)
+        connection = self._take(deadline)
         try:
-            return connection.socket, connection.send("POST", path, None, self.timeout)
+            with deadline.interrupting(lambda: cut(connection.socket)):
+                return connection.socket, connection.send("POST", path, None, deadline)
         except BaseException:
             connection.http.close()
             raise
@@ -189,40 +233,39 @@ class Http:
                 self._idle.pop().http.close()
 
     def reset_after_fork(self) -> None:
-        was_closed, self.closed = self.closed.is_set(), threading.Event()
-        if was_closed:
-            self.closed.set()
+        self._closing = Signal(threading.RLock())
         self._idle = []
         self._lock = threading.Lock()
 
-    def _take(self) -> _Connection:
+    def _take(self, deadline: Deadline) -> _Connection:
         check_for_fork()
+        if not deadline.left():
+            raise Unavailable("the time was over before the request could be sent")
         with self._lock:
-            if self.closed.is_set():
-                raise Closed("the client is closed")
             endpoint = self._endpoint = self._endpoint or self._settings.find()
             while self._idle:
                 connection = self._idle.pop()
                 if connection.is_usable():
                     return connection
                 connection.http.close()
-        return _Connection(endpoint, self._settings.ca, self.timeout)
+        return _Connection(endpoint, self._settings.ca, deadline)
 
-    def _keep(self, connection: _Connection) -> None:
+    def _keep(self, connection: _Connection, deadline: Deadline) -> None:
+        if deadline.cancellation.is_set:  # Another thread may be about to cut it.
+            return connection.http.close()
         with self._lock:
             if connection.endpoint is self._endpoint and len(self._idle) < _IDLE_CONNECTIONS_MAX:
                 self._idle.append(connection)
             else:
                 connection.http.close()
 
-    def _absolute(self, path: str) -> str:
+    def _absolute(self, path: str, deadline: Deadline) -> str:
         if path.startswith("/"):
             return path
         if not self._overlay:
             try:
-                names = [
-                    each["name"] for each in self.request_once("GET", "/v1/overlays")["overlays"]
-                ]
+                answer = self.request_once("GET", "/v1/overlays", None, deadline)
+                names = [each["name"] for each in answer["overlays"]]
             except Unavailable as failure:
                 failure.was_sent = False  # The caller's own request was not.
                 raise
@@ -235,3 +278,7 @@ class Http:
                 )
             self._overlay = names[0]
         return f"/v1/overlays/{escape(self._overlay)}/{path}"
+
+
+def _is_too_late(pause: float, deadline: Deadline) -> bool:
+    return pause + _ANSWER_SECONDS > deadline.left()

@@ -20,8 +20,8 @@ class Handler(Part):
         self._answer = answer
         self._room = threading.Semaphore(_RUNNING_MAX)
 
-    def _take(self, item: Json) -> None:
-        if item["type"] != "query":
+    def _deliver(self, item: Json) -> None:
+        if item["type"] != "query" or self._error:
             return
         if self._room.acquire(blocking=False):
             threading.Thread(target=self._reply, args=[item["query"]], daemon=True).start()

@@ -1,12 +1,12 @@
 """Following events and changes."""
 
 import collections
-import time
 from typing import Self
 
 from ._errors import Closed
 from ._session import Part, Session
 from ._values import Item, Json, read_item
+from ._waiting import Deadline, Signal
 
 
 class Subscription(Part):
@@ -23,17 +23,15 @@ class Subscription(Part):
     @property
     def cursor(self) -> str:
         """The position after the last item that you have got. Store it to continue there."""
-        with self._changed:
+        with self._session.lock:
             return ",".join(self._position.values()) or str(self._wanted.get("cursor", ""))
 
     def get(self, timeout: float | None = None) -> Item:
         """The next item. Raises TimeoutError after `timeout` seconds."""
-        begun = time.monotonic()
+        deadline = None
         while (item := self._poll()) is None:
-            if self._is_detached():
-                self._session.attach(self)
-            left = None if timeout is None else begun + timeout - time.monotonic()
-            if not self._wait(lambda: self._unread, left):
+            deadline = deadline or Deadline(timeout)
+            if not self._wait(self._has_unread, deadline):
                 raise TimeoutError(f"no item within {timeout} s")
         return item
 
@@ -46,23 +44,29 @@ class Subscription(Part):
         except Closed:
             raise StopIteration from None
 
-    def _is_detached(self) -> bool:
-        return self._attached_to != self._session.id
+    def _new_signal(self) -> Signal:
+        return Signal(self._session.lock)  # Its many items must not wake other threads.
+
+    def _has_unread(self) -> bool:
+        # Items can overtake the answer that has the first whole cursor.
+        return bool(self._unread and (self._position or self._session.being_put is not self))
 
     def _poll(self) -> Item | None:
-        with self._changed:
-            while self._unread and not self._error:
+        with self._session.lock:
+            while self._has_unread() and not self._error:
                 data = self._unread.popleft()
                 self._pass(data)
                 if item := read_item(data):
                     return item
+            if self._is_detached():
+                self._session.enqueue(self)
         return None
 
     def _pass(self, data: Json) -> None:
         if data["type"] in ("position", "paused"):
             self._position.clear()
         if data["type"] == "paused":
-            self._attached_to = ""
+            self._is_outdated = True
         for entry in data["cursor"].split(","):
             self._position[entry.partition(":")[0]] = entry
 
@@ -72,7 +76,7 @@ class Subscription(Part):
         return {**self._wanted, "cursor": self.cursor} if self._position else self._wanted
 
     def _accepted(self, answer: Json) -> None:
-        with self._changed:
+        with self._session.lock:
             if not self._position:
                 self._pass({"type": "position", **answer})
 

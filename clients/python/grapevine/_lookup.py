@@ -1,0 +1,288 @@
+"""Finding and calling services."""
+
+import contextlib
+import math
+import time
+import typing
+from collections.abc import Callable, Iterator, Sequence
+from typing import Self
+
+from ._balancer import Attempts, Balancer, by_weight
+from ._errors import Closed, NoAnswer, NoInstance, NotSent, Unavailable, log
+from ._fork import check_for_fork
+from ._session import Part, Session
+from ._values import Instance, Json, T, read
+from ._waiting import Deadline, Signal
+
+_MASK = (1 << 64) - 1
+_OWN_LIST_SECONDS_MAX = 2  # After that, the child of a fork uses the list of its parent.
+
+
+class SharedList(Part):
+    """The one part of all equal lookups of a client."""
+
+    _route = "lookups"
+    _continues_in_child = True
+
+    def __init__(self, session: Session, name: str, tags: Sequence[str]) -> None:
+        super().__init__(session, {"name": name, "tags": list(tags)})
+        self._key = (name, frozenset(tags))
+        self.service = name
+        self.lookup_count = 0  # A number, so that a lookup that is dropped keeps no memory.
+        self.version = 0
+        self.balancer = Balancer()
+        self.available: dict[str, Instance] = {}  # Also those that this host avoids.
+        self._chosen: dict[str, Instance] = {}
+        self._listed_in = ""  # The id of the session that has brought the list.
+        self._warned_at: tuple[int, float] | None = None
+        self._own_list_deadline: Deadline | None = None
+
+    def is_current(self) -> bool:
+        return self.version > 0 and not self._is_inherited
+
+    def is_stale(self) -> bool:
+        return not self._is_followed() or time.monotonic() > self._session.fresh_until
+
+    def warn_if_stale(self) -> None:
+        if not self.is_stale() or not self.version or self._error:
+            return
+        # Only a new list, or a line of the stream that has brought it, makes it fresh again.
+        now = (self.version, self._session.fresh_until if self._is_followed() else 0.0)
+        if self._warned_at and now <= self._warned_at:
+            return
+        self._warned_at = now
+        trouble = self._session.trouble()
+        log.warning("grapevine: the list of '%s' is stale: %s", self.service, trouble)
+
+    def own_list_seconds(self) -> float:
+        """How long the child of a fork still waits, because its copy can be of any age."""
+        self._own_list_deadline = self._own_list_deadline or Deadline(_OWN_LIST_SECONDS_MAX)
+        return self._own_list_deadline.left()
+
+    def has_own_list_or_no_daemon(self) -> bool:
+        return bool(self.is_current() or self._error or self._session.failure)
+
+    def _is_followed(self) -> bool:
+        return bool(self._listed_in) and self._listed_in == self._session.id and not self._error
+
+    def _reset_after_fork(self) -> None:
+        super()._reset_after_fork()
+        self._own_list_deadline = None
+        self.balancer.update(self._chosen)  # The fork may have interrupted an update.
+
+    def _take(self, item: Json) -> None:
+        if item["type"] != "instances":
+            return
+        chosen = {} if item["is_whole"] else dict(self._chosen)
+        available = {} if item["is_whole"] else dict(self.available)
+        for key in item["removed"]:
+            chosen.pop(key, None)
+            available.pop(key, None)
+        for data in item["changed"]:
+            key = f"{data['host_id']}/{data['id']}"
+            chosen[key] = available[key] = read(Instance, data)
+            if data.get("is_avoided"):
+                del chosen[key]
+        self.available, self._chosen = available, dict(sorted(chosen.items()))
+        self.balancer.update(self._chosen)
+        self._listed_in = self._session.id
+        self.version += 1
+        self._is_inherited = False
+
+
+class Lookup:
+    """A copy of the chosen instances of a service. Pickers return None if it is empty."""
+
+    def __init__(self, session: Session, name: str, tags: Sequence[str] = ()) -> None:
+        session.resume()
+        self._session = session
+        self._is_closed = False
+        with session.lock:
+            if (shared := session.shared.get((name, frozenset(tags)))) is None:
+                session.insert(shared := SharedList(session, name, tags))
+            self._list = typing.cast(SharedList, shared)
+            self._list.lookup_count += 1
+
+    def close(self) -> None:
+        """Does not affect equal lookups, and does not wait for the daemon."""
+        check_for_fork()
+        with self._session.lock:
+            if not self._is_closed:
+                self._is_closed = True
+                self._list.lookup_count -= 1
+                if not self._list.lookup_count:
+                    self._session.end(self._list)
+                self._session.changed.notify()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def instances(self) -> list[Instance]:
+        return list(self._use().balancer.instances)
+
+    @property
+    def is_stale(self) -> bool:
+        """True while the daemon is away or silent, so that the copy may be outdated."""
+        self._session.resume()
+        return self._is_closed or self._list.is_stale()
+
+    def random(self) -> Instance | None:
+        """By their weights."""
+        return by_weight(self.instances)
+
+    def nearest(self) -> Instance | None:
+        """One of those on the host with the shortest round trip."""
+        found = self.instances
+        best = min(map(_distance, found), default=0)
+        return by_weight([each for each in found if _distance(each) == best])
+
+    def owner(self, key: str) -> Instance | None:
+        """The same as `grapevine owners KEY --service NAME`, in every language."""
+        found, wanted = self._use().available, _hash(key)
+
+        def score(name: str) -> int:
+            own, draws = _hash(name), found[name].weight
+            return max(_scatter(wanted ^ _scatter(own + draw)) for draw in range(draws))
+
+        return found[max(found, key=score)] if found else None
+
+    def pick(self) -> Instance | None:
+        """By their weights, without those that have failed recently, unless all have."""
+        return self._use().balancer.pick(time.monotonic())
+
+    def failed(self, instance: Instance) -> None:
+        """Makes `pick` and `call` of all equal lookups avoid the instance for 10 seconds."""
+        check_for_fork()
+        with self._session.lock:
+            self._list.balancer.failed(instance, time.monotonic())
+
+    def call(
+        self,
+        function: Callable[[Instance], T],
+        *,
+        is_idempotent: bool = False,
+        timeout: float | None = None,
+    ) -> T:
+        """Returns the result of `function` for a picked instance.
+
+        Another instance is tried if the function raises NotSent, or NoAnswer in an idempotent call.
+        No attempt begins after `timeout`, which is that of the client by default. The function is
+        not interrupted. Raises NoInstance for an empty list, and Unavailable for an unknown one.
+        """
+        deadline = self._deadline(timeout)
+        if not self._list.is_current():
+            self._wait(*self._list_wait(deadline))
+        attempts = self._begin(is_idempotent)
+        while True:
+            try:
+                return self._succeed(attempts, function(attempts.instance))
+            except (NotSent, NoAnswer) as error:
+                if not self._advance(attempts, error, deadline):
+                    raise
+
+    def wait(self, count: int = 1, timeout: float | None = None) -> bool:
+        """Waits for at least `count` instances. False after `timeout`."""
+        return self._wait(lambda: self._has(count), Deadline(timeout))
+
+    def __iter__(self) -> Iterator[list[Instance]]:
+        """The instances now, and after each change."""
+        seen = 0
+        with contextlib.suppress(Closed):
+            while self._wait(lambda: self._has_changed(seen), Deadline(None)):
+                seen = self._list.version
+                yield self.instances
+
+    @contextlib.contextmanager
+    def _opening(self) -> Iterator[Callable[[], object]]:
+        """Gives the condition for which a new lookup waits, and closes it if that fails."""
+        try:
+            with self._session.reporting_to_caller(self._list):
+                yield lambda: self._list.version or self._session.is_away()
+        except BaseException:
+            self.close()
+            raise
+
+    def _check_open(self) -> bool:
+        if self._is_closed:
+            raise Closed("it is closed")
+        return self._list._check_open()
+
+    def _signal(self) -> Signal:
+        return self._list._signal()
+
+    def _wait(self, is_done: Callable[[], object], deadline: Deadline) -> bool:
+        return self._signal().wait(lambda: self._check_open() and is_done(), deadline)
+
+    def _has(self, count: int) -> bool:
+        return not self._list._is_inherited and len(self._list.balancer.instances) >= count
+
+    def _has_changed(self, seen_version: int) -> bool:
+        return not self._list._is_inherited and self._list.version != seen_version
+
+    def _use(self) -> SharedList:
+        check_for_fork()
+        shared = self._list
+        if shared._is_inherited and not shared._error:
+            deadline = Deadline(shared.own_list_seconds())
+            shared._signal().wait(shared.has_own_list_or_no_daemon, deadline)
+        shared.warn_if_stale()
+        return shared
+
+    # The steps of a call, which asyncio shares.
+
+    def _deadline(self, timeout: float | None) -> Deadline:
+        check_for_fork()
+        return Deadline(self._session.http.timeout if timeout is None else timeout)
+
+    def _list_wait(self, deadline: Deadline) -> tuple[Callable[[], object], Deadline]:
+        shared = self._list
+        if shared.version:
+            return shared.has_own_list_or_no_daemon, deadline.at_most(shared.own_list_seconds())
+        return lambda: shared.version or not self._session.check_access(), deadline
+
+    def _begin(self, is_idempotent: bool) -> Attempts:
+        self._check_open()
+        shared = self._list
+        shared.warn_if_stale()
+        is_stale = shared.is_stale()  # Before the pick, as a list may arrive between the two.
+        if first := shared.balancer.pick(time.monotonic()):
+            return Attempts(shared.balancer, first, is_idempotent)
+        if is_stale:
+            trouble = self._session.trouble()
+            raise Unavailable(f"the instances of '{shared.service}' are unknown: {trouble}")
+        raise NoInstance(
+            f"the service '{shared.service}' has no instance that is available; "
+            f"see 'grapevine service show {shared.service}'"
+        )
+
+    def _succeed(self, attempts: Attempts, result: T) -> T:
+        self._list.balancer.succeeded(attempts.instance)
+        return result
+
+    def _advance(self, attempts: Attempts, error: NotSent | NoAnswer, deadline: Deadline) -> bool:
+        with self._session.lock:
+            return attempts.advance(error, time.monotonic(), deadline.left() > 0)
+
+
+def _distance(instance: Instance) -> float:
+    return math.inf if instance.rtt_us is None else instance.rtt_us
+
+
+def _scatter(value: int) -> int:
+    """One step of splitmix64."""
+    value = (value + 0x9E3779B97F4A7C15) & _MASK
+    value = (value ^ value >> 30) * 0xBF58476D1CE4E5B9 & _MASK
+    value = (value ^ value >> 27) * 0x94D049BB133111EB & _MASK
+    return value ^ value >> 31
+
+
+def _hash(text: str) -> int:
+    """FNV-1a, scattered."""
+    value = 0xCBF29CE484222325
+    for byte in text.encode():
+        value = (value ^ byte) * 0x100000001B3 & _MASK
+    return _scatter(value)

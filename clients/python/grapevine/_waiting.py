@@ -1,0 +1,87 @@
+"""Deadlines and cancellation, for threads and for tasks of asyncio."""
+
+import contextlib
+import contextvars
+import math
+import threading
+import time
+from collections.abc import Callable, Iterator
+
+_WAIT_SECONDS_MAX = 1_000_000  # poll() takes no more than 2^31 milliseconds.
+
+
+class Cancellation:
+    """Lets one thread end the waits of another."""
+
+    def __init__(self) -> None:
+        self.is_set = False
+        self.interrupts: set[Callable[[], object]] = set()
+
+    def set(self) -> None:
+        self.is_set = True
+        for interrupt in self.interrupts.copy():
+            interrupt()
+
+
+# Set on a thread that works for a task: when the task has called, and how it cancels the call.
+task_call: contextvars.ContextVar[tuple[float, Cancellation]] = contextvars.ContextVar("task_call")
+
+
+class Deadline:
+    """Bounds all waits of one call. A cancelled call has no time left."""
+
+    def __init__(self, seconds: float | None, cancellation: Cancellation | None = None) -> None:
+        self._end = math.inf if seconds is None else time.monotonic() + seconds
+        self.cancellation = cancellation or Cancellation()
+
+    @staticmethod
+    def of_call(seconds: float) -> "Deadline":
+        """Includes the time for which a task has waited for this thread."""
+        if call := task_call.get(None):
+            return Deadline(call[0] + seconds - time.monotonic(), call[1])
+        return Deadline(seconds)
+
+    def left(self) -> float:
+        if self.cancellation.is_set:
+            return 0
+        return min(max(0, self._end - time.monotonic()), _WAIT_SECONDS_MAX)
+
+    def at_most(self, seconds: float) -> "Deadline":
+        return Deadline(min(seconds, self.left()), self.cancellation)
+
+    @contextlib.contextmanager
+    def interrupting(self, interrupt: Callable[[], object]) -> Iterator[None]:
+        """Ask for `left` within the block, because the call may be cancelled before it."""
+        self.cancellation.interrupts.add(interrupt)
+        try:
+            yield
+        finally:
+            self.cancellation.interrupts.discard(interrupt)
+
+    def sleep(self) -> None:
+        Signal(threading.RLock()).wait(lambda: False, self)
+
+
+class Signal:
+    """A condition variable that also wakes tasks."""
+
+    def __init__(self, lock: threading.RLock) -> None:
+        self.lock = lock
+        self.wakers: set[Callable[[], object]] = set()
+        self._condition = threading.Condition(lock)
+
+    def notify(self) -> None:
+        with self.lock:
+            self._condition.notify_all()
+            while self.wakers:
+                with contextlib.suppress(RuntimeError):  # The loop of the task is closed.
+                    self.wakers.pop()()
+
+    def wait(self, is_done: Callable[[], object], deadline: Deadline) -> bool:
+        with self.lock:
+            while not is_done():
+                with deadline.interrupting(self.notify):
+                    if not (left := deadline.left()):
+                        return False
+                    self._condition.wait(left)
+            return True

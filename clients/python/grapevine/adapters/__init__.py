@@ -1,0 +1,1 @@
+"""Calls by name, such as http://web/orders, for httpx and for requests."""
