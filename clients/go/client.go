@@ -10,6 +10,7 @@ import (
 type Client struct {
 	http    *requester
 	session *session
+	lists   *listRegistry
 }
 
 // New fails only for wrong options: the daemon need not run yet.
@@ -20,7 +21,8 @@ func New(options Options) (*Client, error) {
 		stop()
 		return nil, err
 	}
-	return &Client{http, &session{http: http, stop: stop}}, nil
+	s := &session{http: http, stop: stop}
+	return &Client{http, s, &listRegistry{session: s, byKey: map[string]*list{}}}, nil
 }
 
 // Close deregisters its instances, and ends its subscriptions, lookups and handlers. If a panic
@@ -43,6 +45,7 @@ func Request[T any](ctx context.Context, c *Client, method, path string, body an
 func (c *Client) Publish(
 	ctx context.Context, topic string, payload []byte, after ...string,
 ) (string, error) {
+	begunAt := time.Now()
 	if c.session.hasWaitingParts.Load() {
 		// An earlier subscription must get this event.
 		if err := c.Ready(ctx); err != nil {
@@ -50,7 +53,10 @@ func (c *Client) Publish(
 		}
 	}
 	body := object{"topic": topic, "payload_base64": toBase64(payload), "after": orEmpty(after)}
-	receipt, err := Request[struct{ ID string }](ctx, c, "POST", "events", body)
+	var receipt struct{ ID string }
+	err := c.http.do(ctx, call{
+		method: "POST", path: "events", body: body, answer: &receipt, begunAt: begunAt,
+	})
 	return receipt.ID, err
 }
 
@@ -124,11 +130,13 @@ func (c *Client) Delete(ctx context.Context, key string) error {
 // Entries returns all keys of the shared map that begin with prefix, sorted.
 func (c *Client) Entries(ctx context.Context, prefix string) ([]Entry, error) {
 	var found []Entry
-	for after := ""; ; {
-		page, err := Request[struct {
+	for after, begunAt := "", time.Now(); ; {
+		var page struct {
 			Entries []Entry
 			Next    string
-		}](ctx, c, "GET", "state?limit=1000&prefix="+escape(prefix)+"&after="+escape(after), nil)
+		}
+		path := "state?limit=1000&prefix=" + escape(prefix) + "&after=" + escape(after)
+		err := c.http.do(ctx, call{method: "GET", path: path, answer: &page, begunAt: begunAt})
 		if err != nil {
 			return nil, err
 		}

@@ -58,12 +58,13 @@ func (o *Options) complete() error {
 	return nil
 }
 
-func (o *Options) find() (url, token string, err error) {
-	if token = o.Token; token == "" && o.TokenFile != "" {
-		token, err = readToken(o.TokenFile)
+// find returns no file if the token is given as text, or if none is needed.
+func (o *Options) find() (url, tokenFile string, err error) {
+	if o.Token == "" {
+		tokenFile = o.TokenFile
 	}
-	if o.URL != "" || err != nil {
-		return strings.TrimRight(o.URL, "/"), token, err
+	if o.URL != "" {
+		return strings.TrimRight(o.URL, "/"), tokenFile, nil
 	}
 	for _, folder := range o.folders() {
 		run, err := readRunFile(folder)
@@ -71,20 +72,20 @@ func (o *Options) find() (url, token string, err error) {
 			continue // No daemon of ours runs there.
 		}
 		if run.Socket != "" {
-			return "unix:" + run.Socket, token, nil
+			return "unix:" + run.Socket, tokenFile, nil
 		}
-		if token == "" {
-			token, err = readToken(folder + "/token")
+		if o.Token == "" && tokenFile == "" {
+			tokenFile = folder + "/token"
 		}
 		scheme := "http://"
 		if run.TLS {
 			scheme = "https://"
 		}
-		return scheme + wildcardPattern.ReplaceAllString(run.HTTP, "127.0.0.1:"), token, err
+		return scheme + wildcardPattern.ReplaceAllString(run.HTTP, "127.0.0.1:"), tokenFile, nil
 	}
 	if o.State == "" {
 		if _, err := os.Stat(systemSocket); err == nil {
-			return "unix:" + systemSocket, token, nil
+			return "unix:" + systemSocket, tokenFile, nil
 		}
 	}
 	return "", "", fmt.Errorf(

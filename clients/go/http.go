@@ -40,6 +40,7 @@ type call struct {
 	method, path string
 	body, answer any
 	extraTime    time.Duration
+	begunAt      time.Time // The timeout counts from here. Zero: from now.
 }
 
 func newRequester(life context.Context, options Options) (*requester, error) {
@@ -62,10 +63,15 @@ func newRequester(life context.Context, options Options) (*requester, error) {
 
 // do repeats the request until the timeout, while that cannot repeat its effect.
 func (r *requester) do(ctx context.Context, c call) error {
-	deadline := time.Now().Add(r.Timeout)
+	if c.begunAt.IsZero() {
+		c.begunAt = time.Now()
+	}
+	deadline := c.begunAt.Add(r.Timeout)
+	bounded, cancel := context.WithDeadline(ctx, deadline.Add(c.extraTime))
+	defer cancel()
 	hasNewToken := false
 	for failures := 0; ; failures++ {
-		err := r.once(ctx, c)
+		err := r.once(bounded, c)
 		refused, pause := refusal(err), pauseAfter(failures)
 		var unavailable *UnavailableError
 		switch {
@@ -87,6 +93,9 @@ func (r *requester) do(ctx context.Context, c call) error {
 		}
 		if ended := sleep(ctx, pause); ended != nil {
 			return fmt.Errorf("%w: %v", ended, err)
+		}
+		if time.Until(deadline) <= 0 {
+			return err
 		}
 	}
 }
@@ -173,7 +182,11 @@ func (r *requester) current() (*endpoint, error) {
 	if r.endpoint != nil {
 		return r.endpoint, nil
 	}
-	address, token, err := r.find()
+	address, tokenFile, err := r.find()
+	token := r.Token
+	if err == nil && tokenFile != "" {
+		token, err = readToken(tokenFile)
+	}
 	if err != nil {
 		return nil, &UnavailableError{Err: err}
 	}
@@ -186,6 +199,18 @@ func (r *requester) current() (*endpoint, error) {
 		address = "http://localhost"
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", socket)
+		}
+	} else if tokenFile != "" {
+		transport.DialContext = func(ctx context.Context, network, to string) (net.Conn, error) {
+			connection, err := new(net.Dialer).DialContext(ctx, network, to)
+			if err != nil {
+				return nil, err
+			}
+			if err := checkOwner(connection, tokenFile); err != nil {
+				connection.Close()
+				return nil, err
+			}
+			return connection, nil
 		}
 	}
 	r.endpoint = &endpoint{address, token, transport}

@@ -7,9 +7,9 @@ import (
 	"math"
 	"net"
 	"net/url"
-	"sort"
 	"strconv"
 	"strings"
+	"sync/atomic"
 )
 
 // Instance is a service on one host.
@@ -32,40 +32,73 @@ func (i Instance) Endpoint() string {
 }
 
 // URL is such as http://[fd00::7]:80, without a path.
-func (i Instance) URL() *url.URL {
-	host := net.JoinHostPort(i.Address, strconv.Itoa(i.Port))
-	return &url.URL{Scheme: "http", Host: strings.TrimSuffix(host, ":0")}
+func (i Instance) URL() *url.URL { return &url.URL{Scheme: "http", Host: i.authority()} }
+
+// authority is needed for each request of a transport, so it allocates only once.
+func (i *Instance) authority() string {
+	text := make([]byte, 0, 64)
+	if strings.Contains(i.Address, ":") {
+		text = append(append(append(text, '['), i.Address...), ']')
+	} else {
+		text = append(text, i.Address...)
+	}
+	if i.Port != 0 {
+		text = strconv.AppendInt(append(text, ':'), int64(i.Port), 10)
+	}
+	return string(text)
 }
 
 func (i *Instance) key() string { return i.HostID + "/" + i.ID }
 
 // Lookup is a copy of the chosen instances of a service. Pickers return nil if it is empty.
 type Lookup struct {
-	part
-	wanted    object
-	sorted    []Instance // Replaced, never changed.
-	available []Instance // The same, also with those that this host avoids.
-	version   int
+	list     *list
+	holder   *holder
+	registry *listRegistry
+	isClosed atomic.Bool
+	closed   chan struct{}
 }
 
-// Lookup keeps a copy of the available instances that have all these tags, until ctx ends.
+// Lookup keeps a copy of the available instances that have all these tags, until ctx ends. Equal
+// lookups share that copy, so a further one costs no request.
 func (c *Client) Lookup(ctx context.Context, name string, tags ...string) (*Lookup, error) {
-	l := &Lookup{wanted: object{"name": name, "tags": orEmpty(tags)}}
-	if err := c.session.add(ctx, "lookups", &l.part, l); err != nil {
+	l := c.lists.open(ctx, name, tags)
+	l.list.awaitFirst(ctx)
+	if err := l.list.Err(); err != nil && ctx.Err() == nil {
+		l.Close()
 		return nil, err
 	}
-	first, cancel := context.WithTimeout(ctx, c.http.Timeout)
-	defer cancel()
-	// While the daemon is away the copy is empty, which is no error.
-	_ = l.wait(first, func() bool { return l.version > 0 || l.attachedTo == "" })
 	return l, ctx.Err()
+}
+
+// Close ends it, and does not wait. So does the end of the context with which it was made.
+func (l *Lookup) Close() {
+	if !l.isClosed.Swap(true) {
+		close(l.closed)
+		l.registry.release(l.list, l.holder)
+		l.list.update(func() {}) // Wakes the goroutines in Wait.
+	}
+}
+
+// Err is nil until it has ended; then ErrClosed, or the refusal of the daemon.
+func (l *Lookup) Err() error {
+	if err := l.list.Err(); err != nil || !l.hasEnded() {
+		return err
+	}
+	return ErrClosed
+}
+
+// IsStale reports that the daemon is away or silent, so the copy may be out of date.
+func (l *Lookup) IsStale() (isStale bool) {
+	l.list.read(func() { isStale = l.list.isStale() })
+	return isStale || l.hasEnded()
 }
 
 // Instances returns all of them.
 func (l *Lookup) Instances() []Instance { return append([]Instance{}, l.shared()...) }
 
 // Random picks by their weights.
-func (l *Lookup) Random() *Instance { return byWeight(l.shared()) }
+func (l *Lookup) Random() *Instance { return copyOf(byWeight(l.shared(), nil)) }
 
 // Nearest picks one of those on the host with the shortest round trip.
 func (l *Lookup) Nearest() *Instance {
@@ -83,14 +116,14 @@ func (l *Lookup) Nearest() *Instance {
 			nearest = append(nearest, each)
 		}
 	}
-	return byWeight(nearest)
+	return copyOf(byWeight(nearest, nil))
 }
 
 // Owner picks the same as `grapevine owners KEY --service NAME`, in every language.
 func (l *Lookup) Owner(key string) (owner *Instance) {
 	wanted, best := hashOf(key), uint64(0)
 	var available []Instance
-	l.read(func() { available = l.available })
+	l.list.use(func() { available = l.list.available })
 	for _, each := range available {
 		own := hashOf(each.key())
 		for draw := 0; draw < each.Weight; draw++ {
@@ -105,7 +138,7 @@ func (l *Lookup) Owner(key string) (owner *Instance) {
 
 // Wait waits for at least count instances.
 func (l *Lookup) Wait(ctx context.Context, count int) error {
-	return l.wait(ctx, func() bool { return len(l.sorted) >= count })
+	return l.wait(ctx, func() bool { return len(l.list.sorted) >= count })
 }
 
 // Changes delivers the instances now and after each change, until ctx or the lookup ends.
@@ -114,12 +147,14 @@ func (l *Lookup) Changes(ctx context.Context) <-chan []Instance {
 	go func() {
 		defer close(changes)
 		seen := 0
-		for ctx.Err() == nil && l.wait(ctx, func() bool { return l.version != seen }) == nil {
-			l.read(func() { seen = l.version })
+		for ctx.Err() == nil && l.wait(ctx, func() bool { return l.list.version != seen }) == nil {
+			l.list.read(func() { seen = l.list.version })
 			select {
 			case changes <- l.Instances():
 			case <-ctx.Done():
-			case <-l.life.Done():
+			case <-l.closed:
+			case <-l.holder.ended:
+			case <-l.list.life.Done():
 			}
 		}
 	}()
@@ -127,62 +162,40 @@ func (l *Lookup) Changes(ctx context.Context) <-chan []Instance {
 }
 
 func (l *Lookup) shared() (instances []Instance) {
-	l.read(func() { instances = l.sorted })
+	l.list.use(func() { instances = l.list.sorted })
 	return instances
 }
 
-func (l *Lookup) body() any { return l.wanted }
+func (l *Lookup) hasEnded() bool { return l.isClosed.Load() || isDone(l.holder.ended) }
 
-func (l *Lookup) take(item *wireItem, line []byte) error {
-	if item.Type != "instances" {
-		return nil
-	}
-	news, err := decode[struct {
-		IsWhole bool `json:"is_whole"`
-		Changed []Instance
-		Removed []string
-	}](line)
-	if err != nil {
+func (l *Lookup) wait(ctx context.Context, isMet func() bool) error {
+	if err := l.list.wait(ctx, func() bool { return l.hasEnded() || isMet() }); err != nil {
 		return err
 	}
-	now, isOld := news.Changed, map[string]bool{}
-	for _, key := range news.Removed {
-		isOld[key] = true
-	}
-	for _, each := range news.Changed {
-		isOld[each.key()] = true
-	}
-	for _, each := range l.available {
-		if !news.IsWhole && !isOld[each.key()] {
-			now = append(now, each)
-		}
-	}
-	sort.Slice(now, func(a, b int) bool { return now[a].key() < now[b].key() })
-	l.available, l.sorted = now, nil
-	for _, each := range now {
-		if !each.IsAvoided {
-			l.sorted = append(l.sorted, each)
-		}
-	}
-	l.version++
-	return nil
+	return l.Err()
 }
 
-func byWeight(instances []Instance) *Instance {
-	sum := 0
-	for _, each := range instances {
-		sum += each.Weight
+// byWeight returns a pointer into the slice, or nil. Without a filter it picks among all.
+func byWeight(instances []Instance, isWanted func(*Instance) bool) (picked *Instance) {
+	// Before Go 1.20, math/rand gives every process the same numbers.
+	random, sum := new(maphash.Hash).Sum64(), uint64(0)
+	for at := range instances {
+		if each := &instances[at]; each.Weight > 0 && (isWanted == nil || isWanted(each)) {
+			random, sum = scatter(random), sum+uint64(each.Weight)
+			if random%sum < uint64(each.Weight) {
+				picked = each
+			}
+		}
 	}
-	if sum == 0 {
+	return picked
+}
+
+func copyOf(instance *Instance) *Instance {
+	if instance == nil {
 		return nil
 	}
-	// Before Go 1.20, math/rand gives every process the same numbers.
-	left, at := int(new(maphash.Hash).Sum64()%uint64(sum)), 0
-	for ; left >= instances[at].Weight; at++ {
-		left -= instances[at].Weight
-	}
-	picked := instances[at]
-	return &picked
+	own := *instance
+	return &own
 }
 
 // scatter is one step of splitmix64.

@@ -3,6 +3,7 @@ package grapevine
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 )
 
 // monitor guards some state, and lets goroutines wait for changes of it.
@@ -69,12 +70,14 @@ type part struct {
 	route, name string
 	life        context.Context
 	stop        context.CancelFunc
-	attachedTo  string // The id of the session in which the daemon has it.
+	attachedTo  *stream // The one that has got its present body.
+	heldBy      *stream // The last one that has accepted it. Only jobs use this.
+	isDeleted   atomic.Bool
 	err         error
 }
 
 // Close ends it. So does the end of the context with which it was made.
-func (p *part) Close() { p.session.remove(p) }
+func (p *part) Close() { p.session.awaitDeletion(p.session.remove(p, ErrClosed)) }
 
 // Err is nil until it has ended; then ErrClosed, or the refusal of the daemon.
 func (p *part) Err() (err error) {

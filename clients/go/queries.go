@@ -46,7 +46,9 @@ func (c *Client) Ask(ctx context.Context, query Query) (QueryResult, error) {
 		}
 		Missing []struct{ Name, Reason string }
 	}
-	err := c.http.do(ctx, call{"POST", "queries", body, &wire, query.Timeout})
+	err := c.http.do(ctx, call{
+		method: "POST", path: "queries", body: body, answer: &wire, extraTime: query.Timeout,
+	})
 	result := QueryResult{Missing: map[string]string{}}
 	for _, each := range wire.Answers {
 		result.Answers = append(result.Answers, Answer{each.Member.Name, each.bytes()})

@@ -3,7 +3,6 @@ package grapevine
 import (
 	"context"
 	"fmt"
-	"time"
 )
 
 // Health is what an application says of itself.
@@ -63,19 +62,15 @@ func (r *Registration) Report(status Health, output string) error {
 	if err := r.Err(); err != nil {
 		return err
 	}
-	r.update(func() { r.wanted.Status, r.wanted.Output, r.attachedTo = status, output, "" })
-	return r.session.attach(&r.part)
+	r.update(func() { r.wanted.Status, r.wanted.Output, r.attachedTo = status, output, nil })
+	ctx, cancel := context.WithTimeout(context.Background(), r.session.http.Timeout)
+	defer cancel()
+	return r.session.attach(ctx, &r.part)
 }
 
 // WaitForDrain returns nil when an operator asks the instance to end, or deregisters it.
 func (r *Registration) WaitForDrain(ctx context.Context) error {
 	return r.wait(ctx, func() bool { return r.isAskedToEnd })
-}
-
-// Drain leaves all lists, then waits for a fixed time. See also DrainReaders.
-func (r *Registration) Drain(ctx context.Context, wait time.Duration) error {
-	r.Close()
-	return sleep(ctx, wait)
 }
 
 func (r *Registration) body() any {

@@ -1,53 +1,77 @@
 package grapevine
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
-)
-
-const (
-	silenceMax   = 45 * time.Second // Three heartbeats.
-	lineBytesMax = 64 << 20
 )
 
 // session is the one stream of a client. It is opened again after each failure, with all its parts.
+//
+// Requests about parts are jobs, which run in order and in the background. So a caller can stop
+// waiting without cutting a request, which would end the stream.
 type session struct {
 	http            *requester
 	stop            context.CancelFunc
 	started         sync.Once
-	parts           sync.Map    // Of *part, by name.
-	hasWaitingParts atomic.Bool // Added while the daemon was away.
-
-	changing  sync.Mutex // Keeps the requests about parts in order, and guards this group.
-	id        string     // Empty while there is no stream.
-	partCount int
-	cut       context.CancelFunc
+	parts           sync.Map // Of *part, by name.
+	partCount       atomic.Int64
+	hasWaitingParts atomic.Bool            // Added while the daemon was away.
+	stream          atomic.Pointer[stream] // Nil while there is none. Only jobs change it.
+	lastJob         atomic.Pointer[chan struct{}]
 
 	monitor
-	isReady bool
-	failure error
+	isReady, isClosed bool
+	failure           error
 }
 
+// enqueue runs the job after all earlier ones, and then closes the channel. Jobs accumulate for at
+// most the client's timeout: then the stream ends, and without one they send nothing.
+func (s *session) enqueue(job func()) <-chan struct{} {
+	done := make(chan struct{})
+	previous := s.lastJob.Swap(&done)
+	go func() {
+		defer close(done)
+		if previous != nil {
+			<-*previous
+		}
+		job()
+	}()
+	return done
+}
+
+func await(ctx context.Context, done <-chan struct{}) error {
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// awaitDeletion is for calls that have no context and return no error.
+func (s *session) awaitDeletion(done <-chan struct{}) {
+	ctx, cancel := context.WithTimeout(context.Background(), s.http.Timeout)
+	defer cancel()
+	if err := await(ctx, done); err != nil {
+		s.http.OnError(fmt.Errorf("while closing: %w", &UnavailableError{Err: err}))
+	}
+}
+
+// start waits for the first attempt to open the stream. It returns only a lasting refusal.
 func (s *session) start(ctx context.Context) error {
 	s.started.Do(func() { go s.run() })
 	var failure error
-	err := s.until(ctx, func() bool {
+	_ = s.until(ctx, func() bool {
 		failure = s.failure
 		return s.isReady || failure != nil
 	})
 	if status := refusal(failure).Status; status == 400 || status == 401 || status == 403 {
 		return failure
 	}
-	return err
+	return nil
 }
 
 func (s *session) ready(ctx context.Context) error {
@@ -56,74 +80,134 @@ func (s *session) ready(ctx context.Context) error {
 	if err := s.start(ctx); err != nil {
 		return err
 	}
+	// Earlier jobs may still be putting parts.
+	if err := await(ctx, s.enqueue(func() {})); err != nil {
+		return &UnavailableError{Err: err}
+	}
+	return s.awaitStream(ctx)
+}
+
+func (s *session) awaitStream(ctx context.Context) error {
 	var failure error
 	if err := s.until(ctx, func() bool {
 		failure = s.failure
 		return s.isReady || failure == ErrClosed
 	}); err != nil {
-		return &UnavailableError{Err: fmt.Errorf("%w: %v", err, failure)}
+		return s.unavailable(err)
 	}
 	return failure
 }
 
+// unavailable adds the reason why there is no stream, if one is known.
+func (s *session) unavailable(err error) error {
+	s.read(func() {
+		if s.failure != nil {
+			err = fmt.Errorf("%w: %v", err, s.failure)
+		}
+	})
+	return &UnavailableError{Err: err}
+}
+
+// add makes a part that lasts until ctx ends.
 func (s *session) add(ctx context.Context, route string, p *part, kind behaviour) error {
-	if err := s.start(ctx); err != nil {
+	s.prepare(route, p, kind)
+	if err := s.insert(ctx, p); err != nil {
 		return err
 	}
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	if s.http.life.Err() != nil {
-		return ErrClosed
-	}
-	s.partCount++
-	p.session, p.kind, p.route, p.name = s, kind, route, strconv.Itoa(s.partCount)
-	p.life, p.stop = context.WithCancel(context.Background())
-	s.parts.Store(p.name, p)
 	go func() {
-		select {
-		case <-ctx.Done():
-			p.Close()
-		case <-p.life.Done():
+		if await(ctx, p.life.Done()) != nil {
+			s.remove(p, ErrClosed)
 		}
 	}()
-	err := s.put(p)
-	s.hasWaitingParts.Store(s.id == "")
+	return nil
+}
+
+func (s *session) prepare(route string, p *part, kind behaviour) {
+	p.session, p.kind, p.route = s, kind, route
+	p.name = strconv.FormatInt(s.partCount.Add(1), 10)
+	p.life, p.stop = context.WithCancel(context.Background())
+}
+
+// insert ends the part if it fails. The client's timeout is no failure: the daemon is away, and
+// gets the part later.
+func (s *session) insert(ctx context.Context, p *part) error {
+	bounded, cancel := context.WithTimeout(ctx, s.http.Timeout)
+	defer cancel()
+	err := s.start(bounded)
+	s.read(func() {
+		switch {
+		case s.isClosed:
+			err = ErrClosed
+		case ctx.Err() != nil:
+			err = ctx.Err()
+		case err == nil:
+			s.parts.Store(p.name, p)
+		}
+	})
+	if err == nil {
+		err = s.attach(bounded, p)
+	}
+	if ctx.Err() != nil {
+		err = ctx.Err()
+	}
+	if err != nil {
+		s.remove(p, err)
+	} else if bounded.Err() != nil || s.stream.Load() == nil {
+		s.hasWaitingParts.Store(true)
+		s.enqueue(func() { s.hasWaitingParts.Store(s.stream.Load() == nil) })
+	}
 	return err
 }
 
-// attach puts the part if the daemon lacks it. It returns a refusal, which ends the part.
-func (s *session) attach(p *part) error {
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	return s.put(p)
+// attach puts the part if the daemon lacks it, and waits for that until ctx ends. It returns the
+// error that has ended the part.
+func (s *session) attach(ctx context.Context, p *part) error {
+	_ = await(ctx, s.enqueue(func() {
+		if err := s.putIfDue(p); err != nil && ctx.Err() != nil {
+			s.http.OnError(err)
+		}
+	}))
+	return p.Err()
 }
 
-func (s *session) remove(p *part) (hasStream bool) {
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	s.delete(p)
-	return s.id != ""
+// remove ends the part at once, and closes the channel after the attempt to delete it.
+func (s *session) remove(p *part, reason error) <-chan struct{} {
+	query := ""
+	if _, isInstance := p.kind.(*Registration); isInstance && isPanicking() {
+		query = "?failure=panicked"
+	}
+	p.end(reason)
+	return s.enqueue(func() { s.delete(p, query) })
 }
 
 func (s *session) close() {
-	s.changing.Lock()
-	defer s.changing.Unlock()
+	s.read(func() { s.isClosed = true })
 	s.parts.Range(func(_, p any) bool {
-		s.delete(p.(*part))
+		s.remove(p.(*part), ErrClosed)
 		return true
 	})
-	s.stop()
-	s.drop(ErrClosed)
+	s.awaitDeletion(s.enqueue(func() {}))
+	s.stop() // The remaining jobs now fail at once.
+	<-s.enqueue(func() { s.drop(ErrClosed) })
 	s.http.reset()
 }
 
-// put needs s.changing, as delete and drop do.
+// putIfDue must run in a job, as put, delete, drop and restore must.
+func (s *session) putIfDue(p *part) error {
+	if p.Err() != nil {
+		return nil
+	}
+	return s.put(p)
+}
+
+// put returns a refusal, which ends the part.
 func (s *session) put(p *part) error {
 	var body any
+	current := s.stream.Load()
 	p.read(func() {
-		if s.id != "" && p.attachedTo != s.id && p.err == nil {
+		if current != nil && p.attachedTo != current {
 			if body = p.kind.body(); body != nil {
-				p.attachedTo = s.id
+				p.attachedTo = current
 			}
 		}
 	})
@@ -131,31 +215,28 @@ func (s *session) put(p *part) error {
 		return nil
 	}
 	var answer struct{ Cursor string }
-	path := "sessions/" + s.id + "/" + p.route + "/" + p.name
+	path := "sessions/" + current.id + "/" + p.route + "/" + p.name
 	err := s.http.once(s.http.life, call{method: "PUT", path: path, body: body, answer: &answer})
 	switch status := refusal(err).Status; {
 	case err == nil:
+		p.heldBy = current
 		p.update(func() { p.kind.accepted(answer.Cursor) })
 	case status == 0 || status == 401 || status == 404 || status == 429 || status >= 500:
 		s.drop(err)
 	default:
-		s.parts.Delete(p.name)
-		p.end(err)
+		s.remove(p, err)
 		return err
 	}
 	return nil
 }
 
-func (s *session) delete(p *part) {
-	p.end(ErrClosed)
-	if _, found := s.parts.LoadAndDelete(p.name); !found || s.id == "" {
+func (s *session) delete(p *part, query string) {
+	s.parts.Delete(p.name)
+	current := s.stream.Load()
+	if current == nil || p.heldBy != current || p.isDeleted.Load() {
 		return
 	}
-	path := "sessions/" + s.id + "/parts/" + p.name
-	query := ""
-	if _, isInstance := p.kind.(*Registration); isInstance && isPanicking() {
-		query = "?failure=panicked"
-	}
+	path := "sessions/" + current.id + "/parts/" + p.name
 	err := s.http.once(s.http.life, call{method: "DELETE", path: path + query})
 	if query != "" && refusal(err).Status == 400 { // An older daemon does not know the key.
 		err = s.http.once(s.http.life, call{method: "DELETE", path: path})
@@ -163,13 +244,13 @@ func (s *session) delete(p *part) {
 	if err != nil {
 		s.drop(err) // That ends the part too.
 	}
+	p.isDeleted.Store(err == nil)
 }
 
 func (s *session) drop(err error) (wasReady bool) {
-	if s.id != "" {
-		s.cut()
+	if current := s.stream.Swap(nil); current != nil {
+		current.cut()
 	}
-	s.id = ""
 	if s.http.life.Err() != nil {
 		err = ErrClosed
 	}
@@ -184,83 +265,27 @@ func (s *session) drop(err error) (wasReady bool) {
 func (s *session) run() {
 	for failures := 0; ; failures++ {
 		err := s.follow()
-		s.changing.Lock()
-		if s.drop(err) {
-			failures = 0
-		}
-		s.changing.Unlock()
+		<-s.enqueue(func() {
+			if s.drop(err) {
+				failures = 0
+			}
+		})
 		if sleep(s.http.life, pauseAfter(failures)) != nil {
 			return
 		}
 	}
 }
 
-// follow reads one stream to its end.
-func (s *session) follow() error {
-	ctx, cut := context.WithCancel(s.http.life)
-	defer cut()
-	silence := time.AfterFunc(s.http.Timeout, cut)
-	defer silence.Stop()
-	s.http.reset()
-	body, err := s.http.open(ctx, call{method: "POST", path: "sessions"})
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	lines := bufio.NewScanner(watchedReader{body, silence})
-	lines.Buffer(make([]byte, 64<<10), lineBytesMax)
-	// A line without its end was cut, and will come again.
-	lines.Split(func(data []byte, _ bool) (int, []byte, error) {
-		return bufio.ScanLines(data, false)
-	})
-	for lines.Scan() {
-		if line := lines.Bytes(); bytes.HasPrefix(line, []byte("data: ")) {
-			if err := s.take(line[6:], cut); err != nil {
-				return err
-			}
-		}
-	}
-	return errors.New("the connection to the daemon was lost")
-}
-
-func (s *session) take(line []byte, cut context.CancelFunc) error {
-	var item wireItem
-	err := json.Unmarshal(line, &item)
-	switch found, ok := s.parts.Load(item.Subscription); {
-	case err != nil:
-	case item.Type == "session":
-		s.restore(item.ID, cut)
-	case item.Type == "ended":
-		err = errors.New("the daemon has ended the stream: " + item.Reason)
-	case ok:
-		p := found.(*part)
-		p.update(func() { err = p.kind.take(&item, line) })
-	}
-	return err
-}
-
-func (s *session) restore(id string, cut context.CancelFunc) {
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	s.id, s.cut = id, cut
+func (s *session) restore(opened *stream) {
+	s.stream.Store(opened)
 	s.parts.Range(func(_, p any) bool {
-		if err := s.put(p.(*part)); err != nil {
+		if err := s.putIfDue(p.(*part)); err != nil {
 			s.http.OnError(err)
 		}
 		return true
 	})
-	if s.id != "" {
+	if s.stream.Load() != nil {
 		s.hasWaitingParts.Store(false)
 		s.update(func() { s.isReady, s.failure = true, nil })
 	}
-}
-
-type watchedReader struct {
-	inner   io.Reader
-	silence *time.Timer
-}
-
-func (r watchedReader) Read(buffer []byte) (int, error) {
-	r.silence.Reset(silenceMax)
-	return r.inner.Read(buffer)
 }

@@ -66,24 +66,30 @@ func (s *Subscription) Cursor() (cursor string) {
 func (s *Subscription) deliver() {
 	defer close(s.items)
 	defer close(s.ended)
+	var putting <-chan struct{}
 	for s.life.Err() == nil {
 		var next Item
 		var changed <-chan struct{}
+		isDue := false
 		s.read(func() {
 			if next = s.peek(); next == nil {
-				changed = s.nextChange()
+				current := s.session.stream.Load()
+				changed, isDue = s.nextChange(), current != nil && current != s.attachedTo
 			}
 		})
+		if isDue && putting == nil {
+			// A refusal ends the subscription, and Err has it.
+			putting = s.session.enqueue(func() { _ = s.session.putIfDue(&s.part) })
+		}
 		out := s.items
 		if next == nil {
 			out = nil
-			if s.session.attach(&s.part) != nil {
-				return // Err has the refusal.
-			}
 		}
 		select {
 		case out <- next:
 			s.read(s.pop)
+		case <-putting:
+			putting = nil
 		case <-changed:
 		case <-s.settled:
 		case <-s.life.Done():
@@ -108,7 +114,7 @@ func (s *Subscription) pop() {
 		s.position = map[string]string{}
 	}
 	if first.kind == "paused" {
-		s.attachedTo = ""
+		s.attachedTo = nil
 	}
 	s.pass(first.cursor)
 }

@@ -57,6 +57,7 @@ type wireItem struct {
 	PublishedAtMs int64  `json:"published_at_ms"`
 	SeenAtMs      int64  `json:"seen_at_ms"`
 	Reason        string `json:"reason"`
+	HeartbeatMs   int64  `json:"heartbeat_ms"`
 }
 
 // read returns nil for what is not meant for applications.

@@ -31,13 +31,15 @@ type line struct {
 	Size, Index, Count, Repeat, Amount   int
 	First, Last                          uint64
 	Add, Remove, Where, After, Command   []string
+	Outcomes                             []string
 	Body                                 any
 
-	File     string        `json:"token_file"`
-	Oldest   bool          `json:"from_oldest"`
-	Patience time.Duration `json:"timeout_ms"`
-	TTL      time.Duration `json:"ttl_ms"`
-	Wait     time.Duration `json:"wait_ms"`
+	IsIdempotent bool          `json:"is_idempotent"`
+	File         string        `json:"token_file"`
+	Oldest       bool          `json:"from_oldest"`
+	Patience     time.Duration `json:"timeout_ms"`
+	TTL          time.Duration `json:"ttl_ms"`
+	Wait         time.Duration `json:"wait_ms"`
 
 	GivenChecks []struct {
 		gv.Check
@@ -140,6 +142,8 @@ func obey(l line) (answer any, err error) {
 		parts[l.Part], err = client.Register(ctx, l.Service)
 	case "lookup":
 		parts[l.Part], err = client.Lookup(ctx, l.Name, l.Tags...)
+	case "lookup_each":
+		return lookupEach(l)
 	case "serve":
 		parts[l.Part], err = client.Serve(ctx, l.Name, echo)
 	case "close":
@@ -245,6 +249,22 @@ func onPart(l line) (any, error) {
 		return picks(lookup.Random), nil
 	case "nearest":
 		return picks(lookup.Nearest), nil
+	case "pick":
+		return picks(lookup.Pick), nil
+	case "is_stale":
+		return lookup.IsStale(), nil
+	case "failed":
+		for _, each := range lookup.Instances() {
+			if each.ID == l.ID {
+				lookup.Failed(&each)
+			}
+		}
+		return nil, nil
+	case "call":
+		for ; l.Count > 1; l.Count-- {
+			call(lookup, l)
+		}
+		return call(lookup, l), nil
 	case "owners":
 		var ids []string
 		for key := 0; key < l.Count; key++ {
@@ -253,6 +273,47 @@ func onPart(l line) (any, error) {
 		return ids, nil
 	}
 	panic(l.Do)
+}
+
+func lookupEach(l line) (found int, err error) {
+	for ; l.Count > 0; l.Count-- {
+		lookup, err := client.Lookup(ctx, l.Name)
+		if err != nil {
+			return 0, err
+		}
+		if lookup.Pick() != nil {
+			found++
+		}
+	}
+	return found, nil
+}
+
+func call(lookup *gv.Lookup, l line) map[string]any {
+	ctx, other := ctx, errors.New("asked to fail")
+	if l.Timeout != 0 {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, l.Timeout)
+		defer cancel()
+	}
+	outcomes := map[string]error{
+		"ok": nil, "other": other, "not_sent": gv.NotSent(other), "no_answer": gv.NoAnswer(other),
+	}
+	var tried []*gv.Instance
+	err := lookup.Call(ctx, gv.Idempotency(l.IsIdempotent), func(instance *gv.Instance) error {
+		if tried = append(tried, instance); len(tried) > 1 && len(l.Outcomes) > 1 {
+			l.Outcomes = l.Outcomes[1:]
+		}
+		return outcomes[l.Outcomes[0]]
+	})
+	result := "error: " + describe(err)
+	for name, each := range outcomes {
+		if err == each {
+			result = name
+		}
+	}
+	return map[string]any{
+		"result": result, "attempts": len(tried), "instances": len(distinct(tried)),
+	}
 }
 
 func echo(_ context.Context, query gv.Query) ([]byte, error) {
@@ -371,6 +432,9 @@ func describe(value any) string {
 	case error:
 		if v == gv.ErrClosed {
 			return "closed"
+		}
+		if errors.Is(v, gv.ErrNoInstance) {
+			return "no instance"
 		}
 		return "invalid"
 	}

@@ -30,15 +30,18 @@ task_install() {
     cd "$OUTSIDE/application" || exit
     cp -r "$LIBRARY/conformance" driver-go
     cp -r "$LIBRARY/examples/chat" chat
-    mkdir readme-go server
-    readme_block go 1 >readme-go/main.go
-    readme_block go 2 >server/main.go
+    mv driver-go/adapter adapter-go
+    mkdir server caller-go readme-go
+    readme_block go 1 >server/main.go
+    readme_block go 2 >caller-go/main.go
+    readme_block go 3 >readme-go/main.go
     go mod init application
     GOPROXY=file://$OUTSIDE/modules GONOSUMDB=grapevine.example go get grapevine.example/grapevine
     go mod tidy
     go mod verify
     go build -o "$OUT/" ./...
     program server-go "$OUT/server" -listen 127.0.0.1:0
+    go test -c -vet=off -o "$OUT/own-test" grapevine.example/grapevine
 
     cd "$OUTSIDE/replacing" || exit
     readme_block go 1 >main.go

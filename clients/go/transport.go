@@ -1,0 +1,150 @@
+package grapevine
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	connectTimeMax = 2 * time.Second // Enough for one lost SYN.
+	routesMax      = 128             // Half of the parts of a session.
+)
+
+// Transport lets an http.Client call services by name, as in http://web/orders. A host without dot
+// and port, other than localhost, is a service. Requests to it follow the rules of Lookup.Call, and
+// use the settings of base except for its proxy. Other requests go to base; nil stands for
+// http.DefaultTransport. The result keeps connections and lookups, so make it once.
+func (c *Client) Transport(base *http.Transport) http.RoundTripper {
+	t := &transport{lists: c.lists, others: base, settings: base, routes: map[string]*route{}}
+	if base == nil {
+		t.others = http.DefaultTransport
+		if t.settings, _ = t.others.(*http.Transport); t.settings == nil {
+			t.settings = &http.Transport{IdleConnTimeout: 90 * time.Second} // Go's default.
+		}
+	}
+	return t
+}
+
+type transport struct {
+	lists    *listRegistry
+	others   http.RoundTripper
+	settings *http.Transport
+
+	mutex  sync.Mutex
+	routes map[string]*route
+	uses   uint64
+}
+
+// route leads to one service. It has its own connections, because TLS verifies them for one name.
+type route struct {
+	lookup  *Lookup
+	pool    *http.Transport
+	lastUse uint64
+	users   int // The running requests, and the map of routes.
+}
+
+func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if !isService(request.URL) {
+		return t.others.RoundTrip(request)
+	}
+	r := t.acquire(request.URL.Host)
+	defer func() {
+		t.mutex.Lock()
+		defer t.mutex.Unlock()
+		r.release()
+	}()
+	return r.roundTrip(request)
+}
+
+// CloseIdleConnections is called by the method of http.Client with that name.
+func (t *transport) CloseIdleConnections() {
+	(&http.Client{Transport: t.others}).CloseIdleConnections()
+	var pools []*http.Transport
+	t.mutex.Lock()
+	for _, each := range t.routes {
+		pools = append(pools, each.pool)
+	}
+	t.mutex.Unlock()
+	for _, each := range pools {
+		each.CloseIdleConnections()
+	}
+}
+
+func isService(u *url.URL) bool {
+	return u != nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" &&
+		!strings.ContainsAny(u.Host, ".:") && !strings.EqualFold(u.Host, "localhost")
+}
+
+func (t *transport) acquire(name string) *route {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	r := t.routes[name]
+	if r == nil || r.lookup.Err() != nil { // The daemon may accept what it has refused before.
+		if r != nil {
+			r.release()
+		} else if len(t.routes) == routesMax {
+			t.evictOldest()
+		}
+		lookup := t.lists.open(context.Background(), name, nil)
+		r = &route{lookup: lookup, pool: newPool(t.settings, name), users: 1}
+		t.routes[name] = r
+	}
+	t.uses++
+	r.lastUse = t.uses
+	r.users++
+	return r
+}
+
+// evictOldest needs the mutex, as release does.
+func (t *transport) evictOldest() {
+	oldest := ""
+	for name, each := range t.routes {
+		if oldest == "" || each.lastUse < t.routes[oldest].lastUse {
+			oldest = name
+		}
+	}
+	t.routes[oldest].release()
+	delete(t.routes, oldest)
+}
+
+func (r *route) release() {
+	if r.users--; r.users == 0 {
+		r.lookup.Close()
+		go r.pool.CloseIdleConnections() // Closing a TLS connection can block.
+	}
+}
+
+func newPool(settings *http.Transport, service string) *http.Transport {
+	pool := settings.Clone()
+	pool.Proxy = nil
+	if settings.TLSNextProto["h2"] != nil {
+		// Our dialer would turn HTTP/2 off, and a copied map would share its connections.
+		pool.ForceAttemptHTTP2, pool.TLSNextProto = true, nil
+	}
+	if pool.TLSClientConfig == nil {
+		pool.TLSClientConfig = &tls.Config{}
+	}
+	if pool.TLSClientConfig.ServerName == "" {
+		pool.TLSClientConfig.ServerName = service
+	}
+	dial := pool.DialContext
+	if dial == nil {
+		//lint:ignore SA1019 The user's old dialer stays in use, with its own timeout.
+		if pool.Dial != nil {
+			return pool
+		}
+		dial = new(net.Dialer).DialContext
+	}
+	pool.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, connectTimeMax)
+		defer cancel()
+		return dial(ctx, network, address)
+	}
+	return pool
+}
