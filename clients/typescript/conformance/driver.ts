@@ -1,7 +1,15 @@
 // Obeys the lines of the conformance suite.
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { Client, Closed, Refused, Unavailable } from "grapevine-client";
+import {
+  Client,
+  Closed,
+  NoAnswer,
+  NoInstance,
+  NotSent,
+  Refused,
+  Unavailable,
+} from "grapevine-client";
 import type * as gv from "grapevine-client";
 import { Group } from "grapevine-client/testing";
 
@@ -14,8 +22,9 @@ type Line = Required<gv.Options & gv.Filter & Omit<gv.Service, "checks">> &
     "timeout_ms" | "ttl_ms" | "size" | "index" | "first" | "last" | "count" | "amount",
     number
   > &
-  Record<"add" | "remove" | "where" | "after" | "command", string[]> & {
+  Record<"add" | "remove" | "where" | "after" | "command" | "outcomes", string[]> & {
     from_oldest: boolean;
+    is_idempotent?: boolean;
     repeat?: number;
     wait_ms: number;
     checks?: GivenCheck[];
@@ -71,6 +80,25 @@ async function tally(l: Line): Promise<string[]> {
     if (kinds.at(-1) !== item.type) kinds.push(item.type);
   }
   return kinds;
+}
+
+async function call(l: Line): Promise<object> {
+  const failures: Record<string, Error> = {
+    not_sent: new NotSent("not_sent"),
+    no_answer: new NoAnswer("no_answer"),
+    other: new Error("other"),
+  };
+  const tried: string[] = [];
+  const send = (one: gv.Instance) => {
+    const outcome = l.outcomes[tried.length] ?? l.outcomes.at(-1)!;
+    tried.push(instance(one));
+    if (failures[outcome]) throw failures[outcome];
+    return outcome;
+  };
+  const result = await lookup(l)
+    .call(send, { isIdempotent: l.is_idempotent, timeoutMs: l.timeout_ms })
+    .catch((error: Error) => (failures[error.message] === error ? error.message : textOf(error)));
+  return { result, attempts: tried.length, instances: new Set(tried).size };
 }
 
 function echo(query: gv.Query): Uint8Array {
@@ -167,19 +195,36 @@ const commands: Record<string, (l: Line) => unknown> = {
   instances: (l) => lookup(l).instances.map(instance).sort(),
   random: (l) => picks(() => lookup(l).random()),
   nearest: (l) => picks(() => lookup(l).nearest()),
+  pick: (l) => picks(() => lookup(l).pick()),
+  is_stale: (l) => lookup(l).isStale,
+  failed: (l) => lookup(l).failed(lookup(l).instances.find(({ id }) => id === l.id)!),
+  async lookup_each(l) {
+    let found = 0;
+    for (let at = 0; at < l.count; at++) if ((await client.lookup(l.name)).pick()) found++;
+    return found;
+  },
+  async call(l) {
+    for (let at = 1; at < (l.count ?? 1); at++) await call(l);
+    return call(l);
+  },
   owners: (l) => Array.from({ length: l.count }, (_, key) => lookup(l).owner(`é${key}`)?.id),
   close: (l) => parts.get(l.part)!.close(),
 };
+
+function textOf(error: unknown): string {
+  if (error instanceof NoInstance) return "error: no instance";
+  if (error instanceof Refused) return `error: refused ${error.status} ${error.field}`.trim();
+  if (error instanceof Closed) return "error: closed";
+  console.error(error);
+  if (!(error instanceof Unavailable)) return "error: invalid";
+  return error.wasSent ? "error: unknown outcome" : "error: unavailable";
+}
 
 async function obey(l: Line): Promise<unknown> {
   try {
     return await commands[l.do]!(l);
   } catch (error) {
-    if (error instanceof Refused) return `error: refused ${error.status} ${error.field}`.trim();
-    if (error instanceof Closed) return "error: closed";
-    console.error(error);
-    if (!(error instanceof Unavailable)) return "error: invalid";
-    return error.wasSent ? "error: unknown outcome" : "error: unavailable";
+    return textOf(error);
   }
 }
 

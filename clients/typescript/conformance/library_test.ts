@@ -12,7 +12,8 @@ const known = Object.getOwnPropertyDescriptors(Symbol);
 Reflect.deleteProperty(known, "asyncDispose");
 Object.assign(globalThis, { Symbol: Object.defineProperties(Symbol.bind(undefined), known) });
 setTimeout(() => assert.fail("a call has not ended"), 120_000).unref();
-const { Client, Closed } = await import("grapevine-client");
+const { Client, Closed, Unavailable } = await import("grapevine-client");
+const { fetchByName } = await import("grapevine-client/fetch");
 const { Group } = await import("grapevine-client/testing");
 
 const HOUR_MS = 3_600_000;
@@ -107,6 +108,73 @@ async function signalsEndWaits(): Promise<void> {
   await expectAbort((o) => registration.drain(o), Promise.resolve());
 }
 
+async function aStoppedDaemonBlocksNoCall(): Promise<void> {
+  await using group = await Group.start();
+  const state = group.states[0]!;
+  const { pid } = JSON.parse(readFileSync(`${state}/run.json`, "utf8")) as { pid: number };
+  const errors: Error[] = [];
+  const patient = new Client({ state, timeoutMs: HOUR_MS, onError() {} });
+  await using hasty = new Client({ state, timeoutMs: 50, onError: (error) => errors.push(error) });
+  const untilReady = (): Promise<void> => hasty.ready().catch(untilReady);
+  const drained = await patient.register({ name: "drained" });
+  const closed = await patient.register({ name: "closed" });
+  const lookup = await patient.lookup("closed");
+  await lookup.wait();
+  await untilReady();
+  errors.length = 0;
+
+  process.kill(pid, "SIGSTOP");
+  const isStopped = () => readFileSync(`/proc/${pid}/stat`, "utf8").includes(") T ");
+  while (!isStopped()) await new Promise((resolve) => setTimeout(resolve));
+  await hasty.register({ name: "late" });
+  const late = await hasty.lookup("late");
+  await assert.rejects(late.call(String), Unavailable);
+  await assert.rejects(hasty.publish("t"), Unavailable);
+  await assert.rejects(hasty.members(), Unavailable);
+  const never = () => new Promise(() => {});
+  await assert.rejects(lookup.call(never, { timeoutMs: 1 }), { name: "TimeoutError" });
+  for (const call of [
+    (o) => closed.report("warning", "", o),
+    (o) => patient.members(o),
+    (o) => patient.ready(o),
+    (o) => patient.register({ name: "aborted" }, o),
+    (o) => patient.subscribe("t", o),
+    (o) => patient.serve("q", () => "", o),
+    (o) => patient.lookup("other", [], o),
+    (o) => fetchByName(patient)("http://other/", o),
+    (o) => late.call(String, { ...o, timeoutMs: HOUR_MS }),
+    (o) => lookup.call(never, o),
+    (o) => drained.drain(o),
+    (o) => closed.close(o),
+    (o) => patient.close(o),
+  ] satisfies Call[]) {
+    await expectAbort(call);
+  }
+  process.kill(pid, "SIGCONT");
+
+  await patient.close();
+  for (const id of ["drained", "closed", "aborted"]) {
+    await assert.rejects(group.client().request("GET", `local-services/${id}`), { status: 404 });
+  }
+  assert.ok(await late.wait());
+  // The end of a stream would be another error.
+  for (const { message } of errors) assert.match(message, /within 50 ms|stale/);
+}
+
+async function closingALookupLeavesEqualOnes(): Promise<void> {
+  await using group = await Group.start();
+  const client = group.client();
+  const aborted = expectAbort((o) => client.lookup("web", [], o), Promise.resolve());
+  const [first, second] = await Promise.all([client.lookup("web"), client.lookup("web"), aborted]);
+  const waiting = first.wait();
+  await first.close();
+  await first.close();
+  assert.equal(await waiting, false);
+  await assert.rejects(first.call(String), Closed);
+  await client.register({ name: "web" });
+  assert.ok(await second.wait());
+}
+
 async function usingCloses(): Promise<void> {
   await using group = await Group.start();
   const client = group.client();
@@ -129,6 +197,10 @@ function expectNoCycle(file: string, above: string[] = []): void {
 }
 
 expectNoCycle(createRequire(import.meta.url).resolve("grapevine-client"));
+await import("./releases_test.js");
+await import("./fetch_test.js");
+await aStoppedDaemonBlocksNoCall();
+await closingALookupLeavesEqualOnes();
 await usingCloses();
 await signalsEndWaits();
 await signalsEndRequestsWithoutAnswer();

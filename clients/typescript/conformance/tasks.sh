@@ -8,7 +8,7 @@ tools() {
     cp package-lock.json node_modules/.installed
 }
 
-task_missing() { absent node npm git; }
+task_missing() { absent node npm git openssl; }
 
 task_format() { tools && npx prettier --write --log-level warn src examples conformance; }
 
@@ -43,10 +43,11 @@ install_from_git() {
 }
 
 compile_examples() {
-    readme_block ts 1 >hello.ts
-    readme_block ts 2 >server.ts
-    readme_block ts 3 >closing.ts
-    cp "$LIBRARY/conformance/library_test.ts" .
+    readme_block ts 1 >server.ts
+    readme_block ts 2 >caller.ts
+    readme_block ts 3 >hello.ts
+    readme_block ts 4 >closing.ts
+    cp "$LIBRARY"/conformance/*_test.ts .
     ln -s "$LIBRARY"/node_modules/{express,@types} node_modules
     # Checks the declarations of the package too.
     "$LIBRARY/node_modules/.bin/tsc" --strict --skipDefaultLibCheck --module nodenext \
@@ -60,11 +61,13 @@ task_install() {
     echo '{"type": "module"}' >package.json
     npm install --offline ./*.tgz
     compile_examples
-    cp -r . "$LIBRARY"/dist/{conformance/driver,examples/chat}.js "$OUT"
+    cp -r . "$LIBRARY"/dist/{conformance/{driver,adapter},examples/chat}.js "$OUT"
     cp "$LIBRARY/conformance/page.html" "$OUT/node_modules/grapevine-client"
     program driver-typescript node "$OUT/driver.js"
     program readme-typescript node "$OUT/hello.js"
     program server-typescript env HOST=127.0.0.1 PORT=0 node "$OUT/server.js"
+    program caller-typescript node "$OUT/caller.js"
+    program adapter-fetch node "$OUT/adapter.js"
     program own-test node "$OUT/library_test.js"
     program chat node "$OUT/chat.js"
     cd "$LIBRARY" || exit

@@ -14,7 +14,7 @@ export function browserPlatform(options: Options): Platform {
       });
       return { url, token, overlay: options.overlay };
     },
-    async send(url, path, request) {
+    async send({ url }, path, request) {
       const response = await fetch(url + path, request);
       const header = (name: string) => response.headers.get(name) ?? "";
       return { status: response.status, header, body: piecesOf(response) };

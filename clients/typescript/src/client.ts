@@ -1,12 +1,15 @@
-import { Closable } from "./closable.js";
+import { Closable, signalOfClose } from "./closable.js";
 import { Refused } from "./errors.js";
 import { Http } from "./http.js";
+import { Lookup } from "./lookup.js";
 import { Handler } from "./queries.js";
-import { Lookup, Registration } from "./services.js";
+import { Registration } from "./services.js";
 import { Session } from "./session.js";
+import { SharedLists } from "./shared_lists.js";
 import { Subscription } from "./subscription.js";
 import type {
   Abortable,
+  AbortableOrIndex,
   Data,
   Entry,
   Filter,
@@ -16,6 +19,7 @@ import type {
   QueryResult,
   Service,
 } from "./values.js";
+import { abortable, msUntil } from "./waiting.js";
 import { readEntry, readPayload, readRecord, toBase64 } from "./wire.js";
 import type { WireEntry, WirePayload, WireValue } from "./wire.js";
 
@@ -25,22 +29,27 @@ const escape = encodeURIComponent;
 export class Client extends Closable {
   readonly #http: Http;
   readonly #session: Session;
+  /** @internal */
+  readonly _lists: SharedLists;
 
   constructor(options: Options = {}) {
     super();
     const warn = (error: Error) => console.warn(`grapevine: ${error.message}`);
     this.#http = new Http(options);
     this.#session = new Session(this.#http, options.onError ?? warn);
+    this._lists = new SharedLists(this.#session);
   }
 
   /** Deregisters its instances, and ends its subscriptions, lookups and handlers. */
-  close(): Promise<void> {
-    return this.#session.close();
+  close(options: Abortable): Promise<void>;
+  close(): Promise<void>;
+  close(options?: Abortable): Promise<void> {
+    return this.#session.close(signalOfClose(options));
   }
 
   /** Waits until the daemon has all registrations and subscriptions of this client. */
   ready(options?: Abortable): Promise<void> {
-    return this.#session.ready(options?.signal);
+    return this.#session.ready(this.#http.limits(options?.signal));
   }
 
   /** Any route, with JSON both ways. A path without a leading / is below the overlay. */
@@ -50,7 +59,7 @@ export class Client extends Closable {
     body?: unknown,
     options?: Abortable,
   ): Promise<T> {
-    return this.#http.request(method, path, body, { signal: options?.signal });
+    return this.#http.request(method, path, body, this.#http.limits(options?.signal));
   }
 
   /** Returns the id of the event. Waits while a member cannot keep up. */
@@ -60,32 +69,39 @@ export class Client extends Closable {
     after: string[] = [],
     options?: Abortable,
   ): Promise<string> {
+    const limits = this.#http.limits(options?.signal);
     // An earlier subscription must get this event.
-    if (this.#session.hasWaitingParts) await this.ready(options);
+    if (this.#session.hasWaitingParts) await this.#session.ready(limits);
     const body = { topic, payload_base64: toBase64(payload), after };
-    return (await this.request<{ id: string }>("POST", "events", body, options)).id;
+    return (await this.#http.request<{ id: string }>("POST", "events", body, limits)).id;
   }
 
   /** Follows a pattern of topics, or all that a filter names. */
-  subscribe(what: string | Filter = {}, options?: Abortable): Promise<Subscription> {
+  subscribe(what: string | Filter = {}, options?: AbortableOrIndex): Promise<Subscription> {
     const filter = typeof what === "string" ? { topics: [what] } : what;
     return this.#session.add(new Subscription(this.#session, filter), options?.signal);
   }
 
   /** Lists an instance while this process runs. */
-  register(service: Service, options?: Abortable): Promise<Registration> {
+  register(service: Service, options?: AbortableOrIndex): Promise<Registration> {
     return this.#session.add(new Registration(this.#session, service), options?.signal);
   }
 
-  /** Keeps a copy of the available instances that have all these tags. */
+  /** Keeps a copy of the available instances that have all these tags. Equal lookups share it. */
   async lookup(name: string, tags: string[] = [], { signal }: Abortable = {}): Promise<Lookup> {
-    const lookup = new Lookup(this.#session, "lookups", { name, tags });
-    await this.#session.add(lookup, signal);
-    if (!this.#session.id) return lookup;
-    await lookup
-      .until(() => lookup.version, this.#http.timeoutMs, signal)
-      .catch((error) => lookup.abandon(error));
-    return lookup;
+    signal?.throwIfAborted();
+    const list = this._lists.acquire(name, tags);
+    try {
+      if (!list.version) {
+        const { deadline } = this.#http.limits();
+        await abortable(list.added, signal);
+        if (this.#session.id) await list.until(() => list.version, msUntil(deadline), signal);
+      }
+      return new Lookup(list, this.#http.timeoutMs);
+    } catch (error) {
+      void list.release();
+      throw error;
+    }
   }
 
   async members(options?: Abortable): Promise<Member[]> {
@@ -93,7 +109,7 @@ export class Client extends Closable {
   }
 
   /** The record of the member with this name or id, or of this one. */
-  async record(member?: string, options?: Abortable): Promise<Record<string, string>> {
+  async record(member?: string, options?: AbortableOrIndex): Promise<Record<string, string>> {
     const path = member ? `members/${escape(member)}/record` : "record";
     return readRecord((await this.#get<{ items: WireValue[] }>(path, options)).items, "");
   }
@@ -102,12 +118,12 @@ export class Client extends Closable {
     await this.request("PUT", `record/${escape(key)}`, { value }, options);
   }
 
-  async deleteRecord(key: string, options?: Abortable): Promise<void> {
+  async deleteRecord(key: string, options?: AbortableOrIndex): Promise<void> {
     await this.#delete(`record/${escape(key)}`, options);
   }
 
   /** A key of the shared map. */
-  get(key: string, options?: Abortable): Promise<Entry | undefined> {
+  get(key: string, options?: AbortableOrIndex): Promise<Entry | undefined> {
     return this.#get<WireEntry>(`state/${escape(key)}`, options).then(readEntry, allowMissingKey);
   }
 
@@ -130,17 +146,18 @@ export class Client extends Closable {
     return this.#change(key, { elements_add: add, elements_remove: remove }, options);
   }
 
-  async delete(key: string, options?: Abortable): Promise<void> {
+  async delete(key: string, options?: AbortableOrIndex): Promise<void> {
     await this.#delete(`state/${escape(key)}`, options);
   }
 
   /** All keys of the shared map that begin with `prefix`, sorted. */
-  async entries(prefix = "", options?: Abortable): Promise<Entry[]> {
+  async entries(prefix = "", options?: AbortableOrIndex): Promise<Entry[]> {
+    const limits = this.#http.limits(options?.signal);
     const found: Entry[] = [];
     let page: { entries: WireEntry[]; next: string | null } = { entries: [], next: "" };
     while (page.next !== null) {
       const query = `limit=1000&prefix=${escape(prefix)}&after=${escape(page.next)}`;
-      page = await this.#get(`state?${query}`, options);
+      page = await this.#http.request("GET", `state?${query}`, undefined, limits);
       found.push(...page.entries.map(readEntry));
     }
     return found;
@@ -156,7 +173,7 @@ export class Client extends Closable {
     const { answers, missing } = await this.#http.request<{
       answers: (WirePayload & { member: { name: string } })[];
       missing: { name: string; reason: string }[];
-    }>("POST", "queries", body, { extraMs: timeoutMs, signal });
+    }>("POST", "queries", body, { ...this.#http.limits(signal), extraMs: timeoutMs });
     return {
       answers: answers.map((each) => ({ member: each.member.name, ...readPayload(each) })),
       missing: Object.fromEntries(missing.map((each) => [each.name, each.reason])),

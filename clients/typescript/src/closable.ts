@@ -1,3 +1,5 @@
+import type { Abortable } from "./values.js";
+
 declare global {
   interface SymbolConstructor {
     readonly asyncDispose: unique symbol;
@@ -14,4 +16,9 @@ export abstract class Closable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+/** `close` is often a listener of events, whose argument can have another kind of `signal`. */
+export function signalOfClose(options?: Abortable): AbortSignal | undefined {
+  return options?.signal instanceof AbortSignal ? options.signal : undefined;
 }

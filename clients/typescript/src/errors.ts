@@ -28,6 +28,21 @@ export class Closed extends Error {
   override name = "Closed";
 }
 
+/** The daemon lists no available instance of the service. */
+export class NoInstance extends Error {
+  override name = "NoInstance";
+}
+
+/** The request has not reached the instance, so `call` may try another one. */
+export class NotSent extends Error {
+  override name = "NotSent";
+}
+
+/** The request may have had its effect, so `call` repeats it only if it is idempotent. */
+export class NoAnswer extends Error {
+  override name = "NoAnswer";
+}
+
 export function toError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }

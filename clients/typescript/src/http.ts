@@ -3,10 +3,10 @@ import { browserPlatform } from "./browser.js";
 import { Closed, Refused, toError, Unavailable } from "./errors.js";
 import { checkUrl, type Endpoint, type Incoming, type Platform } from "./platform.js";
 import type { Options } from "./values.js";
-import { abortable, pauseMs, sleep } from "./waiting.js";
+import { abortable, type Limits, msUntil, pauseMs, runAt, sleep } from "./waiting.js";
 
 /** `extraMs` is the time that the daemon may take on purpose. */
-type Limits = { extraMs?: number; signal?: AbortSignal };
+type RequestLimits = Limits & { extraMs?: number };
 
 export class Http {
   readonly timeoutMs: number;
@@ -22,9 +22,19 @@ export class Http {
     this.timeoutMs = options.timeoutMs ?? 30_000;
   }
 
-  /** Repeats the request until the timeout, while that cannot repeat its effect. */
-  async request<T>(method: string, path: string, body?: unknown, limits: Limits = {}): Promise<T> {
-    const deadline = performance.now() + this.timeoutMs;
+  /** The limits of a call that begins now. */
+  limits(signal?: AbortSignal): Limits {
+    return { deadline: performance.now() + this.timeoutMs, signal };
+  }
+
+  /** Repeats the request until the deadline, while that cannot repeat its effect. */
+  async request<T>(
+    method: string,
+    path: string,
+    body?: unknown,
+    limits: RequestLimits = this.limits(),
+  ): Promise<T> {
+    let previous: Error | undefined;
     let hasNewToken = false;
     for (let failures = 0; ; failures++) {
       try {
@@ -35,6 +45,8 @@ export class Http {
         if (error instanceof Unavailable) {
           this.reset();
           if (error.wasSent && method !== "GET") throw error;
+          // The deadline has interrupted this attempt, so the previous one has the real cause.
+          if (previous && !msUntil(limits.deadline)) throw previous;
         } else if (error instanceof Refused && error.status === 401 && !hasNewToken) {
           hasNewToken = true;
           this.reset();
@@ -43,7 +55,8 @@ export class Http {
         } else {
           throw error;
         }
-        if (performance.now() + pause > deadline) throw error;
+        if (pause > msUntil(limits.deadline)) throw error;
+        previous = error;
         await sleep(pause, limits.signal);
       }
     }
@@ -53,11 +66,11 @@ export class Http {
     method: string,
     path: string,
     body?: unknown,
-    { extraMs = 0, signal }: Limits = {},
+    { deadline, extraMs = 0, signal }: RequestLimits = this.limits(),
   ): Promise<T> {
     signal?.throwIfAborted();
     const abort = new AbortController();
-    const timer = setTimeout(() => abort.abort(new Error("timed out")), this.timeoutMs + extraMs);
+    const cancel = runAt(deadline + extraMs, () => abort.abort(new Error("timed out")));
     try {
       const answer = this.open(method, path, body, abort.signal).then(contentOf);
       return (await abortable(answer, signal)) as T;
@@ -65,26 +78,24 @@ export class Http {
       if (signal?.aborted) abort.abort(signal.reason);
       throw error;
     } finally {
-      clearTimeout(timer);
+      cancel();
     }
   }
 
   async open(method: string, path: string, json: unknown, signal: AbortSignal): Promise<Incoming> {
     if (this.isClosed) throw new Closed("the client is closed");
-    this.#platform = await (this.#loading ??= loadPlatform(this.options));
-    const given = this.options.token;
-    this.#endpoint ??= await this.#platform.find(
-      typeof given === "function" ? await given() : given,
+    const isRelative = !path.startsWith("/");
+    const [platform, to] = await abortable(this.#find(isRelative, signal), signal).catch(
+      (error) => {
+        if (!signal.aborted) throw error;
+        throw new Unavailable(`cannot reach the daemon: ${toError(error).message}`);
+      },
     );
-    const { url, token, overlay } = (this.#lastUsed = this.#endpoint);
-    if (!path.startsWith("/")) {
-      this.#overlay ??= overlay || (await this.#onlyOverlay());
-      path = this.#belowOverlay(path);
-    }
-    const headers = headersWith(token);
+    if (isRelative) path = this.#belowOverlay(path);
+    const headers = headersWith(to.token);
     if (json !== undefined) headers["content-type"] = "application/json";
     const request = { method, headers, body: JSON.stringify(json), signal };
-    const response = await this.#platform.send(url, path, request).catch(noAnswer);
+    const response = await platform.send(to, path, request).catch(noAnswer);
     const { status } = response;
     if (status < 300) return response;
     const { detail, cure, field } = ((await contentOf(response)) ?? {}) as Partial<Refused>;
@@ -92,13 +103,24 @@ export class Http {
     throw new Refused(status, detail ?? `HTTP ${status}`, cure, field, seconds * 1000);
   }
 
+  async #find(needsOverlay: boolean, signal: AbortSignal): Promise<[Platform, Endpoint]> {
+    this.#platform = await (this.#loading ??= loadPlatform(this.options));
+    const given = this.options.token;
+    this.#endpoint ??= await this.#platform.find(
+      typeof given === "function" ? await given() : given,
+    );
+    const endpoint = (this.#lastUsed = this.#endpoint);
+    if (needsOverlay) this.#overlay ??= endpoint.overlay || (await this.#onlyOverlay(signal));
+    return [this.#platform, endpoint];
+  }
+
   /** Returns a function that undoes it, or nothing if the platform is not loaded or has no exit. */
   deleteAtCleanExit(paths: () => string[]): (() => void) | undefined {
     return this.#platform?.deleteAtCleanExit?.(() => {
       if (!this.#lastUsed) return [];
-      const { url, token } = this.#lastUsed;
-      const headers = headersWith(token);
-      return paths().map((path) => ({ url, path: this.#belowOverlay(path), headers }));
+      const to = this.#lastUsed;
+      const headers = headersWith(to.token);
+      return paths().map((path) => ({ to, path: this.#belowOverlay(path), headers }));
     });
   }
 
@@ -112,9 +134,10 @@ export class Http {
     this.#platform?.closeIdle();
   }
 
-  async #onlyOverlay(): Promise<string> {
+  async #onlyOverlay(signal: AbortSignal): Promise<string> {
     type List = { overlays: { name: string }[] };
-    const { overlays } = await this.requestOnce<List>("GET", "/v1/overlays").catch((error) => {
+    const list = this.requestOnce<List>("GET", "/v1/overlays", undefined, this.limits(signal));
+    const { overlays } = await list.catch((error) => {
       // The caller's own request was not sent.
       throw error instanceof Unavailable ? new Unavailable(error.message) : error;
     });

@@ -7,6 +7,7 @@ import { homedir } from "node:os";
 import { urlToHttpOptions } from "node:url";
 import { toError, Unavailable } from "./errors.js";
 import { sendAtCleanExit } from "./node_exit.js";
+import { checkListeners, checkListenersSync, ownerOfToken, type Peer } from "./node_owner.js";
 import {
   checkUrl,
   type Endpoint,
@@ -29,19 +30,24 @@ export function nodePlatform(options: Options): Platform {
   const secure = new https.Agent({ ...KEEP, ca: trusted });
   const url = options.url || env.GRAPEVINE_URL;
   checkUrl(url);
+  let lastPeer: Peer | undefined; // An exit cannot resolve the name of the daemon.
   return {
     async find(token) {
       const file = options.tokenFile || env.GRAPEVINE_TOKEN_FILE;
       if (!options.tokenFile) token ||= env.GRAPEVINE_TOKEN;
-      if (file) token ||= await readToken(file);
+      const access = file && !token ? await readToken(file) : { token };
       const overlay = options.overlay || env.GRAPEVINE_OVERLAY;
-      if (url) return { url: url.replace(/\/+$/, ""), token, overlay };
-      return { ...(await findLocal(options.state || env.GRAPEVINE_STATE, token)), overlay };
+      if (url) return { url: url.replace(/\/+$/, ""), ...access, overlay };
+      return { ...(await findLocal(options.state || env.GRAPEVINE_STATE, access)), overlay };
     },
-    send: (to, path, request) => send(to.startsWith("https:") ? secure : plain, to, path, request),
+    send: (to, path, request) =>
+      send(to.url.startsWith("https:") ? secure : plain, to.url, path, request, async (peer) => {
+        if (to.owner !== undefined) await checkListeners((lastPeer = peer), to.owner);
+      }),
     deleteAtCleanExit: (source) =>
       sendAtCleanExit(() =>
-        source().map(({ url, path, headers }) => {
+        source().map(({ to: { url, owner }, path, headers }) => {
+          if (lastPeer && owner !== undefined) checkListenersSync(lastPeer, owner);
           return { ...targetOf(url, path), method: "DELETE", headers, ca: trusted };
         }),
       ),
@@ -53,7 +59,10 @@ export function nodePlatform(options: Options): Platform {
   };
 }
 
-async function findLocal(state?: string, token?: string): Promise<Endpoint> {
+type Access = Pick<Endpoint, "token" | "owner">;
+
+async function findLocal(state: string | undefined, access: Access): Promise<Endpoint> {
+  const { token } = access;
   const home = process.env.XDG_STATE_HOME || `${homedir()}/.local/state`;
   const folders = state ? [state] : [`${home}/grapevine`, "/var/lib/grapevine"];
   for (const folder of folders) {
@@ -63,19 +72,20 @@ async function findLocal(state?: string, token?: string): Promise<Endpoint> {
     if (!run) continue;
     if (run.socket) return { url: `unix:${run.socket}`, token };
     const address = run.http.replace(/^(0\.0\.0\.0|\[::\]):/, "127.0.0.1:");
-    token ||= await readToken(`${folder}/token`);
-    return { url: `${run.tls ? "https" : "http"}://${address}`, token };
+    if (!token) access = await readToken(`${folder}/token`);
+    return { url: `${run.tls ? "https" : "http"}://${address}`, ...access };
   }
   if (!state && existsSync(SYSTEM_SOCKET)) return { url: `unix:${SYSTEM_SOCKET}`, token };
   const cure = "start 'grapevine agent', or set GRAPEVINE_URL";
   throw new Unavailable(`no readable run.json in ${folders.join(" or ")}; ${cure}`);
 }
 
-async function readToken(path: string): Promise<string> {
-  const text = await readFile(path, "utf8").catch((failure) => {
+async function readToken(path: string): Promise<Access> {
+  const reading = Promise.all([readFile(path, "utf8"), ownerOfToken(path)]);
+  const [text, owner] = await reading.catch((failure) => {
     throw new Unavailable(`cannot read the token: ${toError(failure).message}`);
   });
-  if (/^[!-~]+$/.test(text.trim())) return text.trim();
+  if (/^[!-~]+$/.test(text.trim())) return { token: text.trim(), owner };
   throw new Unavailable(`${path} has no token; write the token into it, and nothing else`);
 }
 
@@ -87,7 +97,13 @@ function targetOf(url: string, path: string): http.RequestOptions {
   return { protocol, hostname, port, socketPath, path: base.pathname.replace(/\/$/, "") + path };
 }
 
-function send(agent: http.Agent, url: string, path: string, request: Outgoing): Promise<Incoming> {
+function send(
+  agent: http.Agent,
+  url: string,
+  path: string,
+  request: Outgoing,
+  checkPeer: (peer: Peer) => Promise<void>,
+): Promise<Incoming> {
   const target = targetOf(url, path);
   const isSecure = target.protocol === "https:";
   const { method, body = "", signal } = request;
@@ -96,18 +112,30 @@ function send(agent: http.Agent, url: string, path: string, request: Outgoing): 
     signal.throwIfAborted();
     const sent = (isSecure ? https : http).request({ ...target, method, headers, agent });
     signal.onabort = () => sent.destroy(toError(signal.reason));
-    let isConnected = false;
+    let wasSent = false;
+    // Node writes nothing before `end`, not even the headers with the token.
+    const write = () => {
+      if (sent.destroyed) return;
+      wasSent = true;
+      sent.end(body);
+    };
     sent.on("socket", (socket) => {
-      if (sent.reusedSocket) isConnected = true;
-      else socket.once(isSecure ? "secureConnect" : "connect", () => (isConnected = true));
+      if (sent.reusedSocket) return write();
+      socket.once(isSecure ? "secureConnect" : "connect", () => {
+        if (target.socketPath) return write();
+        const { remoteAddress: address, remotePort: port, localPort } = socket;
+        if (!address || !port) return sent.destroy(new Error("the connection was reset"));
+        checkPeer({ address, port, localPort }).then(write, (error) =>
+          sent.destroy(toError(error)),
+        );
+      });
     });
     sent.on("error", ({ message }) => {
-      reject(new Unavailable(`no answer from the daemon at ${url}: ${message}`, isConnected));
+      reject(new Unavailable(`no answer from the daemon at ${url}: ${message}`, wasSent));
     });
     sent.on("response", (response) => {
       const header = (name: string) => String(response.headers[name] ?? "");
       resolve({ status: response.statusCode ?? 0, header, body: response.setEncoding("utf8") });
     });
-    sent.end(body);
   });
 }

@@ -23,7 +23,14 @@ const sources = new Set<() => RequestOptions[]>();
 function onExit(code: number): void {
   // Handlers of signals often exit with the code that a shell reports for SIGINT or SIGTERM.
   if (![0, 130, 143].includes(Number(code))) return;
-  const requests = [...sources].flatMap((source) => source());
+  const requests = [...sources].flatMap((source) => {
+    try {
+      return source();
+    } catch (error) {
+      console.warn(`grapevine: cannot deregister at the exit: ${String(error)}`);
+      return [];
+    }
+  });
   if (!requests.length) return;
   const state = new Int32Array(new SharedArrayBuffer(4));
   let reason = "the daemon has not confirmed it";

@@ -1,6 +1,7 @@
 // What differs between Node and browsers: finding the daemon, and sending one request.
 
-export type Endpoint = { url: string; token?: string; overlay?: string };
+/** `owner` is the user of the daemon, if the token is from its state folder. */
+export type Endpoint = { url: string; token?: string; owner?: number; overlay?: string };
 export type Outgoing = {
   method: string;
   headers: Record<string, string>;
@@ -8,7 +9,7 @@ export type Outgoing = {
   signal: AbortSignal;
 };
 
-export type Deletion = { url: string; path: string; headers: Record<string, string> };
+export type Deletion = { to: Endpoint; path: string; headers: Record<string, string> };
 
 export interface Incoming {
   status: number;
@@ -18,7 +19,7 @@ export interface Incoming {
 
 export interface Platform {
   find(token: string | undefined): Promise<Endpoint>;
-  send(url: string, path: string, request: Outgoing): Promise<Incoming>;
+  send(to: Endpoint, path: string, request: Outgoing): Promise<Incoming>;
   closeIdle(): void;
   /** Sends these if the process exits without a failure. Returns a function that undoes it. */
   deleteAtCleanExit?(source: () => Deletion[]): () => void;

@@ -1,11 +1,21 @@
 // The one stream of a client. It is opened again after each failure, with all its parts.
-import { Closable } from "./closable.js";
+import { Closable, signalOfClose } from "./closable.js";
 import { Closed, Refused, toError, Unavailable } from "./errors.js";
 import { type Http, noAnswer } from "./http.js";
-import { abortable, Condition, pauseMs, sleep } from "./waiting.js";
+import type { Abortable } from "./values.js";
+import {
+  abortable,
+  Condition,
+  endsInTime,
+  type Limits,
+  msUntil,
+  pauseMs,
+  sleep,
+} from "./waiting.js";
 import type { WireItem } from "./wire.js";
 
-const SILENCE_MS_MAX = 45_000; // Three heartbeats.
+const HEARTBEAT_MS = 15_000; // Of a daemon that does not state its own.
+const SILENCE_MS_MAX = 3 * HEARTBEAT_MS;
 const LINE_LENGTH_MAX = 64 << 20;
 
 /** What a session carries. */
@@ -16,6 +26,10 @@ export abstract class Part extends Closable {
   attachedTo = "";
   /** @internal */
   error?: Error;
+  /** @internal It has ended, but a new session must put it in order to delete it. */
+  isDraining = false;
+  /** @internal The daemon has confirmed its deletion. */
+  isDeleted = false;
   /** @internal */
   readonly changed = new Condition();
 
@@ -28,8 +42,10 @@ export abstract class Part extends Closable {
     this.name = String(++session.partCount);
   }
 
-  close(): Promise<void> {
-    return this.session.remove(this);
+  close(options: Abortable): Promise<void>;
+  close(): Promise<void>;
+  close(options?: Abortable): Promise<void> {
+    return this.session.remove(this, signalOfClose(options));
   }
 
   /** @internal For a part that the application does not get, and so cannot close. */
@@ -44,6 +60,8 @@ export abstract class Part extends Closable {
   }
   /** @internal */
   accepted?(answer: { cursor: string }): void;
+  /** @internal */
+  silenceEnded?(): void;
   /** @internal */
   abstract take(item: WireItem): void;
 
@@ -65,7 +83,7 @@ export class Session {
   /** Empty while there is no stream. */
   id = "";
   partCount = 0;
-  /** Added while the daemon was away. */
+  /** Added while the daemon was away or did not answer. */
   hasWaitingParts = false;
   readonly #parts = new Map<string, Part>();
   readonly #changed = new Condition();
@@ -73,6 +91,8 @@ export class Session {
   #abort?: AbortController;
   #failure?: Error;
   #isReady = false;
+  #heardAt = 0;
+  #heartbeatMs = HEARTBEAT_MS;
   #forgetExit?: () => void;
 
   constructor(
@@ -80,50 +100,101 @@ export class Session {
     readonly onError: (error: Error) => void,
   ) {}
 
+  /** The stream stays open meanwhile, because its end would count as a crash. */
+  get isSilent(): boolean {
+    return performance.now() - this.#heardAt > 3 * this.#heartbeatMs;
+  }
+
+  /** At the deadline the part stays, and the daemon gets it when it answers again. */
   async add<T extends Part>(part: T, signal?: AbortSignal): Promise<T> {
-    await this.#start(signal);
+    const limits = this.http.limits(signal);
+    await this.#start(limits);
     const added = this.#inOrder(async () => {
-      signal?.throwIfAborted();
       if (this.http.isClosed) throw new Closed("the client is closed");
+      if (part.error) return;
       this.#parts.set(part.name, part);
       await this.#put(part);
-      this.hasWaitingParts ||= !this.id;
     });
-    await abortable(added, signal).catch((error) => part.abandon(error));
+    const isInTime = await this.#waitFor(added, limits).catch((error) => part.abandon(error));
+    this.hasWaitingParts ||= !isInTime || !this.id;
     return part;
   }
 
-  async ready(signal?: AbortSignal): Promise<void> {
-    await this.#start(signal);
-    await this.#changed.until(
-      () => this.#isReady || this.http.isClosed,
-      this.http.timeoutMs,
-      signal,
-    );
+  async ready(limits: Limits): Promise<void> {
+    await this.#start(limits);
+    const lastChange = this.#lastChange;
+    const isInTime = await endsInTime(lastChange, limits);
+    const isDone = () => this.#isReady || this.http.isClosed;
+    await this.#changed.until(isDone, msUntil(limits.deadline), limits.signal);
     if (this.http.isClosed) throw new Closed("the client is closed");
-    if (!this.#isReady) throw new Unavailable(`not connected: ${this.#failure?.message}`);
+    if (!isInTime || !this.#isReady) throw new Unavailable(`not connected: ${this.trouble}`);
+    if (lastChange === this.#lastChange) this.hasWaitingParts = false;
+  }
+
+  /** Why a wait for the daemon has failed. */
+  get trouble(): string {
+    return this.#failure?.message ?? "the daemon does not answer";
   }
 
   /** Puts the part if the daemon lacks it. Throws a refusal, which ends the part. */
-  attach(part: Part, signal?: AbortSignal): Promise<void> {
-    return abortable(
-      this.#inOrder(() => this.#put(part)),
-      signal,
-    );
+  async attach(part: Part, signal?: AbortSignal): Promise<void> {
+    const put = this.#inOrder(() => this.#put(part));
+    await this.#waitFor(put, this.http.limits(signal));
   }
 
-  remove(part: Part): Promise<void> {
-    return this.#inOrder(() => this.#delete(part));
+  async remove(part: Part, signal?: AbortSignal): Promise<void> {
+    part.isDraining = false;
+    part.end(new Closed("it is closed"));
+    const deleted = this.#inOrder(() => this.#delete(part));
+    await this.#waitFor(deleted, this.http.limits(signal));
   }
 
-  close(): Promise<void> {
-    return this.#inOrder(async () => {
-      for (const part of this.#parts.values()) await this.#delete(part);
+  /** Removes the part, in a later session if need be. Throws unless the daemon confirms it. */
+  async drain(part: Part, deadline: number): Promise<void> {
+    if (!part.error) part.isDraining = true;
+    part.end(new Closed("it is closed"));
+    const remove = () => this.#inOrder(() => this.#delete(part));
+    const canContinue = () => this.id || !part.isDraining;
+    while ((await endsInTime(remove(), { deadline })) && part.isDraining && msUntil(deadline)) {
+      await this.#changed.until(canContinue, msUntil(deadline));
+    }
+    if (part.isDeleted) return;
+    const reason = part.isDraining ? this.trouble : part.error?.message;
+    part.isDraining = false;
+    void remove();
+    throw new Unavailable(`the instance may still be listed: ${reason}`);
+  }
+
+  close(signal?: AbortSignal): Promise<void> {
+    const end = () => {
       this.#forgetExit?.();
       this.http.isClosed = true;
       this.#drop(new Closed("the client is closed"));
       this.http.reset();
+    };
+    const deleted = this.#inOrder(async () => {
+      for (const part of this.#parts.values()) {
+        part.isDraining = false;
+        await this.#delete(part);
+      }
+      end();
     });
+    // The signal must not end the stream before the deletions, which would count as a crash.
+    return abortable(this.#waitFor(deleted, this.http.limits()).then(end), signal);
+  }
+
+  /** False at the deadline. The change then continues, and its failure goes to the log. */
+  async #waitFor(change: Promise<void>, limits: Limits): Promise<boolean> {
+    if (await endsInTime(change, limits)) return true;
+    change.catch(this.onError);
+    this.onError(new Unavailable(`the daemon has not answered within ${this.http.timeoutMs} ms`));
+    return false;
+  }
+
+  /** Its failure ends the stream, so it waits as long as the stream does, whatever callers do. */
+  #request<T>(method: string, path: string, body?: object): Promise<T> {
+    const limits = { deadline: performance.now() + SILENCE_MS_MAX, signal: this.#abort?.signal };
+    return this.http.requestOnce(method, `sessions/${this.id}/${path}`, body, limits);
   }
 
   #pathsOfInstances(): string[] {
@@ -139,12 +210,13 @@ export class Session {
   }
 
   async #put(part: Part): Promise<void> {
-    const body = this.id && part.attachedTo !== this.id && !part.error && part.body();
+    const isWanted = !part.error || part.isDraining;
+    const body = this.id && part.attachedTo !== this.id && isWanted && part.body();
     if (!body) return;
     part.attachedTo = this.id;
     try {
-      const path = `sessions/${this.id}/${part.route}/${part.name}`;
-      const answer = await this.http.requestOnce<{ cursor: string }>("PUT", path, body);
+      const path = `${part.route}/${part.name}`;
+      const answer = await this.#request<{ cursor: string }>("PUT", path, body);
       part.accepted?.(answer);
     } catch (error) {
       const isFinal =
@@ -159,18 +231,22 @@ export class Session {
   async #delete(part: Part): Promise<void> {
     part.end(new Closed("it is closed"));
     if (this.#parts.has(part.name) && this.id) {
-      const path = `sessions/${this.id}/parts/${part.name}`;
-      // The end of the stream ends the part too.
-      await this.http.requestOnce("DELETE", path).catch((error) => this.#drop(error));
+      await this.#request("DELETE", `parts/${part.name}`).then(
+        () => (part.isDeleted = true),
+        (error) => this.#drop(error), // The end of the stream ends the part too.
+      );
     }
+    if (part.isDraining && !part.isDeleted && this.#parts.has(part.name)) return;
     // Not earlier: if the process exits meanwhile, the request must be repeated.
     this.#parts.delete(part.name);
+    part.isDraining = false;
+    this.#changed.notify();
   }
 
-  async #start(signal?: AbortSignal): Promise<void> {
+  async #start({ deadline, signal }: Limits): Promise<void> {
     signal?.throwIfAborted();
     if (!this.#abort) void this.#run();
-    await this.#changed.until(() => this.#isReady || this.#failure, undefined, signal);
+    await this.#changed.until(() => this.#isReady || this.#failure, msUntil(deadline), signal);
     const failure = this.#failure;
     if (failure instanceof Refused && [400, 401, 403].includes(failure.status)) throw failure;
   }
@@ -211,6 +287,9 @@ export class Session {
     let begun = ""; // If the stream ends within this line, the line will come again.
     for await (const piece of pieces) {
       heard();
+      const wasSilent = this.isSilent;
+      this.#heardAt = performance.now();
+      if (wasSilent) for (const part of this.#parts.values()) part.silenceEnded?.();
       const lines = piece.split("\n");
       lines[0] = begun + lines[0];
       begun = lines.pop() ?? "";
@@ -218,7 +297,10 @@ export class Session {
       for (const line of lines) {
         if (!line.startsWith("data: ")) continue;
         const item = JSON.parse(line.slice(6)) as WireItem;
-        if (item.type === "session") await this.#inOrder(() => this.#restore(item.id));
+        if (item.type === "session") {
+          this.#heartbeatMs = item.heartbeat_ms ?? HEARTBEAT_MS;
+          await this.#inOrder(() => this.#restore(item.id));
+        }
         if (item.type === "ended") {
           throw new Unavailable(`the daemon has ended the stream: ${item.reason}`);
         }

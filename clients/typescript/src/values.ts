@@ -13,7 +13,7 @@ export interface Options {
   state?: string;
   /** Node only: a PEM file with the certificate authorities to trust. */
   ca?: string;
-  /** How long a request waits for a daemon that is away or busy. Default: 30 seconds. */
+  /** How long a call waits for a daemon that is away or busy. Default: 30 seconds. */
   timeoutMs?: number;
   /** Gets the failures that happen in the background. Default: console.warn. */
   onError?: (error: Error) => void;
@@ -22,6 +22,19 @@ export interface Options {
 /** The signal ends one call, which rejects with its reason. A change may still have happened. */
 export interface Abortable {
   signal?: AbortSignal;
+}
+
+/** Also accepts the index that `keys.map(client.get.bind(client))` passes, which has no effect. */
+export interface AbortableOrIndex extends Abortable {
+  /** TypeScript accepts a number only if the two types have a member in common. */
+  valueOf?(): unknown;
+}
+
+export interface CallOptions extends Abortable {
+  /** Whether the request may be repeated after `NoAnswer`. */
+  isIdempotent?: boolean;
+  /** For all attempts together. Without it and without a signal, the client's timeout applies. */
+  timeoutMs?: number;
 }
 
 /** What to follow. With nothing: all events. */
@@ -101,10 +114,13 @@ export interface DrainResult {
 
 export interface Instance
   extends Required<Omit<Service, "status" | "checks" | "needs" | "policy" | "external">> {
+  /* eslint-disable @typescript-eslint/no-explicit-any -- The library always sets these strings.
+     Literals written for 0.2 lack them, and code written for 0.3 reads them without a check. */
   /** Such as 10.0.0.7:80 or [fd00::7]:80. Without a port it is the address. */
-  endpoint: string;
+  endpoint?: any;
   /** Such as http://[fd00::7]:80, without a path. A zone id is escaped as in RFC 6874. */
-  url: string;
+  url?: any;
+  /* eslint-enable @typescript-eslint/no-explicit-any */
   status: string;
   is_available: boolean;
   /** By this host. Only `owner` returns such an instance. */
@@ -113,6 +129,12 @@ export interface Instance
   host_id: string;
   labels: Record<string, string>;
   rtt_us?: number;
+}
+
+/** An instance that the library has made. */
+export interface ListedInstance extends Instance {
+  endpoint: string;
+  url: string;
 }
 
 export interface Member {

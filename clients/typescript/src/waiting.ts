@@ -1,3 +1,30 @@
+const TIMER_MS_MAX = 2 ** 31 - 1; // A longer timer fires at once.
+
+/** What ends a call. Each deadline is a value of `performance.now()`. */
+export type Limits = { deadline: number; signal?: AbortSignal };
+
+export function msUntil(deadline: number): number {
+  return Math.max(0, deadline - performance.now());
+}
+
+/** Unlike `setTimeout`, it never runs early. Returns a function that cancels it. */
+export function runAt(deadline: number, action: () => void): () => void {
+  const start = () => setTimeout(check, Math.min(Math.ceil(msUntil(deadline)), TIMER_MS_MAX));
+  function check(): void {
+    if (msUntil(deadline) > 0) timer = start();
+    else action();
+  }
+  let timer = start();
+  return () => clearTimeout(timer);
+}
+
+/** False at the deadline. The work itself continues. */
+export async function endsInTime(work: Promise<unknown>, limits: Limits): Promise<boolean> {
+  let cancel = () => {};
+  const late = new Promise<boolean>((end) => (cancel = runAt(limits.deadline, () => end(false))));
+  return abortable(Promise.race([work.then(() => true), late]), limits.signal).finally(cancel);
+}
+
 export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   await new Condition().until(() => false, ms, signal);
 }
@@ -26,18 +53,27 @@ export class Condition {
     for (const check of this.#waiting) check();
   }
 
+  /** Returns a function that undoes it. */
+  watch(onChange: () => void): () => void {
+    this.#waiting.add(onChange);
+    return () => this.#waiting.delete(onChange);
+  }
+
   /** False after `timeoutMs`. Rejects with the reason of the signal. */
   until(isDone: () => unknown, timeoutMs?: number, signal?: AbortSignal): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const end = (result: boolean) => {
-        clearTimeout(timer);
+        cancel?.();
         this.#waiting.delete(check);
         signal?.removeEventListener("abort", check);
         if (signal?.aborted) reject(signal.reason as Error);
         else resolve(result);
       };
       const check = () => (signal?.aborted || isDone()) && end(true);
-      const timer = timeoutMs === undefined ? undefined : setTimeout(end, timeoutMs, false);
+      const cancel =
+        timeoutMs === undefined
+          ? undefined
+          : runAt(performance.now() + timeoutMs, () => end(false));
       this.#waiting.add(check);
       signal?.addEventListener("abort", check);
       check();

@@ -1,5 +1,14 @@
 // The daemon's JSON, where it differs from what applications get.
-import type { Check, Data, Entry, Event, Instance, Item, Payload } from "./values.js";
+import type {
+  Check,
+  Data,
+  Entry,
+  Event,
+  Instance,
+  Item,
+  ListedInstance,
+  Payload,
+} from "./values.js";
 
 export type WirePayload = { payload?: string; payload_base64?: string };
 export type WireValue = { key: string; value?: string | null; value_base64?: string };
@@ -13,7 +22,7 @@ export type WireItem = { subscription?: string; cursor?: string } & (
   | { type: "record"; member: string; changes: WireValue[] }
   | { type: "state"; key: string; entry: WireEntry | null }
   | { type: "state_reload" | "ended"; reason: string }
-  | { type: "session"; id: string }
+  | { type: "session"; id: string; heartbeat_ms?: number }
   | { type: "instances"; is_whole: boolean; changed: WireInstance[]; removed: string[] }
   | { type: "query"; query: WireQuery }
   | { type: "position" | "paused" | "drain" | "removed" }
@@ -47,7 +56,7 @@ export function readEntry(entry: WireEntry): Entry {
   return { ...entry, value: value?.payload, text: value?.text };
 }
 
-export function readInstance(instance: WireInstance): Instance {
+export function readInstance(instance: WireInstance): ListedInstance {
   const { address, port } = instance;
   const authority = (address.includes(":") ? `[${address}]` : address) + (port ? `:${port}` : "");
   const url = `http://${authority.replaceAll("%", "%25")}`;

@@ -1,0 +1,59 @@
+// Lets Node's fetch call services by name. It chooses the instance below fetch, in a dispatcher, so
+// redirects, the Host header, certificates and `response.url` all have the name of the service.
+import type { Client } from "./client.js";
+import { FetchCall } from "./fetch_call.js";
+import type { SharedList } from "./shared_lists.js";
+import { type Dispatcher, globalDispatcher } from "./undici.js";
+
+const NAMES_MAX = 128; // Half of the parts that a session can have.
+
+/**
+ * Returns a `fetch` for which a host without dot and port, other than localhost, is a service.
+ * It rejects with a `TypeError`, as `fetch` does, whose `cause` is the error of the call.
+ */
+export function fetchByName(client: Client): typeof fetch {
+  if (typeof process === "undefined" || !process.versions?.undici) {
+    throw new TypeError("fetchByName needs the fetch of Node; use lookup.call instead");
+  }
+  const plainFetch = fetch; // The application may replace the global one with the result.
+  const recent = new Map<string, SharedList>(); // The one that was used last is at the end.
+
+  function listOf(name: string): SharedList {
+    let list = recent.get(name);
+    recent.delete(name);
+    if (recent.size >= NAMES_MAX) {
+      const oldest = recent.values().next().value!;
+      recent.delete(oldest.service);
+      void oldest.release();
+    }
+    if (!list || list.error) list = client._lists.acquire(name, []);
+    recent.set(name, list);
+    return list;
+  }
+
+  const routeAbove = (given?: Dispatcher): Dispatcher => ({
+    dispatch(options, handler) {
+      const dispatcher = given ?? globalDispatcher(handler);
+      const name = serviceOf(options.origin); // A redirect can lead to any host.
+      if (!name) return dispatcher.dispatch(options, handler);
+      void new FetchCall(listOf(name), dispatcher, options, handler).start();
+      return true;
+    },
+  });
+
+  return (input, init) => {
+    if (!serviceOf(input instanceof Request ? input.url : String(input))) {
+      return plainFetch(input, init);
+    }
+    const dispatcher = routeAbove((init as { dispatcher?: Dispatcher } | undefined)?.dispatcher);
+    // A Request can serve as the options, but a spread does not copy its fields.
+    if (init instanceof Request) input = new Request(input, init);
+    return plainFetch(input, { ...init, dispatcher } as RequestInit);
+  };
+}
+
+/** It reads the text, because `new URL` would drop the port 80. */
+function serviceOf(url: string): string | undefined {
+  const host = /^\s*https?:\/\/([\w-]+)(?:[/?#]|$)/i.exec(url)?.[1]?.toLowerCase();
+  return host === "localhost" ? undefined : host;
+}
