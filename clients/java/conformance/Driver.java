@@ -7,6 +7,9 @@ import grapevine.DrainResult;
 import grapevine.Entry;
 import grapevine.Filter;
 import grapevine.GrapevineException.Closed;
+import grapevine.GrapevineException.NoAnswer;
+import grapevine.GrapevineException.NoInstance;
+import grapevine.GrapevineException.NotSent;
 import grapevine.GrapevineException.Refused;
 import grapevine.GrapevineException.Unavailable;
 import grapevine.Health;
@@ -22,6 +25,7 @@ import grapevine.Service;
 import grapevine.Subscription;
 import grapevine.testing.Group;
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.file.Path;
@@ -105,6 +109,12 @@ public final class Driver {
       case "serve" -> parts.put(name, client.serve(line.text("name"), Driver::echo));
       case "close" -> parts.get(name).close();
       case "report" -> ((Registration) parts.get(name)).report(health(), line.text("output"));
+      case "failed" -> {
+        var lookup = (Lookup) parts.get(name);
+        lookup.instances().stream()
+            .filter(each -> each.id().equals(line.text("id")))
+            .forEach(lookup::failed);
+      }
       case "drain" -> ((Registration) parts.get(name)).drain(duration("wait_ms"));
       default -> {
         return name.isEmpty() ? request() : onPart(parts.get(name));
@@ -128,6 +138,11 @@ public final class Driver {
       case "add" -> describe(client.add(key, number("amount")));
       case "change_set" ->
           describe(client.changeSet(key, List.of(texts("add")), List.of(texts("remove"))));
+      case "lookup_each" ->
+          Stream.generate(() -> client.lookup(line.text("name")).pick())
+              .limit(number("count"))
+              .filter(Optional::isPresent)
+              .count();
       case "entries" -> client.entries(line.text("prefix")).size();
       case "ask" -> {
         var result = client.ask(line.text("name"), payload, duration("timeout_ms"), texts("where"));
@@ -150,6 +165,12 @@ public final class Driver {
       case "instances" -> distinct(((Lookup) part).instances().stream());
       case "random" -> distinct(Stream.generate(((Lookup) part)::random).limit(500));
       case "nearest" -> distinct(Stream.generate(((Lookup) part)::nearest).limit(500));
+      case "pick" -> distinct(Stream.generate(((Lookup) part)::pick).limit(500));
+      case "is_stale" -> ((Lookup) part).isStale();
+      case "call" -> {
+        for (int count = 1; count < number("count"); count++) call((Lookup) part);
+        yield call((Lookup) part);
+      }
       case "owners" ->
           Stream.iterate(0, key -> key + 1)
               .limit(number("count"))
@@ -157,6 +178,39 @@ public final class Driver {
               .toList();
       default -> throw new IllegalStateException(line.text("do"));
     };
+  }
+
+  private Object call(Lookup lookup) {
+    var tried = new ArrayList<Instance>();
+    String[] outcomes = texts("outcomes");
+    Lookup.Attempt<String, IOException> attempt =
+        instance -> {
+          tried.add(instance);
+          return switch (outcomes[Math.min(tried.size(), outcomes.length) - 1]) {
+            case "ok" -> "ok";
+            case "not_sent" -> throw new NotSent(new IOException("not_sent"));
+            case "no_answer" -> throw new NoAnswer(new IOException("no_answer"));
+            default -> throw new IOException("other");
+          };
+        };
+    var repeat = line.is("is_idempotent") ? Lookup.Repeat.IDEMPOTENT : Lookup.Repeat.UNSENT;
+    String result;
+    try {
+      result =
+          number("timeout_ms") == 0
+              ? lookup.call(repeat, attempt)
+              : lookup.call(repeat, duration("timeout_ms"), attempt);
+    } catch (NotSent | NoAnswer failure) {
+      result = failure.getCause().getMessage();
+    } catch (IOException failure) {
+      result = failure.getMessage();
+    } catch (NoInstance failure) {
+      result = "error: no instance";
+    } catch (Unavailable failure) {
+      result = "error: unavailable";
+    }
+    return Map.of(
+        "result", result, "attempts", tried.size(), "instances", distinct(tried.stream()).size());
   }
 
   private Object drainReaders(Registration registration) {

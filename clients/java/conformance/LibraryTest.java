@@ -7,6 +7,7 @@ import grapevine.Options;
 import grapevine.Service;
 import grapevine.testing.Group;
 import java.io.IOException;
+import java.math.BigInteger;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -14,9 +15,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -34,8 +37,27 @@ public final class LibraryTest {
       closeEndsAllThreads(new Options().state(state));
       closeEndsAnUnansweredStream();
       answersThatAreNoHttpAreFailures();
+      HungDaemonTest.run(group);
       tlsChecksTheHostName(state);
+      jsonKeepsItsTypesAndRefusesWhatIsWrong();
+      AdapterTest.run(group.client(0), false);
+      AdapterTest.run(group.client(0), true);
     }
+  }
+
+  private static void jsonKeepsItsTypesAndRefusesWhatIsWrong() {
+    String text = "[1,0.5,18446744073709551615,true,\"\u00e9\\n\"]";
+    expect(
+        List.of(1L, 0.5, new BigInteger("18446744073709551615"), true, "\u00e9\n"),
+        Json.parse(text).value());
+    expect(text, Json.parse(text).toString());
+    for (String wrong : List.of("", "[1", "1 2", "NaN", "[".repeat(1001) + "]".repeat(1001))) {
+      expectFailure(IllegalArgumentException.class, () -> Json.parse(wrong));
+    }
+    var circle = new ArrayList<Object>();
+    circle.add(circle);
+    expectFailure(IllegalArgumentException.class, new Json(circle)::toString);
+    expectFailure(IllegalArgumentException.class, new Json(LONG)::toString);
   }
 
   private static void closeEndsAllThreads(Options options) {
@@ -153,7 +175,17 @@ public final class LibraryTest {
     expect(List.of(), added.map(Thread::getName).toList());
   }
 
-  private static void expect(Object expected, Object found) {
+  static Throwable expectFailure(Class<?> type, Callable<?> call) {
+    try {
+      throw new AssertionError("expected " + type + ": " + call.call());
+    } catch (Exception thrown) {
+      Throwable failure = thrown instanceof ExecutionException ? thrown.getCause() : thrown;
+      if (!type.isInstance(failure)) throw new AssertionError("expected " + type, failure);
+      return failure;
+    }
+  }
+
+  static void expect(Object expected, Object found) {
     if (!expected.equals(found)) throw new AssertionError("expected " + expected + ": " + found);
   }
 }

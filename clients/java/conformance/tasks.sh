@@ -23,9 +23,13 @@ task_format() { formatter --replace; }
 
 task_lint() {
     formatter --dry-run --set-exit-if-changed
+    local version
+    version=$(sed -n '/>jackson-core</{n;s/[^0-9.]//gp}' pom.xml)
+    local jackson=$TOOLS/m2/com/fasterxml/jackson/core/jackson-core/$version/jackson-core-$version.jar
+    [[ -f $jackson ]] || maven "$PLUGINS:maven-dependency-plugin:3.8.1:resolve"
     # The driver and the examples are in no module.
     find . -name '*.java' ! -name module-info.java -exec \
-        javac "-J$QUICK" -Werror -Xlint:all -Xdoclint:all,-missing -d "$OUTSIDE" {} +
+        javac "-J$QUICK" -Werror -Xlint:all -Xdoclint:all,-missing -cp "$jackson" -d "$OUTSIDE" {} +
 }
 
 task_install() {
@@ -36,8 +40,9 @@ task_install() {
     maven install
     jar "-J$QUICK" --list --file "$installed-sources.jar" | grep -x grapevine/Client.java
     cp examples/Chat.java conformance
-    readme_block java 1 >conformance/Hello.java
-    readme_block java 2 >conformance/Server.java
+    readme_block java 1 >conformance/Server.java
+    readme_block java 2 >conformance/Caller.java
+    readme_block java 3 >conformance/Hello.java
     maven --file conformance "$PLUGINS:maven-compiler-plugin:3.13.0:compile"
     cp -r conformance/target/classes "$OUT"
     # Under this name, a jar that does not name its module would be the module "library".
@@ -46,6 +51,8 @@ task_install() {
     program readme-java java -p "$OUT/library.jar" --add-modules grapevine.client \
         -cp "$OUT/classes" Hello
     program server-java java "$QUICK" -Dhost=127.0.0.1 -Dport=0 -cp "$OUT/*:$OUT/classes" Server
+    program caller-java java "$QUICK" -cp "$OUT/library.jar:$OUT/classes" Caller
+    program adapter-java java -cp "$OUT/*:$OUT/classes" AdapterDriver
     program own-test java "$QUICK" -cp "$OUT/*:$OUT/classes" LibraryTest
     program chat java -cp "$OUT/*:$OUT/classes" Chat
 }

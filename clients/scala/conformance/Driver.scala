@@ -98,6 +98,10 @@ object Driver {
       case "change_set" =>
         client.changeSet(key, line.texts("add").toSet, line.texts("remove").toSet)
       case "delete" => client.delete(key)
+      case "lookup_each" =>
+        (1 to line.int("count").get).count(_ =>
+          result(client.lookup(line.text("name"))).pick().nonEmpty
+        )
       case "entries" => result(client.entries(line.text("prefix"))).size
       case "ask" =>
         val asked = client.ask(
@@ -131,12 +135,43 @@ object Driver {
     case ("instances", it: Lookup) => it.instances.map(describe).sorted
     case ("random", it: Lookup) => Seq.fill(500)(describe(it.random())).distinct.sorted
     case ("nearest", it: Lookup) => Seq.fill(500)(describe(it.nearest())).distinct.sorted
+    case ("pick", it: Lookup) => Seq.fill(500)(describe(it.pick())).distinct.sorted
+    case ("is_stale", it: Lookup) => it.isStale
+    case ("failed", it: Lookup) => it.instances.filter(_.id == line.text("id")).foreach(it.failed)
+    case ("call", it: Lookup) => Seq.fill(line.int("count").getOrElse(1))(call(it, line)).last
     case ("owners", it: Lookup) =>
       Seq.tabulate(line.int("count").get)(n => it.owner(s"é$n").map(_.id))
     // The scenarios write a zone id as RFC 6874 does, and java.net.URI does not.
     case ("endpoints", it: Lookup) =>
       it.instances.map(i => s"${i.id} ${i.endpoint} ${i.url.toString.replace("%", "%25")}").sorted
     case _ => sys.error(s"no verb $verb for this part")
+  }
+
+  private def call(lookup: Lookup, line: Json): Map[String, Any] = {
+    val (outcomes, isIdempotent) = (line.texts("outcomes"), line.is("is_idempotent"))
+    val tried = mutable.Buffer.empty[Instance]
+    def attempt(instance: Instance): Future[String] = {
+      tried += instance
+      outcomes.take(tried.size).last match {
+        case "ok" => Future.successful("ok")
+        case "not_sent" => Future.failed(new NotSent(new Exception("asked to fail")))
+        case "no_answer" => Future.failed(new NoAnswer(new Exception("asked to fail")))
+        case _ => throw new IllegalStateException("asked to fail")
+      }
+    }
+    val called = line
+      .time("timeout_ms")
+      .fold(lookup.call(isIdempotent)(attempt))(lookup.call(isIdempotent, _)(attempt))
+    val outcome =
+      try result(called)
+      catch {
+        case _: NotSent => "not_sent"
+        case _: NoAnswer => "no_answer"
+        case _: IllegalStateException => "other"
+        case _: NoInstance => "error: no instance"
+        case _: Unavailable => "error: unavailable"
+      }
+    Map("result" -> outcome, "attempts" -> tried.size, "instances" -> tried.distinct.size)
   }
 
   private def tally(subscription: Subscription, line: Json): Seq[String] = {

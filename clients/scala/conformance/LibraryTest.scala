@@ -1,5 +1,6 @@
 import grapevine.scaladsl._
 import grapevine.scaladsl.testing.Group
+import java.net.{InetAddress, ServerSocket}
 import java.nio.file.Files
 import java.util.concurrent.{LinkedBlockingQueue, RejectedExecutionException, TimeUnit}
 import org.apache.pekko.actor.ActorSystem
@@ -27,6 +28,7 @@ object LibraryTest {
         membersAreMessages(group)
       }
       requestsAreLimited()
+      theWaitForAThreadIsPartOfTheTimeout()
       until("all threads have ended")(threadsOf("grapevine").isEmpty)
     } finally system.terminate()
 
@@ -131,6 +133,16 @@ object LibraryTest {
     result(client.close())
     assert(accepted.forall(each => Try(result(each)).failed.get.isInstanceOf[Closed]))
   }
+
+  private def theWaitForAThreadIsPartOfTheTimeout(): Unit =
+    Using.resource(new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) { silent =>
+      val url = s"http://127.0.0.1:${silent.getLocalPort}"
+      Using.resource(Client(Some("test"), Some(url), timeout = 1.second)) { client =>
+        // With a second for each round of 64, the last one would need longer than the test waits.
+        val last = Seq.fill(64 * 50)(client.members()).last
+        assert(Try(result(last)).failed.get.isInstanceOf[Unavailable])
+      }
+    }
 
   private def threadsOf(name: String) =
     Thread.getAllStackTraces.asScala.filter(_._1.getName.startsWith(name)).values

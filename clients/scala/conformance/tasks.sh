@@ -24,15 +24,17 @@ task_install() {
     maven --file scala install
     cd scala/conformance || exit
     cp ../examples/Chat.scala .
-    readme_block scala 1 >Hello.scala
-    readme_block scala 2 >Server.scala
-    readme_block scala 3 >Watcher.scala
+    readme_block scala 1 >Server.scala
+    readme_block scala 2 >Caller.scala
+    readme_block scala 3 >Hello.scala
+    readme_block scala 4 >Watcher.scala
     maven scala:compile org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
     cp -r target/dependency/*.jar target/classes "$OUT"
     local java=(java "$QUICK" -cp "$OUT/*:$OUT/classes")
     program driver-scala "${java[@]}" Driver
     program readme-scala "${java[@]}" Hello
     program server-scala "${java[@]}" -Dhost=127.0.0.1 -Dport=0 Server
+    program caller-scala "${java[@]}" Caller
     program own-test "${java[@]}" LibraryTest
     program chat "${java[@]}" Chat
 }

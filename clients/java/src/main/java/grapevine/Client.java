@@ -18,6 +18,8 @@ import java.util.function.Function;
 public final class Client implements AutoCloseable {
   private final Http http;
   private final Session session;
+  private final Duration timeout;
+  final Lookups lookups;
 
   public Client() {
     this(new Options());
@@ -26,17 +28,38 @@ public final class Client implements AutoCloseable {
   public Client(Options options) {
     http = new Http(options);
     session = new Session(http);
+    lookups = new Lookups(session);
+    timeout = options.timeout;
+  }
+
+  private Client(Client shared, Duration timeout) {
+    http = shared.http;
+    session = shared.session;
+    lookups = shared.lookups;
+    this.timeout = timeout;
+  }
+
+  /**
+   * The same client, whose methods wait for this time instead. What they open keeps the timeout of
+   * the options. Closing either of the two closes both.
+   */
+  public Client withTimeout(Duration timeout) {
+    return new Client(this, timeout);
+  }
+
+  public Duration timeout() {
+    return timeout;
   }
 
   /** Deregisters its instances, and ends its subscriptions, lookups, handlers and threads. */
   @Override
   public void close() {
-    session.close();
+    session.close(limit());
   }
 
   /** Waits until the daemon has all registrations and subscriptions of this client. */
   public void ready() {
-    session.ready();
+    session.ready(limit());
   }
 
   /**
@@ -44,14 +67,16 @@ public final class Client implements AutoCloseable {
    * or is null. {@link Json#as} turns the answer into a record.
    */
   public Json request(String method, String path, Object body) {
-    return http.request(method, path, body, Duration.ZERO);
+    return http.request(method, path, body, limit(), Duration.ZERO);
   }
 
   /** Returns the id of the event. Waits while a member cannot keep up. */
   public String publish(String topic, byte[] payload, String... after) {
-    if (session.hasWaitingParts) ready(); // An earlier subscription must get this event.
+    var limit = limit();
+    if (session.hasWaitingParts)
+      session.ready(limit); // An earlier subscription must get this event.
     var body = Map.of("topic", topic, "payload_base64", payload, "after", List.of(after));
-    return request("POST", "events", body).text("id");
+    return http.request("POST", "events", body, limit, Duration.ZERO).text("id");
   }
 
   public String publish(String topic, String text, String... after) {
@@ -63,19 +88,26 @@ public final class Client implements AutoCloseable {
   }
 
   public Subscription subscribe(Filter filter) {
-    return session.add(new Subscription(session, filter));
+    return session.add(new Subscription(session, filter), limit());
   }
 
   /** Lists an instance while this process runs. */
   public Registration register(Service service) {
-    return session.add(new Registration(session, service));
+    return session.add(new Registration(session, service), limit());
   }
 
   /** Keeps a copy of the available instances that have all these tags. */
   public Lookup lookup(String name, String... tags) {
-    Lookup lookup = session.add(new Lookup(session, name, List.of(tags)));
-    if (!session.id.isEmpty()) lookup.until(() -> lookup.version > 0, http.timeout);
-    return lookup;
+    Lookup lookup = lookups.open(name, List.of(tags));
+    ServiceList list = lookup.list;
+    if (list.version > 0) return lookup;
+    try {
+      session.awaitList(list, limit());
+      return lookup;
+    } catch (GrapevineException failure) {
+      lookup.close();
+      throw failure;
+    }
   }
 
   public List<Member> members() {
@@ -130,10 +162,11 @@ public final class Client implements AutoCloseable {
   /** All keys of the shared map that begin with the prefix, sorted. */
   public List<Entry> entries(String prefix) {
     var found = new ArrayList<Entry>();
+    var limit = limit();
     String after = "";
     do {
       String query = "limit=1000&prefix=" + escape(prefix) + "&after=" + escape(after);
-      Json page = request("GET", "state?" + query, null);
+      Json page = http.request("GET", "state?" + query, null, limit, Duration.ZERO);
       page.each("entries").forEach(each -> found.add(each.as(Entry.class)));
       after = page.text("next");
     } while (!after.isEmpty());
@@ -144,7 +177,7 @@ public final class Client implements AutoCloseable {
   public Query.Result ask(String name, byte[] payload, Duration timeout, String... where) {
     var body = new HashMap<String, Object>(Map.of("name", name, "payload_base64", payload));
     body.putAll(Map.of("filter", List.of(where), "timeout_ms", timeout.toMillis()));
-    Json result = http.request("POST", "queries", body, timeout);
+    Json result = http.request("POST", "queries", body, limit(), timeout);
     var missing = new TreeMap<String, String>();
     result.each("missing").forEach(each -> missing.put(each.text("name"), each.text("reason")));
     var answers =
@@ -156,7 +189,11 @@ public final class Client implements AutoCloseable {
 
   /** Answers the queries of this name. */
   public Handler serve(String name, Function<Query, byte[]> answer) {
-    return session.add(new Handler(session, name, answer));
+    return session.add(new Handler(session, name, answer), limit());
+  }
+
+  private TimeLimit limit() {
+    return TimeLimit.after(timeout);
   }
 
   private Entry change(String key, Object body) {

@@ -15,10 +15,15 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 
@@ -39,14 +44,16 @@ final class Connection implements Closeable {
   }
 
   /** Without TLS if that is null. A failure closes the connection. */
-  Connection connect(URI target, SSLContext tls) throws IOException {
+  Connection connect(URI target, SSLContext tls, Path tokenFile, TimeLimit limit)
+      throws IOException {
     try {
       if (isUnix()) {
         channel.connect(UnixDomainSocketAddress.of(url.substring("unix:".length())));
       } else {
         int port = target.getPort() >= 0 ? target.getPort() : tls == null ? 80 : 443;
         channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-        channel.connect(new InetSocketAddress(InetAddress.getByName(target.getHost()), port));
+        channel.connect(new InetSocketAddress(resolve(target.getHost(), limit), port));
+        if (tokenFile != null) PortOwner.check(tokenFile, channel);
       }
       SSLSocket secure = tls == null ? null : shakeHands(tls, target.getHost());
       output = secure == null ? Channels.newOutputStream(channel) : secure.getOutputStream();
@@ -142,6 +149,20 @@ final class Connection implements Closeable {
       return Integer.parseInt("+" + digits, radix);
     } catch (NumberFormatException wrong) {
       throw new IOException("no HTTP answer", wrong);
+    }
+  }
+
+  /** Nothing can interrupt the system's resolver, so another thread waits for it. */
+  private static InetAddress resolve(String host, TimeLimit limit) throws IOException {
+    if (host.matches("[0-9.]+|\\[.*")) return InetAddress.getByName(host);
+    var address = new FutureTask<>(() -> InetAddress.getByName(host));
+    Session.thread(address).start();
+    try {
+      return address.get(limit.nanosLeft(), TimeUnit.NANOSECONDS);
+    } catch (ExecutionException | TimeoutException failure) {
+      throw new IOException("cannot resolve " + host, failure);
+    } catch (InterruptedException interruption) {
+      throw GrapevineException.interrupted(interruption);
     }
   }
 

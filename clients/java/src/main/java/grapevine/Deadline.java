@@ -29,7 +29,7 @@ final class Deadline {
   }
 
   <T> T within(Duration time, Closeable connection, Io<T> work) throws IOException {
-    var timer = timers.schedule(() -> close(connection), time.toMillis(), TimeUnit.MILLISECONDS);
+    var timer = timers.schedule(() -> close(connection), time.toNanos(), TimeUnit.NANOSECONDS);
     try {
       return work.run();
     } catch (IOException failure) {

@@ -13,7 +13,8 @@ final class Discovery {
   private static final Path SYSTEM_SOCKET = Path.of("/run/grapevine/api.sock");
   private final Map<String, String> given;
 
-  record Endpoint(String url, String token) {}
+  /** The file is null unless the token was read from one. */
+  record Endpoint(String url, String token, Path tokenFile) {}
 
   Discovery(Options options) {
     given = new HashMap<>(options.given);
@@ -33,8 +34,10 @@ final class Discovery {
   Endpoint find() {
     String token = setting("TOKEN");
     String file = setting("TOKEN_FILE");
-    if (token.isEmpty() && !file.isEmpty()) token = readToken(Path.of(file));
-    if (!setting("URL").isEmpty()) return new Endpoint(setting("URL").replaceAll("/+$", ""), token);
+    Path source = token.isEmpty() && !file.isEmpty() ? Path.of(file) : null;
+    if (source != null) token = readToken(source);
+    if (!setting("URL").isEmpty())
+      return new Endpoint(setting("URL").replaceAll("/+$", ""), token, source);
     String state = setting("STATE");
     String home = variable("XDG_STATE_HOME");
     if (home.isEmpty()) home = variable("HOME") + "/.local/state";
@@ -47,13 +50,17 @@ final class Discovery {
       } catch (IOException | IllegalArgumentException unreadable) {
         continue; // No daemon of ours runs there.
       }
-      if (!run.text("socket").isEmpty()) return new Endpoint("unix:" + run.text("socket"), token);
-      if (token.isEmpty()) token = readToken(Path.of(folder, "token"));
+      if (!run.text("socket").isEmpty())
+        return new Endpoint("unix:" + run.text("socket"), token, source);
+      if (token.isEmpty()) {
+        source = Path.of(folder, "token");
+        token = readToken(source);
+      }
       String address = run.text("http").replaceAll("^(0\\.0\\.0\\.0|\\[::]):", "127.0.0.1:");
-      return new Endpoint((run.is("tls") ? "https://" : "http://") + address, token);
+      return new Endpoint((run.is("tls") ? "https://" : "http://") + address, token, source);
     }
     if (state.isEmpty() && Files.exists(SYSTEM_SOCKET)) {
-      return new Endpoint("unix:" + SYSTEM_SOCKET, token);
+      return new Endpoint("unix:" + SYSTEM_SOCKET, token, source);
     }
     String cure = "; start 'grapevine agent', or set GRAPEVINE_URL";
     throw new Unavailable("no readable run.json in " + String.join(" or ", folders) + cure);

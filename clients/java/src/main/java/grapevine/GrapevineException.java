@@ -48,6 +48,33 @@ public class GrapevineException extends RuntimeException {
     }
   }
 
+  /** The function of a call throws this if the instance cannot have received the request. */
+  public static final class NotSent extends GrapevineException {
+    private static final long serialVersionUID = 1;
+
+    public NotSent(Throwable cause) {
+      super("the request was not sent" + (cause == null ? "" : ": " + cause), cause);
+    }
+  }
+
+  /** The function of a call throws this if the request may have had its effect. */
+  public static final class NoAnswer extends GrapevineException {
+    private static final long serialVersionUID = 1;
+
+    public NoAnswer(Throwable cause) {
+      super("the instance has not answered" + (cause == null ? "" : ": " + cause), cause);
+    }
+  }
+
+  /** The daemon's current list of the service is empty. */
+  public static final class NoInstance extends GrapevineException {
+    private static final long serialVersionUID = 1;
+
+    NoInstance(String service) {
+      super("no instance of '" + service + "' is available; see 'grapevine status'", null);
+    }
+  }
+
   /** The application has closed the client, or this part of it. */
   public static final class Closed extends GrapevineException {
     private static final long serialVersionUID = 1;

@@ -39,7 +39,8 @@ public final class Handler extends Part {
   private void send(String id, byte[] payload) {
     try {
       var body = Map.of("payload_base64", payload);
-      session.http.request("POST", "queries/" + id + "/answer", body, Duration.ZERO);
+      session.http.request(
+          "POST", "queries/" + id + "/answer", body, session.limit(), Duration.ZERO);
     } catch (Refused refused) {
       if (refused.status != 404) throw refused; // Another application was faster, or nobody waits.
     }

@@ -27,15 +27,20 @@ final class Http {
     overlay = discovery.setting("OVERLAY");
   }
 
-  /** Repeats the request until the timeout, while that cannot repeat its effect. */
-  Json request(String method, String path, Object body, Duration extraTime) {
-    long end = System.nanoTime() + timeout.toNanos();
+  /**
+   * Repeats the request until the limit, while that cannot repeat its effect. The answer may come
+   * later by the extra time.
+   */
+  Json request(String method, String path, Object body, TimeLimit limit, Duration extraTime) {
+    // An attempt in the last moment would turn a known failure into an unknown outcome.
+    long reserveNanos = Math.min(limit.nanosLeft() / 4, 500_000_000);
     boolean hasNewToken = false;
     for (int failures = 0; ; failures++) {
+      if (isClosed) throw new Closed();
       long pause = pauseMs(failures);
       GrapevineException failure;
       try {
-        return once(method, path, body, extraTime);
+        return once(method, path, body, limit.plus(extraTime));
       } catch (Refused refused) {
         failure = refused;
         pause = Math.max(pause, refused.retryAfterMs);
@@ -50,23 +55,22 @@ final class Http {
         reset();
         if (unavailable.wasSent && !method.equals("GET")) throw unavailable;
       }
-      if (end - System.nanoTime() < pause * 1_000_000) throw failure;
-      sleep(pause);
+      if (limit.nanosLeft() - reserveNanos < pause * 1_000_000) throw failure;
+      TimeLimit.after(Duration.ofMillis(pause)).sleep();
     }
   }
 
-  Json once(String method, String path, Object body, Duration extraTime) {
+  Json once(String method, String path, Object body, TimeLimit limit) {
     try {
-      return content(open(method, path, body, extraTime));
+      return content(open(method, path, body, limit), limit);
     } catch (IOException failure) {
       throw new Unavailable("no answer to " + method + " " + path, failure, true);
     }
   }
 
-  Transport.Response open(String method, String path, Object body, Duration extraTime)
+  Transport.Response open(String method, String path, Object body, TimeLimit limit)
       throws IOException {
-    if (isClosed) throw new Closed();
-    if (!path.startsWith("/")) path = "/v1/overlays/" + escape(overlay()) + "/" + path;
+    if (!path.startsWith("/")) path = "/v1/overlays/" + escape(overlay(limit)) + "/" + path;
     var to = endpoint;
     if (to == null) endpoint = to = discovery.find();
     var headers = new HashMap<String, String>();
@@ -75,9 +79,9 @@ final class Http {
     if (!to.token().isEmpty()) headers.put("authorization", "Bearer " + to.token().strip());
     byte[] content = body == null ? new byte[0] : new Json(body).toString().getBytes(UTF_8);
     var request =
-        new Transport.Request(method, to.url(), path, headers, content, timeout.plus(extraTime));
+        new Transport.Request(method, to.url(), path, headers, content, to.tokenFile(), limit);
     var response = transport.send(request);
-    if (response.status() >= 300) throw refusal(response);
+    if (response.status() >= 300) throw refusal(response, limit);
     return response;
   }
 
@@ -92,8 +96,8 @@ final class Http {
     deadline.release();
   }
 
-  private Refused refusal(Transport.Response response) throws IOException {
-    Json problem = content(response);
+  private Refused refusal(Transport.Response response, TimeLimit limit) throws IOException {
+    Json problem = content(response, limit);
     String detail = problem.text("detail");
     if (detail.isEmpty()) detail = "HTTP " + response.status();
     var refused =
@@ -105,20 +109,20 @@ final class Http {
     return refused;
   }
 
-  private Json content(Transport.Response response) throws IOException {
+  private Json content(Transport.Response response, TimeLimit limit) throws IOException {
     try (var body = response.body()) {
-      String text = new String(deadline.within(timeout, body, body::readAllBytes), UTF_8);
+      String text = new String(deadline.within(limit.left(), body, body::readAllBytes), UTF_8);
       if (text.isEmpty()) return new Json(null);
       boolean isJson = response.header().apply("content-type").contains("json");
       return isJson ? Json.parse(text) : new Json(text);
     }
   }
 
-  private String overlay() {
+  private String overlay(TimeLimit limit) {
     if (!overlay.isEmpty()) return overlay;
     Json list;
     try {
-      list = once("GET", "/v1/overlays", null, Duration.ZERO);
+      list = once("GET", "/v1/overlays", null, limit);
     } catch (Unavailable failure) {
       throw new Unavailable(failure.getMessage()); // The caller's own request was not sent.
     }
@@ -138,13 +142,5 @@ final class Http {
 
   static long pauseMs(int failures) {
     return failures > 4 ? 500 : 20L << failures;
-  }
-
-  static void sleep(long ms) {
-    try {
-      Thread.sleep(ms);
-    } catch (InterruptedException interruption) {
-      throw GrapevineException.interrupted(interruption);
-    }
   }
 }

@@ -35,7 +35,12 @@ public record Instance(
     return URI.create("http://" + authority());
   }
 
-  private String authority() {
+  /** Unique in the overlay. */
+  String key() {
+    return hostId + "/" + id;
+  }
+
+  String authority() {
     return (address.contains(":") ? "[" + address + "]" : address) + (port == 0 ? "" : ":" + port);
   }
 }

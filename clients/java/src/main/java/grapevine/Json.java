@@ -1,12 +1,10 @@
 package grapevine;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.stream.Collectors.joining;
 
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.util.Base64;
-import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -17,7 +15,7 @@ import java.util.stream.Stream;
 /** A JSON value. A missing one reads as "", 0, false or empty. */
 public record Json(Object value) {
   public static Json parse(String text) {
-    return new Json(JsonParser.parse(text));
+    return new Json(JsonCodec.parse(text));
   }
 
   public Json get(String key) {
@@ -98,32 +96,6 @@ public record Json(Object value) {
   /** As JSON text. Bytes become base64. */
   @Override
   public String toString() {
-    if (value instanceof String text) return quote(text);
-    if (value instanceof byte[] bytes) return quote(Base64.getEncoder().encodeToString(bytes));
-    if (value instanceof Collection<?> list) {
-      return list.stream().map(each -> new Json(each).toString()).collect(joining(",", "[", "]"));
-    }
-    if (value instanceof Map<?, ?> fields) {
-      return fields.entrySet().stream()
-          .map(each -> quote(each.getKey().toString()) + ":" + new Json(each.getValue()))
-          .collect(joining(",", "{", "}"));
-    }
-    if (value == null
-        || value instanceof Number
-        || value instanceof Boolean
-        || value instanceof Json) {
-      return String.valueOf(value);
-    }
-    throw new IllegalArgumentException(value.getClass() + " is no JSON; use maps and lists");
-  }
-
-  private static String quote(String text) {
-    var quoted = new StringBuilder("\"");
-    for (char letter : text.toCharArray()) {
-      if (letter == '"' || letter == '\\') quoted.append('\\');
-      if (letter < ' ') quoted.append(String.format("\\u%04x", (int) letter));
-      else quoted.append(letter);
-    }
-    return quoted.append('"').toString();
+    return JsonCodec.write(value);
   }
 }

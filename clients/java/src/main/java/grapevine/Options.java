@@ -37,7 +37,7 @@ public final class Options {
     return with("CA", file.toString());
   }
 
-  /** How long a request waits for a daemon that is away or busy. Default: 30 seconds. */
+  /** How long a call waits for a daemon that is away or busy. Default: 30 seconds. */
   public Options timeout(Duration timeout) {
     this.timeout = timeout;
     return this;

@@ -12,21 +12,39 @@ public abstract class Part implements AutoCloseable {
   final Session session;
   final String route;
   final String name;
-  final Object lock = new Object(); // Guards the state of a part.
+  final Object lock; // Guards the state of a part.
   final Map<String, Object> wanted;
   volatile String attachedTo = ""; // The id of the session in which the daemon has it.
   volatile GrapevineException error;
+  // Only the session changes the following fields.
+  volatile String acceptedIn =
+      ""; // Unlike attachedTo, this stays when the part has to be put again.
+  volatile boolean mayPut = true;
+  volatile boolean isLeaving;
+  volatile boolean isDeleted;
+  int callerCount; // A refusal is logged if no caller waits for it.
 
   Part(Session session, String route, Map<String, Object> wanted) {
     this.session = session;
     this.route = route;
     this.name = String.valueOf(session.partCount.incrementAndGet());
     this.wanted = new HashMap<>(wanted);
+    lock = new Object();
+  }
+
+  /** A handle of a shared part. The session does not know it. */
+  Part(Part shared) {
+    session = shared.session;
+    route = shared.route;
+    name = shared.name;
+    wanted = shared.wanted;
+    lock = shared.lock;
   }
 
   @Override
   public void close() {
     session.remove(this);
+    session.awaitDeletions(session.limit());
   }
 
   /** Null: do not put it now. */
@@ -34,9 +52,12 @@ public abstract class Part implements AutoCloseable {
     return new HashMap<>(wanted);
   }
 
-  void accepted(Json answer) {}
+  /** Follows each PUT. The answer is empty if that has failed. */
+  void answered(Json answer) {}
 
-  abstract void take(Json item);
+  void take(Json item) {}
+
+  void silenceEnded() {}
 
   void end(GrapevineException reason) {
     synchronized (lock) {
@@ -47,7 +68,8 @@ public abstract class Part implements AutoCloseable {
 
   /** False after the timeout, or when it is closed. Throws a refusal. */
   boolean until(BooleanSupplier isDone, Duration timeout) {
-    boolean isInTime = Session.await(lock, () -> error != null || isDone.getAsBoolean(), timeout);
+    boolean isInTime =
+        Session.await(lock, () -> error != null || isDone.getAsBoolean(), TimeLimit.after(timeout));
     if (error instanceof Refused) throw error;
     return isInTime && error == null;
   }

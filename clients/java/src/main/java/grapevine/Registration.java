@@ -1,14 +1,19 @@
 package grapevine;
 
+import grapevine.GrapevineException.Closed;
+import grapevine.GrapevineException.Refused;
 import grapevine.GrapevineException.Unavailable;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 
 /** An instance that is listed until it is closed, or this process ends. */
 public final class Registration extends Part {
-  private static final long CONFIRM_MS_MAX = 120_000; // The daemon refuses a longer wait.
-  private static final long UNCONFIRMED_MS = 1000; // Lookups learn of a change within half of this.
+  // The daemon refuses a longer wait.
+  private static final Duration CONFIRM_TIME_MAX = Duration.ofMinutes(2);
+  // Lookups learn of a change within half of this.
+  private static final Duration UNCONFIRMED_TIME = Duration.ofSeconds(1);
   private final String serviceName;
   private boolean isAskedToEnd;
   private boolean isRemoved;
@@ -25,7 +30,7 @@ public final class Registration extends Part {
       wanted.putAll(Map.of("status", status.text(), "output", output));
       attachedTo = "";
     }
-    session.attach(this);
+    session.put(this, session.limit());
   }
 
   /** True when an operator asks the instance to end, or deregisters it; false when it is closed. */
@@ -40,34 +45,53 @@ public final class Registration extends Part {
 
   /**
    * Leaves all lists, then waits until the readers of the service have the new list. It waits at
-   * most for the timeout, or two minutes if that is less. If the daemon cannot confirm, it logs the
-   * reason and waits one second.
+   * most for the timeout, or two minutes if that is less. That includes the wait for a daemon that
+   * restarts. If the daemon refuses to confirm, it logs the reason and waits one second.
    */
   public DrainResult drainReaders(Duration timeout) {
+    var limit = TimeLimit.after(timeout).atMost(CONFIRM_TIME_MAX);
     try {
-      if (!session.removeAtDaemon(this))
-        throw new Unavailable("there is no connection to the daemon");
-      long waitMs = Math.min(timeout.toMillis(), CONFIRM_MS_MAX);
-      String path = "services/" + Http.escape(serviceName) + "/confirm";
-      var body = Map.of("drain", true, "wait_ms", waitMs);
-      return session.http.once("POST", path, body, Duration.ofMillis(waitMs)).as(DrainResult.class);
-    } catch (GrapevineException failure) {
+      session.withdraw(this, limit);
+      return confirm(limit);
+    } catch (Unavailable | Refused | Closed failure) {
       Session.warn("the drain cannot be confirmed: " + failure.getMessage());
-      Http.sleep(UNCONFIRMED_MS);
+      limit.atMost(UNCONFIRMED_TIME).sleep();
       return new DrainResult(false, List.of());
     }
   }
 
-  /** Leaves all lists, then waits for a fixed time and asks nobody. */
+  /**
+   * Leaves all lists, then waits for a fixed time and asks nobody. Leaving may take the same time,
+   * or two seconds if that is more.
+   */
   public void drain(Duration wait) {
-    close();
-    Http.sleep(wait.toMillis());
+    var limit = TimeLimit.after(Collections.max(List.of(wait, Session.ANSWER_TIME)));
+    try {
+      session.withdraw(this, limit);
+    } catch (Unavailable | Closed failure) {
+      Session.warn("the drain cannot be confirmed: " + failure.getMessage());
+      if (limit.isOver()) return;
+    }
+    TimeLimit.after(wait).sleep();
   }
 
-  void markRemoved() {
-    synchronized (lock) {
-      isRemoved = true;
+  private DrainResult confirm(TimeLimit limit) {
+    String path = "services/" + Http.escape(serviceName) + "/confirm";
+    for (int failures = 0; !session.http.isClosed; failures++) {
+      var body = Map.of("drain", true, "wait_ms", limit.left().plusNanos(999_999).toMillis());
+      try {
+        return session
+            .http
+            .once("POST", path, body, limit.plus(Session.ANSWER_TIME))
+            .as(DrainResult.class);
+      } catch (Unavailable | Refused failure) {
+        if (failure instanceof Refused refused && refused.status != 503) throw failure;
+        session.http.reset();
+        limit.atMost(Duration.ofMillis(Http.pauseMs(failures))).sleep();
+        if (limit.isOver()) throw failure;
+      }
     }
+    throw new Closed();
   }
 
   @Override

@@ -18,11 +18,17 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
-/** The one stream of a client. A thread reads it, and restores its parts after each failure. */
+/**
+ * The one stream of a client. One thread reads it, and another sends the requests about its parts.
+ * Callers only wait for those threads, so they can give up without harm to the stream. The lock is
+ * never held during a request.
+ */
 final class Session {
-  private static final Duration SILENCE_MAX = Duration.ofSeconds(45); // Three heartbeats.
+  private static final Duration SILENCE_MAX = Duration.ofSeconds(45);
+  private static final long HEARTBEAT_MS_DEFAULT = 15_000; // Of daemons that name none.
   private static final int LINE_BYTES_MAX = 64 << 20;
-  private static final long JOIN_MS_MAX = 5000; // Nothing can interrupt the lookup of a host name.
+  private static final long JOIN_MS_MAX = 5000; // Nothing special in this value.
+  static final Duration ANSWER_TIME = Duration.ofSeconds(2); // Enough for a daemon that works.
   final Http http;
   final AtomicLong partCount = new AtomicLong();
   volatile String id = ""; // Empty while there is no stream.
@@ -30,116 +36,268 @@ final class Session {
   private final Map<String, Part> parts = new ConcurrentHashMap<>();
   private volatile InputStream stream;
   private Thread reader;
-  private Exception failure;
+  private Thread writer;
+  private final PartQueue queue = new PartQueue();
+  private long restoreTicket; // When it has finished, this stream has the parts of the last one.
+  private volatile long heardAtNanos;
+  private volatile long staleAfterNanos;
+  private boolean isStreamRefused;
+  volatile Exception failure;
   private ExitHook exitHook; // Null before the first registration.
 
   Session(Http http) {
     this.http = http;
   }
 
-  synchronized <T extends Part> T add(T part) {
-    start();
-    if (part instanceof Registration && exitHook == null) exitHook = new ExitHook(this::deregister);
-    parts.put(part.name, part);
-    attach(part);
-    hasWaitingParts = id.isEmpty();
-    return part;
+  TimeLimit limit() {
+    return TimeLimit.after(http.timeout);
   }
 
-  synchronized void ready() {
-    start();
-    await(this, () -> !id.isEmpty() || http.isClosed, http.timeout);
-    if (http.isClosed) throw new Closed();
-    if (id.isEmpty()) throw new Unavailable("not connected", failure, false);
+  /** Whether this is the present stream, and its heartbeats arrive. */
+  boolean isLive(String streamId) {
+    return !streamId.isEmpty()
+        && streamId.equals(id)
+        && System.nanoTime() - heardAtNanos <= staleAfterNanos;
   }
 
-  /** Puts the part if the daemon lacks it. Throws a refusal, which ends the part. */
-  synchronized void attach(Part part) {
-    Map<String, Object> body;
-    synchronized (part.lock) {
-      if (id.isEmpty() || part.attachedTo.equals(id) || part.error != null) return;
-      body = part.body();
-      if (body == null) return;
-      part.attachedTo = id;
-    }
+  synchronized <T extends Part> T add(T part, TimeLimit limit) {
+    insert(part);
     try {
-      part.accepted(change("PUT", part.route + "/" + part.name, body));
+      awaitAdded(part, limit);
+      return part;
     } catch (GrapevineException error) {
-      int status = statusOf(error);
-      if (status >= 500 || Set.of(0, 401, 404, 429).contains(status)) {
-        drop(error);
-        return;
-      }
-      parts.remove(part.name);
-      part.end(error);
+      remove(part);
       throw error;
     }
   }
 
+  /** Adds a part without waiting. */
+  synchronized void insert(Part part) {
+    start();
+    if (part instanceof Registration && exitHook == null) exitHook = new ExitHook(this::deregister);
+    parts.put(part.name, part);
+    update(part);
+  }
+
+  /** Throws a refusal. If the daemon is away, the part is put later. */
+  private void awaitAdded(Part part, TimeLimit limit) {
+    boolean isPut = put(part, limit);
+    checkAdmitted();
+    if (!isPut) hasWaitingParts = true;
+  }
+
+  /** Waits for the first item while there is a stream. */
+  synchronized void awaitList(ServiceList list, TimeLimit limit) {
+    awaitAdded(list, limit);
+    await(this, () -> list.version > 0 || list.error != null || id.isEmpty(), limit);
+  }
+
+  private synchronized void wakeCallers() {
+    notifyAll();
+  }
+
+  synchronized void ready(TimeLimit limit) {
+    start();
+    await(this, this::hasTried, limit);
+    checkAdmitted();
+    long ticket = queue.lastTicket();
+    boolean isReady = await(this, () -> hasSent(ticket) || http.isClosed, limit);
+    if (http.isClosed) throw new Closed();
+    if (!isReady) throw new Unavailable("not connected", failure, false);
+  }
+
+  /** Lets the writer put or delete the part, as its state requires. Returns the ticket. */
+  synchronized long update(Part part) {
+    notifyAll();
+    return id.isEmpty() ? 0 : queue.add(part);
+  }
+
+  /** False if the daemon is away or late. Throws a refusal, which ends the part. */
+  synchronized boolean put(Part part, TimeLimit limit) {
+    long ticket = update(part);
+    part.callerCount++;
+    try {
+      await(this, () -> hasSent(ticket) || failure != null || http.isClosed, limit);
+    } finally {
+      part.callerCount--;
+    }
+    if (part.error instanceof Refused) throw part.error;
+    return hasSent(ticket);
+  }
+
+  /** Begins the deletion, and does not wait. */
   synchronized void remove(Part part) {
     part.end(new Closed());
-    if (parts.remove(part.name) != null) delete(part);
+    if (part.isLeaving) return;
+    part.isLeaving = true;
+    parts.remove(part.name);
+    // A daemon that has just restarted still has the instance, and deletes only what was put.
+    part.mayPut &= part instanceof Registration && !part.acceptedIn.isEmpty();
+    if (!queue.cancel(part) || !part.acceptedIn.isEmpty()) update(part);
+    notifyAll();
   }
 
-  /** Closes nothing: hooks of the application run at the same time, and may report or drain. */
-  private synchronized void deregister() {
-    for (Part part : parts.values()) {
-      if (!(part instanceof Registration registration)) continue;
-      registration.markRemoved();
-      delete(part);
-    }
+  /** Deletes a registration in this stream or a later one. Throws if that has not succeeded. */
+  synchronized void withdraw(Part part, TimeLimit limit) {
+    part.end(new Closed());
+    if (part.isDeleted) return;
+    part.isLeaving = true;
+    parts.put(part.name, part);
+    update(part);
+    await(this, () -> !parts.containsKey(part.name) || http.isClosed, limit);
+    if (part.isDeleted) return;
+    part.mayPut = false;
+    parts.remove(part.name);
+    notifyAll();
+    if (http.isClosed) throw new Closed();
+    throw new Unavailable("the daemon has not deregistered the instance", failure, false);
   }
 
-  private void delete(Part part) {
-    if (id.isEmpty()) return;
-    try {
-      change("DELETE", "parts/" + part.name, null);
-    } catch (GrapevineException error) {
-      drop(error); // That ends the part too.
-    }
-  }
-
-  /** False without a stream: a daemon that has restarted may still have the part's instance. */
-  synchronized boolean removeAtDaemon(Part part) {
-    remove(part);
-    return !id.isEmpty();
-  }
-
-  void close() {
-    synchronized (this) {
-      parts.values().forEach(this::remove);
-      if (exitHook != null) exitHook.cancel();
-      http.isClosed = true;
-      drop(new Closed());
-      if (reader != null) reader.interrupt(); // It may be pausing, or opening a stream.
-    }
-    join(reader);
-    http.release();
-  }
-
-  private Json change(String method, String path, Object body) {
-    // An interrupted thread must be able to close its part without breaking the others.
+  /** False if it has given up. The deletions then continue without the caller. */
+  synchronized boolean awaitDeletions(TimeLimit limit) {
+    // An interrupted thread often closes its parts and then exits, which must not be a crash.
     boolean wasInterrupted = Thread.interrupted();
+    long ticket = queue.lastTicket();
     try {
-      return http.once(method, "sessions/" + id + "/" + path, body, Duration.ZERO);
+      if (wasInterrupted) limit = limit.atMost(ANSWER_TIME);
+      return await(this, () -> id.isEmpty() || queue.hasFinished(ticket), limit);
+    } catch (GrapevineException interrupted) {
+      return false; // The thread's flag reports it.
     } finally {
       if (wasInterrupted) Thread.currentThread().interrupt();
     }
   }
 
-  private void start() {
-    if (reader == null && !http.isClosed) {
-      reader = thread(this::run);
-      reader.start();
+  void close(TimeLimit limit) {
+    synchronized (this) {
+      http.isClosed = true;
+      parts.values().forEach(this::remove);
+      notifyAll();
     }
-    await(this, () -> !id.isEmpty() || failure != null, Part.FOREVER);
+    if (awaitDeletions(limit)) {
+      join(writer);
+      join(reader);
+    }
+    if (exitHook != null) exitHook.cancel();
+    http.release();
+  }
+
+  /** Closes nothing: hooks of the application run at the same time, and may report or drain. */
+  private synchronized void deregister() {
+    var registrations = parts.values().stream().filter(Registration.class::isInstance).toList();
+    for (Part part : registrations) {
+      part.isLeaving = true;
+      update(part);
+    }
+    // A drain that gives up also ends this wait, so the process ends within the drain's time.
+    await(
+        this, () -> id.isEmpty() || registrations.stream().noneMatch(each -> each.mayPut), limit());
+  }
+
+  private boolean hasTried() {
+    return !id.isEmpty() || failure != null || http.isClosed;
+  }
+
+  private boolean hasSent(long ticket) {
+    return !id.isEmpty() && queue.hasFinished(Math.max(ticket, restoreTicket));
+  }
+
+  private void checkAdmitted() {
     if (http.isClosed) throw new Closed();
-    if (Set.of(400, 401, 403).contains(statusOf(failure))) throw (Refused) failure;
+    if (isStreamRefused) throw (Refused) failure;
+  }
+
+  private void start() {
+    if (http.isClosed) throw new Closed();
+    if (reader != null) return;
+    reader = thread(this::run);
+    writer = thread(this::write);
+    reader.start();
+    writer.start();
+  }
+
+  private void write() {
+    while (true) {
+      Part part;
+      String streamId;
+      synchronized (this) {
+        queue.finish();
+        notifyAll();
+        while (queue.isEmpty() && !http.isClosed) {
+          if (!id.isEmpty()) hasWaitingParts = false;
+          try {
+            wait();
+          } catch (InterruptedException streamEnded) {
+            // There was no request to end.
+          }
+        }
+        if (queue.isEmpty()) break;
+        Thread.interrupted(); // That was meant for a request of an earlier stream.
+        part = queue.begin();
+        streamId = id;
+      }
+      try {
+        if (part.mayPut) sendPut(part, streamId);
+        if (part.isLeaving && !part.isDeleted) sendDelete(part, streamId);
+      } catch (RuntimeException error) {
+        synchronized (this) {
+          if (id.equals(streamId)) drop(error);
+        }
+      }
+    }
+    drop(new Closed());
+    reader.interrupt(); // It may be pausing, or opening a stream.
+  }
+
+  private void sendPut(Part part, String streamId) {
+    Map<String, Object> body;
+    synchronized (part.lock) {
+      if (part.attachedTo.equals(streamId)) return;
+      body = part.body();
+      if (body == null) return;
+      part.attachedTo = streamId;
+    }
+    Json answer = new Json(null);
+    try {
+      answer = change("PUT", streamId + "/" + part.route + "/" + part.name, body);
+      part.acceptedIn = streamId;
+    } catch (Refused refused) {
+      if (refused.status >= 500 || Set.of(401, 404, 429).contains(refused.status)) throw refused;
+      if (!refuse(part, refused))
+        warn("one of the " + part.route + " has ended: " + refused.getMessage());
+    } finally {
+      part.answered(answer);
+    }
+  }
+
+  /** True if a caller gets the refusal. */
+  private synchronized boolean refuse(Part part, Refused refused) {
+    part.mayPut = false;
+    parts.remove(part.name);
+    part.end(refused);
+    return part.callerCount > 0;
+  }
+
+  private void sendDelete(Part part, String streamId) {
+    boolean isAccepted = part.acceptedIn.equals(streamId);
+    if (isAccepted) change("DELETE", streamId + "/parts/" + part.name, null);
+    // A registration that could be put and was not has been removed by an operator.
+    part.isDeleted = isAccepted || part.mayPut;
+    part.mayPut = false;
+    parts.remove(part.name);
+  }
+
+  /** No answer ends the stream, so a short timeout of the client does not apply here. */
+  private Json change(String method, String path, Object body) {
+    return http.once(method, "sessions/" + path, body, TimeLimit.after(SILENCE_MAX));
   }
 
   private synchronized void drop(Exception reason) {
+    isStreamRefused = id.isEmpty() && Set.of(400, 401, 403).contains(statusOf(reason));
     id = "";
+    queue.clear();
     if (stream != null) Deadline.close(stream);
+    if (writer != Thread.currentThread()) writer.interrupt();
     if (!http.isClosed && !reason.toString().equals(String.valueOf(failure))) {
       warn(reason.getMessage() + " (trying again)");
     }
@@ -151,7 +309,7 @@ final class Session {
     for (int failures = 0; !http.isClosed; failures++) {
       try {
         http.reset();
-        stream = http.open("POST", "sessions", null, Duration.ZERO).body();
+        stream = http.open("POST", "sessions", null, limit().plus(ANSWER_TIME)).body();
         read(stream);
       } catch (IOException | RuntimeException reason) {
         if (!id.isEmpty()) failures = 0;
@@ -171,6 +329,9 @@ final class Session {
     while (line.size() <= LINE_BYTES_MAX) {
       int count = http.deadline.within(SILENCE_MAX, input, () -> input.read(piece));
       if (count < 0) break;
+      boolean wasSilent = !isLive(id);
+      heardAtNanos = System.nanoTime();
+      if (wasSilent) parts.values().forEach(Part::silenceEnded);
       // One character for each byte: String has the fastest search.
       String letters = new String(piece, 0, count, ISO_8859_1);
       int begin = 0;
@@ -193,25 +354,23 @@ final class Session {
         part.take(item);
         part.lock.notifyAll();
       }
+      if (part instanceof ServiceList) wakeCallers();
     } else if (item.text("type").equals("session")) {
-      restore(item.text("id"));
+      restore(item.text("id"), item.number("heartbeat_ms"));
     } else if (item.text("type").equals("ended")) {
       throw new Unavailable("the daemon has ended the stream: " + item.text("reason"));
     }
   }
 
-  private synchronized void restore(String newId) {
+  private synchronized void restore(String newId, long heartbeatMs) {
     if (http.isClosed) throw new Closed();
+    staleAfterNanos =
+        TimeUnit.MILLISECONDS.toNanos(3 * (heartbeatMs > 0 ? heartbeatMs : HEARTBEAT_MS_DEFAULT));
     id = newId;
     failure = null;
-    for (Part part : parts.values()) {
-      try {
-        attach(part);
-      } catch (Refused refused) {
-        warn("one of the " + part.route + " has ended: " + refused.getMessage());
-      }
-    }
-    if (!id.isEmpty()) hasWaitingParts = false;
+    isStreamRefused = false;
+    parts.values().forEach(queue::add);
+    restoreTicket = queue.lastTicket();
     notifyAll();
   }
 
@@ -219,12 +378,11 @@ final class Session {
     return error instanceof Refused refused ? refused.status : 0;
   }
 
-  static boolean await(Object lock, BooleanSupplier isDone, Duration timeout) {
-    long deadline = System.nanoTime() + timeout.toNanos();
+  static boolean await(Object lock, BooleanSupplier isDone, TimeLimit limit) {
     synchronized (lock) {
       try {
         while (!isDone.getAsBoolean()) {
-          long left = deadline - System.nanoTime();
+          long left = limit.nanosLeft();
           if (left <= 0) return false;
           TimeUnit.NANOSECONDS.timedWait(lock, left);
         }

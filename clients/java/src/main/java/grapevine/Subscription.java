@@ -16,6 +16,7 @@ import java.util.stream.Stream;
 public final class Subscription extends Part {
   private final Queue<Json> unread = new ArrayDeque<>(); // The daemon limits it.
   private final Map<String, String> position = new HashMap<>();
+  private boolean isCursorPending; // Items can overtake the answer that has the first cursor.
 
   Subscription(Session session, Filter filter) {
     super(session, "subscriptions", filter.body());
@@ -35,8 +36,8 @@ public final class Subscription extends Part {
     do {
       Item item = poll();
       if (item != null) return Optional.of(item);
-      if (!attachedTo.equals(session.id)) session.attach(this);
-    } while (until(() -> !unread.isEmpty(), timeout.minusNanos(System.nanoTime() - begun)));
+      if (!attachedTo.equals(session.id)) session.update(this);
+    } while (until(this::hasItem, timeout.minusNanos(System.nanoTime() - begun)));
     return Optional.empty();
   }
 
@@ -47,9 +48,13 @@ public final class Subscription extends Part {
         .onClose(this::close);
   }
 
+  private boolean hasItem() {
+    return !unread.isEmpty() && !isCursorPending;
+  }
+
   private Item poll() {
     synchronized (lock) {
-      while (error == null && !unread.isEmpty()) {
+      while (error == null && hasItem()) {
         Json data = unread.remove();
         String type = data.text("type");
         if (type.equals("position") || type.equals("paused")) position.clear();
@@ -105,13 +110,16 @@ public final class Subscription extends Part {
   @Override
   Map<String, Object> body() {
     if (!position.isEmpty()) wanted.put("cursor", cursor());
+    isCursorPending = position.isEmpty() && unread.isEmpty();
     return unread.isEmpty() ? super.body() : null;
   }
 
   @Override
-  void accepted(Json answer) {
+  void answered(Json answer) {
     synchronized (lock) {
       if (position.isEmpty()) pass(answer.text("cursor"));
+      isCursorPending = false;
+      lock.notifyAll();
     }
   }
 

@@ -13,7 +13,6 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
-import java.time.Duration;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -38,7 +37,8 @@ final class Transport {
       String path,
       Map<String, String> headers,
       byte[] body,
-      Duration timeout) {}
+      Path tokenFile,
+      TimeLimit limit) {}
 
   /** A header is "" if it is missing. Closing the body ends a read of another thread. */
   record Response(int status, UnaryOperator<String> header, InputStream body) {}
@@ -53,10 +53,12 @@ final class Transport {
     boolean isUnix = request.url().startsWith("unix:");
     URI target = URI.create((isUnix ? "http://localhost" : request.url()) + request.path());
     byte[] head = head(request, URI.create(target.toASCIIString()));
+    if (request.limit().isOver())
+      throw new Unavailable("the time was over before the request was sent");
     Connection connection = take(request, target);
     try {
       return deadline.within(
-          request.timeout(),
+          request.limit().left(),
           connection,
           () -> {
             connection.write(head, request.body());
@@ -105,7 +107,10 @@ final class Transport {
     SSLContext tls = target.getScheme().equals("https") ? trust() : null;
     try {
       var connection = new Connection(request.url());
-      return deadline.within(request.timeout(), connection, () -> connection.connect(target, tls));
+      return deadline.within(
+          request.limit().left(),
+          connection,
+          () -> connection.connect(target, tls, request.tokenFile(), request.limit()));
     } catch (IOException failure) {
       throw new Unavailable("cannot reach the daemon at " + request.url(), failure, false);
     }

@@ -1,6 +1,7 @@
 package grapevine.scaladsl
 
-import grapevine.Json
+import grapevine.{Json, ServiceHttpClient}
+import java.net.http.HttpClient
 import java.nio.file.Path
 import java.util.concurrent.CompletionException
 import org.apache.pekko.NotUsed
@@ -50,20 +51,20 @@ final class Client(java: grapevine.Client) extends Resource {
   }
 
   /** Completes when the daemon has all registrations and subscriptions of this client. */
-  def ready(): Future[Unit] = threads.request(java.ready())
+  def ready(): Future[Unit] = timed(_.ready())
 
   /** Any route; without a leading / it is below the overlay. The body has maps and sequences. */
   def request(method: String, path: String, body: Any = None): Future[Json] =
-    threads.request(java.request(method, path, ToJava.json(body)))
+    timed(_.request(method, path, ToJava.json(body)))
 
   /** Gives the id of the event. It completes late while a member cannot keep up. */
   def publish(topic: String, payload: ByteString, after: Seq[String] = Nil): Future[String] =
-    threads.request(java.publish(topic, payload.toArray, after: _*))
+    timed(_.publish(topic, payload.toArray, after: _*))
   def publish(topic: String, text: String): Future[String] = publish(topic, ByteString(text))
 
   def subscribe(topics: String*): Future[Subscription] = subscribe(Filter(topics))
   def subscribe(filter: Filter): Future[Subscription] =
-    threads.request(new Subscription(java.subscribe(ToJava.filter(filter)), threads))
+    timed(java => new Subscription(java.subscribe(ToJava.filter(filter)), threads))
 
   /** Each run subscribes, takes items on demand, and unsubscribes at its end. */
   def source(filter: Filter): Source[Item, NotUsed] = Streams.of(subscribe(filter))(_.next())
@@ -74,18 +75,22 @@ final class Client(java: grapevine.Client) extends Resource {
 
   /** Lists an instance while this process runs. */
   def register(service: Service): Future[Registration] =
-    threads.request(new Registration(java.register(ToJava.service(service)), threads))
+    timed(java => new Registration(java.register(ToJava.service(service)), threads))
 
   /** Keeps a copy of the available instances that have all these tags. */
   def lookup(name: String, tags: String*): Future[Lookup] =
-    threads.request(new Lookup(java.lookup(name, tags: _*), threads))
+    // A lookup that has its list must not wait behind requests to a daemon that hangs.
+    threads.waiting(new Lookup(java.lookup(name, tags: _*), threads, java.timeout))
+
+  /** An HTTP client with the settings of this one, for which `http://web/` is the service web. */
+  def httpClient(http: HttpClient): ServiceHttpClient = new ServiceHttpClient(java, http)
 
   /** The instances now and after each change. A slow reader skips lists. */
   def instances(name: String, tags: String*): Source[Seq[Instance], NotUsed] =
     Streams.of(lookup(name, tags: _*))(_.nextChange())
 
   def members(): Future[Seq[Member]] =
-    threads.request(FromJava.seq(java.members()).map(FromJava.member))
+    timed(java => FromJava.seq(java.members()).map(FromJava.member))
 
   /** Sends messages until the actor stops, the switch is shut down, or the client is closed. */
   def watchMembers(actor: ActorRef[MemberEvent])(implicit materializer: Materializer): KillSwitch =
@@ -93,31 +98,31 @@ final class Client(java: grapevine.Client) extends Resource {
 
   /** The record of the member with this name or id, or of this one. */
   def record(member: Option[String] = None): Future[Map[String, String]] =
-    threads.request(FromJava.map(java.record(member.getOrElse(""))))
+    timed(java => FromJava.map(java.record(member.getOrElse(""))))
   def setRecord(key: String, value: String): Future[Unit] =
-    threads.request(java.setRecord(key, value))
-  def deleteRecord(key: String): Future[Unit] = threads.request(java.deleteRecord(key))
+    timed(_.setRecord(key, value))
+  def deleteRecord(key: String): Future[Unit] = timed(_.deleteRecord(key))
 
   /** A key of the shared map. */
   def get(key: String): Future[Option[Entry]] =
-    threads.request(java.get(key).toScala.map(FromJava.entry))
+    timed(_.get(key).toScala.map(FromJava.entry))
   def put(key: String, value: ByteString, ttl: Option[FiniteDuration] = None): Future[Entry] =
-    change(java.put(key, value.toArray, ttl.getOrElse(Duration.Zero).toJava))
+    change(_.put(key, value.toArray, ttl.getOrElse(Duration.Zero).toJava))
   def put(key: String, text: String): Future[Entry] = put(key, ByteString(text))
 
   /** Changes a counter. */
-  def add(key: String, amount: Long = 1): Future[Entry] = change(java.add(key, amount))
+  def add(key: String, amount: Long = 1): Future[Entry] = change(_.add(key, amount))
   def changeSet(
       key: String,
       add: Set[String] = Set.empty,
       remove: Set[String] = Set.empty
   ): Future[Entry] =
-    change(java.changeSet(key, add.asJava, remove.asJava))
-  def delete(key: String): Future[Unit] = threads.request(java.delete(key))
+    change(_.changeSet(key, add.asJava, remove.asJava))
+  def delete(key: String): Future[Unit] = timed(_.delete(key))
 
   /** All keys of the shared map that begin with the prefix, sorted. */
   def entries(prefix: String = ""): Future[Seq[Entry]] =
-    threads.request(FromJava.seq(java.entries(prefix)).map(FromJava.entry))
+    timed(java => FromJava.seq(java.entries(prefix)).map(FromJava.entry))
 
   /** Asks all members, or those that match conditions such as "dc=fra". */
   def ask(
@@ -125,7 +130,7 @@ final class Client(java: grapevine.Client) extends Resource {
       payload: ByteString = ByteString.empty,
       where: Seq[String] = Nil,
       timeout: FiniteDuration = 2.seconds
-  ): Future[Query.Result] = threads.request {
+  ): Future[Query.Result] = timed { java =>
     val result = java.ask(name, payload.toArray, timeout.toJava, where: _*)
     val answers =
       FromJava.seq(result.answers).map(it => Query.Answer(it.member, FromJava.bytes(it.payload)))
@@ -143,8 +148,16 @@ final class Client(java: grapevine.Client) extends Resource {
       catch {
         case NonFatal(cause) => throw new CompletionException(cause)
       } // Java logs only unchecked ones.
-    threads.request(new Handler(java.serve(name, reply(_).toArray), threads))
+    timed(java => new Handler(java.serve(name, reply(_).toArray), threads))
   }
 
-  private def change(call: => grapevine.Entry) = threads.request(FromJava.entry(call))
+  private def change(call: grapevine.Client => grapevine.Entry) = timed(
+    call.andThen(FromJava.entry)
+  )
+
+  /** The wait for a thread is part of the timeout. */
+  private def timed[A](call: grapevine.Client => A): Future[A] = {
+    val begun = System.nanoTime()
+    threads.request(call(java.withTimeout(java.timeout.minusNanos(System.nanoTime() - begun))))
+  }
 }

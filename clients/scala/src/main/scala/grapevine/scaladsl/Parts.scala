@@ -1,10 +1,13 @@
 package grapevine.scaladsl
 
+import grapevine.Lookup.Repeat
+import java.time.{Duration => JavaDuration}
 import org.apache.pekko.NotUsed
 import org.apache.pekko.stream.scaladsl.Source
 import scala.concurrent.duration._
 import scala.concurrent.{Await, Future}
 import scala.jdk.DurationConverters._
+import scala.jdk.FutureConverters._
 import scala.jdk.OptionConverters._
 import scala.util.Using
 
@@ -50,7 +53,7 @@ final class Registration private[scaladsl] (java: grapevine.Registration, thread
 
   /** Sets its health until the next report. */
   def report(status: Health, output: String = ""): Future[Unit] =
-    threads.request(java.report(status.java, output))
+    threads.waiting(java.report(status.java, output))
 
   /** True when an operator asks the instance to end, or deregisters it; false when it is closed. */
   lazy val whenAskedToEnd: Future[Boolean] = threads.waiting(java.awaitDrain())
@@ -64,14 +67,45 @@ final class Registration private[scaladsl] (java: grapevine.Registration, thread
 }
 
 /** A copy of the chosen instances of a service. */
-final class Lookup private[scaladsl] (java: grapevine.Lookup, threads: Threads)
-    extends Part(java, threads) {
+final class Lookup private[scaladsl] (
+    java: grapevine.Lookup,
+    threads: Threads,
+    clientTimeout: JavaDuration
+) extends Part(java, threads) {
   private lazy val changes = java.changes().iterator()
 
   def instances: Seq[Instance] = FromJava.seq(java.instances()).map(FromJava.instance)
 
   /** By their weights. */
   def random(): Option[Instance] = java.random().toScala.map(FromJava.instance)
+
+  /** True while the daemon does not keep the list current. The last list stays in use. */
+  def isStale: Boolean = java.isStale()
+
+  /** As `random`, but without the instances that have failed, unless all have. */
+  def pick(): Option[Instance] = java.pick().toScala.map(FromJava.instance)
+
+  /** Picks and calls avoid this instance for ten seconds. */
+  def failed(instance: Instance): Unit = java.instances().forEach { each =>
+    if (each.id == instance.id && each.hostId == instance.hostId) java.failed(each)
+  }
+
+  /**
+   * Tries another instance after `NotSent`, and after `NoAnswer` if the call is idempotent. If an
+   * attempt is running at the timeout, the call fails with a `TimeoutException`.
+   */
+  def call[A](isIdempotent: Boolean = false, timeout: Duration = clientTimeout.toScala)(
+      attempt: Instance => Future[A]
+  ): Future[A] = {
+    val repeat = if (isIdempotent) Repeat.IDEMPOTENT else Repeat.UNSENT
+    java
+      .callAsync[A](
+        repeat,
+        ToJava.duration(timeout),
+        (it: grapevine.Instance) => attempt(FromJava.instance(it)).asJava
+      )
+      .asScala
+  }
 
   /** One of those on the host with the shortest round trip. */
   def nearest(): Option[Instance] = java.nearest().toScala.map(FromJava.instance)

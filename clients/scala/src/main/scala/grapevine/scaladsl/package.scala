@@ -5,4 +5,7 @@ package object scaladsl {
   type Refused = GrapevineException.Refused
   type Unavailable = GrapevineException.Unavailable
   type Closed = GrapevineException.Closed
+  type NoInstance = GrapevineException.NoInstance
+  type NotSent = GrapevineException.NotSent
+  type NoAnswer = GrapevineException.NoAnswer
 }

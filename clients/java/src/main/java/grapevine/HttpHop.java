@@ -1,0 +1,158 @@
+package grapevine;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpHeaders;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandler;
+import java.net.http.HttpResponse.PushPromiseHandler;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import javax.net.ssl.SSLSession;
+
+/** One request of a chain of redirects. Its cookies and its answer use the name of the service. */
+final class HttpHop<T> {
+  private static final int HOPS_MAX = 5; // As in the JDK.
+  private static final Set<String> IDEMPOTENT =
+      Set.of("GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE");
+  private static final Set<Integer> REDIRECTS = Set.of(301, 302, 303, 307, 308);
+  private static final Set<String> PRIVATE_HEADERS =
+      Set.of("authorization", "cookie", "origin", "referer", "host");
+  private static final boolean MAY_SET_HOST = maySetHost();
+  final HttpRequest request;
+  final BodyHandler<T> handler;
+  final PushPromiseHandler<T> pushes; // May be null.
+  private final HttpClient settings;
+  TimeLimit limit;
+  private HttpResponse<T> previous;
+  private int number = 1;
+
+  private record Answer<T>(
+      int statusCode,
+      HttpRequest request,
+      Optional<HttpResponse<T>> previousResponse,
+      HttpHeaders headers,
+      T body,
+      Optional<SSLSession> sslSession,
+      URI uri,
+      HttpClient.Version version)
+      implements HttpResponse<T> {
+    @Override
+    public String toString() {
+      return "(" + request.method() + " " + uri + ") " + statusCode;
+    }
+  }
+
+  HttpHop(
+      HttpClient settings,
+      HttpRequest request,
+      BodyHandler<T> handler,
+      PushPromiseHandler<T> pushes) {
+    this.settings = settings;
+    this.request = request;
+    this.handler = Objects.requireNonNull(handler);
+    this.pushes = pushes;
+    limit = TimeLimit.after(request.timeout().orElse(Part.FOREVER));
+  }
+
+  boolean isIdempotent() {
+    return IDEMPOTENT.contains(request.method()) && HttpBody.isReplayable(request);
+  }
+
+  /** The request for one instance. The body is null if the request has none. */
+  HttpRequest addressedTo(Instance instance, HttpBody body) throws IOException {
+    URI uri = request.uri();
+    String query = uri.getRawQuery() == null ? "" : "?" + uri.getRawQuery();
+    var copy = HttpRequest.newBuilder(request, (name, value) -> true);
+    copy.uri(URI.create("http://" + instance.authority() + uri.getRawPath() + query));
+    if (body != null) copy.method(request.method(), body);
+    if (MAY_SET_HOST && request.headers().firstValue("Host").isEmpty())
+      copy.header("Host", uri.getHost());
+    if (settings.cookieHandler().isPresent()) {
+      for (var header :
+          settings.cookieHandler().get().get(uri, request.headers().map()).entrySet()) {
+        if (!header.getValue().isEmpty())
+          copy.header(header.getKey(), String.join("; ", header.getValue()));
+      }
+    }
+    return withTimeLeft(copy);
+  }
+
+  void storeCookies(HttpHeaders headers) throws IOException {
+    if (settings.cookieHandler().isPresent())
+      settings.cookieHandler().get().put(request.uri(), headers.map());
+  }
+
+  HttpResponse<T> answered(HttpResponse<T> response) {
+    var named = ServiceHttpClient.isService(request.uri()) ? request : response.request();
+    return new Answer<>(
+        response.statusCode(),
+        named,
+        response.previousResponse().or(() -> Optional.ofNullable(previous)),
+        response.headers(),
+        response.body(),
+        response.sslSession(),
+        named.uri(),
+        response.version());
+  }
+
+  /** Where an answer leads, or null if the caller gets it. */
+  URI redirect(int status, HttpHeaders headers) {
+    if (settings.followRedirects() == HttpClient.Redirect.NEVER || number == HOPS_MAX) return null;
+    if (!REDIRECTS.contains(status) || !ServiceHttpClient.isService(request.uri())) return null;
+    if (!becomesGet(status) && !HttpBody.isReplayable(request)) return null;
+    try {
+      URI base = request.uri().getRawPath().isEmpty() ? request.uri().resolve("/") : request.uri();
+      var target = headers.firstValue("Location").map(base::resolve);
+      return target
+          .filter(uri -> uri.getHost() != null && uri.getScheme().matches("(?i)https?"))
+          .orElse(null);
+    } catch (IllegalArgumentException noUri) {
+      return null;
+    }
+  }
+
+  /** Null if this response is the last. */
+  HttpHop<T> next(HttpResponse<T> response) {
+    URI target = redirect(response.statusCode(), response.headers());
+    if (target == null) return null;
+    boolean isSameOrigin = request.uri().resolve("/").equals(target.resolve("/"));
+    var copy =
+        HttpRequest.newBuilder(
+            request,
+            (name, value) ->
+                isSameOrigin || !PRIVATE_HEADERS.contains(name.toLowerCase(Locale.ROOT)));
+    if (becomesGet(response.statusCode())) copy.GET();
+    var next = new HttpHop<>(settings, withTimeLeft(copy.uri(target)), handler, pushes);
+    next.limit = limit;
+    next.previous = response;
+    next.number = number + 1;
+    return next;
+  }
+
+  private boolean becomesGet(int status) {
+    if (status == 303) return !request.method().equals("HEAD");
+    return status < 303 && request.method().equals("POST");
+  }
+
+  private HttpRequest withTimeLeft(HttpRequest.Builder copy) {
+    // The JDK's timers round down to milliseconds, and must not end before the limit.
+    if (request.timeout().isPresent()) copy.timeout(limit.left().plus(Duration.ofMillis(2)));
+    return copy.build();
+  }
+
+  /** The JDK allows it only with -Djdk.httpclient.allowRestrictedHeaders=host. */
+  private static boolean maySetHost() {
+    try {
+      HttpRequest.newBuilder().header("Host", "web");
+      return true;
+    } catch (IllegalArgumentException restricted) {
+      return false;
+    }
+  }
+}

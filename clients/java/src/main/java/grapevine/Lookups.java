@@ -1,0 +1,36 @@
+package grapevine;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Counts the open lookups of each list. It keeps no reference to them, and never waits. */
+final class Lookups {
+  private final Session session;
+  private final Map<ServiceList.Key, ServiceList> lists = new HashMap<>();
+
+  Lookups(Session session) {
+    this.session = session;
+  }
+
+  synchronized Lookup open(String service, List<String> tags) {
+    var key = new ServiceList.Key(service, Set.copyOf(tags));
+    ServiceList list = lists.get(key);
+    if (list == null || list.error != null) {
+      lists.values().removeIf(each -> each.error != null);
+      list = new ServiceList(session, key);
+      session.insert(list);
+      lists.put(key, list);
+    }
+    list.lookupCount++;
+    return new Lookup(this, list);
+  }
+
+  /** The last lookup of a list begins its deletion. */
+  synchronized void release(ServiceList list) {
+    if (--list.lookupCount > 0) return;
+    lists.remove(list.key, list);
+    session.remove(list);
+  }
+}
