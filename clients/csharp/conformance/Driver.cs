@@ -95,6 +95,11 @@ internal static class Driver {
         return Describe(set);
       case "delete": await client.DeleteAsync(key); break;
       case "entries": return (await client.GetEntriesAsync(given["prefix"].Text)).Count;
+      case "lookup_each":
+        var found = 0;
+        for (var left = given["count"].Number; left > 0; left--)
+          found += (await client.LookupAsync(given["name"].Text)).Pick() == null ? 0 : 1;
+        return found;
       case "ask":
         var result = await client.AskAsync(
           given["name"].Text, Bytes(given), Texts(given["where"]), Time(given["timeout_ms"]));
@@ -135,6 +140,12 @@ internal static class Driver {
       case "instances": return Sorted(lookup.Instances.Select(Describe));
       case "random": return Picks(lookup.Random);
       case "nearest": return Picks(lookup.Nearest);
+      case "pick": return Picks(lookup.Pick);
+      case "is_stale": return lookup.IsStale;
+      case "failed": lookup.Failed(lookup.Instances.First(it => it.Id == given["id"].Text)); break;
+      case "call":
+        for (; count > 1; count--) await Call(lookup, given);
+        return await Call(lookup, given);
       case "endpoints":
         return Sorted(lookup.Instances.Select(it => $"{it.Id} {it.Endpoint} {it.Url}"));
       case "owners": return Enumerable.Range(0, count).Select(key => lookup.Owner($"é{key}").Id);
@@ -142,6 +153,27 @@ internal static class Driver {
     }
     Parts[id] = part;
     return null;
+  }
+
+  private static async Task<object> Call(Lookup lookup, Json given) {
+    List<string> outcomes = Texts(given["outcomes"]), tried = new List<string>();
+    string result;
+    try {
+      result = await lookup.CallAsync((instance, token) => {
+        var outcome = outcomes[Math.Min(tried.Count, outcomes.Count - 1)];
+        tried.Add(Describe(instance));
+        if (outcome == "not_sent") throw new NotSentException();
+        if (outcome == "no_answer") throw new NoAnswerException();
+        if (outcome == "other") throw new FormatException();
+        return Task.FromResult(outcome);
+      }, given["is_idempotent"].IsTrue, Time(given["timeout_ms"]));
+    }
+    catch (NotSentException) { result = "not_sent"; }
+    catch (NoAnswerException) { result = "no_answer"; }
+    catch (FormatException) { result = "other"; }
+    catch (NoInstanceException) { result = "error: no instance"; }
+    catch (UnavailableException) { result = "error: unavailable"; }
+    return new { result, attempts = tried.Count, instances = tried.Distinct().Count() };
   }
 
   private static Task<byte[]> Echo(Message query, CancellationToken token) {

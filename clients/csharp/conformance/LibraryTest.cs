@@ -1,6 +1,7 @@
 // What the scenarios cannot ask of every language: callbacks, cancellation, contexts and TLS.
 using System;
 using System.Collections.Concurrent;
+using System.Collections.Generic;
 using System.Diagnostics;
 using System.IO;
 using System.Linq;
@@ -12,17 +13,22 @@ using System.Threading.Tasks;
 using Grapevine;
 using Grapevine.Testing;
 
-internal static class LibraryTest {
+internal static partial class LibraryTest {
   private const int DeadlineMs = 40000;
   private static TestGroup group;
 
-  private static void Main() {
+  private static void Main(string[] arguments) {
     Func<GrapevineClient, Task>[] tests = {
       CancellingAReadLosesNoItem, AHandlerOfItemsCanThrowAndDispose, ABlockedHandlerDelaysNothing,
       AHandlerOfFailuresCanDispose, The65thQueryIsRefused, BlockingOnATaskDoesNotNeedItsContext,
       DisposeEndsARequestWithoutAnAnswer, DisposeLeavesNoSocket, ACauseMakesACrash,
-      WrongInputIsRefused, TlsNeedsTheAuthorityAndTheName,
+      WrongInputIsRefused, TlsNeedsAuthorityNameAndPurpose, ValuesBecomeValidJson,
+      ALargeBodyGetsItsRefusal, CancellationEndsEveryCallToAStoppedDaemon,
+      ClosingALookupTwiceKeepsItsEqual, ADroppedLookupIsCollected, ATimeoutEndsACallsFunction,
     };
+#if NET
+    if (arguments is not ["--standard"]) tests = [.. tests, .. HandlerTests()];
+#endif
     using (group = new TestGroup()) {
       foreach (var test in tests) {
         using (var client = group.Client())
@@ -142,26 +148,131 @@ internal static class LibraryTest {
       await Throws<FormatException>(() => Task.Run(() => Json.Parse(text)));
   }
 
-  private static async Task TlsNeedsTheAuthorityAndTheName(GrapevineClient client) {
+  private static async Task ValuesBecomeValidJson(GrapevineClient client) {
+    Action<object, string> writes = (value, text) =>
+      Expect(Json.Write(value) == text.Replace('\'', '"'), $"{Json.Write(value)} is {text}");
+    writes(new { id = Guid.Empty, none = (string)null }, "{'id':'" + Guid.Empty + "'}");
+    writes(new DateTime(2020, 1, 2, 3, 4, 5, DateTimeKind.Utc), "'2020-01-02T03:04:05Z'");
+    writes(new object[] { TimeSpan.FromHours(1), new Uri("http://a") }, "['01:00:00','http://a']");
+    writes(new object[] { Health.Warning, 1.5f, 2.5m, new byte[1] }, "['Warning',1.5,2.5,'AA==']");
+    IDictionary<string, object> map = new System.Dynamic.ExpandoObject();
+    map["a"] = 1;
+    writes(map, "{'a':1}");
+#if NET
+    writes(new { a = new System.Text.Json.Nodes.JsonObject { ["b"] = 1 } }, "{'a':{'b':1}}");
+    writes(System.Text.Json.JsonDocument.Parse("[1]"), "[1]");
+#endif
+    object deep = 1;
+    for (var level = 1; level < 128; level++) deep = new[] { deep };
+    Expect(Json.Write(deep).Length == 255, "128 levels are written");
+    map["a"] = map;
+    foreach (var wrong in new object[] { map, new[] { deep }, double.NaN })
+      await Throws<ArgumentException>(() => client.RequestAsync("POST", "sql", wrong));
+  }
+
+  private static Task ALargeBodyGetsItsRefusal(GrapevineClient client) =>
+    Throws<RefusedException>(() => client.PublishAsync("large", new byte[8 << 20]));
+
+  private static async Task CancellationEndsEveryCallToAStoppedDaemon(GrapevineClient observer) {
+    var options = new ClientOptions { State = group.States[0], Timeout = TimeSpan.FromHours(1) };
+    GrapevineClient client = new GrapevineClient(options), late = new GrapevineClient(options);
+    var own = await Task.WhenAll(Enumerable.Range(1, 4)
+      .Select(port => client.RegisterAsync(new Service { Name = "stop", Port = port })));
+    var seen = await observer.LookupAsync("stop");
+    await seen.WaitAsync(4);
+    var closing = new GrapevineClient(options);
+    await closing.LookupAsync("stop");
+    Func<CancellationToken, Task>[] calls = {
+      token => client.RegisterAsync(new Service { Name = "stop", Port = 5 }, token),
+      token => client.SubscribeAsync(new Filter(), token),
+      token => client.LookupAsync("stop", null, token),
+      token => client.ServeAsync("stop", (query, end) => null, token),
+      token => client.PublishAsync("stop", "", token),
+      token => client.GetEntriesAsync("", token),
+      token => client.AskAsync("stop", null, null, null, token),
+      token => own[0].ReportAsync(Health.Passing, "", token),
+      token => own[1].DrainAsync(TimeSpan.FromMinutes(2), token),
+      token => own[2].DrainForAsync(TimeSpan.FromHours(1), token),
+      token => own[3].CloseAsync(null, token),
+      token => late.ReadyAsync(token),
+      token => late.LookupAsync("stop", null, token),
+      token => closing.CloseAsync(null, token),
+    };
+    var daemon = Json.Parse(File.ReadAllText(options.State + "/run.json"))["pid"].Number;
+    Shell($"kill -STOP {daemon}").WaitForExit();
+    await Eventually(() => File.ReadAllText($"/proc/{daemon}/stat").Contains(") T "));
+    using (var soon = new CancellationTokenSource()) {
+      var all = calls.Select(it => Throws<OperationCanceledException>(() => it(soon.Token)));
+      var ended = Task.WhenAll(all);
+      soon.CancelAfter(100);
+      await ended;
+    }
+    Shell($"kill -CONT {daemon}").WaitForExit();
+    await own[0].ReportAsync(Health.Warning); // It follows all deletions.
+    await Eventually(() => string.Concat(seen.Instances.Select(it => it.Status)) == "warning");
+    var status = await client.RequestAsync("GET", "status/services/stop");
+    Expect(status["crashed"].Number == 0, "nothing has crashed");
+    await Task.WhenAll(client.CloseAsync(), late.CloseAsync());
+  }
+
+  private static async Task ClosingALookupTwiceKeepsItsEqual(GrapevineClient client) {
+    Lookup first = await client.LookupAsync("twice"), second = await client.LookupAsync("twice");
+    var waiting = first.WaitAsync();
+    first.Dispose();
+    first.Dispose();
+    await Throws<ObjectDisposedException>(() => waiting);
+    await client.RegisterAsync(new Service { Name = "twice" });
+    await second.WaitAsync();
+  }
+
+  private static async Task ADroppedLookupIsCollected(GrapevineClient client) {
+    var all = new List<WeakReference>();
+    while (all.Count < 100) all.Add(new WeakReference(await client.LookupAsync("dropped")));
+    GC.Collect();
+    Expect(all.Count(each => each.IsAlive) < 50, "only stacks refer to lookups");
+  }
+
+  private static async Task ATimeoutEndsACallsFunction(GrapevineClient client) {
+    await client.RegisterAsync(new Service { Name = "slow" });
+    var lookup = await client.LookupAsync("slow");
+    await lookup.WaitAsync();
+    var given = CancellationToken.None;
+    await Throws<TimeoutException>(() => lookup.CallAsync((instance, token) => {
+      given = token;
+      return new TaskCompletionSource<int>().Task;
+    }, true, TimeSpan.FromMilliseconds(20)));
+    Expect(given.IsCancellationRequested, "the function is cancelled");
+  }
+
+  private static async Task TlsNeedsAuthorityNameAndPurpose(GrapevineClient client) {
+    Func<string, int, string, GrapevineClient> open = (host, port, ca) =>
+      new GrapevineClient(new ClientOptions { Url = $"https://{host}:{port}", CaFile = ca });
+    await WithTlsServer("localhost", "serverAuth", async (port, ca) => {
+      using (var right = open("localhost", port, ca))
+        Expect((await right.RequestAsync("GET", "/")).Text.Contains("s_server"), "TLS works");
+      await FailsToAuthenticate(open("127.0.0.1", port, ca));
+      await FailsToAuthenticate(open("localhost", port, group.States[0] + "/false.pem"));
+      await FailsToAuthenticate(open("localhost", port, null));
+    });
+    await WithTlsServer("localhost", "clientAuth",
+      (port, ca) => FailsToAuthenticate(open("localhost", port, ca)));
+  }
+
+  // Gives its port and the file of its authority to the test.
+  private static async Task WithTlsServer(string name, string use, Func<int, string, Task> test) {
     var folder = group.States[0];
-    var make = "openssl req -x509 -newkey rsa:2048 -nodes";
-    await Task.Run(() => Shell($"cd {folder}; {make} -keyout ca.key -out ca.pem -subj /CN=ca; "
-      + $"{make} -keyout false.key -out false.pem -subj /CN=ca; {make} -keyout key -out pem "
-      + "-subj /CN=leaf -CA ca.pem -CAkey ca.key -addext subjectAltName=DNS:localhost "
-      + "-addext basicConstraints=CA:false").WaitForExit());
+    var make = "openssl req -x509 -nodes";
     // It ends with its input.
-    var server = Shell($"cd {folder}; openssl s_server -www -accept 127.0.0.1:0 -cert pem -key key "
-      + "& read -r _; kill $!");
+    var server = Shell($"cd {folder}; for ca in ca false; do [ -f $ca.pem ] || "
+      + $"{make} -newkey rsa:2048 -keyout $ca.key -out $ca.pem -subj /CN=ca; done; "
+      + $"cp false.key key; {make} -key key -out pem " // A new key would take long.
+      + $"-subj /CN=leaf -CA ca.pem -CAkey ca.key -addext subjectAltName=DNS:{name} "
+      + $"-addext basicConstraints=CA:false -addext extendedKeyUsage={use}; "
+      + "openssl s_server -www -accept 127.0.0.1:0 -cert pem -key key & read -r _; kill $!");
     var line = "";
     while (!line.StartsWith("ACCEPT", StringComparison.Ordinal))
       line = await server.StandardOutput.ReadLineAsync();
-    Func<string, string, GrapevineClient> open = (host, ca) => new GrapevineClient(
-      new ClientOptions { Url = $"https://{host}:{line.Split(':').Last()}", CaFile = ca });
-    using (var right = open("localhost", folder + "/ca.pem"))
-      Expect((await right.RequestAsync("GET", "/")).Text.Contains("s_server"), "TLS works");
-    await FailsToAuthenticate(open("127.0.0.1", folder + "/ca.pem"));
-    await FailsToAuthenticate(open("localhost", folder + "/false.pem"));
-    await FailsToAuthenticate(open("localhost", null));
+    await test(int.Parse(line.Split(':').Last()), folder + "/ca.pem");
     server.StandardInput.Close();
     server.WaitForExit();
   }

@@ -62,43 +62,64 @@ install_for_mono() {
     nuget pack mono.nuspec -OutputDirectory feed -NonInteractive
     nuget install Grapevine.Client -Source "$PWD/feed" -OutputDirectory got -NoCache -NonInteractive
     cp got/Grapevine.Client.0.4.0/lib/net471/Grapevine.Client.dll "$OUT/bin"
-    readme_block csharp 3 >server-csharp.cs
+    readme_block csharp 4 >server-csharp.cs
+    readme_block csharp 5 >caller-csharp.cs
     for name; do
-        compile "-r:$OUT/bin/Grapevine.Client.dll" -r:Mono.Posix \
+        compile "-r:$OUT/bin/Grapevine.Client.dll" -r:Mono.Posix,System.Net.Http \
             "-out:$OUT/bin/$name.exe" "$name.cs"
         program "$name" mono "$OUT/bin/$name.exe"
     done
     program server-csharp mono "$OUT/bin/server-csharp.exe" 127.0.0.1 0
 }
 
+# dotnet_program NAME LIBRARY ARGUMENT...
+dotnet_program() {
+    program "$1" env DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 DOTNET_EnableDiagnostics=0 \
+        ASPNETCORE_URLS=http://127.0.0.1:0 "ASPNETCORE_CONTENTROOT=$OUT" \
+        "$DOTNET_ROOT/dotnet" "${@:2}"
+}
+
 # The analyzers run in each of these builds.
 install_for_dotnet() {
-    local name sdk
+    local name
     dotnet pack library --output feed
-    readme_block csharp 2 >server-csharp.cs
-    for name; do
-        sdk=Microsoft.NET.Sdk
-        if [[ $name == server-csharp ]]; then sdk+=.Web; fi
-        mkdir "$name"
-        mv "$name.cs" "$name"
-        echo "<Project Sdk='$sdk'><PropertyGroup><TargetFramework>net8.0</TargetFramework>
-            <OutputType>Exe</OutputType><UseAppHost>false</UseAppHost>
-            <ImplicitUsings>enable</ImplicitUsings></PropertyGroup></Project>" >"$name/$name.csproj"
-        (cd "$name" && dotnet add package Grapevine.Client --source "$OUTSIDE/feed")
-        dotnet build "$name" --no-restore --output "$OUT/bin"
-        program "$name" env DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 DOTNET_EnableDiagnostics=0 \
-            ASPNETCORE_URLS=http://127.0.0.1:0 "ASPNETCORE_CONTENTROOT=$OUT" \
-            "$DOTNET_ROOT/dotnet" "$OUT/bin/$name.dll"
+    readme_block csharp 1 >server-csharp.cs
+    readme_block csharp 2 >caller-csharp.cs
+    cp library/conformance/Adapter.cs adapter-dotnet.cs
+    mkdir template
+    echo '<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net8.0</TargetFramework>
+        <OutputType>Exe</OutputType><UseAppHost>false</UseAppHost>
+        <ImplicitUsings>enable</ImplicitUsings></PropertyGroup></Project>' >template/app.csproj
+    (cd template && dotnet add package Grapevine.Client --source "$OUTSIDE/feed")
+    for name in "$@" adapter-dotnet; do
+        mkdir -p "apps/$name"
+        mv "$name.cs" "apps/$name"
+        cp template/app.csproj "apps/$name/$name.csproj"
+        dotnet_program "$name" "$OUT/bin/$name.dll"
     done
+    sed -i 's/Microsoft.NET.Sdk/&.Web/' apps/server-csharp/*.csproj
+    cp library/conformance/HandlerTest.cs apps/own-test
+    # One solution, because each start of MSBuild takes seconds.
+    dotnet new sln --name all --no-update-check
+    dotnet sln all.sln add apps/*/*.csproj
+    dotnet build all.sln -maxCpuCount:1 --configuration Release "-property:OutDir=$OUT/bin/"
+
+    # Programs for .NET 7 and older get the other target, so the tests run with both.
+    mkdir -p "$OUT/standard"
+    cp "$OUT"/bin/own-test.* "$NUGET_PACKAGES"/grapevine.client/*/lib/netstandard2.0/*.dll \
+        "$OUT/standard"
+    dotnet_program test-net "$OUT/bin/own-test.dll"
+    dotnet_program test-standard "$OUT/standard/own-test.dll" --standard
+    program own-test bash -c "$(printf '%q && %q' "$OUT/test-net" "$OUT/test-standard")"
 }
 
 task_install() {
-    local names=(driver-csharp readme-csharp server-csharp own-test chat)
+    local names=(driver-csharp readme-csharp server-csharp caller-csharp own-test chat)
     leave_checkout
     mkdir -p "$OUT/bin"
     cp library/conformance/Driver.cs driver-csharp.cs
     cp library/conformance/LibraryTest.cs own-test.cs
     cp library/examples/Chat.cs chat.cs
-    readme_block csharp 1 >readme-csharp.cs
+    readme_block csharp 3 >readme-csharp.cs
     if has_dotnet; then install_for_dotnet "${names[@]}"; else install_for_mono "${names[@]}"; fi
 }

@@ -1,9 +1,6 @@
 using System;
 using System.IO;
 using System.Linq;
-using System.Net;
-using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Grapevine {
@@ -31,9 +28,8 @@ namespace Grapevine {
     public static bool IsWord(string text) => Regex.IsMatch(text, @"\A[!-~]+\z");
 
     /// <summary>Reads the files again, and returns the URL and the token.</summary>
-    public Tuple<string, string> Find() {
-      var found = token ?? (tokenFile == null ? null : ReadToken(tokenFile));
-      if (url != null) return Tuple.Create(url, found);
+    public Target Find() {
+      if (url != null) return At(url, tokenFile);
       var home = Variable("XDG_STATE_HOME") ?? Variable("HOME") + "/.local/state";
       var folders = state != null ? new[] { state }
         : new[] { home + "/grapevine", "/var/lib/grapevine" };
@@ -42,15 +38,22 @@ namespace Grapevine {
         try { run = Json.Parse(File.ReadAllText(folder + "/run.json")); }
         catch (UnauthorizedAccessException) { continue; } // It belongs to another user.
         if (run["socket"].Text?.Length > 0)
-          return Tuple.Create("unix:" + run["socket"].Text, found);
+          return At("unix:" + run["socket"].Text, tokenFile);
         var host = Regex.Replace(run["http"].Text, @"^(0\.0\.0\.0|\[::\]):", "127.0.0.1:");
         var scheme = run["tls"].IsTrue ? "https://" : "http://";
-        return Tuple.Create(scheme + host, found ?? ReadToken(folder + "/token"));
+        return At(scheme + host, tokenFile ?? folder + "/token");
       }
-      if (state == null && File.Exists(Fallback)) return Tuple.Create("unix:" + Fallback, found);
+      if (state == null && File.Exists(Fallback)) return At("unix:" + Fallback, tokenFile);
       throw new IOException($"no readable run.json in {string.Join(" or ", folders)}; "
         + "start 'grapevine agent', or set GRAPEVINE_URL");
     }
+
+    private Target At(string place, string file) => new Target {
+      Url = place,
+      Token = token ?? (file == null ? null : ReadToken(file)),
+      TokenFile = token == null ? file : null,
+      Trust = Trust,
+    };
 
     private static string Variable(string name) =>
       Environment.GetEnvironmentVariable(name) is string text && text != "" ? text : null;
@@ -62,48 +65,14 @@ namespace Grapevine {
     }
   }
 
-  /// <summary>Verifies certificates against the authorities in a PEM file.</summary>
-  internal sealed class Trust {
-    private const int DnsName = 0x82, IpAddress = 0x87; // Tags of RFC 5280, section 4.2.1.6.
-    private readonly X509Certificate2[] roots;
-
-    public Trust(string path) {
-      roots = Regex.Matches(File.ReadAllText(path), "BEGIN CERTIFICATE-+([^-]+)").Cast<Match>()
-        .Select(pem => new X509Certificate2(Convert.FromBase64String(pem.Groups[1].Value)))
-        .ToArray();
-      if (roots.Length == 0) throw new ArgumentException($"{path} has no PEM certificate");
-    }
-
-    public bool Accepts(string host, X509Certificate shown, X509Chain sent) {
-      using (var leaf = new X509Certificate2(shown))
-      using (var chain = new X509Chain()) {
-        var policy = chain.ChainPolicy;
-        policy.RevocationMode = X509RevocationMode.NoCheck;
-        policy.VerificationFlags = X509VerificationFlags.AllowUnknownCertificateAuthority;
-        policy.ExtraStore.AddRange(roots);
-        foreach (var link in sent.ChainElements) policy.ExtraStore.Add(link.Certificate);
-        return Names(leaf, host) && chain.Build(leaf) && roots.Any(root => root.RawData
-          .SequenceEqual(chain.ChainElements.Cast<X509ChainElement>().Last()
-            .Certificate.RawData));
-      }
-    }
-
-    // Mono does not report a wrong name beside an unknown authority, so this reads the names.
-    private static bool Names(X509Certificate2 leaf, string host) {
-      var der = leaf.Extensions["2.5.29.17"]?.RawData ?? new byte[2];
-      var address = IPAddress.TryParse(host, out var ip) ? ip.GetAddressBytes() : null;
-      for (int at = 0, size; at < der.Length; at += size) {
-        int tag = der[at++], first = der[at++];
-        size = first < 0x80 ? first : 0;
-        for (var left = first - 0x80; left > 0; left--) size = size << 8 | der[at++];
-        if (tag == 0x30 || size < 0) size = 0; // Enter the sequence.
-        var bytes = der.Skip(at).Take(size).ToArray();
-        var name = Encoding.ASCII.GetString(bytes).ToLowerInvariant();
-        if (address != null ? tag == IpAddress && bytes.SequenceEqual(address)
-          : tag == DnsName && (name == host || name == Regex.Replace(host, "^[^.]+", "*")))
-          return true;
-      }
-      return false;
-    }
+  /// <summary>Where requests go, and what proves each side to the other.</summary>
+  internal sealed class Target {
+    public string Url { get; set; }
+    public string Token { get; set; }
+    public string TokenFile { get; set; } // Null unless the token was read from it.
+    public Trust Trust { get; set; }
+    public string SocketPath =>
+      Url.StartsWith("unix:", StringComparison.Ordinal) ? Url.Remove(0, "unix:".Length) : null;
+    public Uri Origin => new Uri(SocketPath == null ? Url : "http://localhost");
   }
 }

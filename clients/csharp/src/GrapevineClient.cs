@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
@@ -14,34 +13,45 @@ namespace Grapevine {
     /// <summary>Fails only for wrong options: the daemon need not run yet.</summary>
     public GrapevineClient(ClientOptions options = null) {
       session = new Session { Http = new Http(options ?? new ClientOptions()), Report = Report };
+      Lookups = new LookupTable(session);
     }
+
+    internal LookupTable Lookups { get; }
 
     /// <summary>Failures in the background. Without a handler they go to Console.Error.</summary>
     public event EventHandler<Exception> Failed;
 
     /// <summary>Deregisters its instances, and ends all else that it has opened. With the
     /// exception that has ended the application's work, they count as crashed.</summary>
-    public Task CloseAsync(Exception cause = null) => Task.Run(() => session.Close(cause));
+    public Task CloseAsync(Exception cause = null) => CloseAsync(cause, CancellationToken.None);
+
+    /// <summary>The token ends only the waiting: the client is closed in any case.</summary>
+    public Task CloseAsync(Exception cause, CancellationToken token) =>
+      Within(token).Wait(Task.Run(() => session.Close(cause), CancellationToken.None));
+
     public void Dispose() => CloseAsync().GetAwaiter().GetResult();
 
     /// <summary>Waits until the daemon has all registrations and subscriptions.</summary>
     public Task ReadyAsync(CancellationToken token = default) =>
-      Task.Run(() => session.Ready(token), token);
+      Task.Run(() => session.Ready(Within(token)), token);
 
     /// <summary>Calls any route. A path without a leading / is below the overlay.</summary>
     public Task<Json> RequestAsync(string method, string path, object body = null,
       CancellationToken token = default) =>
       Discovery.IsWord(method) && Discovery.IsWord(path)
-        ? Send(method.ToUpperInvariant(), path, body, answer => answer, token)
+        ? Send(method.ToUpperInvariant(), path, body, answer => answer, Within(token))
         : throw new ArgumentException("the path has wrong characters; escape them with %");
 
     /// <summary>Returns the event's id. Subscribers get the events in after first.</summary>
     public async Task<string> PublishAsync(string topic, byte[] payload,
       IEnumerable<string> after = null, CancellationToken token = default) {
+      var deadline = Within(token);
       // An earlier subscription must get this event.
-      if (session.HasWaitingParts) await ReadyAsync(token).ConfigureAwait(false);
+      if (session.HasWaitingParts)
+        await Task.Run(() => session.Ready(deadline), token).ConfigureAwait(false);
       var body = new { topic, payload_base64 = payload, after };
-      return await Send("POST", "events", body, it => it["id"].Text, token).ConfigureAwait(false);
+      var sent = Send("POST", "events", body, it => it["id"].Text, deadline);
+      return await sent.ConfigureAwait(false);
     }
 
     public Task<string> PublishAsync(string topic, string text, CancellationToken token = default)
@@ -55,35 +65,29 @@ namespace Grapevine {
 
     /// <summary>Keeps a copy of the available instances that have all these tags.</summary>
     public Task<Lookup> LookupAsync(string name, IEnumerable<string> tags = null,
-      CancellationToken token = default) => Task.Run(async () => {
-        var lookup = await session.Add(new Lookup { Wanted = Named(name, tags) }, token);
-        Func<bool> isDone = () => lookup.HasFirstItem || lookup.Error != null || session.Id == null;
-        try { await lookup.Watch.Until(isDone, token, session.Http.TimeoutMs); }
-        catch (OperationCanceledException) { await lookup.CloseAsync(); throw; }
-        return lookup;
-      });
+      CancellationToken token = default) => Lookups.Open(name, tags, token);
 
     /// <summary>Answers queries. The token of answer ends when the sender stops waiting.</summary>
     public Task<Part> ServeAsync(string name, Func<Message, CancellationToken, Task<byte[]>> answer,
       CancellationToken token = default) =>
-      session.Add<Part>(new Handler { Wanted = Named(name, null), Answer = answer }, token);
+      session.Add<Part>(new Handler { Wanted = Named(name), Answer = answer }, token);
 
     /// <summary>Asks the members that match where, such as "dc=fra". Default: 2 seconds.</summary>
     public Task<QueryResult> AskAsync(string name, byte[] payload, IEnumerable<string> where = null,
       TimeSpan? timeout = null, CancellationToken token = default) {
       var ms = Support.Ms(timeout) ?? 2000;
       var body = new { name, payload_base64 = payload, filter = where, timeout_ms = ms };
-      return Send("POST", "queries", body, it => new QueryResult { Data = it }, token, ms);
+      return Send("POST", "queries", body, it => new QueryResult { Data = it }, Within(token), ms);
     }
 
     public Task<Member[]> GetMembersAsync(CancellationToken token = default) =>
-      Send("GET", "members", null, it => it["members"].Map(Member.Of), token);
+      Send("GET", "members", null, it => it["members"].Map(Member.Of), Within(token));
 
     /// <summary>The record of the member with this name or id, or of this one.</summary>
     public Task<IReadOnlyDictionary<string, string>> GetRecordAsync(
       string member = null, CancellationToken token = default) =>
       Send("GET", member == null ? "record" : $"members/{EscapeDataString(member)}/record", null,
-        it => it["items"].ToRecord(), token);
+        it => it["items"].ToRecord(), Within(token));
 
     public Task SetRecordAsync(string key, string value, CancellationToken token = default) =>
       OnKey("PUT", "record/", key, new { value }, token);
@@ -115,24 +119,27 @@ namespace Grapevine {
       string prefix = "", CancellationToken token = default) {
       var (found, after) = (new List<Entry>(), "");
       var path = $"state?limit=1000&prefix={EscapeDataString(prefix)}&after=";
+      var deadline = Within(token);
       do {
-        var page = await RequestAsync("GET", path + after, null, token).ConfigureAwait(false);
+        var page = await Send("GET", path + after, null, it => it, deadline).ConfigureAwait(false);
         found.AddRange(page["entries"].Map(Entry.Of));
         after = EscapeDataString(page["next"].Text ?? "");
       } while (after != "");
       return found;
     }
 
-    private static Dictionary<string, object> Named(string name, IEnumerable<string> tags) =>
-      new Dictionary<string, object> { { "name", name }, { "tags", tags?.ToArray() } };
+    private static Dictionary<string, object> Named(string name) =>
+      new Dictionary<string, object> { { "name", name } };
+
+    private Deadline Within(CancellationToken token) => session.Http.NewDeadline(token);
 
     private Task<T> Send<T>(string method, string path, object body, Func<Json, T> read,
-      CancellationToken token, long extraMs = 0) =>
-      Task.Run(async () => read(await session.Http.Request(method, path, body, token, extraMs)));
+      Deadline deadline, long extraMs = 0) => Task.Run(async () =>
+        read(await session.Http.Request(method, path, body, deadline, extraMs)));
 
     private async Task<Entry> OnKey(
       string method, string map, string key, object body, CancellationToken token) {
-      var sent = Send(method, map + EscapeDataString(key), body, Entry.Of, token);
+      var sent = Send(method, map + EscapeDataString(key), body, Entry.Of, Within(token));
       try { return await sent.ConfigureAwait(false); }
       catch (RefusedException no) when (no.Status == 404 && no.Field == "key") { return null; }
     }

@@ -1,26 +1,33 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
 
 namespace Grapevine {
   /// <summary>What a client keeps over restarts of the daemon, until it is disposed.</summary>
   public abstract class Part : IDisposable {
-    internal Part(string route) { Route = route; }
+    private readonly Part shared; // The part that the daemon has in place of this one.
+    private volatile Exception ending;
+
+    internal Part(string route) { Route = route; Watch = new Watch(); }
+    internal Part(Part shared) { this.shared = shared; Watch = shared.Watch; }
 
     /// <summary>Null until it has ended; then ObjectDisposedException or a refusal.</summary>
-    public Exception Error { get; private set; }
-    internal Watch Watch { get; } = new Watch(); // Guards the state, also that of subclasses.
+    public Exception Error => ending ?? shared?.Error;
+    internal Watch Watch { get; } // Guards the state, also that of subclasses.
     internal Session Session { get; set; }
     internal string Route { get; }
     internal string Name { get; set; }
     internal string AttachedTo { get; set; } // The id of the session that has it.
+    internal bool IsDeleted { get; set; } // No daemon has it any more.
     internal Dictionary<string, object> Wanted { get; set; }
 
     /// <summary>With a cause, an instance counts as crashed.</summary>
-    public Task CloseAsync(Exception cause = null) => Session.Remove(this, cause);
+    public Task CloseAsync(Exception cause = null) => Close(cause, CancellationToken.None);
+
+    /// <summary>The token ends only the waiting: the part is closed in any case.</summary>
+    public Task CloseAsync(Exception cause, CancellationToken token) => Close(cause, token);
 
     public void Dispose() {
       CloseAsync().GetAwaiter().GetResult();
@@ -36,13 +43,15 @@ namespace Grapevine {
       }
     }
 
+    internal virtual Task Close(Exception cause, CancellationToken token) =>
+      Session.Http.NewDeadline(token).Wait(Session.Remove(this, cause));
     internal virtual bool Prepare() => true;
     internal virtual void Accept(Json answer) { }
-    internal abstract void Deliver(Json item);
-    internal void End(Exception reason) => Watch.Update(() => Error = Error ?? reason);
+    internal virtual void Deliver(Json item) { }
+    internal void End(Exception reason) => Watch.Update(() => ending = Error ?? reason);
 
     internal Task Until(Func<bool> isDone, CancellationToken token) => Task.Run(async () => {
-      await Watch.Until(() => Error != null || isDone(), token);
+      await Watch.Until(() => Error != null || isDone(), Deadline.Never(token));
       if (Error != null) throw Error;
     }, token);
   }
@@ -76,7 +85,7 @@ namespace Grapevine {
         Item item;
         lock (Watch) item = Poll();
         if (item != null) return item;
-        if (AttachedTo != Session.Id) await Session.Attach(this).ConfigureAwait(false);
+        if (AttachedTo != Session.Id) await Session.Attach(this, token).ConfigureAwait(false);
         try { await Until(() => unread.Count > 0, token).ConfigureAwait(false); }
         catch (ObjectDisposedException) { break; }
       }
@@ -143,7 +152,8 @@ namespace Grapevine {
         var payload = await Answer(new Message { Data = query }, limit.Token);
         var body = new { payload_base64 = payload };
         var path = $"queries/{query["id"].Text}/answer";
-        try { await Session.Http.Request("POST", path, body, CancellationToken.None); }
+        var deadline = Session.Http.NewDeadline(CancellationToken.None);
+        try { await Session.Http.Request("POST", path, body, deadline); }
         catch (RefusedException late) when (late.Status == 404) { } // Nobody waits any more.
       }
       catch (Exception error) {
@@ -158,6 +168,7 @@ namespace Grapevine {
   public sealed class Registration : Part {
     private const int ConfirmMsMax = 120000; // The daemon refuses a longer wait.
     private const int UnconfirmedMs = 1000; // Lookups learn of a change within half of this.
+    private const int AnswerMs = 2000; // A working daemon answers within this time.
     private bool mustEnd, isRemoved;
 
     internal Registration(Service service) : base("registrations") {
@@ -166,11 +177,15 @@ namespace Grapevine {
       Wanted["status"] = NameOf(service.Status);
     }
 
-    public async Task ReportAsync(Health status, string output = "") {
+    public Task ReportAsync(Health status, string output = "") =>
+      ReportAsync(status, output, CancellationToken.None);
+
+    /// <summary>The token ends only the waiting: the daemon gets the status in any case.</summary>
+    public async Task ReportAsync(Health status, string output, CancellationToken token) {
       if (Error != null) throw Error;
       var name = NameOf(status);
       lock (Watch) { Wanted["status"] = name; Wanted["output"] = output; AttachedTo = null; }
-      await Session.Attach(this).ConfigureAwait(false);
+      await Session.Attach(this, token).ConfigureAwait(false);
     }
 
     /// <summary>Ends when an operator asks the instance to end, or deregisters it.</summary>
@@ -178,10 +193,15 @@ namespace Grapevine {
 
     /// <summary>Leaves all lists, then waits for a fixed time.</summary>
     public Task DrainForAsync(TimeSpan wait, CancellationToken token = default) =>
-      Task.Run(async () => { await CloseAsync(); await Task.Delay(wait, token); }, token);
+      Task.Run(async () => {
+        var deadline = new Deadline(Math.Max(wait.TotalMilliseconds, AnswerMs), token);
+        try { await Session.Deregister(this, deadline); }
+        catch (UnavailableException error) { Session.Report(error); return; }
+        await Deadline.After(wait, token).Pause(long.MaxValue);
+      }, CancellationToken.None); // A drain that is cancelled still deletes the registration.
 
-    /// <summary>Leaves all lists, then waits until the readers have the new list. If the
-    /// daemon cannot confirm that, it reports the reason and waits one second.</summary>
+    /// <summary>Leaves all lists, then waits until the readers have the new list. Within the
+    /// timeout, 30 seconds by default, it also waits for a daemon that restarts.</summary>
     public Task<DrainResult> DrainAsync(TimeSpan? timeout = null, CancellationToken token = default)
       => Task.Run(() => Drain(Math.Min(Support.Ms(timeout) ?? 30000, ConfirmMsMax), token));
 
@@ -195,93 +215,30 @@ namespace Grapevine {
       ? status.ToString().ToLowerInvariant() : throw new ArgumentException("no such health");
 
     private async Task<DrainResult> Drain(long ms, CancellationToken token) {
-      await CloseAsync();
-      var path = $"services/{Uri.EscapeDataString(((Json)Wanted["name"]).Text)}/confirm";
+      var deadline = new Deadline(ms, token);
       try {
-        // Without a stream, a daemon that has restarted may still list the instance.
-        if (Session.Id == null) throw new UnavailableException("there is no connection");
-        var body = new { drain = true, wait_ms = ms };
-        return new DrainResult { Data = await Session.Http.Once("POST", path, body, token, ms) };
+        await Session.Deregister(this, deadline);
+        return new DrainResult { Data = await Confirm(deadline) };
       }
       catch (Exception error) when (!(error is OperationCanceledException)) {
         Session.Report(new UnavailableException("the drain cannot be confirmed", error));
-        await Task.Delay(UnconfirmedMs, token);
+        await deadline.Pause(UnconfirmedMs);
         return new DrainResult { Data = Json.Null };
       }
     }
-  }
 
-  /// <summary>The chosen instances of a service. Without any, pickers return null.</summary>
-  public sealed class Lookup : Part {
-    private static readonly Random Dice = new Random();
-    private Instance[] available = Array.Empty<Instance>(); // Also those that are avoided.
-    private int untold; // Changes that Changed has not reported yet.
-
-    internal Lookup() : base("lookups") { }
-
-    /// <summary>Raised on the thread pool, one at a time. It may combine changes.</summary>
-    public event EventHandler<IReadOnlyList<Instance>> Changed;
-
-    public IReadOnlyList<Instance> Instances { get; private set; } = Array.Empty<Instance>();
-    internal bool HasFirstItem { get; private set; }
-
-    /// <summary>Picks by their weights.</summary>
-    public Instance Random() => ByWeight(Instances);
-
-    /// <summary>Picks one of those on the host with the shortest round trip.</summary>
-    public Instance Nearest() => Instances.GroupBy(each => each.RttMicroseconds ?? long.MaxValue)
-      .OrderBy(group => group.Key).Select(group => ByWeight(group.ToArray())).FirstOrDefault();
-
-    /// <summary>Picks the same as `grapevine owners KEY --service NAME`.</summary>
-    public Instance Owner(string key) =>
-      available.OrderByDescending(each => Score(Hash(key), each)).FirstOrDefault();
-
-    public Task WaitAsync(int count = 1, CancellationToken token = default) =>
-      Until(() => Instances.Count >= count, token);
-
-    internal override void Deliver(Json item) {
-      if (item["type"].Text != "instances") return;
-      var found = available.Where(each => !item["is_whole"].IsTrue).ToDictionary(KeyOf);
-      foreach (var key in item["removed"].Items) found.Remove(key.Text);
-      foreach (var each in item["changed"].Map(data => new Instance { Data = data }))
-        found[KeyOf(each)] = each;
-      available = found.Values.OrderBy(KeyOf, StringComparer.Ordinal).ToArray();
-      var chosen = Array.AsReadOnly(available.Where(each => !each.IsAvoided).ToArray());
-      Watch.Update(() => { Instances = chosen; HasFirstItem = true; });
-      if (Interlocked.Increment(ref untold) == 1) Task.Run(() => Tell());
-    }
-
-    private void Tell() {
-      for (var count = 1; count > 0; count = Interlocked.Add(ref untold, -count)) {
-        try { Changed?.Invoke(this, Instances); }
-        catch (Exception error) { Session.Report(error); }
+    private async Task<Json> Confirm(Deadline deadline) {
+      var path = $"services/{Uri.EscapeDataString(((Json)Wanted["name"]).Text)}/confirm";
+      for (var failures = 0; ; failures++) {
+        var body = new { drain = true, wait_ms = deadline.LeftMs };
+        try { return await Session.Http.Once("POST", path, body, deadline.Plus(AnswerMs)); }
+        catch (GrapevineException error) {
+          if (!Support.HasStatus(error, 0, 503)) throw;
+          Session.Http.Reset();
+          await deadline.Pause(Support.PauseMs(failures));
+          if (deadline.IsOver) throw;
+        }
       }
-    }
-
-    private static string KeyOf(Instance instance) => $"{instance.HostId}/{instance.Id}";
-
-    private static Instance ByWeight(IReadOnlyList<Instance> instances) {
-      int left;
-      lock (Dice) left = Dice.Next(instances.Sum(each => each.Weight));
-      return instances.FirstOrDefault(each => (left -= each.Weight) < 0);
-    }
-
-    private static ulong Score(ulong key, Instance instance) {
-      var own = Hash(KeyOf(instance));
-      return Enumerable.Range(0, instance.Weight)
-        .Max(draw => Scatter(key ^ Scatter(own + (ulong)draw)));
-    }
-
-    // FNV-1a, scattered.
-    private static ulong Hash(string text) => Scatter(Encoding.UTF8.GetBytes(text)
-      .Aggregate(0xcbf29ce484222325, (hash, next) => (hash ^ next) * 0x100000001b3));
-
-    // One step of splitmix64.
-    private static ulong Scatter(ulong value) {
-      value += 0x9e3779b97f4a7c15;
-      value = (value ^ value >> 30) * 0xbf58476d1ce4e5b9;
-      value = (value ^ value >> 27) * 0x94d049bb133111eb;
-      return value ^ value >> 31;
     }
   }
 }

@@ -8,55 +8,88 @@ using PartsByName = System.Collections.Concurrent.ConcurrentDictionary<string, G
 namespace Grapevine {
   /// <summary>The one stream of a client. It is restored with its parts after failures.</summary>
   internal sealed class Session {
-    private const int SilenceMsMax = 45000; // Three heartbeats.
+    private const int SilenceMsMax = 45000; // Three heartbeats of the oldest daemons.
     private const int LineBytesMax = 64 << 20;
     private static readonly int[] CleanCodes = { 0, 130, 143 }; // Also after SIGINT and SIGTERM.
     private readonly PartsByName parts = new PartsByName();
-    private readonly Watch watch = new Watch(); // Guards the next three.
+    private readonly Watch watch = new Watch(); // Guards the next four.
     private Task running;
     private Exception failure;
     private bool isReady;
+    private int lateParts; // Their callers have stopped waiting for the daemon.
     private readonly object order = new object();
     private Task lastChange = Task.CompletedTask; // Changes run in order, and own the rest.
     private Connection stream;
     private int partCount, failures;
-    private volatile bool isClosed;
+    private volatile bool isClosed, hasPartsWithoutStream;
 
     public Http Http { get; set; }
     public Action<Exception> Report { get; set; }
     public string Id { get; private set; } // Null while there is no stream.
-    public bool HasWaitingParts { get; private set; } // Added while the daemon was away.
+    public Heartbeat Heartbeat { get; private set; } // Of the latest stream.
+    public bool HasWaitingParts => hasPartsWithoutStream || lateParts > 0;
 
-    /// <summary>Waits for the first attempt to open the stream.</summary>
-    public async Task Start(CancellationToken token) {
-      lock (watch) running = running ?? Task.Run(Run, CancellationToken.None);
-      Exception last = null;
-      await watch.Until(() => (last = failure) != null || isReady || isClosed, token);
-      if (isClosed) throw Support.Closed();
-      if (Support.HasStatus(last, 400, 401, 403)) throw last;
-    }
-
-    public async Task Ready(CancellationToken token) {
-      await Start(token);
-      if (!await watch.Until(() => isReady || isClosed, token, Http.TimeoutMs))
+    public async Task Ready(Deadline deadline) {
+      await Start(deadline);
+      if (!await watch.Until(() => (isReady && lateParts == 0) || isClosed, deadline))
         throw new UnavailableException("not connected", failure);
       if (isClosed) throw Support.Closed();
     }
 
     public Task<T> Add<T>(T part, CancellationToken token) where T : Part => Task.Run(async () => {
-      await Start(token);
-      await Change(async () => {
-        if (isClosed) throw Support.Closed();
-        part.Session = this;
-        await Put(parts[part.Name = $"{++partCount}"] = part);
-        HasWaitingParts = Id == null;
-      });
+      var adding = BeginAdding(part);
+      try {
+        if (!await Http.NewDeadline(token).Wait(adding)) AddLater(part, adding);
+      }
+      catch (OperationCanceledException) { Abandon(part); throw; }
+      if (part.Error != null) throw part.Error;
       return part;
-    });
+    }, token);
+
+    /// <summary>The task does not fail: a refusal ends the part.</summary>
+    public Task BeginAdding(Part part) {
+      (part.Session, part.Name) = (this, $"{Interlocked.Increment(ref partCount)}");
+      return Task.Run(async () => {
+        try {
+          await Start(Deadline.Never(CancellationToken.None));
+          await Change(async () => {
+            if (isClosed || part.Error != null) throw Support.Closed();
+            await Put(parts[part.Name] = part);
+            hasPartsWithoutStream = Id == null;
+          });
+        }
+        catch (Exception error) { part.End(error); }
+      });
+    }
 
     /// <summary>Puts the part if the daemon lacks it. Throws a refusal, which ends it.</summary>
-    public Task Attach(Part part) => Change(() => Put(part));
-    public Task Remove(Part part, Exception cause) => Change(() => Delete(part, cause));
+    public Task Attach(Part part, CancellationToken token) =>
+      Http.NewDeadline(token).Wait(Change(() => Put(part)));
+
+    /// <summary>Ends the part at once. The task ends when the daemon has deleted it.</summary>
+    public Task Remove(Part part, Exception cause) {
+      part.End(Support.Closed());
+      return Change(() => Delete(part, cause));
+    }
+
+    public void Abandon(Part part) => Remove(part, null);
+
+    /// <summary>Keeps the part until a daemon has deleted it, because a restarted daemon still
+    /// lists the instance. Throws if none does so in time. The part ends in any case.</summary>
+    public async Task Deregister(Registration part, Deadline deadline) {
+      Func<Task> attempt = async () => {
+        if (parts.ContainsKey(part.Name)) await SendDeletion(part, null);
+        else if (part.Error == null) part.IsDeleted = true; // It was never put.
+        if (part.IsDeleted) End(part, Support.Closed());
+      };
+      try {
+        while (await deadline.Wait(Change(attempt)) && part.Error == null && !deadline.IsOver)
+          await watch.Until(() => isReady || isClosed, deadline);
+      }
+      finally { Abandon(part); }
+      if (!part.IsDeleted)
+        throw new UnavailableException("the daemon has not deregistered the instance", failure);
+    }
 
     public async Task Close(Exception cause) {
       await Change(async () => {
@@ -66,6 +99,26 @@ namespace Grapevine {
       Http.Dispose(); // Not within the change: it can run the application's continuations.
     }
 
+    // Waits for the first attempt to open the stream.
+    private async Task Start(Deadline deadline) {
+      lock (watch) running = running ?? Task.Run(Run, CancellationToken.None);
+      Exception last = null;
+      await watch.Until(() => (last = failure) != null || isReady || isClosed, deadline);
+      if (isClosed) throw Support.Closed();
+      if (Support.HasStatus(last, 400, 401, 403)) throw last;
+    }
+
+    private void AddLater(Part part, Task adding) {
+      watch.Update(() => lateParts++);
+      adding.ContinueWith(_ => {
+        watch.Update(() => lateParts--);
+        if (part.Error is RefusedException) Report(part.Error);
+      }, TaskScheduler.Default);
+    }
+
+    private Task<Json> Send(string method, string path, Json body = null) =>
+      Http.Once(method, path, body, Http.NewDeadline(CancellationToken.None));
+
     // Requests about parts cannot be cancelled, as their outcome would be unknown.
     private Task Change(Func<Task> change) {
       var pool = TaskScheduler.Default;
@@ -73,10 +126,10 @@ namespace Grapevine {
     }
 
     private async Task Put(Part part) {
-      var body = Id == null ? null : part.Claim(Id);
+      var body = Id == null || !parts.ContainsKey(part.Name) ? null : part.Claim(Id);
       if (body == null) return;
       var path = $"sessions/{Id}/{part.Route}/{part.Name}";
-      try { part.Accept(await Http.Once("PUT", path, body, CancellationToken.None)); }
+      try { part.Accept(await Send("PUT", path, body)); }
       catch (GrapevineException error) {
         if (Support.StatusOf(error) >= 500 || Support.HasStatus(error, 0, 401, 404, 429))
           Drop(error);
@@ -84,17 +137,21 @@ namespace Grapevine {
       }
     }
 
-    private async Task Delete(Part part, Exception cause) {
-      if (!End(part, Support.Closed()) || Id == null) return;
+    private Task Delete(Part part, Exception cause) =>
+      End(part, Support.Closed()) ? SendDeletion(part, cause) : Task.CompletedTask;
+
+    private async Task SendDeletion(Part part, Exception cause) {
+      if (Id == null) return;
       var path = $"sessions/{Id}/parts/{part.Name}";
       // All hosts see the reason, so it omits the message, which can hold secrets.
       var query = cause == null || !(part is Registration) ? ""
         : "?failure=" + Uri.EscapeDataString($"threw {cause.GetType().Name}");
       try {
-        try { await Http.Once("DELETE", path + query, null, CancellationToken.None); }
+        try { await Send("DELETE", path + query); }
         catch (RefusedException older) when (older.Status == 400 && query != "") {
-          await Http.Once("DELETE", path, null, CancellationToken.None);
+          await Send("DELETE", path);
         }
+        part.IsDeleted = true;
       }
       catch (GrapevineException error) { Drop(error); } // That ends the part too.
     }
@@ -105,9 +162,12 @@ namespace Grapevine {
     }
 
     private void Drop(Exception error) {
+      Heartbeat?.End();
       stream?.Dispose();
       if (!isClosed && error.Message != failure?.Message) Report(error);
       watch.Update(() => { Id = null; isReady = false; failure = error; });
+      // A lookup waits for its first list only while there is a stream.
+      foreach (var list in parts.Values.OfType<ServiceList>()) list.Watch.Update(() => { });
     }
 
     private async Task Run() {
@@ -118,9 +178,13 @@ namespace Grapevine {
       AppDomain.CurrentDomain.ProcessExit += atExit;
       while (!isClosed) {
         Http.Reset();
-        try { await Http.Once("POST", "sessions", null, CancellationToken.None, 0, Follow); }
-        catch (Exception error) { await Change(() => Task.Run(() => Drop(error))); }
-        await watch.Until(() => isClosed, CancellationToken.None, Support.PauseMs(failures++));
+        var token = CancellationToken.None;
+        try { await Http.Once("POST", "sessions", null, Http.NewDeadline(token), Follow); }
+        catch (Exception error) {
+          Heartbeat?.End(); // The change can wait behind a request.
+          await Change(() => Task.Run(() => Drop(error)));
+        }
+        await watch.Until(() => isClosed, new Deadline(Support.PauseMs(failures++), token));
       }
       AppDomain.CurrentDomain.ProcessExit -= atExit;
     }
@@ -137,6 +201,7 @@ namespace Grapevine {
           if (stop < 0) break;
           var text = Support.Utf8(line.ToArray());
           line.SetLength(0);
+          Heartbeat?.Hear();
           if (text.StartsWith("data: ", StringComparison.Ordinal))
             await Dispatch(Json.Parse(text.Substring(6)), connection);
         }
@@ -154,13 +219,35 @@ namespace Grapevine {
 
     private async Task Restore(Json first, Connection connection) {
       (Id, stream) = (first["id"].Text, connection);
+      Heartbeat = new Heartbeat(first["heartbeat_ms"].Number);
       foreach (var part in parts.Values) {
         try { await Put(part); }
         catch (RefusedException refused) { Report(refused); }
       }
       if (Id == null) return;
-      (HasWaitingParts, failures) = (false, 0);
+      hasPartsWithoutStream = false;
+      failures = 0;
       watch.Update(() => { isReady = true; failure = null; });
+    }
+  }
+
+  /// <summary>Whether one stream still brings lines.</summary>
+  internal sealed class Heartbeat {
+    private const int DefaultMs = 15000; // Older daemons do not announce their interval.
+    private readonly long silenceMsMax;
+    private long heardAtMs = (long)Deadline.NowMs;
+    private volatile bool hasEnded;
+
+    public Heartbeat(long intervalMs) {
+      silenceMsMax = 3 * (intervalMs > 0 ? intervalMs : DefaultMs);
+    }
+
+    public long HeardAtMs => Volatile.Read(ref heardAtMs);
+    public bool IsSilent => hasEnded || Deadline.NowMs - HeardAtMs > silenceMsMax;
+    public void End() => hasEnded = true;
+
+    public void Hear() {
+      if (!hasEnded) Volatile.Write(ref heardAtMs, (long)Deadline.NowMs);
     }
   }
 }

@@ -1,6 +1,5 @@
 using System;
 using System.Text;
-using System.Threading;
 using System.Threading.Tasks;
 
 // Public calls enter the internal classes through Task.Run. So the awaits there never return to
@@ -35,6 +34,26 @@ namespace Grapevine {
     public bool WasSent { get; internal set; }
   }
 
+  /// <summary>The daemon's current list of the service is empty.</summary>
+  public sealed class NoInstanceException : GrapevineException {
+    internal NoInstanceException(string service) : base(
+      $"the service '{service}' has no available instance; see 'grapevine status'", null) { }
+  }
+
+  /// <summary>Throw it in CallAsync if the instance cannot have received the request.</summary>
+  public sealed class NotSentException : Exception {
+    public NotSentException(Exception cause = null)
+      : base(cause?.Message ?? "the request was not sent", cause) { }
+  }
+
+  /// <summary>Throw it in CallAsync if the instance may have received the request.</summary>
+  public sealed class NoAnswerException : Exception {
+    public NoAnswerException(Exception cause = null)
+      : base(cause?.Message ?? "the instance has not answered", cause) { }
+
+    internal IDisposable Refusal { get; set; } // An answer with the status 503.
+  }
+
   internal static class Support {
     public static string Utf8(byte[] data) => data == null ? null : Encoding.UTF8.GetString(data);
     public static long? Ms(TimeSpan? time) => (time?.Ticks + 9999) / 10000;
@@ -57,21 +76,16 @@ namespace Grapevine {
       }
     }
 
-    /// <summary>Returns false after the timeout.</summary>
-    public async Task<bool> Until(Func<bool> isDone, CancellationToken token, long ms = -1) {
-      using (var limit = CancellationTokenSource.CreateLinkedTokenSource(token)) {
-        limit.CancelAfter(TimeSpan.FromMilliseconds(ms));
-        var over = Task.Delay(Timeout.Infinite, limit.Token);
-        for (Task next; (next = NextChange(isDone)) != null;) {
-          if (await Task.WhenAny(next, over) == next) continue;
-          token.ThrowIfCancellationRequested();
-          return false;
-        }
-        return true;
+    /// <summary>Returns false after the deadline.</summary>
+    public async Task<bool> Until(Func<bool> isDone, Deadline deadline) {
+      for (Task next; (next = NextChange(isDone)) != null;) {
+        if (!await deadline.Wait(next).ConfigureAwait(false)) return false;
       }
+      return true;
     }
 
-    private Task<bool> NextChange(Func<bool> isDone) {
+    /// <summary>Null if it is done.</summary>
+    public Task NextChange(Func<bool> isDone) {
       var options = TaskCreationOptions.RunContinuationsAsynchronously;
       lock (this) {
         if (isDone()) return null;

@@ -19,7 +19,7 @@ namespace Grapevine.Testing {
     private readonly List<string> states = new List<string>();
 
     public TestGroup(int size = 1) {
-      var key = $"{Guid.NewGuid():N}{Guid.NewGuid():N}".Substring(0, 42) + "A"; // 32 bytes.
+      var key = $"{Guid.NewGuid():N}{Guid.NewGuid():N}".Remove(42) + "A"; // 32 bytes.
       var flags = $"--key=1:{key} --wait-for={size}";
       try {
         while (states.Count < size) flags += " --seed=" + Start(flags);

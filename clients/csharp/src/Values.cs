@@ -94,6 +94,8 @@ namespace Grapevine {
 
   /// <summary>A service on one host. Only Owner returns one that this host avoids.</summary>
   public sealed class Instance : Value {
+    private string authority; // Each call by name reads it.
+
     public string Id => Data["id"].Text;
     public string Name => Data["name"].Text;
     public string Address => Data["address"].Text;
@@ -111,7 +113,8 @@ namespace Grapevine {
     /// <summary>Such as 10.0.0.7:80 or [fd00::7]:80. Without a port: the address.</summary>
     public string Endpoint => Port == 0 ? Address : Authority;
     public string Url => "http://" + Authority.Replace("%", "%25");
-    private string Authority =>
+    internal string Key => $"{HostId}/{Id}";
+    internal string Authority => authority = authority ??
       (Address.Contains(':') ? $"[{Address}]" : Address) + (Port == 0 ? "" : $":{Port}");
   }
 

@@ -1,0 +1,95 @@
+#if NET
+using System;
+using System.IO;
+using System.Net;
+using System.Net.Http;
+using System.Net.Sockets;
+using System.Text;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Grapevine {
+  /// <summary>One connection of .NET's HTTP client. Http keeps the pool, because that of .NET has
+  /// no limit for idle connections. One task uses it. Dispose ends that task's waits.</summary>
+  internal sealed class Connection : IDisposable {
+    // The daemon refuses a large body early, and .NET reads no answer after a failed write.
+    private const int UnannouncedBytesMax = 64 << 10;
+    // A key such as ".." must reach the daemon as it is.
+    private static readonly UriCreationOptions Verbatim =
+      new() { DangerousDisablePathAndQueryCanonicalization = true };
+    private readonly byte[] buffer = new byte[16 << 10];
+    private readonly HttpMessageInvoker client;
+    private readonly string prefix;
+    private volatile Socket socket;
+    private volatile bool isDisposed;
+    private HttpResponseMessage answer;
+    private Stream content;
+
+    public Connection(Target target) {
+      (Target, prefix) = (target, target.Origin.GetLeftPart(UriPartial.Path).TrimEnd('/'));
+      client = new(new SocketsHttpHandler {
+        ActivityHeadersPropagator = null,
+        AllowAutoRedirect = false,
+        UseCookies = false,
+        UseProxy = false,
+        MaxConnectionsPerServer = 1,
+        PooledConnectionIdleTimeout = TimeSpan.FromMilliseconds(Http.IdleMsMax),
+        SslOptions = { CertificateChainPolicy = target.Trust?.Policy() },
+        ConnectCallback = Connect,
+        PlaintextStreamFilter = (context, token) => {
+          WasSent = true;
+          return ValueTask.FromResult(context.PlaintextStream);
+        },
+      });
+    }
+
+    public Target Target { get; }
+    public bool WasSent { get; private set; }
+    public bool IsReusable => !isDisposed; // The handler replaces a socket that was closed.
+
+    public string Header(string name) => answer.Headers.NonValidated.TryGetValues(name, out var all)
+      || answer.Content.Headers.NonValidated.TryGetValues(name, out all) ? all.ToString() : "";
+
+    public void Dispose() {
+      isDisposed = true;
+      socket?.Dispose();
+      client.Dispose();
+    }
+
+    /// <summary>Sends a request, and returns the status of the answer.</summary>
+    public async Task<int> Send(string method, string path, string body, CancellationToken token) {
+      using var request = new HttpRequestMessage(new(method), new Uri(prefix + path, Verbatim));
+      request.Headers.Accept.Add(new("application/json"));
+      if (Target.Token != null) request.Headers.Authorization = new("Bearer", Target.Token);
+      // .NET silently repeats a request without content, so an empty body is content too.
+      var bytes = Encoding.UTF8.GetBytes(body);
+      request.Content = new ByteArrayContent(bytes);
+      request.Content.Headers.ContentType = new("application/json");
+      if (bytes.Length > UnannouncedBytesMax) request.Headers.ExpectContinue = true;
+      answer?.Dispose();
+      try { answer = await client.SendAsync(request, token); }
+      catch (HttpRequestException error) when (error.InnerException != null) {
+        throw error.InnerException; // Only its message names the cause.
+      }
+      content = await answer.Content.ReadAsStreamAsync(token);
+      return (int)answer.StatusCode;
+    }
+
+    /// <summary>The next bytes of the body, valid until the next call; none at its end.</summary>
+    public async Task<ArraySegment<byte>> Read() => new(buffer, 0, await content.ReadAsync(buffer));
+
+    private async ValueTask<Stream> Connect(
+      SocketsHttpConnectionContext context, CancellationToken token) {
+      WasSent = false;
+      var path = Target.SocketPath;
+      EndPoint place = path == null ? context.DnsEndPoint : new UnixDomainSocketEndPoint(path);
+      socket = path == null ? new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
+        : new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+      if (isDisposed) socket.Dispose(); // Dispose may have missed the new socket.
+      await socket.ConnectAsync(place, token);
+      if (path == null) PortOwner.Check(socket, Target.TokenFile);
+      return new NetworkStream(socket, ownsSocket: true);
+    }
+  }
+}
+#endif

@@ -1,0 +1,80 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Grapevine {
+  /// <summary>The instances at one time, with the stream that has brought them.</summary>
+  internal sealed class Snapshot {
+    public Snapshot(Instance[] available, Heartbeat source) {
+      (Available, Source) = (available, source);
+      Chosen = Array.AsReadOnly(available.Where(each => !each.IsAvoided).ToArray());
+    }
+
+    public Instance[] Available { get; } // Also those that are avoided.
+    public IReadOnlyList<Instance> Chosen { get; }
+    public Heartbeat Source { get; } // Null before the first list.
+    public bool IsStale => Source == null || Source.IsSilent;
+  }
+
+  /// <summary>The part that equal lookups share.</summary>
+  internal sealed class ServiceList : Part {
+    private volatile Snapshot current = new Snapshot(Array.Empty<Instance>(), null);
+    private long reportedSilence; // When the silence of the last warning began.
+
+    public ServiceList(Dictionary<string, object> wanted) : base("lookups") { Wanted = wanted; }
+
+    public string Service => (string)Wanted["name"];
+    public Snapshot Current => current;
+    public bool IsKnown => current.Source != null;
+    public Balancer Balancer { get; } = new Balancer(new Random());
+    public HashSet<Lookup> Listeners { get; } = new HashSet<Lookup>();
+
+    // These four belong to the LookupTable.
+    public string Key { get; set; }
+    public Task Adding { get; set; }
+    public long Users { get; set; }
+    public long LastUse { get; set; }
+
+    /// <summary>The current list. Warns once in each silence that it is stale.</summary>
+    public Snapshot Use() {
+      var list = current;
+      if (list.Source == null || !list.IsStale || Error != null) return list;
+      var silence = list.Source.HeardAtMs;
+      if (Interlocked.Exchange(ref reportedSilence, silence) != silence) Session.Report(Stale());
+      return list;
+    }
+
+    /// <summary>Waits for the first list. Throws without one, or if the user has ended.</summary>
+    public async Task Require(Part user, Deadline deadline) {
+      deadline.Token.ThrowIfCancellationRequested();
+      if (!IsKnown)
+        await Watch.Until(() => IsKnown || user.Error != null, deadline).ConfigureAwait(false);
+      if (user.Error != null) throw user.Error;
+      if (!IsKnown) {
+        throw new UnavailableException(
+          $"the daemon has sent no list of '{Service}'; check that it runs and has joined");
+      }
+    }
+
+    public UnavailableException Stale() => new UnavailableException(
+      $"the list of '{Service}' is stale, because the daemon is away or silent");
+
+    internal override void Deliver(Json item) {
+      if (item["type"].Text != "instances") return;
+      var found = current.Available.Where(each => !item["is_whole"].IsTrue)
+        .ToDictionary(each => each.Key);
+      foreach (var key in item["removed"].Items) found.Remove(key.Text);
+      foreach (var each in item["changed"].Map(data => new Instance { Data = data }))
+        found[each.Key] = each;
+      var sorted = found.OrderBy(each => each.Key, StringComparer.Ordinal);
+      var next = new Snapshot(sorted.Select(each => each.Value).ToArray(), Session.Heartbeat);
+      Balancer.Update(next.Chosen);
+      Watch.Update(() => {
+        current = next;
+        foreach (var lookup in Listeners) lookup.Notify();
+      });
+    }
+  }
+}
