@@ -169,8 +169,49 @@ json::value tally(Subscription& subscription, const Line& l) {
     return kinds;
 }
 
+json::value call_once(const Lookup& lookup, const Line& l) {
+    const Strings outcomes = l.texts("outcomes");
+    Strings tried;
+    const auto attempt = [&](const Instance& instance) {
+        std::string outcome = outcomes[std::min(tried.size(), outcomes.size() - 1)];
+        tried.push_back(show(instance));
+        if (outcome == "not_sent") throw NotSent(outcome);
+        if (outcome == "no_answer") throw NoAnswer(outcome);
+        if (outcome == "other") throw std::runtime_error(outcome);
+        return outcome;
+    };
+    CallOptions options{.is_idempotent = l.flag("is_idempotent")};
+    if (l.number("timeout_ms")) options.limit = l.time("timeout_ms");
+    std::string result;
+    try {
+        result = lookup.call(attempt, options);
+    } catch (const NoInstance&) {
+        result = "error: no instance";
+    } catch (const Unavailable&) {
+        result = "error: unavailable";
+    } catch (const Closed&) {
+        result = "error: closed";
+    } catch (const std::runtime_error& error) {
+        result = error.what();
+    }
+    return json::object{{"result", result},
+                        {"attempts", tried.size()},
+                        {"instances", distinct(tried).as_array().size()}};
+}
+
 json::value on_lookup(const std::string& verb, const Lookup& lookup, const Line& l) {
     if (verb == "wait") return lookup.wait(l.number("count"));
+    if (verb == "is_stale") return lookup.is_stale();
+    if (verb == "call") {
+        for (int left = l.number("count", 1); left > 1; --left) call_once(lookup, l);
+        return call_once(lookup, l);
+    }
+    if (verb == "failed") {
+        for (const auto& each : lookup.instances()) {
+            if (each.id == l.text("id")) lookup.failed(each);
+        }
+        return nullptr;
+    }
     if (verb == "instances") return distinct(lookup.instances());
     Strings all;
     if (verb == "owners") {
@@ -185,6 +226,7 @@ json::value on_lookup(const std::string& verb, const Lookup& lookup, const Line&
         }
         return distinct(all);
     }
+    while (verb == "pick" && all.size() < 500) all.push_back(show(lookup.pick()));
     while (all.size() < 500)
         all.push_back(show(verb == "random" ? lookup.random() : lookup.nearest()));
     return distinct(all);
@@ -211,6 +253,13 @@ json::value on_client(const std::string& verb, Client& client, const Line& l) {
     if (verb == "delete") client.erase(key);
     if (verb == "members") return distinct(client.members());
     if (verb == "entries") return client.entries(l.text("prefix")).size();
+    if (verb == "lookup_each") {
+        int found = 0;
+        for (int left = l.number("count"); left > 0; --left) {
+            found += client.lookup(l.text("name")).pick().has_value();
+        }
+        return found;
+    }
     if (verb == "record") {
         return json::value_from(client.record(l.text("member")));
     }

@@ -1,12 +1,15 @@
 // What the scenarios cannot ask for: threads, callbacks, forks and limits, with a real daemon.
 #include <atomic>
 #include <dirent.h>
+#include <fstream>
 #include <grapevine/testing.hpp>
 #include <iostream>
 #include <source_location>
 #include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
+
+#include "../src/balancer.hpp"
 
 namespace {
 using namespace grapevine;
@@ -134,6 +137,101 @@ void text_cannot_break_a_request(const TestGroup& group) {
     expect(throws<Refused>([&] { client.publish("large", std::string(8 << 20, 'x')); }));
 }
 
+/// Stops the daemon while it exists.
+struct Pause {
+    explicit Pause(const TestGroup& group) {
+        std::string run;
+        std::getline(std::ifstream(group.state(0) + "/run.json"), run, '\0');
+        daemon = std::stoi(run.substr(run.find(':', run.find("\"pid\"")) + 1));
+        expect(daemon > 1 && kill(daemon, SIGSTOP) == 0);
+        expect(waitpid(daemon, nullptr, WUNTRACED) == daemon);
+    }
+    ~Pause() { kill(daemon, SIGCONT); }
+    pid_t daemon = 0;
+};
+
+// A call that ignores its limit hangs, or loses the stream and reports that.
+void limits_end_all_calls_to_a_stopped_daemon(const TestGroup& group,
+                                              const std::function<WaitLimit()>& limit) {
+    std::atomic<int> losses = 0;
+    const Options options{
+        .state = group.state(0), .timeout = 1h, .on_error = [&](const std::string& text) {
+            losses += text.starts_with("no answer");
+        }};
+    Client client(options), unconnected(options), closing(options);
+    auto stays = client.register_service({.name = "held", .port = 1});
+    const auto drained = client.register_service({.name = "held", .port = 2});
+    const auto fixed = client.register_service({.name = "held", .port = 3});
+    const auto items = client.subscribe(), others = closing.subscribe();
+    expect(client.lookup("held").wait(3, 40s));
+    {
+        const Pause pause(group);
+        expect(throws<Unavailable>([&] { client.within(limit()).entries(); }));
+        expect(throws<Unavailable>([&] { client.within(limit()).ask("q", "", {}, 30s); }));
+        expect(throws<Unavailable>([&] { unconnected.within(limit()).members(); }));
+        expect(throws<Unavailable>([&] { unconnected.within(limit()).ready(); }));
+        stays.within(limit()).report(Health::passing);
+        const auto unknown = client.within(limit()).lookup("unknown");
+        expect(
+            throws<Unavailable>([&] { unknown.call([](const Instance&) {}, {.limit = limit()}); }));
+        expect(throws<Unavailable>([&] { client.within(limit()).publish("t", ""); }));
+        expect(!drained.within(limit()).drain(120s).is_confirmed);
+        fixed.within(limit()).drain_for(1h);
+        items.within(limit()).close();
+        closing.within(limit()).close();
+        expect(client.lookup("held").pick().has_value());
+    }
+    until([&] { return client.lookup("held").instances().size() == 1; });
+    expect(losses == 0 && !stays.is_closed());
+}
+
+void times_and_stop_tokens_are_limits(const TestGroup& group) {
+    limits_end_all_calls_to_a_stopped_daemon(group, [] { return 10ms; });
+    std::jthread canceller;
+    limits_end_all_calls_to_a_stopped_daemon(group, [&] {
+        std::stop_source stop;
+        canceller = std::jthread([stop]() mutable {
+            std::this_thread::sleep_for(10ms);
+            stop.request_stop();
+        });
+        return stop.get_token();
+    });
+}
+
+void a_client_keeps_128_destroyed_lookups(const TestGroup& group) {
+    Client client = group.client(0);
+    for (int each = 0; each <= 128; ++each)
+        static_cast<void>(client.lookup("kept", {std::to_string(each)}));
+    const Pause pause(group);
+    auto closed = client.lookup("kept", {"1"}), equal = client.lookup("kept", {"1", "1"});
+    closed.close();
+    closed.close();
+    expect(!closed.next_change() && equal.next_change(0s));
+    expect(!client.within(1ms).lookup("kept", {"0"}).next_change(0s));
+    client.within(0s).close();
+}
+
+void a_failure_lasts_ten_seconds_or_until_the_instance_leaves() {
+    Instance light, heavy;
+    std::tie(light.id, light.weight, heavy.id, heavy.weight) = std::tuple("a", 1, "b", 1000);
+    const std::map<std::string, Instance> both{{"/a", light}, {"/b", heavy}};
+    const detail::Balancer::Time start;
+    detail::Balancer balancer;
+    const auto is_picked = [&](Duration later) {
+        for (int left = 20; left > 0; --left) {
+            if (balancer.pick(start + later)->id == heavy.id) return true;
+        }
+        return false;
+    };
+    balancer.update(both);
+    balancer.failed(heavy, start);
+    balancer.update(both);
+    expect(!is_picked(9999ms) && is_picked(10s));
+    balancer.update({});
+    balancer.update(both);
+    expect(is_picked(0s));
+}
+
 }  // namespace
 
 int main() {
@@ -143,4 +241,7 @@ int main() {
     a_handler_runs_64_queries_and_reports_the_next(group);
     a_fork_neither_keeps_nor_ends_a_registration(group);
     text_cannot_break_a_request(group);
+    times_and_stop_tokens_are_limits(group);
+    a_client_keeps_128_destroyed_lookups(group);
+    a_failure_lasts_ten_seconds_or_until_the_instance_leaves();
 }

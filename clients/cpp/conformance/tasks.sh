@@ -25,7 +25,7 @@ build() {
 # application FOLDER N: a project with the Nth block of CMake in the README.
 application() {
     mkdir "$1"
-    readme_block cpp 1 >"$1/hello.cpp"
+    readme_block cpp 3 >"$1/hello.cpp"
     printf '%s\n' 'cmake_minimum_required(VERSION 3.18)' 'project(application CXX)' \
         "$(readme_block cmake "$2")" >"$1/CMakeLists.txt"
 }
@@ -50,10 +50,12 @@ task_install() {
     build "$LIBRARY" library
     cmake --install library --prefix "$PWD/prefix"
     application installed 1
-    readme_block cpp 2 >installed/server.cpp
+    readme_block cpp 1 >installed/server.cpp
+    readme_block cpp 2 >installed/caller.cpp
     cp "$LIBRARY"/conformance/*.cpp installed
+    ln -s "$LIBRARY/src" src # One test includes a private header.
     cp "$LIBRARY/examples/chat/main.cpp" installed/chat.cpp
-    local name programs=(driver server chat)
+    local name programs=(driver server caller chat)
     if [[ ${GRAPEVINE_CLIENTS:-} == all ]]; then programs+=(lifetime_test); fi
     for name in "${programs[@]}"; do
         echo "add_executable($name $name.cpp)"
@@ -62,9 +64,10 @@ task_install() {
     build installed installed/build "-DCMAKE_PREFIX_PATH=$PWD/prefix" \
         "-DCMAKE_RUNTIME_OUTPUT_DIRECTORY=$OUT"
     mv "$OUT/driver" "$OUT/driver-cpp"
+    mv "$OUT/caller" "$OUT/caller-cpp"
     mv "$OUT/hello" "$OUT/readme-cpp"
     program server-cpp "$OUT/server" 127.0.0.1 0
     [[ ${GRAPEVINE_CLIENTS:-} == all ]] || return 0
-    GRAPEVINE_BINARY=${GRAPEVINE_BINARY:-$LIBRARY/../../build/dev/grapevine} "$OUT/lifetime_test"
+    mv "$OUT/lifetime_test" "$OUT/own-test"
     install_from_git
 }

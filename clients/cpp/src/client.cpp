@@ -34,35 +34,52 @@ std::string Instance::url() const {
 }
 
 Handle& Handle::operator=(Handle&& other) noexcept {
-    const Handle old(std::exchange(resource_, std::move(other.resource_)));
+    Handle old(std::move(other));
+    resource_.swap(old.resource_);
+    limit_.swap(old.limit_);
     return *this;
 }
 
+Handle::~Handle() {
+    if (resource_ && resource_->process == getpid() && !limit_) resource_->release();
+}
+
+Handle Handle::view(const WaitLimit& limit) const {
+    Handle made(resource_);
+    made.limit_ = limit;
+    return made;
+}
+
 void Handle::close() noexcept {
-    if (resource_ && resource_->process == getpid()) resource_->close();
+    if (resource_ && resource_->process == getpid()) resource_->close(limit_);
 }
 
 bool Handle::is_closed() const noexcept {
-    return !resource_ || resource_->process != getpid() || resource_->is_ended;
+    return !resource_ || resource_->process != getpid() || resource_->is_closed();
 }
 
 Client::Client(Options options) : Handle(std::make_shared<Session>(std::move(options))) {}
 
 void Client::ready() {
-    use<Session>(resource_).ready();
+    auto& session = use<Session>(resource_);
+    session.ready(session.deadline(limit_));
 }
 
 std::string Client::request(const std::string& method, const std::string& path,
                             const std::string& body) {
-    return use<Session>(resource_).http.send({method, path, body});
+    auto& session = use<Session>(resource_);
+    return session.http.send({method, path, body}, session.deadline(limit_));
 }
 
 std::string Client::publish(const std::string& topic, std::string_view payload,
                             const Strings& after) {
-    if (use<Session>(resource_).has_waiting_parts) ready();  // A subscription must get this event.
+    auto& session = use<Session>(resource_);
+    const Deadline deadline = session.deadline(limit_);
+    if (session.has_waiting_parts) session.ready(deadline);  // A subscription must get this event.
     const json::object body{
         {"topic", topic}, {"payload_base64", base64(payload)}, {"after", to_json(after)}};
-    return Json(call(*this, "POST", "events", body))["id"].text();
+    const auto answer = session.http.send({"POST", "events", json::serialize(body)}, deadline);
+    return Json(parse(answer))["id"].text();
 }
 
 QueryResult Client::ask(const std::string& name, std::string_view payload, const Strings& where,
@@ -70,8 +87,9 @@ QueryResult Client::ask(const std::string& name, std::string_view payload, const
     json::object body{{"name", name}, {"payload_base64", base64(payload)}};
     body["filter"] = to_json(where);
     body["timeout_ms"] = timeout.count();
-    const Call query{"POST", "queries", json::serialize(body), timeout};
-    const json::value answer = parse(use<Session>(resource_).http.send(query));
+    const Call query{"POST", "queries", json::serialize(body)};
+    auto& session = use<Session>(resource_);
+    const json::value answer = parse(session.http.send(query, session.deadline(limit_, timeout)));
     QueryResult result;
     for (const Json each : Json(answer)["answers"].list()) {
         result.answers.push_back({each["member"]["name"].text(), each.bytes("payload")});
@@ -133,9 +151,11 @@ void Client::erase(const std::string& key) {
 
 std::vector<Entry> Client::entries(const std::string& prefix) {
     const std::string path = "state?limit=1000&prefix=" + escape(prefix) + "&after=";
+    auto& session = use<Session>(resource_);
+    const Deadline deadline = session.deadline(limit_);
     std::vector<Entry> all;
     for (std::string next;;) {
-        const json::value page = call(*this, "GET", path + escape(next));
+        const json::value page = parse(session.http.send({"GET", path + escape(next)}, deadline));
         for (const Json each : Json(page)["entries"].list()) all.push_back(read_entry(each));
         next = Json(page)["next"].text();
         if (next.empty()) return all;

@@ -4,6 +4,7 @@
 
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
+#include <condition_variable>
 #include <mutex>
 #include <netdb.h>
 #include <netinet/tcp.h>
@@ -11,12 +12,16 @@
 #include <poll.h>
 #include <set>
 #include <sys/un.h>
+#include <thread>
+
+#include "port_owner.hpp"
 
 namespace grapevine::detail {
 namespace {
 
 constexpr int kChunkBytes = 64 << 10;
 constexpr std::size_t kBufferedBytesMax = 64 << 20;  // Of an answer, or of a line of the stream.
+constexpr int kResolversMax = 64;  // At the limit, a request waits as for a daemon that is away.
 
 [[noreturn]] void fail(const std::string& why) {
     throw Unavailable(why);
@@ -43,7 +48,49 @@ Sockets& sockets() {
     return *all;
 }
 
+struct Resolution {
+    ~Resolution() {
+        if (found) freeaddrinfo(found);
+    }
+    int run(const Address& to, int flags) {
+        addrinfo hints{};
+        hints.ai_socktype = SOCK_STREAM;
+        hints.ai_flags = flags;
+        return getaddrinfo(to.host.c_str(), to.port.c_str(), &hints, &found);
+    }
+
+    addrinfo* found = nullptr;
+    std::mutex mutex;
+    std::condition_variable_any ended;
+    std::optional<int> code;
+};
+
+/// A name gets a thread, because getaddrinfo has no deadline.
+std::shared_ptr<Resolution> resolve(const Address& to, const Deadline& deadline) {
+    static std::atomic<int> running = 0;
+    auto job = std::make_shared<Resolution>();
+    if (job->run(to, AI_NUMERICHOST) == 0) return job;
+    const std::shared_ptr<void> counted(nullptr, [](void*) { --running; });
+    if (++running > kResolversMax) fail(to.host + ": the resolver is busy");
+    std::thread([job, to, counted] {
+        const int code = job->run(to, 0);
+        const std::lock_guard lock(job->mutex);
+        job->code = code;
+        job->ended.notify_all();
+    }).detach();
+    std::unique_lock lock(job->mutex);
+    job->ended.wait_until(lock, deadline.stop, deadline.at, [&] { return job->code.has_value(); });
+    if (job->code != 0) fail(to.host + ": " + gai_strerror(job->code.value_or(EAI_AGAIN)));
+    return job;
+}
+
 }  // namespace
+
+void Deadline::sleep() const {
+    std::mutex mutex;
+    std::unique_lock lock(mutex);
+    std::condition_variable_any().wait_until(lock, stop, at, [] { return false; });
+}
 
 Address::Address(const std::string& url) : is_tls(url.starts_with("https://")) {
     if (url.starts_with("unix:")) socket = url.substr(5);
@@ -65,15 +112,11 @@ Address::Address(const std::string& url) : is_tls(url.starts_with("https://")) {
     }
 }
 
-void Connection::open(const Address& to, const std::string& ca) {
+void Connection::open(const Address& to, const std::string& ca, std::optional<uid_t> user) {
     int error = EHOSTUNREACH;
     if (to.socket.empty()) {
-        addrinfo hints{}, *found = nullptr;
-        hints.ai_socktype = SOCK_STREAM;
-        const int code = getaddrinfo(to.host.c_str(), to.port.c_str(), &hints, &found);
-        if (code != 0) fail(to.host + ": " + gai_strerror(code));
-        const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, freeaddrinfo);
-        for (; found && error != 0; found = found->ai_next) {
+        const auto resolved = resolve(to, {deadline, stop});
+        for (const addrinfo* found = resolved->found; found && error != 0; found = found->ai_next) {
             error = connect(found->ai_family, found->ai_addr, found->ai_addrlen);
         }
     } else {
@@ -82,6 +125,7 @@ void Connection::open(const Address& to, const std::string& ca) {
         error = connect(AF_UNIX, &address, sizeof address);
     }
     if (error != 0) fail((to.socket.empty() ? to.authority : to.socket) + ": " + describe(error));
+    if (user && to.socket.empty()) check_port_owner(socket_, *user);
     if (!to.is_tls) return;
     OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);  // A static client is closed later.
     const std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
@@ -139,7 +183,7 @@ void Connection::wait(short events) {
         const int time = int(std::min<std::int64_t>(left, INT_MAX));
         if (poll(&state, 1, time) < 0 && errno != EINTR) fail(describe(errno));
     }
-    if (stop.stop_requested()) fail("the connection was closed");
+    if (stop.stop_requested()) fail("the call was cancelled");
 }
 
 void Connection::send(std::string_view bytes) {

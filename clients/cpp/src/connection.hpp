@@ -15,6 +15,21 @@ inline Clock::time_point after(std::chrono::duration<double> time) {
     return Clock::now() + std::chrono::ceil<Duration>(std::clamp(time, -longest, longest));
 }
 
+/// When a caller stops waiting.
+struct Deadline {
+    Clock::time_point at;
+    std::stop_token stop{};
+
+    bool is_over() const { return stop.stop_requested() || Clock::now() >= at; }
+    Duration left() const {
+        return std::max(Duration(0), std::chrono::ceil<Duration>(at - Clock::now()));
+    }
+    Deadline at_most(std::chrono::duration<double> time) const {
+        return {std::min(at, after(time)), stop};
+    }
+    void sleep() const;
+};
+
 struct Address {
     explicit Address(const std::string& url);  ///< Throws std::invalid_argument.
     std::string socket, host, port, authority = "localhost", prefix;
@@ -36,7 +51,8 @@ public:
     using Consumer = std::function<void(std::string&)>;
 
     ~Connection() { close(); }
-    void open(const Address& to, const std::string& ca);
+    /// With a user, it refuses a port of this host on which another user listens.
+    void open(const Address& to, const std::string& ca, std::optional<uid_t> user);
     Response exchange(const std::string& request, const Consumer& consume);
     bool is_usable() const;  ///< False if it is past its deadline, or the daemon has closed it.
 

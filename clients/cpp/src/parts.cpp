@@ -1,6 +1,5 @@
-// Subscriptions, registrations, lookups and handlers.
+// Subscriptions, registrations and handlers.
 #include <deque>
-#include <random>
 
 #include "session.hpp"
 
@@ -10,6 +9,7 @@ namespace {
 
 constexpr Duration kConfirmWaitMax(120'000);  // The daemon refuses a longer wait.
 constexpr Duration kUnconfirmedWait(1'000);   // Lookups learn of a change within half of this.
+constexpr Duration kAnswerGrace(2'000);       // What a busy daemon may need for an answer.
 
 struct SubscriptionPart : Part {
     struct Unread {
@@ -72,41 +72,6 @@ struct RegistrationPart : Part {
     }
 };
 
-struct LookupPart : Part {
-    std::map<std::string, Instance> available;  // By HOST_ID/ID; also those that this host avoids.
-    std::vector<Instance> chosen;
-    bool is_new = false;
-
-    std::string take(const std::string& type, Json item) override {
-        if (type != "instances") return "";
-        if (item["is_whole"].flag()) available.clear();
-        for (const std::string& key : item["removed"].texts()) available.erase(key);
-        for (const Json each : item["changed"].list()) {
-            available[each["host_id"].text() + "/" + each["id"].text()] = read_instance(each);
-        }
-        chosen.clear();
-        is_new = true;
-        for (const auto& [key, each] : available) {
-            if (!each.is_avoided) chosen.push_back(each);
-        }
-        return "";
-    }
-    /// Picks by weight among those with the least distance.
-    std::optional<Instance> pick(std::int64_t (*distance)(const Instance&)) {
-        thread_local std::mt19937_64 dice{std::random_device{}()};
-        const std::lock_guard lock(mutex);
-        const Instance* picked = nullptr;
-        std::uint64_t sum = 0;
-        for (const Instance& each : chosen) {
-            if (each.weight <= 0 || (picked && distance(each) > distance(*picked))) continue;
-            if (picked && distance(each) < distance(*picked)) sum = 0;
-            sum += each.weight;
-            if (dice() % sum < std::uint64_t(each.weight)) picked = &each;
-        }
-        return picked ? std::optional(*picked) : std::nullopt;
-    }
-};
-
 struct HandlerPart : Part {
     std::function<std::string(const Query&)> answer;
 
@@ -118,7 +83,7 @@ struct HandlerPart : Part {
         const json::object body{{"payload_base64", base64(answer(query))}};
         const Call call{"POST", "queries/" + wire["id"].text() + "/answer", json::serialize(body)};
         try {
-            session->http.send(call, Duration(wire["timeout_ms"].number()));
+            session->http.send(call, {after(Duration(wire["timeout_ms"].number()))});
         } catch (const Refused& error) {
             if (error.status != 404) throw;  // Another application was faster, or nobody waits.
         }
@@ -133,14 +98,6 @@ struct HandlerPart : Part {
         return runs ? "" : failure("too many are running");
     }
 };
-
-template <typename T>
-std::shared_ptr<T> make_part(const char* route, json::object wanted) {
-    auto part = std::make_shared<T>();
-    part->route = route;
-    part->wanted = std::move(wanted);
-    return part;
-}
 
 /// Leaves out empty values: the daemon has defaults for them, or is too old to know the keys.
 json::object only_given(const json::object& all) {
@@ -159,18 +116,35 @@ const char* name_of(Health status) {
     throw std::invalid_argument("this is no health; report passing, warning or critical");
 }
 
-/// One step of splitmix64.
-std::uint64_t scatter(std::uint64_t value) {
-    value += 0x9e3779b97f4a7c15;
-    value = (value ^ value >> 30) * 0xbf58476d1ce4e5b9;
-    value = (value ^ value >> 27) * 0x94d049bb133111eb;
-    return value ^ value >> 31;
+DrainResult read_drain_result(Json answer) {
+    DrainResult result{answer["is_confirmed"].flag(), {}, {}};
+    for (const Json j : answer["readers"].list()) {
+        const Reader each{j["host"].text(),  j["kind"].text(),   j["who"].text(),
+                          j["state"].text(), j["reason"].text(), int(j["count"].number())};
+        result.readers.push_back(each);
+        if (each.state != "confirmed" && each.state != "assumed") result.behind.push_back(each);
+    }
+    return result;
 }
 
-std::uint64_t hash_of(const std::string& text) {
-    std::uint64_t hash = 0xcbf29ce484222325;  // FNV-1a
-    for (const unsigned char each : text) hash = (hash ^ each) * 0x100000001b3;
-    return scatter(hash);
+/// The daemon waits for the readers until `deadline`, and its answer must come by `last`.
+DrainResult confirm(Requester& http, const std::string& service, const Deadline& deadline,
+                    const Deadline& last) {
+    for (int failures = 0;; ++failures) {
+        const auto may_repeat = [&] {
+            return http.sleep(deadline.at_most(pause_after(failures))) && !deadline.is_over();
+        };
+        const json::object body{{"drain", true}, {"wait_ms", deadline.left().count()}};
+        const Call call{"POST", "services/" + escape(service) + "/confirm", json::serialize(body)};
+        try {
+            return read_drain_result(parse(http.once(call, last)));
+        } catch (const Unavailable&) {
+            http.reset();
+            if (!may_repeat()) throw;
+        } catch (const Refused& error) {
+            if (error.status != 503 || !may_repeat()) throw;
+        }
+    }
 }
 
 }  // namespace
@@ -184,22 +158,22 @@ Subscription Client::subscribe(const Filter& f) {
     const auto part = make_part<SubscriptionPart>("subscriptions", body);
     part->is_from_oldest = f.from_oldest;
     part->pass(f.cursor);
-    use<Session>(resource_).add(part);
+    use<Session>(resource_).add(part, limit_);
     return {Handle(part)};
 }
 
 std::optional<Item> Subscription::next(const WaitLimit& limit) {
     auto& part = use<SubscriptionPart>(resource_);
-    for (const auto deadline = after(limit.timeout);; part.session->attach(part)) {
-        std::unique_lock lock(part.mutex);
-        const auto has_work = [&] { return !part.unread.empty() || part.is_due; };
-        part.wait(lock, {deadline - Clock::now(), limit.stop}, has_work);
-        if (part.is_ended || !has_work() || limit.stop.stop_requested()) return {};
-        if (part.unread.empty()) continue;
-        std::optional<Item> item = std::move(part.unread.front().item);
-        part.pop();
-        return item;
-    }
+    const Deadline deadline = deadline_of(limit, limit_);
+    Lock lock(part.mutex);
+    part.wait(lock, deadline, [&] { return !part.unread.empty(); });
+    if (part.is_ended || part.unread.empty() || deadline.stop.stop_requested()) return {};
+    std::optional<Item> item = std::move(part.unread.front().item);
+    part.pop();
+    const bool needs_more = part.unread.empty() && part.is_due;
+    lock.unlock();
+    if (needs_more) part.session->attach(part);
+    return item;
 }
 
 std::string Subscription::cursor() const {
@@ -223,7 +197,7 @@ Registration Client::register_service(const Service& s) {
     body.insert({{"weight", s.weight}, {"status", name_of(s.status)}, {"needs", s.needs}});
     body.insert({{"policy", s.policy}, {"external", s.external}});
     const auto part = make_part<RegistrationPart>("registrations", only_given(body));
-    use<Session>(resource_).add(part);
+    use<Session>(resource_).add(part, limit_);
     return {Handle(part)};
 }
 
@@ -235,106 +209,50 @@ void Registration::report(Health status, const std::string& output) {
     part.wanted["output"] = output;
     part.is_due = true;
     lock.unlock();
-    part.session->attach(part);
+    part.session->attach(part, part.session->deadline(limit_));
 }
 
 bool Registration::wait_for_drain(const WaitLimit& limit) const {
     auto& part = use<RegistrationPart>(resource_);
     std::unique_lock lock(part.mutex);
-    part.wait(lock, limit, [&] { return part.is_asked_to_end; });
+    part.wait(lock, deadline_of(limit, limit_), [&] { return part.is_asked_to_end; });
     part.check();
     return part.is_asked_to_end;
 }
 
 void Registration::drain_for(Duration wait) {
-    close();
-    std::this_thread::sleep_for(wait);
+    if (is_closed()) return deadline_of(wait, limit_).sleep();
+    auto& part = use<RegistrationPart>(resource_);
+    const Deadline whole = deadline_of({}, limit_);
+    if (part.session->remove(part, whole.at_most(std::max(wait, kAnswerGrace)),
+                             Session::IfAway::wait)) {
+        whole.at_most(wait).sleep();
+    } else {
+        part.session->http.report("the drain cannot be confirmed: the daemon has not answered");
+    }
 }
 
 DrainResult Registration::drain(Duration timeout) {
     auto& part = use<RegistrationPart>(resource_);
+    timeout = std::clamp(timeout, Duration(0), kConfirmWaitMax);
+    const Deadline deadline = deadline_of(timeout, limit_);
+    const Deadline last = deadline_of(timeout + kAnswerGrace, limit_);
     try {
-        // Without a stream, a daemon that has restarted may still list the instance.
-        if (!part.session->remove(part)) throw Error("there is no connection to the daemon");
-        timeout = std::clamp(timeout, Duration(0), kConfirmWaitMax);
-        const auto path = "services/" + escape(Json(part.wanted["name"]).text()) + "/confirm";
-        const auto body =
-            json::serialize(json::object{{"drain", true}, {"wait_ms", timeout.count()}});
-        const json::value answer = parse(part.session->http.once({"POST", path, body, timeout}));
-        DrainResult result{Json(answer)["is_confirmed"].flag(), {}, {}};
-        for (const Json j : Json(answer)["readers"].list()) {
-            const Reader each{j["host"].text(),  j["kind"].text(),   j["who"].text(),
-                              j["state"].text(), j["reason"].text(), int(j["count"].number())};
-            result.readers.push_back(each);
-            if (each.state != "confirmed" && each.state != "assumed") result.behind.push_back(each);
+        if (!part.session->remove(part, deadline, Session::IfAway::wait)) {
+            throw Error("the daemon has not answered");
         }
-        return result;
+        return confirm(part.session->http, Json(part.wanted.at("name")).text(), deadline, last);
     } catch (const Error& error) {
         part.session->http.report(std::string("the drain cannot be confirmed: ") + error.what());
-        std::this_thread::sleep_for(kUnconfirmedWait);
+        deadline.at_most(kUnconfirmedWait).sleep();
         return {};
     }
-}
-
-Lookup Client::lookup(const std::string& name, const Strings& tags) {
-    const auto part = make_part<LookupPart>("lookups", {{"name", name}, {"tags", to_json(tags)}});
-    if (auto& session = use<Session>(resource_); session.add(part)) {
-        std::unique_lock lock(part->mutex);
-        part->wait(lock, session.http.options.timeout, [&] { return part->is_new; });
-    }
-    return {Handle(part)};
-}
-
-std::vector<Instance> Lookup::instances() const {
-    auto& part = use<LookupPart>(resource_);
-    const std::lock_guard lock(part.mutex);
-    return part.chosen;
-}
-
-std::optional<Instance> Lookup::random() const {
-    return use<LookupPart>(resource_).pick([](const Instance&) { return std::int64_t{0}; });
-}
-
-std::optional<Instance> Lookup::nearest() const {
-    const auto rtt = [](const Instance& each) { return each.rtt ? each.rtt->count() : INT64_MAX; };
-    return use<LookupPart>(resource_).pick(rtt);
-}
-
-std::optional<Instance> Lookup::owner(const std::string& key) const {
-    auto& part = use<LookupPart>(resource_);
-    const std::lock_guard lock(part.mutex);
-    const Instance* owner = nullptr;
-    std::uint64_t wanted = hash_of(key), best = 0;
-    for (const auto& [name, each] : part.available) {
-        for (std::uint64_t own = hash_of(name), n = 0; std::cmp_less(n, each.weight); ++n) {
-            const std::uint64_t score = scatter(wanted ^ scatter(own + n));
-            if (score >= best) owner = &each;
-            best = std::max(best, score);
-        }
-    }
-    return owner ? std::optional(*owner) : std::nullopt;
-}
-
-bool Lookup::wait(std::size_t count, const WaitLimit& limit) const {
-    auto& part = use<LookupPart>(resource_);
-    std::unique_lock lock(part.mutex);
-    part.wait(lock, limit, [&] { return part.chosen.size() >= count; });
-    part.check();
-    return part.chosen.size() >= count;
-}
-
-std::optional<std::vector<Instance>> Lookup::next_change(const WaitLimit& limit) {
-    auto& part = use<LookupPart>(resource_);
-    std::unique_lock lock(part.mutex);
-    part.wait(lock, limit, [&] { return part.is_new; });
-    if (part.is_ended || !std::exchange(part.is_new, false)) return {};
-    return part.chosen;
 }
 
 Handler Client::serve(const std::string& name, std::function<std::string(const Query&)> answer) {
     const auto part = make_part<HandlerPart>("handlers", {{"name", name}});
     part->answer = std::move(answer);
-    use<Session>(resource_).add(part);
+    use<Session>(resource_).add(part, limit_);
     return {Handle(part)};
 }
 

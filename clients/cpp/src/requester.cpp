@@ -1,6 +1,6 @@
 #include "requester.hpp"
 
-#include <condition_variable>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "wire.hpp"
@@ -10,7 +10,6 @@ namespace {
 
 constexpr std::size_t kIdleConnectionsMax = 8;
 constexpr std::chrono::seconds kIdleTimeMax(30);  // The daemon closes a connection after 60.
-constexpr std::chrono::seconds kSilenceMax(45);
 constexpr const char* kSystemSocket = "/run/grapevine/api.sock";
 
 bool is_word(const std::string& text) {
@@ -40,6 +39,19 @@ std::string read_token(const std::string& path) {
     if (is_word(token.erase(token.find_last_not_of(" \t\r\n") + 1))) return token;
     throw Unavailable("cannot read a token from " + path + "; check its rights and content");
 }
+
+std::optional<uid_t> user_of_state_beside(const std::string& token_file) {
+    const std::string path = token_file.substr(0, token_file.rfind('/') + 1) + "state.db";
+    struct stat state{};
+    return stat(path.c_str(), &state) == 0 ? std::optional(state.st_uid) : std::nullopt;
+}
+
+/// Is stopped when one of two tokens is.
+struct EitherStop : std::stop_source {
+    EitherStop(const std::stop_token& one, const std::stop_token& other)
+        : first(one, [this] { request_stop(); }), second(other, [this] { request_stop(); }) {}
+    std::stop_callback<std::function<void()>> first, second;
+};
 
 Refused refusal(int status, const std::string& detail, const std::string& cure,
                 const std::string& field, Duration retry_after = {}) {
@@ -80,8 +92,14 @@ Requester::Requester(Options given, std::stop_token life)
 
 Requester::Endpoint Requester::find() const {
     std::string token = options.token;
-    if (token.empty() && !options.token_file.empty()) token = read_token(options.token_file);
-    if (!options.url.empty()) return {Address(options.url), token};
+    std::optional<uid_t> user;
+    const auto load_token = [&](const std::string& path) {
+        if (!token.empty() || path.empty()) return;
+        token = read_token(path);
+        user = user_of_state_beside(path);
+    };
+    load_token(options.token_file);
+    if (!options.url.empty()) return {Address(options.url), token, user};
     const std::string home = variable("XDG_STATE_HOME", variable("HOME") + "/.local/state");
     Strings folders{home + "/grapevine", "/var/lib/grapevine"};
     if (!options.state.empty()) folders = {options.state};
@@ -94,8 +112,8 @@ Requester::Endpoint Requester::find() const {
         if (http.starts_with("0.0.0.0:") || http.starts_with("[::]:")) {
             http = "127.0.0.1" + http.substr(http.rfind(':'));
         }
-        return {Address((Json(run)["tls"].flag() ? "https://" : "http://") + http),
-                token.empty() ? read_token(folder + "/token") : token};
+        load_token(folder + "/token");
+        return {Address((Json(run)["tls"].flag() ? "https://" : "http://") + http), token, user};
     }
     if (options.state.empty() && access(kSystemSocket, F_OK) == 0) {
         return {Address(std::string("unix:") + kSystemSocket), token};
@@ -104,14 +122,14 @@ Requester::Endpoint Requester::find() const {
                       "; start 'grapevine agent', or set GRAPEVINE_URL");
 }
 
-std::string Requester::absolute(const std::string& path) {
+std::string Requester::absolute(const std::string& path, const Deadline& deadline) {
     if (path.starts_with('/')) return path;
     if (const std::lock_guard lock(mutex_); !overlay_.empty()) {
         return "/v1/overlays/" + escape(overlay_) + "/" + path;
     }
     json::value answer;
     try {
-        answer = parse(once({"GET", "/v1/overlays"}));
+        answer = parse(once({"GET", "/v1/overlays"}, deadline));
     } catch (const Unavailable& error) {
         throw Unavailable(error.what());  // The caller's own request was not sent.
     }
@@ -125,12 +143,12 @@ std::string Requester::absolute(const std::string& path) {
     return "/v1/overlays/" + escape(overlay_ = all[0]["name"].text()) + "/" + path;
 }
 
-std::string Requester::exchange(const Call& call, std::stop_token stop,
-                                const Connection::Consumer& consume) {
+std::string Requester::once(const Call& call, const Deadline& deadline,
+                            const Connection::Consumer& consume) {
     if (!is_word(call.method) || !is_word(call.path)) {
         throw std::invalid_argument("the method or the path is invalid; percent-encode the path");
     }
-    const std::string path = absolute(call.path);
+    const std::string path = absolute(call.path, deadline);
     std::unique_lock lock(mutex_);
     if (life_.stop_requested()) throw Closed("the client is closed");
     const auto to = endpoint_ = endpoint_ ? endpoint_ : std::make_shared<Endpoint>(find());
@@ -139,8 +157,9 @@ std::string Requester::exchange(const Call& call, std::stop_token stop,
     auto connection = is_new ? std::make_unique<Connection>() : std::move(to->idle.back());
     if (!is_new) to->idle.pop_back();
     lock.unlock();
-    connection->deadline = after(std::chrono::duration<double>(options.timeout) + call.extra_time);
-    connection->stop = std::move(stop);
+    EitherStop stop(life_, deadline.stop);
+    connection->deadline = deadline.at;
+    connection->stop = stop.get_token();
     const Connection::Consumer watched = [&](std::string& body) {
         consume(body);
         connection->deadline = after(kSilenceMax);
@@ -151,7 +170,7 @@ std::string Requester::exchange(const Call& call, std::stop_token stop,
     request += "Content-Length: " + std::to_string(call.body.size()) + "\r\n\r\n" + call.body;
     Response response;
     try {
-        if (is_new) connection->open(to->address, options.ca);
+        if (is_new) connection->open(to->address, options.ca, to->user);
         response = connection->exchange(request, consume ? watched : nullptr);
     } catch (const Unavailable& e) {
         if (life_.stop_requested()) throw Closed("the client is closed");
@@ -168,24 +187,24 @@ std::string Requester::exchange(const Call& call, std::stop_token stop,
                   Json(problem)["field"].text(), response.retry_after);
 }
 
-std::string Requester::send(const Call& call, std::optional<Duration> timeout) {
-    const auto deadline = after(timeout.value_or(options.timeout));
+std::string Requester::send(const Call& call, const Deadline& deadline) {
     bool has_new_token = false;
     for (int failures = 0;; ++failures) {
         Duration pause = pause_after(failures);
         try {
-            return once(call);
+            return once(call, deadline);
         } catch (const Unavailable& error) {
+            if (deadline.stop.stop_requested()) throw;
             reset();
-            if ((error.was_sent && call.method != "GET") || after(pause) > deadline) throw;
+            if ((error.was_sent && call.method != "GET") || after(pause) > deadline.at) throw;
         } catch (const Refused& error) {
             if (error.status == 401) reset();
             if (error.status == 429) pause = std::max(pause, error.retry_after);
             const bool may_repeat = error.status == 429 || error.status == 503 ||
                                     (error.status == 401 && !std::exchange(has_new_token, true));
-            if (!may_repeat || after(pause) > deadline) throw;
+            if (!may_repeat || after(pause) > deadline.at) throw;
         }
-        sleep(pause);
+        sleep(deadline.at_most(pause));
     }
 }
 
@@ -194,10 +213,9 @@ void Requester::reset() {
     endpoint_.reset();
 }
 
-bool Requester::sleep(Duration pause) const {
-    std::mutex mutex;
-    std::unique_lock lock(mutex);
-    std::condition_variable_any().wait_until(lock, life_, after(pause), [] { return false; });
+bool Requester::sleep(const Deadline& until) const {
+    EitherStop stop(life_, until.stop);
+    Deadline{until.at, stop.get_token()}.sleep();
     return !life_.stop_requested();
 }
 

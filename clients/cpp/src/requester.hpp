@@ -6,9 +6,10 @@
 
 namespace grapevine::detail {
 
+constexpr std::chrono::seconds kSilenceMax(45);  ///< Then the stream counts as lost.
+
 struct Call {
     std::string method, path, body{};
-    Duration extra_time{};  ///< How long the daemon may take on purpose.
 };
 
 std::string escape(std::string_view text);
@@ -22,14 +23,13 @@ inline Duration pause_after(int failures) {
 class Requester {
 public:
     Requester(Options given, std::stop_token life);
-    /// Repeats the request until the timeout, while that cannot repeat its effect.
-    std::string send(const Call& call, std::optional<Duration> timeout = {});
-    std::string once(const Call& call) { return exchange(call, life_, {}); }
-    /// With a consumer it reads a stream, which may be silent for three heartbeats.
-    std::string exchange(const Call& call, std::stop_token stop,
-                         const Connection::Consumer& consume);
+    /// Repeats the request until the deadline, while that cannot repeat its effect.
+    std::string send(const Call& call, const Deadline& deadline);
+    /// With a consumer it reads a stream, and the deadline's time bounds only its start.
+    std::string once(const Call& call, const Deadline& deadline,
+                     const Connection::Consumer& consume = {});
     void reset();  ///< The next request looks for the daemon and the token again.
-    bool sleep(Duration pause) const;  ///< False if the client is closed.
+    bool sleep(const Deadline& until) const;  ///< False if the client is closed.
     void report(const std::string& failure) const;
 
     const Options options;
@@ -38,10 +38,11 @@ private:
     struct Endpoint {
         Address address;
         std::string token;
+        std::optional<uid_t> user{};  ///< Of the daemon, if the token is from its state folder.
         std::vector<std::unique_ptr<Connection>> idle{};
     };
     Endpoint find() const;
-    std::string absolute(const std::string& path);
+    std::string absolute(const std::string& path, const Deadline& deadline);
 
     const std::stop_token life_;
     std::mutex mutex_;

@@ -4,7 +4,16 @@ namespace grapevine::detail {
 namespace {
 constexpr std::size_t kThreadsMax = 64;  // So many queries of one handler run at a time.
 thread_local bool is_own_thread = false;
+// Half of the daemon's limit. From here on, each new part replaces a shared one that nobody uses.
+constexpr std::size_t kPartsKeptMax = 128;
+constexpr Duration kOldHeartbeat(15'000);  // Of a daemon that does not state its own.
 }  // namespace
+
+Deadline deadline_of(const WaitLimit& limit, const Limit& of_view) {
+    const WaitLimit& outer = of_view ? *of_view : limit;
+    return {after(std::min(limit.timeout, outer.timeout)),
+            limit.stop.stop_possible() ? limit.stop : outer.stop};
+}
 
 Resource::~Resource() {
     for (auto& each : threads) each.first.detach();  // A callback has destroyed the handle.
@@ -22,10 +31,9 @@ void Resource::check() const {
     if (is_ended) throw Closed("the client, or this part of it, is closed");
 }
 
-void Resource::wait(std::unique_lock<std::mutex>& lock, const WaitLimit& limit,
-                    const std::function<bool()>& is_done) {
+void Resource::wait(Lock& lock, const Deadline& deadline, const std::function<bool()>& is_done) {
     const auto is_over = [&] { return is_ended || is_done(); };
-    changed.wait_until(lock, limit.stop, after(limit.timeout), is_over);
+    changed.wait_until(lock, deadline.stop, deadline.at, is_over);
     if (refusal) check();
 }
 
@@ -51,196 +59,347 @@ void Resource::join() {
     for (auto& each : all) each.first.join();
 }
 
-void Part::close() {
-    session->remove(*this);
+void Part::close(const Limit& limit) {
+    session->remove(*this, session->deadline(limit), Session::IfAway::give_up);
     join();
 }
 
-void Session::close() {
-    std::unique_lock changing(changing_);
-    const auto parts = parts_;
-    for (const auto& each : parts) erase(*each.second);
+Deadline Session::deadline(const Limit& limit, Duration extra_time) const {
+    if (limit && limit->timeout != WaitLimit().timeout) return deadline_of(*limit);
+    return deadline_of(std::chrono::duration<double>(http.options.timeout) + extra_time, limit);
+}
+
+void Session::close(const Limit& limit) {
     end();
+    std::vector<std::shared_ptr<Part>> parts;
+    Lock lock(mutex);
+    for (const std::uint64_t name : names()) {
+        if (const auto& part = slots_.at(name).part) parts.push_back(part);
+        leave(name);
+    }
+    await(lock, deadline(limit), [&] { return slots_.empty() || stream == 0; });
+    drop(Closed("the client is closed"));
+    slots_.clear();
+    changed.notify_all();
+    lock.unlock();
     life.request_stop();
-    cut_.request_stop();
-    id_.clear();
-    changing.unlock();
-    for (const auto& each : parts) each.second->join();
+    for (const auto& each : parts) each->join();
     join();
     http.reset();
 }
 
-void Session::start(const WaitLimit& limit) {
-    std::unique_lock lock(mutex);
-    check();
-    if (threads.empty()) spawn([this] { run(); });
-    wait(lock, limit, [&] { return is_ready_ || !failure_.empty(); });
-    if (denial_ && !is_ended) throw Refused(*denial_);
+void Session::await(Lock& lock, const Deadline& deadline, const std::function<bool()>& is_done) {
+    // The writer runs on_error, which may close the client.
+    while (std::this_thread::get_id() == writer_ && !queue_.empty() && !is_done()) send_next(lock);
+    changed.wait_until(lock, deadline.stop, deadline.at, is_done);
 }
 
-void Session::ready() {
-    const auto deadline = after(http.options.timeout);
-    start(http.options.timeout);
-    std::unique_lock lock(mutex);
-    wait(lock, deadline - Clock::now(), [&] { return is_ready_; });
+void Session::start(Lock& lock, const Deadline& deadline) {
     check();
-    if (!is_ready_) throw Unavailable(failure_.empty() ? "the daemon is silent" : failure_);
+    if (threads.empty()) spawn([this] { write(); });
+    if (threads.size() == 1) spawn([this] { read(); });
+    wait(lock, deadline, [&] { return stream != 0 || failures_ > 0; });
+    check();
+    if (denial_) throw Refused(*denial_);
 }
 
-bool Session::add(const std::shared_ptr<Part>& part) {
-    start();
-    const std::lock_guard changing(changing_);
-    part->session = std::static_pointer_cast<Session>(shared_from_this());
-    part->name = std::to_string(++part_count_);
-    {
-        const std::lock_guard lock(mutex);
-        check();
-        parts_[part->name] = part;
+bool Session::has_all_parts() const {
+    return stream != 0 && (queue_.empty() || queue_.begin()->first > ready_after_);
+}
+
+void Session::ready(const Deadline& deadline) {
+    Lock lock(mutex);
+    start(lock, deadline);
+    await(lock, deadline, [&] { return is_ended || has_all_parts(); });
+    check();
+    if (!has_all_parts()) throw Unavailable(failures_ > 0 ? failure_ : "the daemon is silent");
+}
+
+void Session::add(const std::shared_ptr<Part>& part, const Limit& limit) {
+    const Deadline until = deadline(limit);
+    Lock lock(mutex);
+    start(lock, until);
+    insert(lock, {part}, until);
+}
+
+std::shared_ptr<Part> Session::share(const std::string& key,
+                                     const std::function<std::shared_ptr<Part>()>& make,
+                                     const Deadline& deadline) {
+    const auto is_equal = [&](const auto& each) { return each.second.key == key; };
+    Lock lock(mutex);
+    if (std::ranges::none_of(slots_, is_equal)) start(lock, deadline);
+    if (const auto equal = std::ranges::find_if(slots_, is_equal); equal != slots_.end()) {
+        ++equal->second.users;
+        return equal->second.part;
     }
-    put(*part);
-    return !(has_waiting_parts = id_.empty());
+    auto part = make();
+    insert(lock, {.part = part, .key = key, .users = 1}, deadline);
+    return part;
+}
+
+void Session::unshare(Part& part, IfUnused what) {
+    const Lock lock(mutex);
+    if (!slots_.contains(part.name)) return;
+    Slot& slot = slots_.at(part.name);
+    slot.used_at = Clock::now();
+    if (--slot.users == 0 && what == IfUnused::remove) leave(part.name);
+}
+
+void Session::insert(Lock& lock, Slot slot, const Deadline& deadline) {
+    const Slot* unused = nullptr;
+    for (const auto& [name, each] : slots_) {
+        if (each.key.empty() || each.users > 0) continue;
+        if (!unused || each.used_at < unused->used_at) unused = &each;
+    }
+    if (unused && slots_.size() >= kPartsKeptMax) leave(unused->part->name);
+    Part& part = *slot.part;
+    part.session = std::static_pointer_cast<Session>(shared_from_this());
+    part.name = ++part_count_;
+    slots_[part.name] = std::move(slot);
+    ready_after_ = enqueue(part.name);
+    if (!settle(lock, part, deadline) && !has_all_parts()) has_waiting_parts = true;
 }
 
 void Session::attach(Part& part) {
-    const std::lock_guard changing(changing_);
-    put(part);
+    const Lock lock(mutex);
+    if (slots_.contains(part.name)) enqueue(part.name);
 }
 
-bool Session::remove(Part& part) {
-    part.end();  // Waits end at once, even if another request is slow.
-    const std::lock_guard changing(changing_);
-    erase(part);
-    return !id_.empty();
+void Session::attach(Part& part, const Deadline& deadline) {
+    Lock lock(mutex);
+    if (slots_.contains(part.name)) settle(lock, part, deadline);
 }
 
-void Session::put(Part& part) {
-    std::unique_lock lock(part.mutex);
-    if (id_.empty()) part.is_due = false;  // The next session puts it.
-    const std::string body = part.is_due && !part.is_ended ? part.body() : "";
-    if (body.empty()) return;
-    part.is_due = false;
+bool Session::settle(Lock& lock, Part& part, const Deadline& deadline) {
+    const std::uint64_t ticket = enqueue(part.name), begun_in = stream;
+    ++slots_.at(part.name).waiters;
+    await(lock, deadline, [&] { return is_ended || !queue_.contains(ticket); });
+    if (slots_.contains(part.name)) --slots_.at(part.name).waiters;
+    if (const Lock part_lock(part.mutex); part.refusal) part.check();
+    return stream != 0 && stream == begun_in && !queue_.contains(ticket);
+}
+
+bool Session::remove(Part& part, const Deadline& deadline, IfAway what) {
+    Lock lock(mutex);
+    // A destructor does not wait again for what a caller has given up.
+    if (!slots_.contains(part.name) || !slots_.at(part.name).part) return part.is_deleted;
+    leave(part.name);
+    await(lock, deadline,
+          [&] { return !slots_.contains(part.name) || (stream == 0 && what == IfAway::give_up); });
+    if (slots_.contains(part.name)) abandon(part.name);
+    return part.is_deleted;
+}
+
+std::vector<std::uint64_t> Session::names() const {
+    std::vector<std::uint64_t> all;
+    all.reserve(slots_.size());
+    for (const auto& each : slots_) all.push_back(each.first);
+    return all;
+}
+
+std::uint64_t Session::enqueue(std::uint64_t name) {
+    Slot& slot = slots_.at(name);
+    if (stream != 0 && slot.ticket == 0) queue_[slot.ticket = ++ticket_count_] = name;
+    changed.notify_all();
+    return slot.ticket;
+}
+
+void Session::leave(std::uint64_t name) {
+    Slot& slot = slots_.at(name);
+    if (std::exchange(slot.is_leaving, true)) return;
+    slot.key.clear();
+    slot.part->end();
+    enqueue(name);
+    // A restarted daemon still lists an instance, which must be put before it can be deleted.
+    if (slot.part->route != "registrations") return abandon(name);
+    slot.has_crashed = std::uncaught_exceptions() > 0;
+}
+
+void Session::abandon(std::uint64_t name) {
+    slots_.at(name).part.reset();
+    if (!slots_.at(name).was_put) forget(name);
+}
+
+void Session::forget(std::uint64_t name) {
+    queue_.erase(slots_.at(name).ticket);
+    slots_.erase(name);
+    note_progress();
+}
+
+void Session::note_progress() {
+    changed.notify_all();
+    if (!has_all_parts()) return;
+    has_waiting_parts = false;
+    failures_ = 0;
+}
+
+void Session::write() {
+    Lock lock(mutex);
+    writer_ = std::this_thread::get_id();
+    while (changed.wait(lock, life.get_token(), [&] { return !queue_.empty(); })) send_next(lock);
+}
+
+void Session::send_next(Lock& lock) {
+    const auto [ticket, name] = *queue_.begin();
+    const std::uint64_t begun_in = stream;
+    slots_.at(name).ticket = 0;
+    std::string refused;
+    try {
+        if (!slots_.at(name).is_leaving || !slots_.at(name).was_put) refused = put(lock, name);
+        if (stream == begun_in && slots_.contains(name) && slots_.at(name).is_leaving)
+            erase(lock, name);
+    } catch (const std::exception& error) {
+        if (stream == begun_in) drop(error);
+    }
+    queue_.erase(ticket);
+    note_progress();
+    if (refused.empty()) return;
     lock.unlock();
+    http.report(refused);
+    lock.lock();
+}
+
+std::string Session::request(Lock& lock, const char* method, const std::string& path,
+                             const std::string& body) {
+    const Call call{method, "sessions/" + id_ + "/" + path, body};
+    // A short timeout of the client must not end the stream: the instances would count as crashed.
+    const Deadline until{after(kSilenceMax), cut_.get_token()};
+    const std::unique_ptr<Lock, void (*)(Lock*)> relock(&lock, [](Lock* it) { it->lock(); });
+    lock.unlock();
+    return http.once(call, until);
+}
+
+std::string Session::put(Lock& lock, std::uint64_t name) {
+    // It keeps no part alive, because a part's destructor can run code of the application.
+    const auto find = [&] { return slots_.contains(name) ? slots_.at(name).part.get() : nullptr; };
+    std::string body;
+    if (const Lock part_lock(find()->mutex); find()->is_due) {
+        body = find()->body();
+        find()->is_due = body.empty();
+    }
+    if (body.empty()) return "";
+    slots_.at(name).was_put = true;
     try {
-        const std::string path = "sessions/" + id_ + "/" + part.route + "/" + part.name;
-        const std::string answer = http.once({"PUT", path, body});
-        lock.lock();
-        part.accept(answer);
+        const auto answer = request(lock, "PUT", find()->route + "/" + std::to_string(name), body);
+        if (Part* part = find()) {
+            const Lock part_lock(part->mutex);
+            part->accept(answer);
+        }
+        return "";
     } catch (const Refused& e) {
-        if (e.status == 401 || e.status == 404 || e.status == 429 || e.status >= 500)
-            return drop(e);
-        part.end(&e);
-        const std::lock_guard session_lock(mutex);
-        parts_.erase(part.name);
-        throw;
-    } catch (const std::exception& error) {
-        if (lock) lock.unlock();
-        drop(error);
+        if (e.status == 401 || e.status == 404 || e.status == 429 || e.status >= 500) throw;
+        if (!slots_.contains(name)) return e.what();
+        if (Part* part = find()) part->end(&e);
+        const bool has_caller = slots_.at(name).waiters > 0;
+        forget(name);
+        return has_caller ? "" : e.what();
     }
 }
 
-void Session::erase(Part& part) {
-    part.end();
-    if (const std::lock_guard lock(mutex); parts_.erase(part.name) == 0 || id_.empty()) return;
-    const std::string path = "sessions/" + id_ + "/parts/" + part.name;
-    const bool has_failed = part.route == "registrations" && std::uncaught_exceptions() > 0;
+void Session::erase(Lock& lock, std::uint64_t name) {
+    const std::string path = "parts/" + std::to_string(name);
+    const std::uint64_t begun_in = stream;
+    const bool has_crashed = slots_.at(name).has_crashed;
     try {
-        try {
-            http.once({"DELETE", has_failed ? path + "?failure=threw%20an%20exception" : path});
-        } catch (const Refused& error) {
-            if (!has_failed || error.status != 400) throw;
-            http.once({"DELETE", path});  // An older daemon does not know the key.
+        if (slots_.at(name).was_put) {
+            request(lock, "DELETE", has_crashed ? path + "?failure=threw%20an%20exception" : path);
         }
-    } catch (const std::exception& error) {
-        drop(error);  // That ends the part too.
+    } catch (const Refused& error) {
+        if (!has_crashed || error.status != 400 || stream != begun_in) throw;
+        request(lock, "DELETE", path);  // An older daemon does not know the key.
     }
+    if (!slots_.contains(name)) return;
+    if (const auto& part = slots_.at(name).part) part->is_deleted = true;
+    forget(name);
 }
 
 void Session::drop(const std::exception& error) {
-    if (cut_.stop_requested()) return;  // The first reason counts.
-    cut_.request_stop();
+    if (!cut_.request_stop()) return;  // The first reason counts.
     const auto* refused = dynamic_cast<const Refused*>(&error);
-    const int status = refused && id_.empty() ? refused->status : 0;
-    id_.clear();
-    const std::lock_guard lock(mutex);
-    is_ready_ = false;
+    const int status = refused && stream == 0 ? refused->status : 0;
+    stream = 0;
+    queue_.clear();
+    std::erase_if(slots_, [](const auto& each) { return !each.second.part; });
+    for (auto& [name, slot] : slots_) {
+        slot.ticket = 0;
+        slot.was_put = false;
+        const Lock part_lock(slot.part->mutex);
+        slot.part->is_due = true;
+        slot.part->changed.notify_all();
+    }
+    ++failures_;
     failure_ = error.what();
     denial_.reset();
     if (status == 400 || status == 401 || status == 403) denial_ = *refused;
     changed.notify_all();
 }
 
-void Session::run() {
+void Session::read() {
     std::string reported;
-    for (int failures = 0; failures == 0 || http.sleep(pause_after(failures - 1)); ++failures) {
+    for (Duration pause{}; http.sleep({after(pause)});) {
         std::size_t searched = 0;
         // A line without its end was cut, and will come again.
         const auto take_lines = [&](std::string& text) {
             std::size_t begin = 0, end = text.find('\n', searched);
             for (; end != std::string::npos; end = text.find('\n', begin = end + 1)) {
-                const auto line = std::string_view(text).substr(begin, end - begin);
-                if (line.starts_with("data: ") && take(parse(line.substr(6)))) {
-                    failures = 0;
-                    reported.clear();
-                }
+                take(std::string_view(text).substr(begin, end - begin));
             }
             searched = text.erase(0, begin).size();
         };
-        std::unique_lock changing(changing_);
+        Lock lock(mutex);
+        if (is_ended) return;
         const std::stop_token cut = (cut_ = std::stop_source()).get_token();
-        changing.unlock();
+        lock.unlock();
         try {
             http.reset();
-            http.exchange({"POST", "sessions"}, cut, take_lines);
+            http.once({"POST", "sessions"}, {after(http.options.timeout), cut}, take_lines);
             throw Error("the connection to the daemon was lost");
         } catch (const std::exception& error) {
-            const std::lock_guard again(changing_);
+            lock.lock();
             drop(error);
         }
-        if (!is_ended && reported != failure_) http.report(reported = failure_);
+        pause = pause_after(failures_ - 1);
+        const bool is_new = std::exchange(reported, failure_) != failure_ || failures_ == 1;
+        lock.unlock();
+        if (is_new && !is_ended) http.report(reported);
     }
 }
 
-bool Session::take(Json item) {
+void Session::take(std::string_view line) {
+    const auto now = Clock::now();
+    if (stream != 0 && fresh_until.exchange(now + 3 * heartbeat_) < now) ++recoveries;
+    if (!line.starts_with("data: ")) return;
+    const json::value parsed = parse(line.substr(6));
+    const Json item(parsed);
     const std::string type = item["type"].text();
-    if (type == "session") return restore(item["id"].text());
+    if (type == "session") return restore(item);
     if (type == "ended") throw Error("the daemon has ended the stream: " + item["reason"].text());
-    std::unique_lock lock(mutex);
-    const auto found = parts_.find(item["subscription"].text());
-    if (found == parts_.end()) return false;
-    const std::shared_ptr<Part> part = found->second;
+    Lock lock(mutex);
+    const auto found = slots_.find(strtoull(item["subscription"].text().c_str(), nullptr, 10));
+    if (found == slots_.end() || !found->second.part) return;
+    const std::shared_ptr<Part> part = found->second.part;
     lock.unlock();
-    std::unique_lock part_lock(part->mutex);
+    Lock part_lock(part->mutex);
     const std::string failure = part->is_ended ? "" : part->take(type, item);
+    if (type == "instances") part->listed_in = stream_count_;
     part_lock.unlock();
     part->changed.notify_all();
+    if (type == "paused") attach(*part);
     if (!failure.empty()) http.report(failure);
-    return false;
 }
 
-bool Session::restore(const std::string& id) {
-    Strings refusals;
-    std::unique_lock changing(changing_);
-    if (!is_ended) id_ = id;
-    const auto parts = parts_;
-    for (const auto& [name, part] : parts) {
-        if (const std::lock_guard lock(part->mutex); !part->is_ended) part->is_due = true;
-        try {
-            put(*part);
-        } catch (const Refused& error) {
-            refusals.emplace_back(error.what());
-        }
-    }
-    const bool is_restored = !id_.empty();
-    if (const std::lock_guard lock(mutex); is_restored) {
-        is_ready_ = true;
-        has_waiting_parts = false;
-        failure_.clear();
-        denial_.reset();
-        changed.notify_all();
-    }
-    changing.unlock();
-    for (const std::string& each : refusals) http.report(each);
-    return is_restored;
+void Session::restore(Json item) {
+    const Duration stated(item["heartbeat_ms"].number());
+    heartbeat_ = stated > Duration(0) ? std::min<Duration>(stated, kSilenceMax) : kOldHeartbeat;
+    fresh_until = after(3 * heartbeat_);
+    const Lock lock(mutex);
+    check();
+    if (stream != 0 || cut_.stop_requested()) throw Error("the stream has a second session");
+    id_ = item["id"].text();
+    stream = ++stream_count_;
+    denial_.reset();
+    for (const std::uint64_t name : names()) ready_after_ = enqueue(name);
+    note_progress();
 }
 
 }  // namespace grapevine::detail

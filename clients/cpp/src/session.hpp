@@ -11,15 +11,22 @@
 
 namespace grapevine::detail {
 
+using Lock = std::unique_lock<std::mutex>;
+using Limit = std::optional<WaitLimit>;
+
+/// For a wait that the client's timeout does not bound. The view fills in what `limit` lacks.
+Deadline deadline_of(const WaitLimit& limit, const Limit& of_view = {});
+
 /// What a handle owns. The mutex guards what changes, also in derived types.
 struct Resource : std::enable_shared_from_this<Resource> {
     virtual ~Resource();
-    virtual void close() = 0;
+    virtual void close(const Limit& limit) = 0;
+    virtual void release() { close({}); }  ///< Its handle is destroyed.
+    virtual bool is_closed() const { return is_ended; }
     void end(const Refused* why = nullptr);
     void check() const;  ///< Throws why it has ended, if it has. Needs the mutex.
     /// Also returns when it is closed, and throws when it is refused.
-    void wait(std::unique_lock<std::mutex>& lock, const WaitLimit& limit,
-              const std::function<bool()>& is_done);
+    void wait(Lock& lock, const Deadline& deadline, const std::function<bool()>& is_done);
     bool spawn(std::function<void()> work);  ///< False if too many threads run. Needs the mutex.
     void join();                             ///< Asks its threads to stop, and waits for them.
 
@@ -43,47 +50,107 @@ struct Session;
 
 /// What a session carries. `body`, `accept` and `take` run with the mutex.
 struct Part : Resource {
-    void close() override;
+    void close(const Limit& limit) override;
     virtual std::string body() { return json::serialize(wanted); }  ///< Empty: do not put it now.
     virtual void accept(const std::string& /*answer*/) {}
     /// Returns a failure for the log, or nothing.
     virtual std::string take(const std::string& type, Json item) = 0;
 
     std::shared_ptr<Session> session;
-    std::string route, name;
+    std::string route;
+    std::uint64_t name = 0;
     json::object wanted;
-    bool is_due = true;  ///< The daemon lacks its present state.
+    bool is_due = true;       ///< The daemon lacks its present state.
+    bool is_deleted = false;  ///< The daemon has confirmed that. Guarded by the session's mutex.
+    std::uint64_t listed_in = 0;  ///< The last stream that has brought it a list of instances.
 };
 
 /// The one stream of a client. It is opened again after each failure, with all its parts.
+///
+/// One thread reads it, and another sends the requests about parts. Callers only wait for these, so
+/// they can give up without harm. The mutex is taken before that of a part, and never held for I/O.
 struct Session : Resource {
     explicit Session(Options options) : http(std::move(options), life.get_token()) {}
-    void close() override;
-    void start(const WaitLimit& limit = {});  ///< Waits for the first attempt to open the stream.
-    void ready();
-    bool add(const std::shared_ptr<Part>& part);  ///< True if there is a stream.
-    bool remove(Part& part);                      ///< True if there is a stream.
-    void attach(Part& part);  ///< Puts it if it is due. Throws a refusal, which ends the part.
+    /// Without a time in `limit`: the client's timeout, and what the daemon may take on purpose.
+    Deadline deadline(const Limit& limit, Duration extra_time = {}) const;
+    void close(const Limit& limit) override;
+    void ready(const Deadline& deadline);
+    void add(const std::shared_ptr<Part>& part, const Limit& limit);
+    /// Returns the part with this key, or adds that of `make`. `unshare` must follow.
+    std::shared_ptr<Part> share(const std::string& key,
+                                const std::function<std::shared_ptr<Part>()>& make,
+                                const Deadline& deadline);
+    enum class IfUnused : std::uint8_t { keep, remove };
+    void unshare(Part& part, IfUnused what);
+    void attach(Part& part);  ///< Puts it in the background, if it is due.
+    void attach(Part& part, const Deadline& deadline);  ///< Waits, and throws a refusal.
+    enum class IfAway : std::uint8_t { give_up, wait };
+    /// For a registration, it is true if the daemon has deleted it.
+    bool remove(Part& part, const Deadline& deadline, IfAway what);
 
     Requester http;
-    std::atomic<bool> has_waiting_parts = false;  ///< Added while the daemon was away.
+    std::atomic<bool> has_waiting_parts = false;   ///< Added while the daemon was away.
+    std::atomic<std::uint64_t> stream = 0;         ///< The number of the present stream, or 0.
+    std::atomic<Clock::time_point> fresh_until{};  ///< Three heartbeats after its last line.
+    std::atomic<std::uint64_t> recoveries = 0;     ///< How often a line has come later than that.
 
 private:
-    void put(Part& part);  ///< These three need changing_.
-    void erase(Part& part);
-    void drop(const std::exception& error);
-    void run();
-    bool take(Json item);  ///< These two are true if the session has become ready.
-    bool restore(const std::string& id);
+    struct Slot {
+        std::shared_ptr<Part> part;  ///< Null if only its deletion is left.
+        std::uint64_t ticket = 0;    ///< Its place in the queue, until its request begins.
+        bool was_put = false;        ///< In the present stream.
+        bool is_leaving = false, has_crashed = false;
+        int waiters = 0;    ///< Callers that would get a refusal.
+        std::string key{};  ///< Only of a shared part, as the next two are.
+        std::size_t users = 0;
+        Clock::time_point used_at{};
+    };
 
-    std::mutex changing_;  ///< Keeps the requests about parts in order. Taken before any mutex.
-    std::string id_;       ///< Empty while there is no stream. Guarded by changing_, as these are:
-    std::uint64_t part_count_ = 0;
+    // These need the mutex.
+    void await(Lock& lock, const Deadline& deadline, const std::function<bool()>& is_done);
+    void start(Lock& lock, const Deadline& deadline);  ///< Waits for the first attempt to connect.
+    void insert(Lock& lock, Slot slot, const Deadline& deadline);
+    bool settle(Lock& lock, Part& part, const Deadline& deadline);  ///< True if it was put.
+    bool has_all_parts() const;
+    std::vector<std::uint64_t> names() const;
+    std::uint64_t enqueue(std::uint64_t name);
+    void leave(std::uint64_t name);
+    void abandon(std::uint64_t name);  ///< It is never put again.
+    void forget(std::uint64_t name);
+    void note_progress();
+    void send_next(Lock& lock);
+    std::string request(Lock& lock, const char* method, const std::string& path,
+                        const std::string& body = "");
+    std::string put(Lock& lock,
+                    std::uint64_t name);  ///< Returns a refusal for the log, or nothing.
+    void erase(Lock& lock, std::uint64_t name);
+    void drop(const std::exception& error);
+
+    void write();
+    void read();
+    void take(std::string_view line);
+    void restore(Json item);
+
+    std::string id_;
+    std::uint64_t part_count_ = 0, ticket_count_ = 0;
+    std::map<std::uint64_t, Slot> slots_;
+    std::map<std::uint64_t, std::uint64_t> queue_;  ///< Names by ticket, until they are answered.
+    std::uint64_t ready_after_ = 0;  ///< The last ticket that adds or restores a part.
     std::stop_source cut_;
-    std::map<std::string, std::shared_ptr<Part>> parts_;  ///< Changed with both locks.
-    bool is_ready_ = false;
+    std::thread::id writer_;
+    int failures_ = 0;  ///< Since the daemon last had all parts.
     std::string failure_;
-    std::optional<Refused> denial_;  ///< Set if the last attempt got 400, 401 or 403.
+    std::optional<Refused> denial_;   ///< Set if the last attempt got 400, 401 or 403.
+    std::uint64_t stream_count_ = 0;  ///< Only the reading thread uses these two.
+    Duration heartbeat_{};
 };
+
+template <typename T>
+std::shared_ptr<T> make_part(const char* route, json::object wanted) {
+    auto part = std::make_shared<T>();
+    part->route = route;
+    part->wanted = std::move(wanted);
+    return part;
+}
 
 }  // namespace grapevine::detail

@@ -27,7 +27,7 @@ struct Daemons : Resource {
             while (waitpid(daemon.mapped().first, nullptr, 0) < 0 && errno == EINTR) continue;
         }
     }
-    void close() override {
+    void close(const Limit&) override {
         end();
         for (std::size_t index = 0; index < states.size(); ++index) {
             kill(index);

@@ -21,19 +21,30 @@ struct WaitLimit {
     std::stop_token stop;
 };
 
+struct CallOptions {
+    bool is_idempotent = false;  ///< The request may be repeated after NoAnswer.
+    WaitLimit limit{};  ///< No attempt begins after it. The default is the client's timeout.
+};
+
 /// Owns a client or a part of one, and closes it when it is destroyed or replaced.
+///
+/// `within(limit)` returns a view of the same object. Each call on the view has that limit instead
+/// of the client's timeout. Destroying a view closes nothing.
 class Handle {
 public:
     explicit Handle(std::shared_ptr<detail::Resource> owned) : resource_(std::move(owned)) {}
     Handle(Handle&&) noexcept = default;
     Handle& operator=(Handle&& other) noexcept;
-    ~Handle() { close(); }
+    ~Handle();
     /// Ends the waits of other threads. Waits for running callbacks, unless a callback calls it.
     void close() noexcept;
     bool is_closed() const noexcept;
 
 protected:
+    Handle view(const WaitLimit& limit) const;
+
     std::shared_ptr<detail::Resource> resource_;
+    std::optional<WaitLimit> limit_;  ///< Only a view has one.
 };
 
 /// An input range of items, which ends when it is closed.
@@ -58,6 +69,7 @@ struct [[nodiscard]] Subscription : Handle {
     std::optional<Item> next(const WaitLimit& limit = {});
     /// The position after the last item that you have taken. Store it to continue there.
     std::string cursor() const;
+    Subscription within(const WaitLimit& limit) const { return {view(limit)}; }
 };
 
 /// A listed instance. If it is closed while an exception unwinds the stack, it counts as crashed.
@@ -65,14 +77,36 @@ struct [[nodiscard]] Registration : Handle {
     void report(Health status, const std::string& output = "");
     /// True when an operator asks the instance to end, or deregisters it; false at the limit.
     bool wait_for_drain(const WaitLimit& limit = {}) const;
-    /// Leaves all lists, then waits until the readers have the new list: at most two minutes.
+    /// Leaves all lists, then waits until the readers have the new list. The timeout, at most
+    /// two minutes, also bounds the wait for a daemon that is away.
     DrainResult drain(Duration timeout = std::chrono::seconds(30));
     /// Leaves all lists, then waits for a fixed time.
     void drain_for(Duration wait);
+    Registration within(const WaitLimit& limit) const { return {view(limit)}; }
 };
 
 /// A copy of the chosen instances of a service. Pickers return nothing if it is empty.
+/// Equal lookups share the copy. Without `close()`, the client keeps it current for the next one.
 struct [[nodiscard]] Lookup : Handle {
+    /// Gives a picked instance to `attempt`, and returns its result. Tries another instance after
+    /// NotSent, and after NoAnswer if the call is idempotent. Throws the last exception, or
+    /// NoInstance, or Unavailable if it is unknown whether there are instances.
+    template <std::invocable<const Instance&> Attempt>
+    auto call(Attempt&& attempt, const CallOptions& options = {}) const {
+        using Result = std::decay_t<std::invoke_result_t<Attempt&, const Instance&>>;
+        if constexpr (std::is_void_v<Result>) {
+            try_instances(std::ref(attempt), options);
+        } else {
+            std::optional<Result> result;
+            try_instances([&](const Instance& to) { result.emplace(attempt(to)); }, options);
+            return std::move(*result);
+        }
+    }
+    /// Picks by weight, without those that have failed in the last 10 seconds, unless all have.
+    std::optional<Instance> pick() const;
+    void failed(const Instance& instance) const;
+    /// True while the daemon does not keep the copy current.
+    bool is_stale() const;
     std::vector<Instance> instances() const;
     std::optional<Instance> random() const;
     std::optional<Instance> nearest() const;
@@ -82,14 +116,21 @@ struct [[nodiscard]] Lookup : Handle {
     bool wait(std::size_t count = 1, const WaitLimit& limit = {}) const;
     /// The first list, then each newer one. Returns nothing at the limit, or when it is closed.
     std::optional<std::vector<Instance>> next_change(const WaitLimit& limit = {});
+
+private:
+    void try_instances(const std::function<void(const Instance&)>& attempt,
+                       const CallOptions& options) const;
 };
 
-struct [[nodiscard]] Handler : Handle {};
+struct [[nodiscard]] Handler : Handle {
+    Handler within(const WaitLimit& limit) const { return {view(limit)}; }
+};
 
 /// Uses one overlay of the daemon of this host. Closing it closes all that it has returned.
 struct Client : Handle {
     /// Throws std::invalid_argument for wrong options. The daemon need not run yet.
     explicit Client(Options options = {});
+    Client within(const WaitLimit& limit) const { return {*this, limit}; }
     /// Waits until the daemon has all registrations and subscriptions of this client.
     void ready();
     /// Calls any route, with JSON text both ways. A path without a leading / is below the overlay.
@@ -119,6 +160,9 @@ struct Client : Handle {
     Entry change_set(const std::string& key, const Strings& add, const Strings& remove = {});
     void erase(const std::string& key);
     std::vector<Entry> entries(const std::string& prefix = "");
+
+private:
+    Client(const Client& viewed, const WaitLimit& limit) : Handle(viewed.view(limit)) {}
 };
 
 }  // namespace grapevine

@@ -41,12 +41,27 @@ struct Closed : Error {
     using Error::Error;
 };
 
+/// For Lookup::call: the request has not reached the instance, so another one may get it.
+struct NotSent : Error {
+    using Error::Error;
+};
+
+/// For Lookup::call: the instance has not answered. The request may have had its effect.
+struct NoAnswer : Error {
+    using Error::Error;
+};
+
+/// The list of the service is current, and empty.
+struct NoInstance : Error {
+    using Error::Error;
+};
+
 /// What is empty comes from GRAPEVINE_URL, GRAPEVINE_TOKEN and so on, or from the daemon's files.
 struct Options {
     std::string overlay{}, url{}, token{}, token_file{};
     std::string state{};       ///< The daemon's state folder. With it, no variable is read.
     std::string ca{};          ///< A PEM file with the certificate authorities to trust.
-    Duration timeout{30'000};  ///< How long a request waits for a daemon that is away or busy.
+    Duration timeout{30'000};  ///< How long a call waits for a daemon that is away or busy.
     /// Gets the failures in the background, in any thread. Without it they go to stderr.
     std::function<void(const std::string&)> on_error{};
 };

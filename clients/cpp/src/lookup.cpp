@@ -1,0 +1,209 @@
+#include <set>
+
+#include "balancer.hpp"
+#include "session.hpp"
+
+namespace grapevine {
+using namespace detail;
+namespace {
+
+struct LookupPart : Part {
+    std::map<std::string, Instance> available;  // By HOST_ID/ID; also those that this host avoids.
+    Balancer balancer;
+    std::uint64_t version = 0;
+    std::optional<std::pair<std::uint64_t, std::uint64_t>> reported_outage;
+
+    std::string take(const std::string& type, Json item) override {
+        if (type != "instances") return "";
+        if (item["is_whole"].flag()) available.clear();
+        for (const std::string& key : item["removed"].texts()) available.erase(key);
+        for (const Json each : item["changed"].list()) {
+            const Instance instance = read_instance(each);
+            available[key_of(instance)] = instance;
+        }
+        balancer.update(available);
+        ++version;
+        return "";
+    }
+    std::string service() const { return "'" + Json(wanted.at("name")).text() + "'"; }
+    bool is_stale() const {
+        return is_ended || version == 0 || listed_in != session->stream ||
+               Clock::now() > session->fresh_until.load();
+    }
+    /// Takes the mutex, and warns of a stale list.
+    Lock use_list() {
+        Lock lock(mutex);
+        // The list cannot become fresh again without a change of one of these numbers.
+        const std::pair outage(listed_in, session->recoveries.load());
+        if (is_stale() && std::exchange(reported_outage, outage) != outage) {
+            lock.unlock();
+            session->http.report("the list of " + service() + " is stale: no daemon updates it");
+            lock.lock();
+        }
+        return lock;
+    }
+};
+
+/// What one of several equal lookups owns. The mutex of the part guards it.
+struct LookupShare : Resource {
+    std::shared_ptr<LookupPart> part;
+    std::uint64_t seen_version = 0;
+
+    void close(const Limit&) override { leave(Session::IfUnused::remove); }
+    // A handler that looks up for each request must find the list while the daemon is away.
+    void release() override { leave(Session::IfUnused::keep); }
+    bool is_closed() const override { return is_ended || part->is_ended; }
+
+    void leave(Session::IfUnused what) {
+        if (const Lock lock(part->mutex); is_ended.exchange(true)) return;
+        part->changed.notify_all();
+        part->session->unshare(*part, what);
+    }
+    /// Also returns at the deadline. Throws if it is closed.
+    bool await(const Deadline& deadline, const std::function<bool()>& is_done) const {
+        Lock lock(part->mutex);
+        part->wait(lock, deadline, [&] { return is_ended || is_done(); });
+        part->check();
+        check();
+        return is_done();
+    }
+};
+
+/// One step of splitmix64.
+std::uint64_t scatter(std::uint64_t value) {
+    value += 0x9e3779b97f4a7c15;
+    value = (value ^ value >> 30) * 0xbf58476d1ce4e5b9;
+    value = (value ^ value >> 27) * 0x94d049bb133111eb;
+    return value ^ value >> 31;
+}
+
+std::uint64_t hash_of(const std::string& text) {
+    std::uint64_t hash = 0xcbf29ce484222325;  // FNV-1a
+    for (const unsigned char each : text) hash = (hash ^ each) * 0x100000001b3;
+    return scatter(hash);
+}
+
+}  // namespace
+
+Lookup Client::lookup(const std::string& name, const Strings& tags) {
+    auto& session = use<Session>(resource_);
+    const Deadline deadline = session.deadline(limit_);
+    const std::set<std::string> sorted(tags.begin(), tags.end());
+    const json::object wanted{{"name", name}, {"tags", json::array(sorted.begin(), sorted.end())}};
+    const auto make = [&] { return make_part<LookupPart>("lookups", wanted); };
+    const auto share = std::make_shared<LookupShare>();
+    share->part = std::static_pointer_cast<LookupPart>(
+        session.share(json::serialize(wanted), make, deadline));
+    Lookup made{Handle(share)};
+    share->await(deadline, [&] { return share->part->version > 0 || session.stream == 0; });
+    return made;
+}
+
+void Lookup::try_instances(const std::function<void(const Instance&)>& attempt,
+                           const CallOptions& options) const {
+    const auto& share = use<LookupShare>(resource_);
+    auto& part = *share.part;
+    const Deadline deadline = part.session->deadline(options.limit);
+    const bool has_list = share.await(deadline, [&] { return part.version > 0; });
+    if (has_list && deadline.is_over()) {
+        throw Unavailable("the call of " + part.service() + " was cancelled, or its time is over");
+    }
+    Lock lock = part.use_list();
+    Balancer::Attempts attempts;
+    auto picked = part.balancer.first(attempts, Clock::now());
+    if (!has_list || (!picked && part.is_stale())) {
+        throw Unavailable("no current list of " + part.service() + "; check that the daemon runs");
+    }
+    if (!picked) throw NoInstance(part.service() + " has no instance; see 'grapevine status'");
+    const auto note_failure = [&] {
+        lock.lock();
+        if (!deadline.stop.stop_requested()) part.balancer.failed(*picked, Clock::now());
+    };
+    for (;;) {
+        try {
+            lock.unlock();
+            attempt(*picked);
+            lock.lock();
+            return part.balancer.succeeded(*picked);
+        } catch (const NotSent&) {
+            note_failure();
+            if (deadline.is_over()) throw;
+            picked = part.balancer.next(attempts, Clock::now());
+            if (!picked) throw;
+        } catch (const NoAnswer&) {
+            note_failure();
+            if (deadline.is_over() || !options.is_idempotent) throw;
+            picked = part.balancer.repeat(attempts, Clock::now());
+            if (!picked) throw;
+        }
+    }
+}
+
+void Lookup::failed(const Instance& instance) const {
+    auto& part = *use<LookupShare>(resource_).part;
+    const Lock lock(part.mutex);
+    part.balancer.failed(instance, Clock::now());
+}
+
+bool Lookup::is_stale() const {
+    auto& part = *use<LookupShare>(resource_).part;
+    const Lock lock(part.mutex);
+    return resource_->is_ended || part.is_stale();
+}
+
+std::vector<Instance> Lookup::instances() const {
+    auto& part = *use<LookupShare>(resource_).part;
+    const Lock lock = part.use_list();
+    return part.balancer.instances();
+}
+
+std::optional<Instance> Lookup::pick() const {
+    auto& part = *use<LookupShare>(resource_).part;
+    const Lock lock = part.use_list();
+    return part.balancer.pick(Clock::now());
+}
+
+std::optional<Instance> Lookup::random() const {
+    auto& part = *use<LookupShare>(resource_).part;
+    const Lock lock = part.use_list();
+    return part.balancer.random();
+}
+
+std::optional<Instance> Lookup::nearest() const {
+    auto& part = *use<LookupShare>(resource_).part;
+    const Lock lock = part.use_list();
+    return part.balancer.nearest();
+}
+
+std::optional<Instance> Lookup::owner(const std::string& key) const {
+    auto& part = *use<LookupShare>(resource_).part;
+    const Lock lock = part.use_list();
+    const Instance* owner = nullptr;
+    std::uint64_t wanted = hash_of(key), best = 0;
+    for (const auto& [name, each] : part.available) {
+        for (std::uint64_t own = hash_of(name), n = 0; std::cmp_less(n, each.weight); ++n) {
+            const std::uint64_t score = scatter(wanted ^ scatter(own + n));
+            if (score >= best) owner = &each;
+            best = std::max(best, score);
+        }
+    }
+    return owner ? std::optional(*owner) : std::nullopt;
+}
+
+bool Lookup::wait(std::size_t count, const WaitLimit& limit) const {
+    const auto& share = use<LookupShare>(resource_);
+    return share.await(deadline_of(limit), [&] { return share.part->balancer.size() >= count; });
+}
+
+std::optional<std::vector<Instance>> Lookup::next_change(const WaitLimit& limit) {
+    auto& share = use<LookupShare>(resource_);
+    auto& part = *share.part;
+    const auto is_new = [&] { return part.version != share.seen_version; };
+    Lock lock(part.mutex);
+    part.wait(lock, deadline_of(limit), [&] { return share.is_ended || is_new(); });
+    if (share.is_closed() || !is_new()) return {};
+    share.seen_version = part.version;
+    return part.balancer.instances();
+}
+
+}  // namespace grapevine
