@@ -1,8 +1,8 @@
 //! Obeys the lines of the conformance suite.
 
 use grapevine::testing::Group;
+use grapevine::{CallError, Handler, Lookup, Query, Registration, Reply, Subscription};
 use grapevine::{Check, Client, Entry, Error, Filter, Instance, Item, Options, Result, Service};
-use grapevine::{Handler, Lookup, Query, Registration, Reply, Subscription};
 use serde_json::{json, Value};
 use signal_hook::{consts::SIGTERM, iterator::Signals};
 use std::collections::{BTreeSet, HashMap};
@@ -71,7 +71,23 @@ struct Driver {
     children: Vec<process::Child>,
 }
 
+struct Logger;
+
+impl log::Log for Logger {
+    fn enabled(&self, _: &log::Metadata) -> bool {
+        true
+    }
+
+    fn log(&self, record: &log::Record) {
+        eprintln!("{}", record.args());
+    }
+
+    fn flush(&self) {}
+}
+
 fn main() {
+    log::set_logger(&Logger).unwrap();
+    log::set_max_level(log::LevelFilter::Warn);
     let mut driver = Driver::default();
     for line in io::stdin().lines() {
         let given = line.unwrap().parse().unwrap();
@@ -228,6 +244,11 @@ fn request(client: &Client, line: &Line) -> Result<Value> {
         "members" => {
             sorted(client.members()?.iter().map(|it| format!("{} {}", it.name, it.status)))
         }
+        "lookup_each" => {
+            let picks =
+                |_| Ok(usize::from(client.lookup(line.text("name"), &[])?.pick().is_some()));
+            json!((0..line.number("count")).map(picks).sum::<Result<usize>>()?)
+        }
         "record" => json!(client.record(line.maybe("member"))?),
         "set_record" => client.set_record(key, line.text("value")).map(Value::from)?,
         "delete_record" => client.delete_record(key).map(Value::from)?,
@@ -285,11 +306,20 @@ fn on_lookup(part: &Lookup, verb: &str, line: &Line) -> Result<Value> {
         let texts = (0..500).map(|_| pick(part).map_or_else(none, |it| describe_instance(&it)));
         json!(texts.collect::<BTreeSet<_>>())
     };
-    let all = part.instances().into_iter();
+    let all = || part.instances().into_iter();
     Ok(match verb {
         "wait" => json!(part.wait(line.number("count"), Duration::MAX)?),
-        "instances" => sorted(all.map(|each| describe_instance(&each))),
-        "endpoints" => sorted(all.map(|it| format!("{} {} {}", it.id, it.endpoint(), it.url()))),
+        "instances" => sorted(all().map(|each| describe_instance(&each))),
+        "endpoints" => sorted(all().map(|it| format!("{} {} {}", it.id, it.endpoint(), it.url()))),
+        "is_stale" => json!(part.is_stale()),
+        "failed" => {
+            part.failed(&all().find(|it| it.id == line.text("id")).unwrap());
+            Value::Null
+        }
+        "call" => {
+            (0..line.0["count"].as_u64().unwrap_or(1)).fold(Value::Null, |_, _| call(part, line))
+        }
+        "pick" => picks(Lookup::pick),
         "random" => picks(Lookup::random),
         "nearest" => picks(Lookup::nearest),
         "owners" => {
@@ -302,6 +332,32 @@ fn on_lookup(part: &Lookup, verb: &str, line: &Line) -> Result<Value> {
         }
         _ => panic!("unknown verb {verb}"),
     })
+}
+
+fn call(part: &Lookup, line: &Line) -> Value {
+    let (outcomes, mut tried) = (line.texts("outcomes"), Vec::new());
+    let attempt = |instance: &Instance| {
+        let outcome = outcomes[tried.len().min(outcomes.len() - 1)];
+        tried.push(describe_instance(instance));
+        match outcome {
+            "ok" => Ok(outcome),
+            "not_sent" => Err(CallError::NotSent(outcome)),
+            "no_answer" => Err(CallError::NoAnswer(outcome)),
+            _ => Err(CallError::Other(outcome)),
+        }
+    };
+    let timeout = line.time("timeout_ms").unwrap_or(Duration::from_secs(30));
+    let result = match line.flag("is_idempotent") {
+        true => part.call_idempotent(timeout, attempt),
+        false => part.call(timeout, attempt),
+    };
+    let result = match result {
+        Ok(text) | Err(CallError::NotSent(text) | CallError::NoAnswer(text)) => text.into(),
+        Err(CallError::Lookup(error)) => format!("error: {}", describe_error(&error)),
+        Err(other) => other.to_string(),
+    };
+    let distinct = BTreeSet::from_iter(&tried).len();
+    json!({"result": result, "attempts": tried.len(), "instances": distinct})
 }
 
 fn tally(part: &Subscription, line: &Line) -> Result<Vec<String>> {
@@ -374,6 +430,7 @@ fn describe_error(error: &Error) -> String {
         Error::Refused(no) => format!("refused {} {}", no.status, no.field).trim_end().into(),
         Error::Unavailable { was_sent: true, .. } => "unknown outcome".into(),
         Error::Unavailable { .. } => "unavailable".into(),
+        Error::NoInstance(_) => "no instance".into(),
         Error::Closed => "closed".into(),
         _ => "invalid".into(),
     }

@@ -26,8 +26,9 @@ crates() {
 application() {
     mkdir -p "$OUTSIDE/$1/src/bin"
     cd "$OUTSIDE/$1" || exit
-    readme_block rust 1 >src/bin/readme-rust.rs
-    readme_block rust 2 >src/bin/server.rs
+    readme_block rust 1 >src/bin/server.rs
+    readme_block rust 2 >src/bin/caller-rust.rs
+    readme_block rust 3 >src/bin/readme-rust.rs
     cp "$LIBRARY/Cargo.lock" .
     cat >Cargo.toml <<END
 [package]
@@ -37,6 +38,7 @@ edition = "2021"
 
 [dependencies]
 grapevine-client = { $2 }
+log = "0.4"
 serde_json = "1"
 signal-hook = "0.3"
 tiny_http = "0.12"
@@ -51,13 +53,13 @@ task_format() { cargo fmt; }
 task_lint() {
     crates
     cargo fmt -- --check
-    for block in 1 2; do
+    for block in 1 2 3; do
         readme_block rust "$block" | rustfmt | diff - <(readme_block rust "$block")
     done
     cargo clippy --quiet --locked --all-targets --all-features -- -D warnings
     cargo clippy --quiet --locked -- -D warnings
     GRAPEVINE_BINARY=${GRAPEVINE_BINARY:-$LIBRARY/../../build/dev/grapevine} \
-        cargo test --quiet --locked --all-features --test library
+        cargo test --quiet --locked --all-features --lib --test library
 }
 
 # The suite runs on the package with TLS. The README's examples are built from a git URL, without
@@ -79,7 +81,7 @@ task_install() {
     application fetched "git = \"file://$OUTSIDE/clone\""
     cargo build --quiet
 
-    cp "$CARGO_TARGET_DIR"/debug/{chat,readme-rust,server} "$OUT"
+    cp "$CARGO_TARGET_DIR"/debug/{caller-rust,chat,readme-rust,server} "$OUT"
     cp "$CARGO_TARGET_DIR/debug/driver" "$OUT/driver-rust"
     program server-rust "$OUT/server" 127.0.0.1:0
 }

@@ -1,3 +1,4 @@
+use crate::deadline::Deadline;
 use crate::http::{call, escape, Http};
 use crate::values::{base64, record, Entry, Member};
 use crate::{builders::ceil_ms, session::Session, Error, Options, Result};
@@ -8,13 +9,16 @@ use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 /// Uses one overlay of the daemon of this host. Its clones share the connections. These end with
 /// the last clone, subscription, registration, lookup or handler.
 #[derive(Clone)]
-pub struct Client(Arc<Owner>);
+pub struct Client {
+    owner: Arc<Owner>,
+    timeout: Option<Duration>,
+}
 
 struct Owner(Arc<Session>);
 
 impl Drop for Owner {
     fn drop(&mut self) {
-        self.0.close();
+        self.0.close(Deadline::after(self.0.http.timeout));
     }
 }
 
@@ -28,18 +32,24 @@ impl Client {
     /// Fails only for wrong options: the daemon need not run yet.
     pub fn new(options: Options) -> Result<Self> {
         let session = Session::new(Arc::new(Http::new(options.complete()?)));
-        Ok(Self(Arc::new(Owner(Arc::new(session)))))
+        Ok(Self { owner: Arc::new(Owner(Arc::new(session))), timeout: None })
+    }
+
+    /// A clone with another timeout for each call, also for the calls of what it returns.
+    #[must_use]
+    pub fn within(&self, timeout: Duration) -> Self {
+        Self { owner: self.owner.clone(), timeout: Some(timeout) }
     }
 
     /// Deregisters its instances, ends all else that it and its clones have made, and wakes all
     /// calls that wait.
     pub fn close(&self) {
-        self.session().close();
+        self.session().close(self.deadline());
     }
 
     /// Waits until the daemon has all registrations and subscriptions of this client.
     pub fn ready(&self) -> Result<()> {
-        self.session().ready()
+        self.session().ready(self.deadline())
     }
 
     /// Calls any route, with JSON both ways; `()` is no body. A path without a leading `/` is below
@@ -48,7 +58,7 @@ impl Client {
     where
         T: DeserializeOwned,
     {
-        let call = call(method, path, serde_json::to_value(body)?);
+        let call = call(method, path, serde_json::to_value(body)?, self.deadline());
         Ok(T::deserialize(self.session().http.request(&call)?)?)
     }
 
@@ -64,11 +74,13 @@ impl Client {
         data: impl AsRef<[u8]>,
         ids: &[&str],
     ) -> Result<String> {
-        if self.session().status.lock().has_waiting_parts {
-            self.ready()?; // An earlier subscription must get this event.
+        let deadline = self.deadline();
+        if self.session().link.lock().has_waiting_parts {
+            self.session().ready(deadline)?; // An earlier subscription must get this event.
         }
         let body = json!({"topic": topic, "payload_base64": base64(data), "after": ids});
-        Ok(String::deserialize(&self.request::<Value>("POST", "events", body)?["id"])?)
+        let answer = self.session().http.request(&call("POST", "events", body, deadline))?;
+        Ok(String::deserialize(&answer["id"])?)
     }
 
     /// Also the dead.
@@ -123,10 +135,10 @@ impl Client {
 
     /// All keys of the shared map that begin with `prefix`, sorted.
     pub fn entries(&self, prefix: &str) -> Result<Vec<Entry>> {
-        let (mut found, mut after) = (Vec::new(), String::new());
+        let (mut found, mut after, deadline) = (Vec::new(), String::new(), self.deadline());
         loop {
             let path = format!("state?limit=1000&prefix={}&after={after}", escape(prefix));
-            let page: Value = self.request("GET", &path, ())?;
+            let page = self.session().http.request(&call("GET", &path, Value::Null, deadline))?;
             found.extend(Vec::<Entry>::deserialize(&page["entries"])?);
             after = escape(page["next"].as_str().unwrap_or_default());
             if after.is_empty() {
@@ -136,7 +148,17 @@ impl Client {
     }
 
     pub(crate) fn session(&self) -> &Arc<Session> {
-        &self.0 .0
+        &self.owner.0
+    }
+
+    pub(crate) fn deadline(&self) -> Deadline {
+        self.deadline_with(Duration::ZERO)
+    }
+
+    /// For a request that takes `extra_time` on purpose. The time of `within` is not extended.
+    pub(crate) fn deadline_with(&self, extra_time: Duration) -> Deadline {
+        let usual = self.session().http.timeout.saturating_add(extra_time);
+        Deadline::after(self.timeout.unwrap_or(usual))
     }
 
     fn change(&self, key: &str, body: Value) -> Result<Entry> {

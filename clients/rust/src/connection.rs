@@ -1,13 +1,16 @@
-//! One connection to the daemon, and as much of HTTP/1.1 as the daemon needs.
+//! One connection to the daemon. It uses the parser of hyper and ureq, and not these clients: hyper
+//! needs an async runtime, and no ureq for Rust 1.63 can use a Unix socket.
 
-use crate::options::Endpoint;
+use crate::{deadline::Deadline, monitor::lock, options::Endpoint, port_owner};
+use httparse::Status::Complete;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::os::unix::{io::OwnedFd, net::UnixStream};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use std::{collections::HashMap, error::Error, path::Path, sync::Arc};
+use std::{collections::HashMap, error::Error, path::Path};
 
-const CONNECT_TIME_MAX: Duration = Duration::from_secs(5); // `close` cannot interrupt this.
+const CONNECT_TIME_MAX: Duration = Duration::from_secs(5); // Then the next address is tried.
 const IDLE_TIME_MAX: Duration = Duration::from_secs(30); // The daemon closes it after 60 seconds.
 const HEAD_LINE_BYTES_MAX: u64 = 16 << 10;
 const HEADERS_MAX: usize = 100;
@@ -17,12 +20,57 @@ pub type Fallible<T> = Result<T, Box<dyn Error + Send + Sync>>;
 trait Duplex: Read + Write + Send {}
 impl<T: Read + Write + Send> Duplex for T {}
 
+/// A socket with one deadline for all reads and writes.
+#[derive(Debug)]
+struct Timed(Arc<TcpStream>, Arc<Mutex<Deadline>>);
+
+impl Timed {
+    fn run(
+        &self,
+        mut act: impl FnMut(&TcpStream, Option<Duration>) -> io::Result<usize>,
+    ) -> io::Result<usize> {
+        loop {
+            let left = lock(&self.1).left();
+            if left.is_zero() {
+                return Err(ErrorKind::TimedOut.into());
+            }
+            match act(&self.0, Some(left)) {
+                Err(it) if matches!(it.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {}
+                result => return result,
+            }
+        }
+    }
+}
+
+impl Read for Timed {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.run(|mut socket, left| {
+            socket.set_read_timeout(left).and_then(|()| socket.read(buffer))
+        })
+    }
+}
+
+impl Write for Timed {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        // On a Unix socket, the timeout begins again for each piece of a long write.
+        let piece = &bytes[..bytes.len().min(32 << 10)];
+        self.run(|mut socket, left| {
+            socket.set_write_timeout(left).and_then(|()| socket.write(piece))
+        })
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 /// Reading it gives the body of the last answer.
 pub struct Connection {
     pub endpoint: Arc<Endpoint>,
     pub socket: Arc<TcpStream>,
     pub headers: HashMap<String, String>, // Of the last answer, in lower case.
     stream: BufReader<Box<dyn Duplex>>,
+    deadline: Arc<Mutex<Deadline>>,
     used_at: Instant,
     bytes_left: u64, // Of the body, or of its current chunk.
     has_more_chunks: bool,
@@ -45,21 +93,26 @@ fn host_and_port(url: &str) -> Fallible<(&str, u16)> {
     Ok((host.trim_matches(&['[', ']'][..]), port))
 }
 
-pub fn connect(url: &str, timeout: Duration) -> Fallible<TcpStream> {
+/// It can block without a limit: in the resolver, or at a Unix socket whose queue is full.
+pub fn connect(Endpoint { url, token }: &Endpoint) -> Fallible<TcpStream> {
     if let Some(path) = url.strip_prefix("unix:") {
         // The calls that we make on a connected socket are the same for both families.
         return Ok(OwnedFd::from(UnixStream::connect(path)?).into());
     }
     let mut result = Err(ErrorKind::NotFound.into());
     for address in host_and_port(url)?.to_socket_addrs()? {
-        let limit = timeout.min(CONNECT_TIME_MAX);
-        result = result.or_else(|_| TcpStream::connect_timeout(&address, limit));
+        result = result.or_else(|_| TcpStream::connect_timeout(&address, CONNECT_TIME_MAX));
     }
-    Ok(result.and_then(|socket| socket.set_nodelay(true).map(|()| socket))?)
+    let socket = result?;
+    socket.set_nodelay(true)?;
+    if let Some(user) = token.as_ref().and_then(|token| token.daemon_user) {
+        port_owner::check(&socket, user)?;
+    }
+    Ok(socket)
 }
 
 #[cfg(feature = "tls")]
-fn encrypt(socket: TcpStream, host: &str, ca: Option<&Path>) -> Fallible<Box<dyn Duplex>> {
+fn encrypt(socket: Timed, host: &str, ca: Option<&Path>) -> Fallible<Box<dyn Duplex>> {
     let mut connector = openssl::ssl::SslConnector::builder(openssl::ssl::SslMethod::tls())?;
     if let Some(ca) = ca {
         connector.set_cert_store(openssl::x509::store::X509StoreBuilder::new()?.build());
@@ -72,7 +125,7 @@ fn encrypt(socket: TcpStream, host: &str, ca: Option<&Path>) -> Fallible<Box<dyn
 }
 
 #[cfg(not(feature = "tls"))]
-fn encrypt(_: TcpStream, _: &str, _: Option<&Path>) -> Fallible<Box<dyn Duplex>> {
+fn encrypt(_: Timed, _: &str, _: Option<&Path>) -> Fallible<Box<dyn Duplex>> {
     Err("this program has no TLS; enable the feature 'tls' of grapevine-client".into())
 }
 
@@ -88,10 +141,17 @@ pub fn read_line(from: &mut impl BufRead, bytes_max: u64) -> io::Result<String> 
 }
 
 impl Connection {
-    pub fn new(endpoint: Arc<Endpoint>, on: Arc<TcpStream>, ca: Option<&Path>) -> Fallible<Self> {
+    pub fn new(
+        endpoint: Arc<Endpoint>,
+        on: Arc<TcpStream>,
+        ca: Option<&Path>,
+        deadline: Deadline,
+    ) -> Fallible<Self> {
+        let deadline = Arc::new(Mutex::new(deadline));
+        let timed = Timed(on.clone(), deadline.clone());
         let stream = BufReader::new(match endpoint.url.starts_with("https:") {
-            true => encrypt(on.try_clone()?, host_and_port(&endpoint.url)?.0, ca)?,
-            false => Box::new(on.try_clone()?),
+            true => encrypt(timed, host_and_port(&endpoint.url)?.0, ca)?,
+            false => Box::new(timed),
         });
         let (socket, headers, used_at) = (on, HashMap::new(), Instant::now());
         Ok(Self {
@@ -99,10 +159,15 @@ impl Connection {
             socket,
             headers,
             stream,
+            deadline,
             used_at,
             bytes_left: 0,
             has_more_chunks: false,
         })
+    }
+
+    pub fn set_deadline(&self, deadline: Deadline) {
+        *lock(&self.deadline) = deadline;
     }
 
     /// Nothing arrives on an idle connection but its end.
@@ -117,7 +182,7 @@ impl Connection {
     pub fn send(&mut self, method: &str, path: &str, body: &Option<String>) -> Fallible<u16> {
         let ((host, prefix), body) = (split_url(&self.endpoint.url), body.as_deref().unwrap_or(""));
         let login =
-            self.endpoint.token.as_ref().map(|it| format!("Authorization: Bearer {it}\r\n"));
+            self.endpoint.token.as_ref().map(|it| format!("Authorization: Bearer {}\r\n", it.text));
         let (login, length) = (login.unwrap_or_default(), body.len());
         let request = format!(
             "{method} {prefix}{path} HTTP/1.1\r\nHost: {host}\r\nAccept: application/json\r\n\
@@ -125,18 +190,29 @@ impl Connection {
         );
         (self.used_at, self.headers) = (Instant::now(), HashMap::new());
         self.stream.get_mut().write_all(request.as_bytes())?;
-        let status = self.line()?.split(' ').nth(1).ok_or("the answer is not HTTP")?.parse()?;
+        let (head, mut headers) = (self.head()?, [httparse::EMPTY_HEADER; HEADERS_MAX]);
+        let mut answer = httparse::Response::new(&mut headers);
+        answer.parse(head.as_bytes())?;
+        let status = answer.code.ok_or("the answer is not HTTP")?;
+        for header in answer.headers.iter() {
+            let value = String::from_utf8_lossy(header.value);
+            self.headers.insert(header.name.to_lowercase(), value.to_lowercase());
+        }
+        let has_body = method != "HEAD" && status != 204 && status != 304;
+        self.has_more_chunks = has_body && self.header("transfer-encoding") == "chunked";
+        if has_body && !self.has_more_chunks {
+            self.bytes_left = self.header("content-length").parse().or(Err("no length"))?;
+        }
+        Ok(status)
+    }
+
+    fn head(&mut self) -> Fallible<String> {
+        let mut head = self.line()? + "\n";
         for _ in 0..=HEADERS_MAX {
-            if let Some((name, value)) = self.line()?.to_lowercase().split_once(':') {
-                self.headers.insert(name.into(), value.trim().into());
-                continue;
+            head += &(self.line()? + "\n");
+            if head.ends_with("\n\n") {
+                return Ok(head);
             }
-            let has_body = method != "HEAD" && status != 204 && status != 304;
-            self.has_more_chunks = has_body && self.header("transfer-encoding") == "chunked";
-            if has_body && !self.has_more_chunks {
-                self.bytes_left = self.header("content-length").parse().or(Err("no length"))?;
-            }
-            return Ok(status);
         }
         Err("the answer has too many headers".into())
     }
@@ -154,8 +230,12 @@ impl Read for Connection {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.bytes_left == 0 && self.has_more_chunks {
             // An empty line ends the chunk before.
-            if let Some(size) = self.line()?.split(';').next().filter(|size| !size.is_empty()) {
-                self.bytes_left = u64::from_str_radix(size, 16).or(Err(ErrorKind::InvalidData))?;
+            let line = self.line()?;
+            if !line.is_empty() {
+                self.bytes_left = match httparse::parse_chunk_size((line + "\r\n").as_bytes()) {
+                    Ok(Complete((_, size))) => size,
+                    _ => return Err(ErrorKind::InvalidData.into()),
+                };
                 self.has_more_chunks = self.bytes_left > 0;
                 while !self.has_more_chunks && !self.line()?.is_empty() {}
             }

@@ -14,7 +14,42 @@ pub enum Error {
     Closed,
     /// An option or an argument is wrong, or JSON does not fit its type.
     Invalid(String),
+    /// The list of the service with this name is current, and empty.
+    NoInstance(String),
 }
+
+/// How a call by name has failed. In an attempt, `?` gives `Other`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CallError<E> {
+    /// The request has not reached the instance, so another one may get it.
+    NotSent(E),
+    /// The instance has not answered. The request may have had its effect.
+    NoAnswer(E),
+    /// It is not the fault of the instance, and no other one is tried.
+    Other(E),
+    /// No attempt was made.
+    Lookup(Error),
+}
+
+impl<E> From<E> for CallError<E> {
+    fn from(error: E) -> Self {
+        Self::Other(error)
+    }
+}
+
+impl<E: fmt::Display> fmt::Display for CallError<E> {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        match self {
+            Self::NotSent(error) => write!(out, "the request was not sent: {error}"),
+            Self::NoAnswer(error) => write!(out, "the instance has not answered: {error}"),
+            Self::Other(error) => error.fmt(out),
+            Self::Lookup(error) => error.fmt(out),
+        }
+    }
+}
+
+impl<E: fmt::Debug + fmt::Display> std::error::Error for CallError<E> {}
 
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
@@ -47,6 +82,9 @@ impl fmt::Display for Error {
             Self::Refused(refusal) if refusal.cure.is_empty() => out.write_str(&refusal.detail),
             Self::Refused(refusal) => write!(out, "{}; {}", refusal.detail, refusal.cure),
             Self::Unavailable { reason, .. } | Self::Invalid(reason) => out.write_str(reason),
+            Self::NoInstance(name) => {
+                write!(out, "'{name}' has no instance; see 'grapevine status'")
+            }
             Self::Closed => out.write_str("it is closed"),
         }
     }

@@ -1,21 +1,23 @@
 //! Requests to the daemon, and the rules for repeating them.
 
 use crate::connection::{connect, Connection, Fallible};
+use crate::deadline::Deadline;
 use crate::error::{unavailable, Error, Refusal, Result};
-use crate::monitor::Monitor;
+use crate::monitor::{lock, spawn, Monitor};
 use crate::options::{is_word, Endpoint, Options};
 use serde_json::Value;
 use std::io::{self, ErrorKind, Read};
 use std::net::{Shutdown, TcpStream};
-use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
 
 const IDLE_CONNECTIONS_MAX: usize = 8;
+const CONNECTING_MAX: usize = 64; // At the limit, a request waits as for a daemon that is away.
 
 pub struct Http {
     pub timeout: Duration,
     options: Options,
-    pool: Monitor<Pool>,
+    pool: Arc<Monitor<Pool>>, // Each thread that connects has a clone.
 }
 
 #[derive(Default)]
@@ -31,12 +33,12 @@ pub struct Call<'a> {
     method: &'a str,
     path: &'a str,
     body: Option<String>,
-    pub extra_time: Duration,
+    deadline: Deadline,
 }
 
-pub fn call<'a>(method: &'a str, path: &'a str, body: Value) -> Call<'a> {
+pub fn call<'a>(method: &'a str, path: &'a str, body: Value, deadline: Deadline) -> Call<'a> {
     let body = (!body.is_null()).then(|| body.to_string());
-    Call { method, path, body, extra_time: Duration::ZERO }
+    Call { method, path, body, deadline }
 }
 
 pub fn escape(text: &str) -> String {
@@ -54,20 +56,16 @@ pub fn cut(socket: &Weak<TcpStream>) {
     socket.upgrade().map(|socket| socket.shutdown(Shutdown::Both));
 }
 
-fn set_timeout(socket: &TcpStream, timeout: Duration) -> io::Result<()> {
-    socket.set_read_timeout(Some(timeout)).and(socket.set_write_timeout(Some(timeout)))
-}
-
 impl Http {
     pub fn new(options: Options) -> Self {
         let timeout = options.timeout.unwrap_or(Duration::from_secs(30));
         let pool = Monitor::new(Pool { overlay: options.overlay.clone(), ..Pool::default() });
-        Self { timeout: timeout.max(Duration::from_millis(1)), options, pool }
+        Self { timeout: timeout.max(Duration::from_millis(1)), options, pool: Arc::new(pool) }
     }
 
-    /// Repeats the request until the timeout, while that cannot repeat its effect.
+    /// Repeats the request until its deadline, while that cannot repeat its effect.
     pub fn request(&self, call: &Call) -> Result<Value> {
-        let (begun, mut has_new_token, mut failures) = (Instant::now(), false, 0);
+        let (mut has_new_token, mut failures) = (false, 0);
         loop {
             let (result, mut pause) = (self.once(call), pause_after(failures));
             match &result {
@@ -80,7 +78,7 @@ impl Http {
                 }
                 _ => return result,
             }
-            if self.timeout.saturating_sub(begun.elapsed()) < pause {
+            if call.deadline.left() < pause {
                 return result;
             }
             self.sleep(pause)?;
@@ -102,9 +100,11 @@ impl Http {
         if !is_word(call.method) || !is_word(call.path) {
             return Err(Error::Invalid("a method or a path must be ASCII without spaces".into()));
         }
-        let (path, mut connection) = (self.absolute(call.path)?, self.take()?);
-        let timeout = self.timeout.saturating_add(call.extra_time);
-        set_timeout(&connection.socket, timeout).map_err(unavailable)?;
+        let (path, mut connection) = (self.absolute(call)?, self.take(call.deadline)?);
+        if call.deadline.is_over() {
+            return Err(unavailable("the time was over before the request was sent"));
+        }
+        connection.set_deadline(call.deadline);
         let sent = connection.send(call.method, &path, &call.body);
         let status = sent.map_err(|error| no_answer(call, &*error))?;
         if status < 300 {
@@ -155,7 +155,7 @@ impl Http {
         Ok(answer)
     }
 
-    fn take(&self) -> Result<Connection> {
+    fn take(&self, deadline: Deadline) -> Result<Connection> {
         self.check_open()?;
         let mut pool = self.pool.lock();
         if let Some(idle) = std::iter::from_fn(|| pool.idle.pop()).find(Connection::is_usable) {
@@ -165,28 +165,39 @@ impl Http {
         pool.endpoint = Some(to.clone());
         drop(pool);
         let failed = |error| unavailable(format!("cannot reach the daemon at {}: {error}", to.url));
-        self.connect(to.clone()).map_err(failed)
+        self.connect(to.clone(), deadline).map_err(failed)
     }
 
-    fn connect(&self, to: Arc<Endpoint>) -> Fallible<Connection> {
-        let socket = Arc::new(connect(&to.url, self.timeout)?);
-        set_timeout(&socket, self.timeout)?;
+    fn connect(&self, to: Arc<Endpoint>, deadline: Deadline) -> Fallible<Connection> {
+        let outcome = Arc::new(Mutex::new(None));
+        let (pool, endpoint, same) = (self.pool.clone(), to.clone(), outcome.clone());
+        if Arc::strong_count(&pool) > CONNECTING_MAX + 1 {
+            return Err(format!("{CONNECTING_MAX} attempts to connect have not ended").into());
+        }
+        // Nothing can interrupt `connect`, so it gets a thread.
+        spawn(move || {
+            let result = connect(&endpoint);
+            pool.update(|_| *lock(&same) = Some(result));
+        })?;
+        drop(self.pool.wait(deadline.left(), |pool| pool.is_closed || lock(&outcome).is_some()));
+        let socket = Arc::new(lock(&outcome).take().ok_or("the time is over")??);
         self.pool.lock().sockets.retain(|each| each.strong_count() > 0);
         self.pool.lock().sockets.push(Arc::downgrade(&socket));
         self.check_open()?;
-        Connection::new(to, socket, self.options.ca.as_deref())
+        Connection::new(to, socket, self.options.ca.as_deref(), deadline)
     }
 
-    fn absolute(&self, path: &str) -> Result<String> {
+    fn absolute(&self, &Call { path, deadline, .. }: &Call) -> Result<String> {
         if path.starts_with('/') {
             return Ok(path.into());
         }
         let known = self.pool.lock().overlay.clone();
-        Ok(format!("/v1/overlays/{}/{path}", escape(&known.map_or_else(|| self.overlay(), Ok)?)))
+        let overlay = known.map_or_else(|| self.overlay(deadline), Ok)?;
+        Ok(format!("/v1/overlays/{}/{path}", escape(&overlay)))
     }
 
-    fn overlay(&self) -> Result<String> {
-        let list = match self.once(&call("GET", "/v1/overlays", Value::Null)) {
+    fn overlay(&self, deadline: Deadline) -> Result<String> {
+        let list = match self.once(&call("GET", "/v1/overlays", Value::Null, deadline)) {
             // The caller's own request was not sent.
             Err(Error::Unavailable { reason, .. }) => return Err(unavailable(reason)),
             other => other?,
@@ -208,7 +219,7 @@ impl Http {
 
 pub fn no_answer(call: &Call, error: &(dyn std::error::Error + 'static)) -> Error {
     let why = match error.downcast_ref().map(io::Error::kind) {
-        Some(ErrorKind::WouldBlock) => "the daemon is silent".into(),
+        Some(ErrorKind::TimedOut) => "the daemon is silent".into(),
         Some(ErrorKind::UnexpectedEof) => "the connection to the daemon was lost".into(),
         _ => error.to_string(),
     };

@@ -4,14 +4,19 @@
 //! The feature `tls` adds `https://`. The feature `stream` makes a [`Subscription`] a `Stream`.
 #![forbid(unsafe_code)]
 
+mod balancer;
 mod builders;
 mod client;
 mod connection;
+mod deadline;
 mod error;
 mod http;
+mod link;
 mod lookup;
 mod monitor;
 mod options;
+mod part;
+mod port_owner;
 mod queries;
 mod registration;
 mod session;
@@ -21,7 +26,7 @@ mod values;
 
 pub use builders::{Check, Filter, Service};
 pub use client::Client;
-pub use error::{Error, Refusal, Result};
+pub use error::{CallError, Error, Refusal, Result};
 pub use lookup::Lookup;
 pub use options::Options;
 pub use queries::{Answer, Handler, Query, QueryResult, Reply};

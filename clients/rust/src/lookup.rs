@@ -1,21 +1,39 @@
-use crate::session::{until_closed, Handle, Kind};
-use crate::{Client, Instance, Result};
+use crate::balancer::{by_weight, Attempts, Balancer};
+use crate::error::{unavailable, CallError, Error, Result};
+use crate::part::{new_part, until_closed, Handle, Kind, Part};
+use crate::{deadline::Deadline, link::SharedLookup, Client, Instance};
 use serde::Deserialize;
 use serde_json::{json, Value};
-use std::collections::{hash_map::RandomState, BTreeMap};
-use std::hash::{BuildHasher, Hasher};
-use std::{sync::Arc, time::Duration};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Arc, MutexGuard};
+use std::time::{Duration, Instant};
 
 /// A copy of the chosen instances of a service. Pickers return `None` if it is empty.
+///
+/// Equal lookups share the copy. Without `close`, the client keeps it current for the next one.
 #[derive(Debug)]
-pub struct Lookup(Handle<Instances>);
+pub struct Lookup {
+    handle: Handle<Instances>,
+    service: String,
+    is_closed: AtomicBool,
+}
 
 #[derive(Default)]
-struct Instances {
+pub struct Instances {
     wanted: Value,
     available: BTreeMap<String, Arc<Instance>>, // By HOST_ID/ID.
-    chosen: Vec<Arc<Instance>>,                 // Without those that this host avoids.
+    balancer: Balancer,
     version: u64,
+    reported_outage: Option<(u64, u64)>,
+}
+
+type Locked<'a> = MutexGuard<'a, Part<Instances>>;
+
+#[derive(PartialEq, Eq)]
+enum Repeat {
+    IfNotSent,
+    IfNoAnswer,
 }
 
 impl Kind for Instances {
@@ -30,7 +48,8 @@ impl Kind for Instances {
             self.available.retain(|key, _| item["is_whole"] != true && !removed.contains(&**key));
             let keyed = |each: Instance| (format!("{}/{}", each.host_id, each.id), Arc::new(each));
             self.available.extend(changed.into_iter().map(keyed));
-            self.chosen = self.available.values().filter(|it| !it.is_avoided).cloned().collect();
+            self.balancer
+                .update(self.available.values().filter(|it| !it.is_avoided).cloned().collect());
             self.version += 1;
         }
         Ok(())
@@ -40,37 +59,84 @@ impl Kind for Instances {
 impl Client {
     /// Keeps a copy of the available instances that have all these tags.
     pub fn lookup(&self, name: &str, tags: &[&str]) -> Result<Lookup> {
-        let empty = Instances { wanted: json!({"name": name, "tags": tags}), ..Default::default() };
-        let handle = Handle::add(self, "lookups", empty)?;
-        // While the daemon is away the copy is empty, which is no error.
-        drop(
-            handle
-                .wait(self.session().http.timeout, |it| it.kind.version > 0 || !it.is_attached)?,
-        );
-        Ok(Lookup(handle))
+        let wanted = json!({"name": name, "tags": BTreeSet::from_iter(tags)});
+        let (session, deadline, key) = (self.session(), self.deadline(), wanted.to_string());
+        let (mut found, mut ticket) = (session.link.lock().share(&key), None);
+        if found.is_none() {
+            session.start(deadline)?;
+            found = session.link.update(|link| {
+                link.share(&key).or_else(|| {
+                    let part = new_part("lookups", Instances { wanted, ..Instances::default() });
+                    let shared = SharedLookup { key, part: part.clone(), users: 1, used_at: 0 };
+                    let (number, put) = link.insert(part.clone(), Some(shared)).ok()?;
+                    ticket = Some(put);
+                    Some((number, part))
+                })
+            });
+        }
+        let (number, part) = found.ok_or(Error::Closed)?;
+        let handle = Handle { client: self.clone(), name: number, part, is_shared: true };
+        let lookup = Lookup { handle, service: name.into(), is_closed: false.into() };
+        ticket.map_or(Ok(()), |ticket| lookup.handle.settle(ticket, deadline))?;
+        // While the daemon is away the copy is empty and stale, which is no error.
+        drop(lookup.wait_until(deadline.left(), |it| it.kind.version > 0 || !it.has_stream)?);
+        Ok(lookup)
     }
 }
 
 impl Lookup {
+    /// Gives a picked instance to `attempt`, and another one after [`CallError::NotSent`]. Returns
+    /// the last result. It cannot interrupt an attempt, but begins none after the timeout.
+    pub fn call<T, E>(
+        &self,
+        timeout: Duration,
+        attempt: impl FnMut(&Instance) -> Result<T, CallError<E>>,
+    ) -> Result<T, CallError<E>> {
+        self.try_instances(Repeat::IfNotSent, Deadline::after(timeout), attempt)
+    }
+
+    /// Like [`call`](Self::call), but it also tries another instance after [`CallError::NoAnswer`].
+    pub fn call_idempotent<T, E>(
+        &self,
+        timeout: Duration,
+        attempt: impl FnMut(&Instance) -> Result<T, CallError<E>>,
+    ) -> Result<T, CallError<E>> {
+        self.try_instances(Repeat::IfNoAnswer, Deadline::after(timeout), attempt)
+    }
+
+    /// Picks by weight, without those that have failed in the last 10 seconds, unless all have.
+    pub fn pick(&self) -> Option<Arc<Instance>> {
+        self.use_list().0.kind.balancer.pick(Instant::now(), &[])
+    }
+
+    pub fn failed(&self, instance: &Instance) {
+        self.handle.part.lock().kind.balancer.failed(instance, Instant::now());
+    }
+
+    /// True while the daemon does not keep the copy current.
+    pub fn is_stale(&self) -> bool {
+        self.is_closed.load(SeqCst) || self.inspect().1.is_some()
+    }
+
     pub fn instances(&self) -> Vec<Arc<Instance>> {
-        self.0.part.lock().kind.chosen.clone()
+        self.use_list().0.kind.balancer.chosen.clone()
     }
 
     /// Picks by their weights.
     pub fn random(&self) -> Option<Arc<Instance>> {
-        by_weight(self.0.part.lock().kind.chosen.iter())
+        by_weight(self.use_list().0.kind.balancer.chosen.iter())
     }
 
     /// Picks one of those on the host with the shortest round trip.
     pub fn nearest(&self) -> Option<Arc<Instance>> {
-        let (part, distance) = (self.0.part.lock(), |it: &Instance| it.rtt_us.unwrap_or(u64::MAX));
-        let best = part.kind.chosen.iter().map(|each| distance(each)).min()?;
-        by_weight(part.kind.chosen.iter().filter(|each| distance(each) == best))
+        let (part, distance) = (self.use_list().0, |it: &Instance| it.rtt_us.unwrap_or(u64::MAX));
+        let best = part.kind.balancer.chosen.iter().map(|each| distance(each)).min()?;
+        by_weight(part.kind.balancer.chosen.iter().filter(|each| distance(each) == best))
     }
 
     /// Picks the same as `grapevine owners KEY --service NAME`, in every language.
     pub fn owner(&self, key: &str) -> Option<Arc<Instance>> {
-        let (part, wanted) = (self.0.part.lock(), hash(key));
+        let (part, wanted) = (self.use_list().0, hash(key));
         let best = part.kind.available.iter().max_by_key(|(name, instance)| {
             let own = hash(name);
             (0..instance.weight).map(|draw| scatter(wanted ^ scatter(own.wrapping_add(draw)))).max()
@@ -80,32 +146,116 @@ impl Lookup {
 
     /// Waits for at least `count` instances. False after the timeout.
     pub fn wait(&self, count: usize, timeout: Duration) -> Result<bool> {
-        Ok(self.0.wait(timeout, |part| part.kind.chosen.len() >= count)?.kind.chosen.len() >= count)
+        Ok(self
+            .wait_until(timeout, |part| part.kind.balancer.chosen.len() >= count)?
+            .kind
+            .balancer
+            .chosen
+            .len()
+            >= count)
     }
 
     /// The instances now and after each change, until the lookup is closed.
     pub fn changes(&self) -> impl Iterator<Item = Result<Vec<Arc<Instance>>>> + '_ {
         let mut seen = 0;
         until_closed(move || {
-            let part = self.0.wait(Duration::MAX, |part| part.kind.version != seen)?;
+            let part = self.wait_until(Duration::MAX, |part| part.kind.version != seen)?;
             seen = part.kind.version;
-            Ok(part.kind.chosen.clone())
+            Ok(part.kind.balancer.chosen.clone())
         })
     }
 
     pub fn close(&self) {
-        self.0.close();
+        if !self.handle.part.update(|_| self.is_closed.swap(true, SeqCst)) {
+            self.handle.client.session().link.update(|link| {
+                if link.unshare(self.handle.name) == Some(0) {
+                    link.leave(self.handle.name, None);
+                }
+            });
+        }
+    }
+
+    fn wait_until(
+        &self,
+        timeout: Duration,
+        is_done: impl Fn(&Part<Instances>) -> bool,
+    ) -> Result<Locked<'_>> {
+        let part = self.handle.wait(timeout, |it| self.is_closed.load(SeqCst) || is_done(it))?;
+        (!self.is_closed.load(SeqCst)).then_some(part).ok_or(Error::Closed)
+    }
+
+    /// A stale list comes with two numbers. It cannot become fresh without a change of one of them.
+    fn inspect(&self) -> (Locked<'_>, Option<(u64, u64)>) {
+        let (link, part) = (self.handle.client.session().link.lock(), self.handle.part.lock());
+        let is_fresh = part.has_list && part.error.is_none() && link.is_fresh(Instant::now());
+        let outage = (!is_fresh).then_some((part.kind.version, link.recoveries));
+        (part, outage)
+    }
+
+    /// Also returns whether the list is stale, and warns of that once.
+    fn use_list(&self) -> (Locked<'_>, bool) {
+        let (mut part, outage) = self.inspect();
+        if outage.is_some() && part.kind.reported_outage != outage {
+            part.kind.reported_outage = outage;
+            drop(part);
+            log::warn!("the list of '{}' is stale: no daemon updates it", self.service);
+            part = self.handle.part.lock();
+        }
+        (part, outage.is_some())
+    }
+
+    fn first(&self, attempts: &mut Attempts, deadline: Deadline) -> Result<Arc<Instance>> {
+        drop(self.wait_until(deadline.left(), |part| part.kind.version > 0)?);
+        let ((mut part, is_stale), name) = (self.use_list(), &self.service);
+        Err(match part.kind.balancer.first(attempts, Instant::now()) {
+            Some(instance) if !deadline.is_over() => return Ok(instance),
+            Some(_) => unavailable(format!("the time for the call of '{name}' is over")),
+            None if !is_stale => Error::NoInstance(name.clone()),
+            None => unavailable(format!("no current list of '{name}'; check that the daemon runs")),
+        })
+    }
+
+    fn try_instances<T, E>(
+        &self,
+        repeat: Repeat,
+        deadline: Deadline,
+        mut attempt: impl FnMut(&Instance) -> Result<T, CallError<E>>,
+    ) -> Result<T, CallError<E>> {
+        let mut attempts = Attempts::default();
+        let mut picked = self.first(&mut attempts, deadline).map_err(CallError::<E>::Lookup)?;
+        loop {
+            let (result, now) = (attempt(&picked), Instant::now());
+            let balancer = &mut self.handle.part.lock().kind.balancer;
+            match result {
+                Ok(_) => balancer.succeeded(&picked),
+                Err(CallError::NotSent(_) | CallError::NoAnswer(_)) => {
+                    balancer.failed(&picked, now)
+                }
+                Err(_) => {}
+            }
+            let next = match result {
+                _ if deadline.is_over() => None,
+                Err(CallError::NotSent(_)) => balancer.next(&mut attempts, now),
+                Err(CallError::NoAnswer(_)) if repeat == Repeat::IfNoAnswer => {
+                    balancer.repeat(&mut attempts, now)
+                }
+                _ => None,
+            };
+            match next {
+                Some(instance) => picked = instance,
+                None => return result,
+            }
+        }
     }
 }
 
-fn by_weight<'a>(all: impl Iterator<Item = &'a Arc<Instance>> + Clone) -> Option<Arc<Instance>> {
-    // Each `RandomState` has other random keys.
-    let random = RandomState::new().build_hasher().finish();
-    let (drawn, mut sum) = (random.checked_rem(all.clone().map(|each| each.weight).sum())?, 0);
-    all.into_iter().find_map(|each| {
-        sum += each.weight;
-        (sum > drawn).then(|| each.clone())
-    })
+/// The list stays: a handler that looks up for each request must find it while the daemon is away.
+impl Drop for Lookup {
+    fn drop(&mut self) {
+        if !self.is_closed.load(SeqCst) {
+            self.handle.client.session().link.lock().unshare(self.handle.name);
+        }
+    }
 }
 
 /// One step of splitmix64.

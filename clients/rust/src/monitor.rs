@@ -1,9 +1,16 @@
+use crate::error::{unavailable, Result};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle};
 use std::{task::Waker, time::Duration};
 
 /// Ignores poison, because a `drop` that a panic runs must not panic again.
 pub fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+pub fn spawn(work: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>> {
+    let thread = thread::Builder::new().name("grapevine".into()).spawn(work);
+    thread.map_err(|error| unavailable(format!("cannot start a thread: {error}")))
 }
 
 /// Guards a state, and lets threads and one task wait for changes of it.

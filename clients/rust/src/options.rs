@@ -1,7 +1,7 @@
 use crate::error::{unavailable, Error, Result};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
-use std::{env, fs, time::Duration};
+use std::{env, fs, os::unix::fs::MetadataExt, time::Duration};
 
 const SYSTEM_SOCKET: &str = "/run/grapevine/api.sock";
 
@@ -17,13 +17,18 @@ pub struct Options {
     pub state: Option<PathBuf>,
     /// A PEM file with the only certificate authorities to trust.
     pub ca: Option<PathBuf>,
-    /// How long a request waits for a daemon that is away or busy. Default: 30 seconds.
+    /// How long a call waits for a daemon that is away or busy. Default: 30 seconds.
     pub timeout: Option<Duration>,
 }
 
 pub struct Endpoint {
     pub url: String,
-    pub token: Option<String>,
+    pub token: Option<Token>,
+}
+
+pub struct Token {
+    pub text: String,
+    pub daemon_user: Option<u32>, // Only if it is from a state folder.
 }
 
 pub fn variable<T: From<String>>(name: &str) -> Option<T> {
@@ -39,11 +44,13 @@ pub fn read_run_file(folder: &Path) -> Option<Value> {
     serde_json::from_slice(&fs::read(folder.join("run.json")).ok()?).ok()
 }
 
-fn read_token(path: &Path) -> Result<String> {
+fn read_token(path: &Path) -> Result<Token> {
     let failed = |why| unavailable(format!("cannot read the token in {}: {why}", path.display()));
     let content = fs::read_to_string(path).map_err(|error| failed(error.to_string()))?;
     let token = Some(content.trim_start_matches('\u{feff}').trim()).filter(|token| is_word(token));
-    token.map(String::from).ok_or_else(|| failed("write it there, and nothing else".into()))
+    let text = token.ok_or_else(|| failed("write it there, and nothing else".into()))?.into();
+    let state = fs::metadata(path.with_file_name("state.db"));
+    Ok(Token { text, daemon_user: state.ok().map(|state| state.uid()) })
 }
 
 impl Options {
@@ -74,7 +81,7 @@ impl Options {
     pub(crate) fn find(&self) -> Result<Endpoint> {
         let token = match &self.token_file {
             Some(path) if self.token.is_none() => Some(read_token(path)?),
-            _ => self.token.clone(),
+            _ => self.token.clone().map(|text| Token { text, daemon_user: None }),
         };
         if let Some(url) = &self.url {
             return Ok(Endpoint { url: url.trim_end_matches('/').into(), token });

@@ -1,7 +1,8 @@
 use crate::http::{call, escape, Http};
-use crate::session::{spawn, Handle, Kind};
+use crate::part::{Handle, Kind};
 use crate::values::{base64, bytes, name};
 use crate::{builders::ceil_ms, Client, Result};
+use crate::{deadline::Deadline, monitor::spawn};
 use serde::Deserialize;
 use serde_json::{json, Value};
 use std::{sync::Arc, time::Duration};
@@ -63,10 +64,12 @@ impl Kind for Dispatcher {
         let path = format!("queries/{}/answer", escape(&query.id));
         let reply = move || match function(query).map(|it| json!({ "payload_base64": base64(it) }))
         {
-            Ok(body) => match http.request(&call("POST", &path, body)) {
-                Err(error) if error.status() != Some(404) => log_failure(&name, error),
-                _ => {} // After 404 another application was faster, or nobody waits.
-            },
+            Ok(body) => {
+                match http.request(&call("POST", &path, body, Deadline::after(http.timeout))) {
+                    Err(error) if error.status() != Some(404) => log_failure(&name, error),
+                    _ => {} // After 404 another application was faster, or nobody waits.
+                }
+            }
             Err(error) => log_failure(&name, error),
         };
         if Arc::strong_count(&self.function) > RUNNING_QUERIES_MAX + 1 {
@@ -93,8 +96,7 @@ impl Client {
     ) -> Result<QueryResult> {
         let body = json!({"name": name, "payload_base64": base64(payload), "filter": conditions,
             "timeout_ms": ceil_ms(timeout)});
-        let mut call = call("POST", "queries", body);
-        call.extra_time = timeout;
+        let call = call("POST", "queries", body, self.deadline_with(timeout));
         let wire = self.session().http.request(&call)?;
         let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
         let missing = wire["missing"].as_array().into_iter().flatten();

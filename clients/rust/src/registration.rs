@@ -1,13 +1,15 @@
 use crate::error::{unavailable, Error, Result};
-use crate::http::{call, escape};
-use crate::session::{Handle, Kind};
+use crate::http::{call, escape, pause_after};
+use crate::part::{Handle, Kind};
 use crate::{builders::ceil_ms, Client, Service};
+use crate::{deadline::Deadline, session::IfAway};
 use serde::{Deserialize, Serialize};
 use serde_json::{json, Value};
 use std::{str::FromStr, thread::sleep, time::Duration};
 
 const CONFIRM_WAIT_MAX: Duration = Duration::from_secs(120); // The daemon refuses a longer wait.
 const UNCONFIRMED_WAIT: Duration = Duration::from_secs(1); // Lookups need at most half of this.
+const ANSWER_GRACE: Duration = Duration::from_secs(2); // What a busy daemon may need for an answer.
 
 /// What an application says of itself. A critical instance is in no list.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq)]
@@ -90,7 +92,9 @@ impl Registration {
         (part.kind.service["status"], part.kind.service["output"]) = (json!(status), json!(output));
         part.is_attached = false;
         drop(part);
-        self.0.client.session().attach(self.0.name)
+        let session = self.0.client.session();
+        let ticket = session.link.update(|link| link.watch(self.0.name));
+        self.0.settle(ticket, self.0.client.deadline())
     }
 
     /// Waits until an operator asks it to end, or deregisters it. False after the timeout.
@@ -99,19 +103,22 @@ impl Registration {
     }
 
     /// Leaves all lists, then waits until the readers of the service have the new list: at most for
-    /// the timeout or two minutes. If the daemon cannot confirm, it logs why and waits one second.
+    /// the timeout or two minutes. That includes the wait for a daemon that is away.
     pub fn drain(&self, timeout: Duration) -> DrainResult {
-        self.confirm(timeout.min(CONFIRM_WAIT_MAX)).unwrap_or_else(|error| {
+        let deadline = Deadline::after(timeout.min(CONFIRM_WAIT_MAX));
+        self.delete(deadline).and_then(|()| self.confirm(deadline)).unwrap_or_else(|error| {
             log::warn!("the drain cannot be confirmed: {error}");
-            sleep(UNCONFIRMED_WAIT);
+            sleep(UNCONFIRMED_WAIT.min(deadline.left()));
             DrainResult::default()
         })
     }
 
     /// Leaves all lists, then waits for a fixed time.
     pub fn drain_for(&self, wait: Duration) {
-        self.close();
-        sleep(wait);
+        match self.delete(Deadline::after(wait.max(ANSWER_GRACE))) {
+            Ok(()) => sleep(wait),
+            Err(error) => log::warn!("the drain cannot be confirmed: {error}"),
+        }
     }
 
     pub fn close(&self) {
@@ -120,16 +127,32 @@ impl Registration {
 
     /// Ends it so that it counts as crashed, for this reason.
     pub fn fail(&self, reason: &str) {
-        self.0.client.session().remove(self.0.name, Some(reason));
+        let client = &self.0.client;
+        client.session().remove(self.0.name, Some(reason), client.deadline(), IfAway::GiveUp);
     }
 
-    fn confirm(&self, extra_time: Duration) -> Result<DrainResult> {
-        // Without a stream, a daemon that has restarted may still list the instance.
-        self.0.close().then_some(()).ok_or_else(|| unavailable("there is no connection"))?;
+    fn delete(&self, deadline: Deadline) -> Result<()> {
+        self.0.client.session().remove(self.0.name, None, deadline, IfAway::Wait);
+        let is_deleted = self.0.part.lock().is_deleted;
+        is_deleted.then_some(()).ok_or_else(|| unavailable("the daemon has not answered"))
+    }
+
+    fn confirm(&self, deadline: Deadline) -> Result<DrainResult> {
         let name = escape(self.0.part.lock().kind.service["name"].as_str().unwrap_or_default());
         let path = format!("services/{name}/confirm");
-        let mut call = call("POST", &path, json!({"drain": true, "wait_ms": ceil_ms(extra_time)}));
-        call.extra_time = extra_time;
-        Ok(DrainResult::deserialize(self.0.client.session().http.once(&call)?)?)
+        let (http, mut failures) = (&self.0.client.session().http, 0);
+        let last = Deadline::after(deadline.left() + ANSWER_GRACE);
+        loop {
+            let body = json!({"drain": true, "wait_ms": ceil_ms(deadline.left())});
+            let error = match http.once(&call("POST", &path, body, last)) {
+                Err(error) if matches!(error.status(), None | Some(503)) => error,
+                other => return Ok(DrainResult::deserialize(other?)?),
+            };
+            http.sleep(pause_after(failures).min(deadline.left()))?;
+            failures += 1;
+            if deadline.is_over() {
+                return Err(error);
+            }
+        }
     }
 }

@@ -1,4 +1,4 @@
-use crate::session::{spawn, until_closed, Handle, Kind};
+use crate::part::{until_closed, Handle, Kind};
 use crate::{Client, Filter, Item, Result};
 use serde::Deserialize;
 use serde_json::{json, Value};
@@ -52,9 +52,11 @@ impl Kind for Queue {
         Some(body)
     }
 
-    fn accepted(&mut self, answer: &Value) {
-        if self.position.is_empty() {
+    fn accepted(&mut self, body: &Value, answer: &Value) {
+        if body["cursor"].is_null() {
+            let newer = self.cursor(); // Items can be taken before the answer arrives.
             self.pass(answer["cursor"].as_str().unwrap_or_default());
+            self.pass(&newer);
         }
     }
 
@@ -94,14 +96,13 @@ impl Subscription {
             if part.kind.unread.is_empty() {
                 return Ok(None);
             }
-            if part.kind.unread.len() == 1 && !part.is_attached {
-                // Another thread asks for more, so that this call keeps its timeout. That thread
-                // needs our lock, and so finds the queue empty. The part keeps a refusal.
-                let (session, name) = (self.0.client.session().clone(), self.0.name);
-                spawn(move || session.attach(name).unwrap_or_else(|no| log::error!("{no}")))?;
+            let item = part.kind.pop();
+            if part.kind.unread.is_empty() && !part.is_attached {
+                drop(part);
+                self.0.client.session().link.update(|link| link.enqueue(self.0.name));
             }
-            if let Some(item) = part.kind.pop() {
-                return Ok(Some(item));
+            if item.is_some() {
+                return Ok(item);
             }
         }
     }

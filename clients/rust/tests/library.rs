@@ -1,7 +1,7 @@
 //! What the scenarios of the conformance suite do not reach. The daemon is `GRAPEVINE_BINARY`.
 
 use grapevine::{testing::Group, Client, Error, Filter, Item, Options, Result, Service};
-use grapevine::{Handler, Lookup, Registration, Subscription};
+use grapevine::{Handler, Health, Lookup, Registration, Subscription};
 use serde_json::{json, Value};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
@@ -139,6 +139,90 @@ fn a_registration_that_fails_has_crashed() -> Result<()> {
     let client = group.client(0)?;
     client.register(Service::new("web"))?.fail("disk full");
     until(|| client.request::<Value>("GET", "status/services/web", ()).unwrap()["crashed"] == 1);
+    Ok(())
+}
+
+/// Stops the daemon while it exists.
+struct Pause(String);
+
+impl Pause {
+    fn new(group: &Group) -> Self {
+        let run = fs::read_to_string(group.state(0).join("run.json")).unwrap();
+        let pause = Self(run.parse::<Value>().unwrap()["pid"].as_u64().unwrap().to_string());
+        pause.send("STOP");
+        until(|| {
+            let tasks = fs::read_dir(format!("/proc/{}/task", pause.0)).unwrap().flatten();
+            tasks
+                .flat_map(|it| fs::read_to_string(it.path().join("stat")))
+                .all(|it| it.contains(") T "))
+        });
+        pause
+    }
+
+    fn send(&self, signal: &str) {
+        let words = ["-c", &format!("kill -{signal} {}", self.0)];
+        assert!(std::process::Command::new("sh").args(words).status().unwrap().success());
+    }
+}
+
+impl Drop for Pause {
+    fn drop(&mut self) {
+        self.send("CONT");
+    }
+}
+
+#[test]
+fn timeouts_end_all_calls_to_a_stopped_daemon() -> Result<()> {
+    let (_alone, group, short) = (alone(), Group::start(1)?, Duration::from_millis(10));
+    let options =
+        Options { state: Some(group.state(0)), timeout: Some(PATIENCE), ..Options::default() };
+    let (client, closing) = (Client::new(options.clone())?, Client::new(options.clone())?);
+    let (hasty, unconnected) = (client.within(short), Client::new(options)?.within(short));
+    let stays = hasty.register(Service::new("web").port(1))?;
+    let drained = client.register(Service::new("web").port(2))?;
+    let (items, _others) =
+        (hasty.subscribe(Filter::default())?, closing.subscribe(Filter::default())?);
+    assert!(client.lookup("web", &[])?.wait(2, PATIENCE)?);
+
+    let (pause, begun) = (Pause::new(&group), Instant::now());
+    stays.report(Health::Passing, "")?;
+    assert!(hasty.lookup("unknown", &[])?.is_stale());
+    for error in [
+        hasty.entries("").err(),
+        hasty.put("large", vec![0; 1 << 20], None).err(),
+        hasty.ask("q", "", &[], PATIENCE).err(),
+        hasty.publish("t", "").err(),
+        unconnected.members().err(),
+        unconnected.ready().err(),
+    ] {
+        assert!(matches!(error, Some(Error::Unavailable { .. })), "{error:?}");
+    }
+    assert!(!drained.drain(short).is_confirmed);
+    drop((drained, items));
+    closing.within(short).close();
+    assert!(client.lookup("web", &[])?.pick().is_some());
+    assert!(begun.elapsed() < PATIENCE);
+    drop(pause);
+
+    until(|| client.lookup("web", &[]).unwrap().instances().len() == 1);
+    assert_eq!(client.request::<Value>("GET", "status/services/web", ())?["crashed"], 0);
+    Ok(())
+}
+
+#[test]
+fn a_client_keeps_128_dropped_lookups() -> Result<()> {
+    let (_alone, mut group) = (alone(), Group::start(1)?);
+    let (client, tags) = (group.client(0)?, ["0", "1"]);
+    let _listed = client.register(Service::new("web").tags(&tags))?; // It is one of the 128.
+    for tag in 0..128 {
+        assert!(client.lookup("web", &[&tag.to_string()])?.wait(usize::from(tag < 2), PATIENCE)?);
+    }
+    group.kill(0);
+    let (closed, equal) = (client.lookup("web", &["1"])?, client.lookup("web", &["1", "1"])?);
+    closed.close();
+    closed.close();
+    assert_eq!((closed.wait(1, PATIENCE), equal.wait(1, PATIENCE)), (Err(Error::Closed), Ok(true)));
+    assert!(client.lookup("web", &["0"])?.pick().is_none());
     Ok(())
 }
 
