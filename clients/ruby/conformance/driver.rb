@@ -44,6 +44,11 @@ class Driver
   def nearest(part:) = Array.new(500) { describe(@parts[part].nearest) }.uniq.sort
   def endpoints(part:) = @parts[part].instances.map { "#{_1.id} #{_1.endpoint} #{_1.url}" }.sort
   def owners(part:, count:) = Array.new(count) { |key| @parts[part].owner("é#{key}").id }
+  def pick(part:) = Array.new(500) { describe(@parts[part].pick) }.uniq.sort
+  def is_stale(part:) = @parts[part].stale? # rubocop:disable Naming/PredicateName
+  def failed(part:, id:) = @parts[part].failed(@parts[part].instances.find { _1.id == id })
+  def lookup_each(name:, count:) = count.times.count { @client.lookup(name).pick }
+  def call(part:, count: 1, **given) = Array.new(count) { call_once(@parts[part], **given) }.last
 
   def group_start(size:)
     @group = TestGroup.new(size)
@@ -98,6 +103,22 @@ class Driver
   end
 
   private
+
+  def call_once(lookup, outcomes:, is_idempotent: false, **given)
+    errors = { 'not_sent' => NotSent, 'no_answer' => NoAnswer, 'other' => KeyError,
+               'error: no instance' => NoInstance, 'error: unavailable' => Unavailable }
+    tried = []
+    result = begin
+      lookup.call(idempotent: is_idempotent, **given) do |instance|
+        outcome = outcomes.fetch(tried.size, outcomes.last)
+        tried << describe(instance)
+        outcome == 'ok' ? outcome : raise(errors[outcome])
+      end
+    rescue *errors.values => e
+      errors.key(e.class)
+    end
+    { result:, attempts: tried.size, instances: tried.uniq.size }
+  end
 
   def latin(bytes) = bytes.encode('UTF-8', 'ISO-8859-1')
 

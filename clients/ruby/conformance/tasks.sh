@@ -27,14 +27,16 @@ task_install() {
     cd "$OUTSIDE" || exit
     gem install --quiet --local --no-document --install-dir "$OUT/gems" grapevine.gem
     (install_from_git)
-    readme_block ruby 2 >"$OUT/hello.rb"
-    readme_block ruby 3 >"$OUT/config.ru"
-    readme_block ruby 4 >"$OUT/puma.rb"
+    readme_block ruby 2 >"$OUT/config.ru"
+    readme_block ruby 3 >"$OUT/puma.rb"
+    readme_block ruby 4 >"$OUT/caller.rb"
+    readme_block ruby 5 >"$OUT/hello.rb"
     # The colon keeps the gems of the system.
     local gems=(env -C "$OUT" "GEM_PATH=$OUT/gems:")
     program driver-ruby "${gems[@]}" ruby -w driver.rb
     program readme-ruby "${gems[@]}" ruby -w hello.rb
     program server-ruby "${gems[@]}" puma --config puma.rb --bind tcp://127.0.0.1:0
+    program caller-ruby "${gems[@]}" ruby -w caller.rb
     program own-test "${gems[@]}" ruby -w library_test.rb
     program chat "${gems[@]}" ruby -w chat.rb
 }

@@ -1,17 +1,21 @@
 # frozen_string_literal: true
 
 require 'io/wait'
+require 'ipaddr'
 require 'json'
 require 'monitor'
 require 'openssl'
+require 'set'
 require 'socket'
 require 'uri'
 
-%w[values support hooks discovery connection http session parts services client].each do |file|
+%w[values support hooks discovery port_owner connection http session stream parts registration
+   balancer lookup client].each do |file|
   require_relative "grapevine/#{file}"
 end
 
 # The client of the Grapevine gossip daemon. Begin with Client.open. All times are seconds.
 module Grapevine
   private_constant :Support, :Hooks, :PrivateSocket, :Discovery, :Connection, :Http, :Session
+  private_constant :PortOwner, :Stream, :Link, :Balancer, :SharedList
 end

@@ -20,7 +20,7 @@ module Grapevine
     def close(error = nil) = tap { @session.close(error) }
 
     # Waits until the daemon has all registrations and subscriptions of this client.
-    def ready(timeout: @http.timeout) = tap { @session.ready(timeout) }
+    def ready(timeout: @http.timeout) = tap { @session.ready(Support.deadline(timeout)) }
 
     # Calls any route, with JSON both ways. A path without a leading / is below the overlay.
     def request(method, path, body = nil)
@@ -34,9 +34,10 @@ module Grapevine
     # Returns the id of the event. It waits while a member cannot keep up. Subscribers get the
     # events with the ids in `after` first.
     def publish(topic, payload = '', after: [])
-      ready if @session.waiting_parts? # An earlier subscription must get this event.
+      deadline = @http.deadline
+      @session.ready(deadline) if @session.waiting_parts? # An earlier subscription must get it.
       body = { topic:, payload_base64: Support.base64(payload), after: Array(after) }
-      request(:post, 'events', body)['id']
+      @http.request('POST', 'events', body, deadline:)['id']
     end
 
     # Follows patterns of topics, members, records, prefixes of keys, and services; if nothing is
@@ -64,8 +65,7 @@ module Grapevine
 
     # Returns a Lookup of the instances with all these tags. With a block it yields and closes that.
     def lookup(name, tags: [], &block)
-      lookup = @session.add(Lookup.new(@session, { name:, tags: Array(tags) }))
-      Support.scoped(lookup.refresh, &block)
+      Support.scoped(Lookup.new(@session, { name:, tags: Array(tags) }), &block)
     end
 
     # Answers each Query of this name with the result of the block. Returns a Handler at once.
@@ -79,7 +79,7 @@ module Grapevine
     def ask(name, payload = '', where: [], timeout: 2)
       body = { name:, payload_base64: Support.base64(payload), filter: Array(where),
                timeout_ms: Support.milliseconds(timeout) }
-      result = @http.request('POST', 'queries', body, extra_time: timeout)
+      result = @http.request('POST', 'queries', body, deadline: @http.deadline + timeout)
       answers = result['answers'].map do |data|
         Answer.new(member: data['member']['name'], payload: Support.bytes_at(data, 'payload'))
       end
@@ -119,10 +119,13 @@ module Grapevine
       return enum_for(:each_entry, prefix) unless block_given?
 
       after = ''
+      deadline = @http.deadline
       while after
         query = "limit=1000&prefix=#{Support.escape(prefix)}&after=#{Support.escape(after)}"
-        page = request(:get, "state?#{query}")
+        page = @http.request('GET', "state?#{query}", deadline:)
+        left = Support.left(deadline)
         page['entries'].each { |data| yield Entry.read(data) }
+        deadline = Support.deadline(left) # The time of the block does not count.
         after = page['next'].to_s[/.+/m]
       end
     end

@@ -27,6 +27,7 @@ module Grapevine
 
       uri = endpoint.uri
       socket = connect_to_any(Addrinfo.getaddrinfo(uri.hostname, uri.port, nil, :STREAM))
+      PortOwner.check(socket, endpoint.daemon_user) if endpoint.daemon_user
       socket.setsockopt(:TCP, :NODELAY, true)
       @io = uri.scheme == 'https' ? secure(socket, uri.hostname, discovery.tls_context) : socket
     end

@@ -7,8 +7,10 @@ module Grapevine
 
     SYSTEM_SOCKET = '/run/grapevine/api.sock'
 
-    # Has either `socket`, a path, or `uri`.
-    Endpoint = Struct.new(:socket, :uri, :token) { def inspect = "#<Endpoint #{socket || uri}>" }
+    # Has either `socket`, a path, or `uri`. The user is known for the token of a state folder.
+    Endpoint = Struct.new(:socket, :uri, :token, :daemon_user) do
+      def inspect = "#<Endpoint #{socket || uri}>"
+    end
 
     attr_reader :overlay
 
@@ -26,18 +28,18 @@ module Grapevine
 
     # Reads the files again.
     def find
-      token = @token || (@token_file && read_token(@token_file))
-      return Endpoint.new(*@place, token) if @place
+      credentials = @token ? [@token] : @token_file && credentials_of(@token_file)
+      return Endpoint.new(*@place, *credentials) if @place
 
       folders.each do |folder|
         next unless (run = read_run(folder))
-        return Endpoint.new(run['socket'], nil, token) unless run['socket'].to_s.empty?
+        return Endpoint.new(run['socket'], nil, *credentials) unless run['socket'].to_s.empty?
 
         address = run['http'].to_s.sub(/\A(0\.0\.0\.0|\[::\]):/, '127.0.0.1:')
         uri = URI("#{run['tls'] ? 'https' : 'http'}://#{address}")
-        return Endpoint.new(nil, uri, token || read_token("#{folder}/token"))
+        return Endpoint.new(nil, uri, *(credentials || credentials_of("#{folder}/token")))
       end
-      return Endpoint.new(SYSTEM_SOCKET, nil, token) if !@state && File.exist?(SYSTEM_SOCKET)
+      return Endpoint.new(SYSTEM_SOCKET, nil, *credentials) if !@state && File.exist?(SYSTEM_SOCKET)
 
       raise Unavailable, "no readable run.json in #{folders.join(' or ')}; " \
                          "start 'grapevine agent', or set GRAPEVINE_URL"
@@ -84,13 +86,19 @@ module Grapevine
       nil # No daemon of ours runs there.
     end
 
+    def credentials_of(path)
+      token = read_token(path)
+      stores = [path, File.realpath(path)].map { |file| "#{File.dirname(file)}/state.db" }
+      [token, stores.find { |store| File.exist?(store) }&.then { |store| File.stat(store).uid }]
+    rescue SystemCallError => e
+      raise Unavailable, "cannot read the token: #{e.message}"
+    end
+
     def read_token(path)
       token = Support.text(File.binread(path)).delete_prefix("\uFEFF").strip
       return token unless wrong?(token)
 
       raise Unavailable, "#{path} has no token; write the token into it, and nothing else"
-    rescue SystemCallError => e
-      raise Unavailable, "cannot read the token: #{e.message}"
     end
   end
 end

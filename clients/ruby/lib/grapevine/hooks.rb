@@ -28,7 +28,7 @@ module Grapevine
       @deregister_at_exit ||= at_exit do
         error = $! # rubocop:disable Style/SpecialGlobalVars
         @deregister_at_exit = nil
-        SESSIONS.keys.reverse_each { |session| session.deregister_all(error) }
+        SESSIONS.keys.reverse.map { |session| session.begin_exit(error) }.each(&:call)
       end
     end
     deregister_at_exit

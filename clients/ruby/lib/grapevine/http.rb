@@ -6,6 +6,7 @@ module Grapevine
     include Support::Opaque
 
     IDLE_CONNECTIONS_MAX = 8
+    ANSWER_SECONDS = 0.1 # A repetition with less time would only make its outcome unknown.
 
     attr_reader :timeout
 
@@ -21,18 +22,19 @@ module Grapevine
 
     # Forgets all connections without touching them.
     def start_afresh
-      @mutex = Mutex.new
-      @closing = ConditionVariable.new
+      @lock = Monitor.new
+      @closing = @lock.new_cond
       @idle = []
-      @busy = []
+      @busy = {} # By connection: whether the session uses it.
     end
 
-    # Repeats the request until the timeout, while that cannot repeat its effect.
-    def request(method, path, body = nil, extra_time: 0)
-      deadline = Support.now + timeout
+    def deadline = Support.deadline(timeout)
+
+    # Repeats the request until the deadline, while that cannot repeat its effect.
+    def request(method, path, body = nil, deadline: self.deadline)
       has_new_token = false
       (0..).each do |failures|
-        return once(method, path, body, extra_time:)
+        return once(method, path, body, deadline:)
       rescue Unavailable, Refused => e
         status = e.status if e.is_a?(Refused)
         reset if status.nil? || status == 401
@@ -40,22 +42,22 @@ module Grapevine
 
         has_new_token ||= status == 401
         seconds = [Support.pause_after(failures), status == 429 ? e.retry_after : 0].max
-        raise if Support.now + seconds > deadline
+        raise if Support.now + seconds + ANSWER_SECONDS > deadline
 
         pause(seconds)
       end
     end
 
-    def once(method, path, body = nil, extra_time: 0)
-      exchange(method, path, body, extra_time:) { |connection| content_of(connection) }
+    def once(method, path, body = nil, **options)
+      exchange(method, path, body, **options) { |connection| content_of(connection) }
     end
 
     # Yields the connection after the head of a good answer. The block must read the body.
-    def exchange(method, path, body = nil, extra_time: 0)
+    def exchange(method, path, body = nil, deadline: self.deadline, for_session: false)
       content = body.nil? ? '' : Support.json(body)
-      path = "/v1/overlays/#{Support.escape(overlay)}/#{path}" unless path.start_with?('/')
-      connection = check_out
-      connection.deadline = Support.now + timeout + extra_time
+      path = "#{overlay_path(deadline)}/#{path}" unless path.start_with?('/')
+      connection = check_out(for_session)
+      connection.deadline = deadline
       connection.open(@discovery) unless connection.open?
       sent = true
       status = connection.request(method, path, content)
@@ -71,25 +73,36 @@ module Grapevine
 
     # Makes the next request look for the daemon and the token again.
     def reset
-      @mutex.synchronize do
+      @lock.synchronize do
         @endpoint = nil
         @idle.pop.close until @idle.empty?
       end
     end
 
-    # Also ends the requests of other threads.
+    # Also ends the requests of other threads, except for the session, which deletes its parts.
     def close
-      @mutex.synchronize do
+      @lock.synchronize do
         @closed = true
-        @busy.each(&:cut)
+        @busy.each { |connection, for_session| connection.cut unless for_session }
         @closing.broadcast
+      end
+    end
+
+    # Follows `close`, and ends the session's connections too.
+    def shut_down
+      @lock.synchronize do
+        @is_shut_down = true
+        @busy.each_key(&:cut)
       end
       reset
     end
 
     def closed? = @closed
     def check_open = closed? && raise(Closed, 'the client is closed')
-    def pause(seconds) = @mutex.synchronize { Support.wait(@closing, @mutex, seconds) { @closed } }
+
+    def pause(seconds)
+      @lock.synchronize { Support.wait(@closing, Support.deadline(seconds)) { @closed } }
+    end
 
     def log(message)
       @logger ? @logger.warn("grapevine: #{message}") : warn("grapevine: #{message}")
@@ -105,17 +118,19 @@ module Grapevine
       method == 'GET' || !error.sent?
     end
 
-    def check_out
-      @mutex.synchronize do
-        check_open
+    def check_out(for_session)
+      @lock.synchronize do
+        check_open if @is_shut_down || !for_session
         @idle.pop.close until @idle.empty? || @idle.last.reusable?
-        (@idle.pop || Connection.new(@endpoint ||= @discovery.find)).tap { |taken| @busy << taken }
+        connection = @idle.pop || Connection.new(@endpoint ||= @discovery.find)
+        @busy[connection] = for_session
+        connection
       end
     end
 
     # After an interrupt, such as that of Timeout, the rest of the answer may still arrive.
     def check_in(connection, is_complete)
-      @mutex.synchronize do
+      @lock.synchronize do
         @busy.delete(connection)
         is_wanted = connection.endpoint.equal?(@endpoint) && @idle.size < IDLE_CONNECTIONS_MAX
         is_complete && is_wanted ? @idle << connection : connection.close
@@ -136,10 +151,12 @@ module Grapevine
       Refused.new(status, problem, connection.headers['retry-after'].to_i)
     end
 
-    def overlay = @overlay ||= only_overlay
+    def overlay_path(deadline)
+      "/v1/overlays/#{Support.escape(@overlay ||= only_overlay(deadline))}"
+    end
 
-    def only_overlay
-      names = once('GET', '/v1/overlays')['overlays'].map { |overlay| overlay['name'] }
+    def only_overlay(deadline)
+      names = once('GET', '/v1/overlays', deadline:)['overlays'].map { |overlay| overlay['name'] }
       raise Unavailable, 'the daemon has no overlay; create or join one' if names.empty?
       return names.first if names.one?
 

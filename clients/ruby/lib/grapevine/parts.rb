@@ -1,18 +1,23 @@
 # frozen_string_literal: true
 
 module Grapevine
+  # What a session notes about a part. `callers` are the threads that would raise a refusal, and
+  # `drains` those that wait for its deletion, also over a restart of the daemon. `session_id` is
+  # where it was last put. With `failure` its instance counts as crashed.
+  Link = Struct.new(:callers, :drains, :name, :session_id, :is_outdated, :is_deleted, :failure)
+
   # What a session carries: a Subscription, Registration, Lookup or Handler.
   class Part
     include Support::Opaque
 
     # Nil until it has ended; then Closed, or the refusal of the daemon.
     attr_reader :error
+    attr_reader :link # :nodoc:
 
     def initialize(session, wanted)
       @session = session
       @wanted = JSON.parse(Support.json(wanted)) # Wrong text fails here, not in a later session.
-      @mutex = Mutex.new # Guards the state, also that of subclasses.
-      @changed = ConditionVariable.new
+      @link = Link.new([], [])
     end
 
     # With the exception that has ended the application's work, an instance counts as crashed.
@@ -20,20 +25,26 @@ module Grapevine
     def closed? = !error.nil?
 
     # Returns the body to put, or nil if the session has the part or must not get it now.
-    def claim(session_id) # :nodoc:
-      @mutex.synchronize do
-        body&.tap { @attached_to = session_id } unless error || @attached_to == session_id
+    def claim # :nodoc:
+      locked do
+        # A restarted daemon deletes an instance only for a session that has put it.
+        is_due = closed? ? link.drains.any? && link.session_id != @session.id : detached?
+        next unless is_due && @session.has?(self) && (claimed = body)
+
+        link.session_id = @session.id
+        link.is_outdated = false
+        claimed
       end
     end
 
+    # Follows each `claim`. The answer is nil if there was none.
     def accept(_answer) = nil # :nodoc:
     def deliver(item) = update { handle(item) } # :nodoc:
     def finish(reason) = update { @error = reason unless closed? } # :nodoc:
 
     # Returns whether the child of a fork has it too.
     def continue_in_child # :nodoc:
-      @mutex = Mutex.new
-      @changed = ConditionVariable.new
+      link.callers.clear
       @is_inherited = true
       @error ||= Closed.new('it belongs to the parent of this fork') unless shared_with_child?
       !closed?
@@ -44,11 +55,14 @@ module Grapevine
     def body = @wanted
     def shared_with_child? = false
     def check_open = error && raise(error.dup)
-    def update = @mutex.synchronize { yield.tap { @changed.broadcast } }
+    def detached? = link.is_outdated || link.session_id != @session.id
+    def changed = @session.changed
+    def locked(&block) = @session.lock.synchronize(&block)
+    def update = locked { yield.tap { changed.broadcast } }
 
-    def wait_until(timeout)
+    def wait_until(deadline)
       @session.resume unless closed?
-      @mutex.synchronize { Support.wait(@changed, @mutex, timeout) { check_open || yield } }
+      locked { Support.wait(changed, deadline) { check_open || yield } }
     end
 
     # Yields what `source` returns until the part is closed. Errors of the block pass through.
@@ -79,7 +93,7 @@ module Grapevine
     def route = 'handlers' # :nodoc:
 
     def deliver(item) # :nodoc:
-      return unless item['type'] == 'query'
+      return unless item['type'] == 'query' && !closed?
 
       @threads.select!(&:alive?)
       return log("#{RUNNING_QUERIES_MAX} are running") if @threads.size >= RUNNING_QUERIES_MAX
@@ -114,14 +128,14 @@ module Grapevine
     end
 
     # The position after the last item that you have got. Store it to continue there.
-    def cursor = @mutex.synchronize { @position.values.join(',') }
+    def cursor = locked { @position.values.join(',') }
 
     # The next item, or nil after the timeout. Raises Closed when the subscription is closed.
     def pop(timeout: nil)
-      deadline = timeout && (Support.now + timeout)
-      until (item = @mutex.synchronize { check_open || poll })
-        @session.attach(self) if @session.id && @attached_to != @session.id
-        return unless wait_until(deadline && (deadline - Support.now)) { !@unread.empty? }
+      deadline = Support.deadline(timeout)
+      until (item = locked { check_open || poll })
+        @session.enqueue(self) if detached?
+        return unless wait_until(deadline) { unread? }
       end
       item
     end
@@ -131,11 +145,27 @@ module Grapevine
 
     def route = 'subscriptions' # :nodoc:
 
+    def claim = locked { super().tap { @awaits_cursor = @position.empty? } } # :nodoc:
+
     def accept(answer) # :nodoc:
-      @mutex.synchronize { advance(answer['cursor']) if @position.empty? }
+      update do
+        advance(answer['cursor']) if answer && @position.empty?
+        @awaits_cursor = false
+      end
+    end
+
+    def continue_in_child # :nodoc:
+      @changed = @awaits_cursor = nil
+      super
     end
 
     private
+
+    # Its many items must not wake other threads.
+    def changed = @changed ||= @session.lock.new_cond
+
+    # Items can overtake the answer that has the first whole cursor.
+    def unread? = !@unread.empty? && !@awaits_cursor
 
     def shared_with_child? = true
     def handle(item) = @unread << item
@@ -147,9 +177,10 @@ module Grapevine
     end
 
     def poll
-      while (data = @unread.shift)
+      while unread?
+        data = @unread.shift
         @position.clear if %w[position paused].include?(data['type'])
-        @attached_to = nil if data['type'] == 'paused'
+        link.is_outdated = true if data['type'] == 'paused'
         advance(data['cursor'])
         item = read(data)
         return item if item

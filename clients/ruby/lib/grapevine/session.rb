@@ -1,20 +1,25 @@
 # frozen_string_literal: true
 
 module Grapevine
-  # The one stream of a client. A thread reads it, and restores its parts after each failure.
+  # The parts of a client, and what the daemon has to learn of them.
+  #
+  # Callers only change a part and wait for the threads of the Stream, so a deadline or an interrupt
+  # can end their wait without harm. One lock guards the session and its parts. Nobody holds it
+  # during I/O, which includes the log.
   class Session
     include Support::Opaque
 
-    SILENCE_SECONDS_MAX = 45 # Three heartbeats.
-    LINE_BYTES_MAX = 64 << 20
+    GRACE_SECONDS = 2 # A daemon that works answers within this time.
     JOIN_SECONDS_MAX = 1 # Only a resolver or a logger that blocks can take that long.
 
-    attr_reader :http, :id # The id is nil while there is no stream.
+    attr_reader :http, :lock, :changed, :failure, :id # The id is nil while there is no stream.
+    attr_accessor :fresh_until
 
     def initialize(http)
       @http = http
-      @parts = {} # By name. Replaced, never changed, so that readers need no lock.
-      @part_count = 0
+      @parts = {} # By name, also closed ones until they are deleted. Replaced, never changed.
+      @shared = {} # Open lists, by their keys.
+      @part_count = @queued_count = 0
       start_afresh
       Hooks::SESSIONS[self] = self
     end
@@ -27,171 +32,197 @@ module Grapevine
 
     # Starts the thread if this process has none, and does not wait for the daemon.
     def resume
-      @thread || update { @thread ||= Support.thread('grapevine') { run } unless http.closed? }
+      @thread || change do
+        @thread ||= Support.thread('grapevine') { Stream.new(self).run } unless http.closed?
+      end
     end
 
-    # Waits for the first attempt to open the stream.
-    def start
-      resume
-      failure = wait(nil) { @state }
+    # Interrupts, such as that of Timeout, must not leave half of a change. The block must not wait.
+    def change
+      lock.synchronize do
+        Thread.handle_interrupt(Object => :never) { yield.tap { changed.broadcast } }
+      end
+    end
+
+    def wait(deadline, &block) = lock.synchronize { Support.wait(changed, deadline, &block) }
+    def trouble = failure&.message || 'the daemon does not answer'
+    def waiting_parts? = @has_waiting_parts
+    def has?(part) = @parts.key?(part.link.name)
+    def part_named(name) = @parts[name]
+
+    # Raises what waiting cannot cure.
+    def check_access
+      http.check_open
       raise failure.dup if failure.is_a?(Refused) && [400, 401, 403].include?(failure.status)
     end
 
-    def ready(timeout)
-      start
-      wait(timeout) { @state == :ready } or raise Unavailable, "not connected: #{@state}"
+    def ready(deadline)
+      resume
+      while (seen = wait(deadline) { check_access || id }) && flush(deadline)
+        return if id == seen
+      end
+      raise Unavailable, "not connected: #{trouble}"
     end
-
-    def waiting_parts? = @has_waiting_parts
 
     def add(part)
-      start
+      deadline = http.deadline
+      resume
       Hooks.deregister_at_exit
-      changing do
-        http.check_open
-        @parts = @parts.merge((@part_count += 1).to_s => part)
-        attach(part)
-        @has_waiting_parts = id.nil? # Added while the daemon is away.
+      reporting_to_caller(part) do
+        insert(part)
+        is_answered = wait(deadline) { check_access || id || failure } && flush(deadline)
+        change { @has_waiting_parts = true unless id && is_answered }
+        log_delay unless is_answered
       end
-      part
+      added = part
+    ensure
+      finish(part) unless added # The caller does not get it, and so cannot close it.
     end
 
-    # Puts the part if the daemon lacks it. Raises a refusal, which ends the part.
-    def attach(part)
-      changing do
-        next unless id && (name = @parts.key(part)) && (body = part.claim(id))
+    # Needs the lock. Returns the open part with this key, or adds the result of the block.
+    def share(key) = @shared[key] ||= yield.tap { |part| insert(part) }
 
-        part.accept(http.once('PUT', "sessions/#{id}/#{part.route}/#{name}", body))
-      rescue Error => e
-        next drop(e) unless e.is_a?(Refused) && e.status < 500 && ![401, 404, 429].member?(e.status)
-
-        @parts = @parts.except(name)
-        part.finish(e)
-        raise
-      end
-    end
-
-    # Returns whether there is a stream afterwards. `error` has ended the application's work.
-    def remove(part, error = nil)
-      changing do
-        part.finish(Closed.new('it is closed'))
-        name = @parts.key(part)
-        @parts = @parts.except(name)
-        delete(name, part.is_a?(Registration) && Support.failure_of(error)) if name && id
-        !id.nil?
+    # Waits until the daemon has what the block changes in the part.
+    def put_again(part)
+      reporting_to_caller(part) do
+        change do
+          yield
+          part.link.is_outdated = true
+          enqueue(part)
+        end
+        flush(http.deadline) or log_delay
       end
     end
 
-    def deregister_all(error) = @parts.values.grep(Registration) { |part| remove(part, error) }
+    # Raises a refusal of the part, which would otherwise be logged.
+    def reporting_to_caller(part)
+      lock.synchronize { part.link.callers << Thread.current }
+      yield
+      raise part.error.dup if part.error.is_a?(Refused)
+    ensure
+      lock.synchronize { part.link.callers.delete(Thread.current) }
+    end
+
+    # Has the part put or deleted, as its state requires. A new stream does so for all.
+    def enqueue(part) = change { @due[part] ||= (@queued_count += 1) if id }
+
+    # Does not wait. `error` has ended the application's work.
+    def finish(part, error = nil)
+      change do
+        next unless has?(part)
+
+        link = part.link
+        link.failure = Support.failure_of(error) if part.is_a?(Registration) && !part.closed?
+        end_part(part, Closed.new('it is closed'))
+        link.drains.any? || (id && link.session_id == id) ? enqueue(part) : forget(part)
+      end
+    end
+
+    def remove(part, error) = wait_for_deletions([part], finish_all([part], error))
+
+    # Deregisters all instances. The result waits for that.
+    def begin_exit(error)
+      parts = @parts.values.grep(Registration)
+      deadline = finish_all(parts, error)
+      -> { wait_for_deletions(parts, deadline) }
+    end
 
     def close(error)
-      changing do
-        @parts.each_value { |part| remove(part, error) }
+      deadline = change do
         http.close
-        drop(Closed.new('the client is closed'))
+        finish_all(@parts.values, error).tap { drop(Closed.new('the client is closed')) unless id }
       end
+      return unless wait_for_deletions(@parts.values, deadline)
+
       @thread&.join(JOIN_SECONDS_MAX) unless Thread.current == @thread
+    end
+
+    # The other public methods are for the Stream.
+
+    def restore(id)
+      change do
+        http.check_open
+        @id = id
+        @failure = nil
+        @parts.each_value { |part| enqueue(part) }
+      end
+    end
+
+    # Counts the last part as done, yields if there is no other, and waits for the next.
+    def next_due
+      lock.synchronize do
+        change { @sending = nil }
+        if id && @due.empty?
+          @has_waiting_parts = false
+          yield
+        end
+        wait(nil) { @due.any? || http.check_open }
+        part, @sending = @due.shift
+        part
+      end
+    end
+
+    def end_part(part, reason)
+      @shared.delete_if { |_, shared| shared.equal?(part) }
+      part.finish(reason)
+    end
+
+    def forget(part)
+      @parts = @parts.except(part.link.name)
+      @due.delete(part)
+    end
+
+    def drop(reason)
+      is_new = reason.to_s != failure.to_s
+      change do
+        @id = @sending = nil
+        @failure = reason
+        @due.clear
+        @parts = @parts.reject do |_, part|
+          part.closed? && (http.closed? || part.link.drains.none?)
+        end
+        http.shut_down if http.closed?
+      end
+      http.log("#{reason.message} (trying again)") if is_new && !http.closed?
     end
 
     private
 
     def start_afresh
-      @changing = Monitor.new # Guards the id, the stream and changes of the parts.
-      @mutex = Mutex.new # Guards the thread, and the state: nil, :ready or the last failure.
-      @changed = ConditionVariable.new
-      @id = @stream = @thread = @state = nil
+      @lock = Monitor.new
+      @changed = @lock.new_cond
+      @due = {} # A queue of parts without duplicates, with rising numbers.
+      @sending = nil # The number that has left the queue and has no answer yet.
+      @id = @thread = @failure = nil
     end
 
-    # Keeps the requests about parts in order. Interrupts, such as that of Timeout, have to wait:
-    # afterwards nobody would know whether the daemon has the part.
-    def changing(&block)
-      @changing.synchronize { Thread.handle_interrupt(Object => :never, &block) }
-    end
-
-    def update = @mutex.synchronize { yield.tap { @changed.broadcast } }
-
-    def wait(timeout)
-      @mutex.synchronize { Support.wait(@changed, @mutex, timeout) { http.check_open || yield } }
-    end
-
-    def delete(name, failure)
-      query = "?failure=#{Support.escape(failure)}" if failure
-      http.once('DELETE', "sessions/#{id}/parts/#{name}#{query}")
-    rescue Error => e
-      # An older daemon does not know the key. The end of the stream also ends the part.
-      failure && e.is_a?(Refused) && e.status == 400 ? delete(name, nil) : drop(e)
-    end
-
-    def drop(failure)
-      changing do
-        @stream&.cut
-        @id = @stream = nil
-        is_new = failure.to_s != @state.to_s
-        update { @state = failure }
-        http.log("#{failure.message} (trying again)") if is_new && !http.closed?
+    def insert(part)
+      change do
+        http.check_open
+        part.link.name = (@part_count += 1).to_s
+        @parts = @parts.merge(part.link.name => part)
+        enqueue(part)
       end
     end
 
-    def run
-      @failures = 0
-      until http.closed?
-        follow
-        http.pause(Support.pause_after(@failures))
-        @failures += 1
-      end
+    # Waits until all that is queued now has been answered, or the stream has ended.
+    def flush(deadline)
+      count = @queued_count
+      wait(deadline) { (@sending || @due.first&.last || Float::INFINITY) > count }
     end
 
-    # Reads one stream to its end.
-    def follow
-      http.reset
-      http.exchange('POST', 'sessions') do |connection|
-        each_line(connection) do |line|
-          dispatch(JSON.parse(line.byteslice(6..)), connection) if line.start_with?('data: ')
-        end
-        raise EOFError, 'the connection was lost'
-      end
-    rescue StandardError => e
-      drop(e)
+    # Returns the deadline for the deletions.
+    def finish_all(parts, error)
+      # A program whose drain has given up must not wait for the same deletion all over again.
+      seconds = parts.all?(&:closed?) ? [http.timeout, GRACE_SECONDS].min : http.timeout
+      change { parts.each { |part| finish(part, error) } }
+      Support.deadline(seconds)
     end
 
-    # A last line without its end was cut, and will come again.
-    def each_line(connection)
-      line = String.new
-      connection.read_body do |bytes|
-        bytes.each_line do |piece|
-          raise IOError, 'an item is too long' if (line << piece).bytesize > LINE_BYTES_MAX
-          next unless piece.end_with?("\n")
-
-          yield line
-          line = String.new
-        end
-        connection.deadline = Support.now + SILENCE_SECONDS_MAX
-      end
+    def wait_for_deletions(parts, deadline)
+      wait(deadline) { !id || parts.none? { |part| has?(part) } }.tap { |done| done or log_delay }
     end
 
-    def dispatch(item, connection)
-      case item['type']
-      when 'session' then restore(item['id'], connection)
-      when 'ended' then raise Unavailable, "the daemon has ended the stream: #{item['reason']}"
-      else @parts[item['subscription']]&.deliver(item)
-      end
-    end
-
-    def restore(id, stream)
-      changing do
-        @id = id
-        @stream = stream
-        @parts.each_value do |part|
-          attach(part)
-        rescue Refused => e
-          http.log("one of the #{part.route} has ended: #{e.message}")
-        end
-        next unless @id
-
-        @has_waiting_parts = false
-        @failures = 0
-        update { @state = :ready }
-      end
-    end
+    def log_delay = http.log('the daemon does not answer; the change takes effect later')
   end
 end

@@ -11,6 +11,8 @@ module Grapevine
     module_function
 
     def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+    def deadline(seconds) = seconds && (now + seconds)
+    def left(deadline) = [deadline - now, 0].max
     def milliseconds(seconds) = (seconds * 1000).ceil
     def pause_after(failures) = failures > 4 ? 0.5 : 0.02 * (2**failures)
     def escape(text) = URI.encode_www_form_component(text.to_s.b).gsub('+', '%20')
@@ -28,14 +30,13 @@ module Grapevine
       raise ArgumentError, "an argument cannot be sent as JSON (#{e.class}); give text as UTF-8"
     end
 
-    # Needs the mutex. Returns the first true result of the block, or nil after the timeout.
-    def wait(condition, mutex, timeout)
-      deadline = timeout && (now + timeout)
+    # Needs the lock. Returns the first true result of the block, or nil after the deadline.
+    def wait(condition, deadline)
       until (result = yield)
-        left = deadline && (deadline - now)
-        return if left && left <= 0
+        seconds = deadline && left(deadline)
+        return if seconds&.zero?
 
-        condition.wait(mutex, left)
+        condition.wait(seconds)
       end
       result
     end

@@ -30,6 +30,15 @@ module Grapevine
     def sent? = @sent
   end
 
+  # The daemon knows that the service has no available instance.
+  class NoInstance < Error; end
+
+  # Raise it in Lookup#call if the request has not reached the instance.
+  class NotSent < Error; end
+
+  # Raise it in Lookup#call if the instance has failed, but may have got the request.
+  class NoAnswer < Error; end
+
   # A frozen value that is read from the daemon's JSON. It works in `case ... in`.
   class Value
     class << self

@@ -1,0 +1,113 @@
+# frozen_string_literal: true
+
+module Grapevine
+  # The I/O of a Session. One thread reads the stream and opens it again after each failure.
+  # Another sends the requests about parts in order.
+  class Stream
+    SILENCE_SECONDS_MAX = 45 # Three heartbeats of the oldest daemons.
+    LINE_BYTES_MAX = 64 << 20
+
+    def initialize(session)
+      @session = session
+      @http = session.http
+      @failures = @fresh_seconds = 0
+    end
+
+    def run
+      until @http.closed?
+        follow
+        @http.pause(Support.pause_after(@failures))
+        @failures += 1
+      end
+    end
+
+    private
+
+    # Reads one stream to its end.
+    def follow
+      @writer = @writer_error = nil
+      @http.reset
+      @http.exchange('POST', 'sessions', for_session: true) do |connection|
+        each_line(connection) do |line|
+          dispatch(JSON.parse(line.byteslice(6..)), connection) if line.start_with?('data: ')
+        end
+        raise EOFError, 'the connection was lost'
+      end
+    rescue StandardError => e
+      @writer&.kill&.join
+      @session.drop(@writer_error || e)
+    end
+
+    # A last line without its end was cut, and will come again.
+    def each_line(connection)
+      line = String.new
+      connection.read_body do |bytes|
+        bytes.each_line do |piece|
+          raise IOError, 'an item is too long' if (line << piece).bytesize > LINE_BYTES_MAX
+          next unless piece.end_with?("\n")
+
+          @session.fresh_until = Support.deadline(@fresh_seconds)
+          yield line
+          line = String.new
+        end
+        connection.deadline = Support.deadline(SILENCE_SECONDS_MAX)
+      end
+    end
+
+    def dispatch(item, connection)
+      case item['type']
+      when 'session'
+        @fresh_seconds = 3 * item.fetch('heartbeat_ms', 15_000) / 1000.0
+        @session.restore(item['id'])
+        @writer = Support.thread('grapevine parts') { write(connection) }
+      when 'ended' then raise Unavailable, "the daemon has ended the stream: #{item['reason']}"
+      else @session.part_named(item['subscription'])&.deliver(item)
+      end
+    end
+
+    def write(connection)
+      loop do
+        part = @session.next_due { @failures = 0 }
+        put(part)
+        delete(part, part.link.failure) if part.closed? && @session.has?(part)
+      end
+    rescue StandardError => e
+      @writer_error = e
+      connection.cut
+    end
+
+    def put(part)
+      return unless (body = part.claim)
+
+      answer = request('PUT', "#{part.route}/#{part.link.name}", body)
+    rescue Refused => e
+      raise if e.status >= 500 || [401, 404, 429].include?(e.status)
+
+      is_reported = @session.change do
+        @session.end_part(part, e)
+        @session.forget(part)
+        part.link.callers.any?
+      end
+      @http.log("one of the #{part.route} has ended: #{e.message}") unless is_reported
+    ensure
+      part.accept(answer)
+    end
+
+    def delete(part, failure)
+      query = "?failure=#{Support.escape(failure)}" if failure
+      request('DELETE', "parts/#{part.link.name}#{query}")
+      @session.change do
+        part.link.is_deleted = true
+        @session.forget(part)
+      end
+    rescue Refused => e
+      failure && e.status == 400 ? delete(part, nil) : raise # An older daemon lacks the key.
+    end
+
+    # A short timeout of the client must not end the stream, and crash its instances.
+    def request(method, path, body = nil)
+      deadline = Support.deadline([@http.timeout, SILENCE_SECONDS_MAX].max)
+      @http.once(method, "sessions/#{@session.id}/#{path}", body, deadline:, for_session: true)
+    end
+  end
+end
