@@ -29,6 +29,7 @@ error_text({refused, #{status := Status, field := Field}}) ->
 error_text({unavailable, #{was_sent := true}}) -> <<"error: unknown outcome">>;
 error_text({unavailable, _}) -> <<"error: unavailable">>;
 error_text({invalid, _}) -> <<"error: invalid">>;
+error_text(no_instance) -> <<"error: no instance">>;
 error_text(closed) -> <<"error: closed">>.
 
 obey(connect, Given) ->
@@ -102,6 +103,9 @@ on_client(delete, Client, #{key := Key}) ->
     must(grapevine:delete(Client, Key));
 on_client(entries, Client, #{prefix := Prefix}) ->
     length(must(grapevine:entries(Client, Prefix)));
+on_client(lookup_each, Client, #{name := Name, count := Count}) ->
+    Picks = [grapevine:pick(must(grapevine:lookup(Client, Name))) || _ <- lists:seq(1, Count)],
+    length([Each || {ok, Each} <- Picks]);
 on_client(ask, Client, #{name := Name} = Given) ->
     Options = maps:with([where, timeout], rename(timeout_ms, timeout, Given)),
     Result = must(grapevine:ask(Client, Name, payload(Given), Options)),
@@ -147,11 +151,36 @@ on_part(instances, Part, _) ->
     lists:sort([text(Each) || Each <- must(grapevine:instances(Part))]);
 on_part(endpoints, Part, _) ->
     lists:sort([fields([id, endpoint, url], Each) || Each <- must(grapevine:instances(Part))]);
-on_part(Picker, Part, _) when Picker =:= random; Picker =:= nearest ->
+on_part(is_stale, Part, _) ->
+    grapevine:is_stale(Part);
+on_part(failed, Part, #{id := Id}) ->
+    [grapevine:failed(Part, I) || I <- must(grapevine:instances(Part)), map_get(id, I) =:= Id];
+on_part(call, Part, #{outcomes := Outcomes} = Given) ->
+    Options = maps:with([is_idempotent, timeout], rename(timeout_ms, timeout, Given)),
+    lists:last([call(Part, Outcomes, Options) || _ <- lists:seq(1, maps:get(count, Given, 1))]);
+on_part(Picker, Part, _) when Picker =:= pick; Picker =:= random; Picker =:= nearest ->
     lists:usort([text(must(grapevine:Picker(Part))) || _ <- lists:seq(1, 500)]);
 on_part(owners, Part, #{count := Count}) ->
     Keys = [text([<<"é"/utf8>>, Number]) || Number <- lists:seq(0, Count - 1)],
     [map_get(id, must(grapevine:owner(Part, Key))) || Key <- Keys].
+
+call(Part, Outcomes, Options) ->
+    put(tried, []),
+    Attempt = fun(Instance, _) ->
+        put(tried, [Instance | get(tried)]),
+        case lists:nth(min(length(get(tried)), length(Outcomes)), Outcomes) of
+            <<"ok">> -> ok;
+            Kind -> {error, {binary_to_atom(Kind), asked_to_fail}}
+        end
+    end,
+    Result =
+        case grapevine:call(Part, Attempt, Options) of
+            ok -> ok;
+            {error, {Outcome, asked_to_fail}} -> Outcome;
+            {error, Error} -> error_text(Error)
+        end,
+    Tried = get(tried),
+    #{result => Result, attempts => length(Tried), instances => length(lists:usort(Tried))}.
 
 %% Reads by messages, whereas the verb `next' reads by calls.
 tally(_, First, Last, _, Kinds) when First > Last ->

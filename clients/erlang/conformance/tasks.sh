@@ -47,9 +47,10 @@ task_install() {
     cd web || exit
     readme_block erlang 1 | sed "s|/path/to/clone|$OUTSIDE/clone|" >rebar.config
     echo '{erl_opts, [warnings_as_errors]}.' >>rebar.config
-    readme_block erlang 2 >src/hello.erl
-    readme_block erlang 3 >src/web_app.erl
-    readme_block erlang 4 >src/web_server.erl
+    readme_block erlang 2 >src/web_app.erl
+    readme_block erlang 3 >src/web_server.erl
+    readme_block erlang 4 >src/caller.erl
+    readme_block erlang 5 >src/hello.erl
     cp "$LIBRARY"/{conformance/driver,examples/chat}.erl src
     echo '{application, web, [{description, "An application"}, {vsn, "1"}, {mod, {web_app, []}},
         {applications, [kernel, stdlib, inets, grapevine]}]}.' >src/web.app.src
@@ -70,6 +71,7 @@ task_install() {
         '[{handler, default, logger_std_h, #{config => #{type => standard_error}}}]')
     program driver-erlang "${erl[@]}" -run driver main
     program readme-erlang "${erl[@]}" -run hello main -run erlang halt
+    program caller-erlang "${erl[@]}" -run caller main -run erlang halt
     program server-erlang "${erl[@]}" -web address '{127,0,0,1}' port 0 \
         -eval '{ok, _} = application:ensure_all_started(web, permanent).'
     program chat "${erl[@]}" -run chat main

@@ -9,13 +9,15 @@
 -export([subscribe/2, active/2, next/2, cursor/1, close/1]).
 -export([register/3, report/2, report/3, wait_for_drain/2, drain/1, drain/2]).
 -export([lookup/2, lookup/3, wait/3, instances/1, random/1, nearest/1, owner/2]).
+-export([is_stale/1, pick/1, failed/2, call/2, call/3]).
 -export([members/1, record/1, record/2, set_record/3, delete_record/2]).
 -export([get/2, put/3, put/4, add/3, change_set/4, delete/2, entries/2]).
 -export_type([client/0, options/0, part/0, error/0, result/1, item/0, member/0, instance/0]).
--export_type([entry/0, health/0, query_result/0, drain_result/0]).
+-export_type([entry/0, health/0, query_result/0, drain_result/0, attempt/1]).
 
 -include_lib("kernel/include/logger.hrl").
 
+-import(grapevine_time, [now_ms/0]).
 -import(grapevine_values, [escape/1, invalid/2]).
 
 -type client() :: gen_server:server_ref().
@@ -41,12 +43,10 @@
 -type entry() :: #{key := binary(), value := binary() | undefined, atom() => term()}.
 -type query_result() :: #{answers := [map()], missing := #{binary() => binary()}}.
 -type drain_result() :: #{is_confirmed := boolean(), readers := [map()], behind := [map()]}.
+-type attempt(Result) :: fun((instance(), TimeLeft :: timeout()) -> Result).
 
 -define(IS_COUNT(N), (is_integer(N) andalso N >= 0 andalso N < 1 bsl 31)).
 -define(IS_TIMEOUT(T), (T =:= infinity orelse ?IS_COUNT(T))).
--define(CONFIRM_MS_MAX, 120000).
-% Lookups learn of a change within half of this.
--define(UNCONFIRMED_MS, 1000).
 
 %% The client
 
@@ -87,7 +87,7 @@ stop(Client) ->
 
 %% @doc Waits until the daemon has all parts of the client.
 -spec ready(client()) -> result().
-ready(Client) -> repeat(Client, ready).
+ready(Client) -> repeat(Client, ready, now_ms()).
 
 -spec format_error(error()) -> binary().
 format_error({refused, #{detail := Detail, cure := <<>>}}) -> Detail;
@@ -101,7 +101,7 @@ format_error(Word) -> atom_to_binary(Word).
 request(Client, Method, Path) -> request(Client, Method, Path, null).
 
 -spec request(client(), atom(), iodata(), grapevine_json:json()) -> result(grapevine_json:json()).
-request(Client, Method, Path, Body) -> request(Client, Method, Path, Body, 0).
+request(Client, Method, Path, Body) -> request(Client, Method, Path, Body, 0, now_ms()).
 
 %% Events and queries
 
@@ -112,9 +112,10 @@ publish(Client, Topic, Payload) -> publish(Client, Topic, Payload, []).
 -spec publish(client(), binary(), iodata(), After :: [binary()]) -> result(Id :: binary()).
 publish(Client, Topic, Payload, After) ->
     Body = #{topic => Topic, payload_base64 => to_base64(Payload), 'after' => After},
+    Begun = now_ms(),
     % An earlier subscription must get this event.
-    case repeat(Client, parts_ready) of
-        ok -> map(request(Client, post, "events", Body), fun(#{<<"id">> := Id}) -> Id end);
+    case repeat(Client, parts_ready, Begun) of
+        ok -> map(request(Client, post, "events", Body, 0, Begun), fun(#{<<"id">> := I}) -> I end);
         Error -> Error
     end.
 
@@ -161,7 +162,8 @@ ask(Client, Name, Payload, Options) ->
         name => Name, payload_base64 => to_base64(Payload),
         filter => maps:get(where, Options, []), timeout_ms => Timeout
     },
-    map(request(Client, post, "queries", Body, Timeout), fun grapevine_values:query_result/1).
+    Answer = request(Client, post, "queries", Body, Timeout, now_ms()),
+    map(Answer, fun grapevine_values:query_result/1).
 
 %% @doc Answers the queries of this name, each in a new process.
 -spec serve(client(), binary(), fun((#{sender := binary(), payload := binary()}) -> iodata())) ->
@@ -208,36 +210,53 @@ drain(Registration) -> drain(Registration, #{}).
 %% @doc Leaves all lists, then waits at most `timeout' until the readers of the service have the
 %% new list. With `wait' it waits that long instead, and asks nobody.
 -spec drain(part(), #{timeout | wait => non_neg_integer()}) -> result(drain_result()).
-drain({Client, _, _} = Registration, Options) ->
-    then(call_part(Registration, service), fun(Service) ->
-        case {call_part(Registration, close), Options} of
-            {_, #{wait := Wait}} -> unconfirmed(Wait);
-            {{ok, true}, _} ->
-                Wait = min(maps:get(timeout, Options, 30000), ?CONFIRM_MS_MAX),
-                Path = <<"services/", (escape(Service))/binary, "/confirm">>,
-                Body = grapevine_json:encode(#{drain => true, wait_ms => Wait}),
-                confirmed(call(Client, {request, {<<"POST">>, Path, Body, Wait}}));
-            _ ->
-                % A daemon that has restarted may still list the instance.
-                confirmed({error, grapevine_values:unavailable("no connection to the daemon", [])})
-        end
-    end).
-
-confirmed({ok, Answer}) -> {ok, grapevine_values:drain_result(Answer)};
-confirmed({error, Error}) ->
-    ?LOG_WARNING("grapevine: the drain cannot be confirmed: ~ts", [format_error(Error)]),
-    unconfirmed(?UNCONFIRMED_MS).
-
-unconfirmed(Wait) ->
-    timer:sleep(Wait),
-    {ok, #{is_confirmed => false, readers => [], behind => []}}.
+drain(Registration, #{wait := Wait}) when ?IS_COUNT(Wait) ->
+    grapevine_drain:fixed(Registration, Wait);
+drain(Registration, Options) when not is_map_key(wait, Options) ->
+    case maps:get(timeout, Options, 30000) of
+        Timeout when ?IS_TIMEOUT(Timeout) -> grapevine_drain:readers(Registration, Timeout);
+        _ -> {error, invalid("the timeout must be from 0 to 2^31 - 1 milliseconds", [])}
+    end.
 
 -spec lookup(client(), binary()) -> result(part()).
 lookup(Client, Name) -> lookup(Client, Name, #{}).
 
-%% @doc Keeps a copy of the available instances that have all the `tags'.
+%% @doc Keeps a copy of the available instances that have all the `tags'. Equal lookups share it.
 -spec lookup(client(), binary(), #{atom() => term()}) -> result(part()).
-lookup(Client, Name, Options) -> add_part(Client, #{route => lookups}, Options#{name => Name}).
+lookup(Client, Name, Options) ->
+    Tags = maps:get(tags, Options, []),
+    Set = if is_list(Tags) -> lists:usort(Tags); true -> Tags end,
+    add_part(Client, #{route => lookups}, Options#{name => Name, tags => Set}).
+
+%% @doc Whether the copy may be out of date: the daemon is away or silent, or the lookup has ended.
+-spec is_stale(part()) -> boolean().
+is_stale(Lookup) ->
+    map(grapevine_list:read(Lookup), fun grapevine_list:is_stale/1) =/= {ok, false}.
+
+%% @doc Picks by weight among those that have not failed in the last 10 seconds, unless all have.
+-spec pick(part()) -> result(instance()).
+pick(Lookup) -> grapevine_call:pick(Lookup).
+
+%% @doc Makes `pick' and `call' of all equal lookups avoid the instance for 10 seconds.
+-spec failed(part(), instance()) -> ok.
+failed(Lookup, Instance) -> grapevine_call:failed(Lookup, Instance).
+
+-spec call(part(), attempt(Result)) -> Result | {error, error()}.
+call(Lookup, Fun) -> call(Lookup, Fun, #{}).
+
+%% @doc Gives a picked instance and the remaining time to `Fun', and returns its last result. Tries
+%% another after `{error, {not_sent, _}}', and if idempotent also after `{error, {no_answer, _}}'.
+-spec call(part(), attempt(Result), #{is_idempotent => boolean(), timeout => timeout()}) ->
+    Result | {error, error()}.
+call(Lookup, Fun, Options) when is_function(Fun, 2) ->
+    IsValid = fun
+        ({timeout, Timeout}) -> ?IS_TIMEOUT(Timeout);
+        ({Key, Value}) -> Key =:= is_idempotent andalso is_boolean(Value)
+    end,
+    case lists:all(IsValid, maps:to_list(Options)) of
+        true -> grapevine_call:call(Lookup, Fun, Options);
+        false -> {error, invalid("give only a boolean is_idempotent and a timeout", [])}
+    end.
 
 %% @doc Waits for at least `Count' instances.
 -spec wait(part(), non_neg_integer(), timeout()) -> result().
@@ -245,7 +264,7 @@ wait(Lookup, Count, Timeout) when ?IS_COUNT(Count), ?IS_TIMEOUT(Timeout) ->
     call_part(Lookup, {wait, {count, Count}, Timeout}).
 
 -spec instances(part()) -> result([instance()]).
-instances(Lookup) -> map(available(Lookup), fun(All) -> [Each || {Each, false} <- All] end).
+instances(Lookup) -> instances(chosen, Lookup).
 
 %% @doc Picks by weight.
 -spec random(part()) -> result(instance()).
@@ -258,14 +277,15 @@ nearest(Lookup) -> pick(instances(Lookup), fun grapevine_pick:nearest/1).
 %% @doc The same as `grapevine owners KEY --service NAME', in every language.
 -spec owner(part(), binary()) -> result(instance()).
 owner(Lookup, Key) ->
-    pick(available(Lookup), fun(All) -> grapevine_pick:owner(Key, [I || {I, _} <- All]) end).
+    pick(instances(available, Lookup), fun(All) -> grapevine_pick:owner(Key, All) end).
 
 pick({ok, []}, _) -> {error, no_instance};
 pick(Result, Fun) -> map(Result, Fun).
 
-available({_, Table, Name}) ->
-    try ets:lookup_element(Table, Name, 2)
-    catch error:badarg -> {error, closed}
+instances(Which, Lookup) ->
+    case then(grapevine_list:use(Lookup), fun(List) -> grapevine_list:instances(Which, List) end) of
+        changed -> instances(Which, Lookup);
+        Result -> Result
     end.
 
 %% Members, records and the shared map
@@ -320,14 +340,15 @@ delete(Client, Key) -> deleted(request(Client, delete, ["state/", escape(Key)]))
 
 %% @doc All keys of the shared map that begin with `Prefix', sorted.
 -spec entries(client(), binary()) -> result([entry()]).
-entries(Client, Prefix) -> entries(Client, Prefix, <<>>, []).
+entries(Client, Prefix) -> entries(Client, Prefix, <<>>, [], now_ms()).
 
-entries(_, _, null, Pages) ->
+entries(_, _, null, Pages, _) ->
     {ok, lists:map(fun grapevine_values:entry/1, lists:append(lists:reverse(Pages)))};
-entries(Client, Prefix, After, Pages) ->
+entries(Client, Prefix, After, Pages, Begun) ->
     Path = ["state?limit=1000&prefix=", escape(Prefix), "&after=", escape(After)],
-    then(request(Client, get, Path), fun(#{<<"entries">> := Page, <<"next">> := Next}) ->
-        entries(Client, Prefix, Next, [Page | Pages])
+    Answer = request(Client, get, Path, null, 0, Begun),
+    then(Answer, fun(#{<<"entries">> := Page, <<"next">> := Next}) ->
+        entries(Client, Prefix, Next, [Page | Pages], Begun)
     end).
 
 on_key(Client, Method, Key, Body) ->
@@ -343,39 +364,53 @@ add_part(Client, Kind, Options) ->
     Wanted = maps:without([owner, active], Options),
     case {encode(Wanted), Local} of
         {{ok, _}, #{owner := Owner, active := Count}} when is_pid(Owner), ?IS_COUNT(Count) ->
-            added(Kind, call(Client, {add, maps:merge(Local, Kind#{wanted => Wanted})}));
+            Begun = now_ms(),
+            Given = maps:merge(Local, Kind#{wanted => Wanted}),
+            added(Kind, grapevine_client:call(Client, {add, Given}), Begun);
         {{ok, _}, _} -> {error, invalid("owner must be a pid, and active a count", [])};
         {Error, _} -> Error
     end.
 
-added(#{route := lookups}, {ok, {Client, _, _} = Lookup, true}) ->
+added(#{route := lookups}, {ok, {Client, _, _} = Lookup, true}, Begun) ->
     % After the timeout the lookup is empty, as it is while the daemon is away.
-    _ = then(call(Client, timeout), fun(Timeout) -> wait(Lookup, 0, Timeout) end),
+    _ = wait(Lookup, 0, time_left(Client, Begun)),
     {ok, Lookup};
-added(_, {ok, Part, _HasStream}) -> {ok, Part};
-added(_, Error) -> Error.
+added(_, {ok, Part, _IsPut}, _) -> {ok, Part};
+added(_, Error, _) -> Error.
 
-request(Client, Method, Path, Body, Extra) when ?IS_COUNT(Extra) ->
+request(Client, Method, Path, Body, Extra, Begun) when ?IS_COUNT(Extra) ->
     [Verb, Target] = [string:uppercase(atom_to_binary(Method)), iolist_to_binary(Path)],
     case re:run([Verb, $\s, Target], "^[A-Z]+ [!-~]+\\z") of
         nomatch -> {error, invalid("the method must be a word, and the path percent-encoded", [])};
         {match, _} ->
-            Send = fun(Text) -> repeat(Client, {request, {Verb, Target, Text, Extra}}) end,
+            Send = fun(Text) -> repeat(Client, {request, {Verb, Target, Text, Extra}}, Begun) end,
             then(encode(Body), Send)
     end.
 
 %% Repeats a call until the timeout, while that cannot repeat its effect.
-repeat(Client, Call) -> repeat(Client, Call, erlang:monotonic_time(millisecond), 20, false).
+repeat(Client, Call, Begun) -> repeat(Client, Call, Begun, 20, false).
 
 repeat(Client, Call, Begun, Pause, Had401) ->
-    Result = call(Client, Call),
+    Result = grapevine_client:call(Client, shortened(Call, now_ms() - Begun)),
     Least = least_pause(Result, Call, Had401),
-    Spent = erlang:monotonic_time(millisecond) - Begun,
-    case Least =/= never andalso call(Client, timeout) of
-        {ok, Timeout} when Spent + Pause =< Timeout, Spent + Least =< Timeout ->
-            timer:sleep(max(Pause, Least)),
-            repeat(Client, Call, Begun, min(2 * Pause, 500), Had401 orelse is_401(Result));
-        _ -> Result
+    case Least =/= never andalso pause(Client, Begun, max(Pause, Least)) of
+        true -> repeat(Client, Call, Begun, min(2 * Pause, 500), Had401 orelse is_401(Result));
+        false -> Result
+    end.
+
+shortened({request, {Verb, Path, Body, Extra}}, Spent) ->
+    {request, {Verb, Path, Body, Extra - Spent}};
+shortened(Ready, Spent) -> {Ready, -Spent}.
+
+%% Returns whether there is time for another attempt.
+pause(Client, Begun, Pause) ->
+    time_left(Client, Begun) > Pause andalso
+        begin timer:sleep(Pause), time_left(Client, Begun) > 0 end.
+
+time_left(Client, Begun) ->
+    case grapevine_client:call(Client, timeout) of
+        {ok, Timeout} -> grapevine_time:left(Begun + Timeout);
+        {error, closed} -> 0
     end.
 
 least_pause({error, {refused, #{status := 401}}}, _, false) -> 0;
@@ -388,12 +423,7 @@ least_pause(_, _, _) -> never.
 is_401({error, {refused, #{status := 401}}}) -> true;
 is_401(_) -> false.
 
-call_part({Client, _, Name}, Request) -> call(Client, {part, Name, Request}).
-
-call(Client, Request) ->
-    try gen_server:call(Client, Request, infinity)
-    catch exit:{_, {gen_server, call, _}} -> {error, closed}
-    end.
+call_part({Client, _, Name}, Request) -> grapevine_client:call(Client, {part, Name, Request}).
 
 encode(null) -> {ok, <<>>};
 encode(Body) ->

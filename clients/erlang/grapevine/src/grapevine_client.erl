@@ -3,10 +3,12 @@
 %%
 %% Linked helpers do all that can block: requests, the stream, and answers to queries. Requests
 %% about parts are jobs, which run one at a time. Without a stream a job succeeds at once, because
-%% all parts are put again in the next session.
+%% all parts are put again in the next session. A caller stops waiting at its timeout, but its job
+%% stays.
 -module(grapevine_client).
 -behaviour(gen_server).
 
+-export([call/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2, format_status/1]).
 
 -include_lib("kernel/include/logger.hrl").
@@ -15,7 +17,8 @@
 
 -type caller() :: gen_server:from() | none.
 -type job() ::
-    {add | put | {delete, Query :: iodata()}, Name :: binary(), caller()} | {ready, none, caller()}.
+    {add | put | leave | {delete, Query :: iodata()}, Name :: binary(), caller()}
+    | {ready, none, caller()}.
 -type task() :: stream | {call, caller()} | {job, job(), Session :: binary()} | {query, binary()}.
 
 -record(state, {
@@ -27,9 +30,12 @@
     busy = #{} :: #{pid() => task()},
     stream = unused :: unused | waiting | pid(),
     session = none :: binary() | none,
+    freshness = none :: grapevine_list:stream() | none,
     failure = none :: grapevine:error() | none,
     pause_ms = 20 :: pos_integer(),
     parts = #{} :: #{binary() => grapevine_part:part()},
+    % The names of the parts that equal lookups share, by what they want.
+    sources = #{} :: #{map() => binary()},
     jobs = [] :: [job()],
     % Jobs wait for the running job, and for the first attempt to open the stream.
     is_running = false :: boolean(),
@@ -41,6 +47,16 @@
 -define(IDLE_CONNECTIONS_MAX, 8).
 -define(RUNNING_QUERIES_MAX, 64).
 -define(CLOSE_MS_MAX, 5000).
+% Of one owner, without credit. At the limit: it gets one handle again and again, which ends only
+% with that owner. So a process that drops its handles cannot fill the memory.
+-define(EQUAL_LOOKUPS_MAX, 256).
+
+%% The client's process keeps the time of each request.
+-spec call(grapevine:client(), term()) -> term().
+call(Client, Request) ->
+    try gen_server:call(Client, Request, infinity)
+    catch exit:{_, {gen_server, call, _}} -> {error, closed}
+    end.
 
 -spec init(grapevine_discovery:settings()) -> {ok, state()}.
 init(Settings) ->
@@ -59,8 +75,10 @@ handle_info(Message, State) -> {noreply, run_jobs(info(Message, State))}.
 -spec terminate(term(), state()) -> ok.
 terminate(Reason, #state{parts = Parts} = State) ->
     Close = fun(Name, Acc) -> remove(Name, failure(Reason, "client"), none, Acc) end,
-    Closing = lists:foldl(Close, State#state{is_tried = true}, maps:keys(Parts)),
-    #state{idle = Idle, busy = Busy} = finish_jobs(run_jobs(Closing)),
+    Owned = [Name || {Name, #{owner := Owner}} <- maps:to_list(Parts), is_pid(Owner)],
+    Closing = lists:foldl(Close, State#state{is_tried = true}, Owned),
+    Deadline = grapevine_time:deadline(min(?CLOSE_MS_MAX, timeout(State))),
+    #state{idle = Idle, busy = Busy} = finish_jobs(Deadline, run_jobs(Closing)),
     lists:foreach(fun kill/1, Idle ++ maps:keys(Busy)),
     Cut = {unavailable, #{message => <<"the client was stopped">>, was_sent => true}},
     _ = [reply(From, {error, Cut}) || {call, From} <- maps:values(Busy)],
@@ -73,33 +91,36 @@ format_status(#{state := #state{parts = Parts} = State} = Status) ->
     Hidden = maps:map(fun(_, _) -> hidden end, maps:with([message], Status)),
     maps:merge(Status#{state := State#state{parts = Brief}}, Hidden).
 
-finish_jobs(#state{is_running = false} = State) -> State;
-finish_jobs(State) ->
+finish_jobs(_, #state{is_running = false} = State) -> State;
+finish_jobs(Deadline, State) ->
     receive
-        {done, _, _, _, _} = Message -> finish_jobs(run_jobs(info(Message, State)))
-    after ?CLOSE_MS_MAX ->
+        {done, _, _, _, _} = Message -> finish_jobs(Deadline, run_jobs(info(Message, State)))
+    after grapevine_time:left(Deadline) ->
         ?LOG_WARNING("grapevine: the daemon does not answer; instances may count as crashed"),
         State
     end.
 
-call(timeout, From, #state{settings = #{timeout := Timeout}} = State) ->
-    reply(From, {ok, Timeout}, State);
+timeout(#state{settings = #{timeout := Timeout}}) -> Timeout.
+
+call(timeout, From, State) -> reply(From, {ok, timeout(State)}, State);
 call({request, Request}, From, State) -> dispatch(Request, {call, From}, State);
-call(parts_ready, From, #state{has_waiting_parts = false} = State) -> reply(From, ok, State);
-call(Ready, From, State) when Ready =:= ready; Ready =:= parts_ready ->
-    enqueue({ready, none, From}, State);
-call({add, #{owner := Owner} = Given}, From, #state{table = Table} = State) ->
-    Name = integer_to_binary(erlang:unique_integer([positive])),
-    Monitor = monitor(process, Owner, [{tag, {owner, Name}}]),
-    ets:insert(Table, {Name, {ok, []}}),
-    Part = grapevine_part:new({self(), Table, Name}, Monitor, Given),
-    enqueue({add, Name, From}, store(Name, Part, State));
+call({parts_ready, _}, From, #state{has_waiting_parts = false} = State) -> reply(From, ok, State);
+call({Ready, Extra}, From, State) when Ready =:= ready; Ready =:= parts_ready ->
+    enqueue({ready, none, From}, limit(From, Extra, State));
+call({add, #{route := lookups} = Given}, From, State) -> add_lookup(Given, From, State);
+call({add, #{route := Route} = Given}, From, State) ->
+    Name = new_name(),
+    ets:insert(State#state.table, {Name, no_such_call(Route)}),
+    enqueue({add, Name, From}, limit(From, 0, store(Name, new_part(Name, Given, State), State)));
 call({items, Items}, {Pid, _} = From, State) ->
+    _ = [grapevine_list:heard(State#state.freshness) || Pid =:= State#state.stream],
     Take = fun(Item, Acc) when Acc#state.stream =:= Pid -> take(Item, Acc); (_, Acc) -> Acc end,
     lists:foldl(Take, reply(From, ok, State), Items);
 call({part, Name, Request}, From, State) ->
     case {Request, State#state.parts} of
+        {close, #{Name := #{is_reused := true}}} -> reply(From, ok, State);
         {close, #{Name := _}} -> remove(Name, [], From, State);
+        {abandon, #{Name := _}} -> stop_waiting(From, remove(Name, [], From, State));
         {_, #{Name := #{error := none} = Part}} -> call_part(Request, Name, Part, From, State);
         {_, #{Name := #{error := Error}}} -> reply(From, {error, Error}, State);
         {_, #{}} -> reply(From, {error, closed}, State)
@@ -111,12 +132,15 @@ call_part({wait, Condition, Timeout}, Name, Part, From, State) ->
     settle(Name, grapevine_part:wait(Condition, Timeout, From, Part), State);
 call_part(cursor, _, #{route := subscriptions} = Part, From, State) ->
     reply(From, {ok, grapevine_part:cursor(Part)}, State);
-call_part(service, _, #{route := registrations, wanted := #{name := Service}}, From, State) ->
-    reply(From, {ok, Service}, State);
+call_part({leave, Timeout}, Name, #{route := registrations} = Part, From, State) ->
+    Leaving = grapevine_part:wait(deletion, Timeout, From, Part#{is_leaving := true}),
+    enqueue({leave, Name, none}, settle(Name, Leaving, State));
 call_part({report, Health}, Name, #{route := registrations} = Part, From, State) ->
-    enqueue({put, Name, From}, store(Name, grapevine_part:report(Health, Part), State));
-call_part(_, _, #{route := Route}, From, State) ->
-    reply(From, {error, grapevine_values:invalid("~s do not have this call", [Route])}, State).
+    Next = store(Name, grapevine_part:report(Health, Part), State),
+    enqueue({put, Name, From}, limit(From, 0, Next));
+call_part(_, _, #{route := Route}, From, State) -> reply(From, no_such_call(Route), State).
+
+no_such_call(Route) -> {error, grapevine_values:invalid("~s do not have this call", [Route])}.
 
 info({done, Pid, Endpoint, Overlay, Result}, State) when is_map_key(Pid, State#state.busy) ->
     #state{settings = Settings, idle = Idle} = State,
@@ -136,6 +160,7 @@ info({{owner, Name}, _, process, _, Reason}, State) ->
     remove(Name, failure(Reason, "owner"), none, State);
 info({timeout, Timer, {wait, Name}}, State) ->
     update(Name, fun(Part) -> grapevine_part:expire(Timer, Part) end, State);
+info({stop_waiting, From}, State) -> stop_waiting(From, State);
 info(open_stream, State) -> dispatch(stream, stream, reset(State));
 info(_, State) -> State.
 
@@ -179,16 +204,25 @@ done({query, _}, _, State) -> State.
 
 %% The stream
 
-take({session, #{type := session, id := Id}}, #state{parts = Parts, jobs = Jobs} = State) ->
+take({session, #{type := session, id := Id, heartbeat_ms := Heartbeat}}, State) ->
+    #state{parts = Parts, jobs = Jobs} = State,
     {Ready, Others} = lists:partition(fun({What, _, _}) -> What =:= ready end, Jobs),
+    % A restarted daemon still lists a draining instance. It is put first, and then deleted.
+    Leaving = [{leave, Name, none} || {Name, #{is_leaving := true}} <- maps:to_list(Parts)],
+    Opened = State#state{
+        session = Id, is_tried = true, freshness = grapevine_list:new_stream(Heartbeat),
+        jobs = [Job || {What, _, _} = Job <- Others, What =/= leave]
+    },
     Restore = fun(Name, Part, Acc) -> settle(Name, Part#{is_put := false}, Acc) end,
-    Next = maps:fold(Restore, State#state{session = Id, is_tried = true, jobs = Others}, Parts),
-    Next#state{jobs = Next#state.jobs ++ Ready};
+    Next = maps:fold(Restore, Opened, Parts),
+    Next#state{jobs = Next#state.jobs ++ Leaving ++ Ready};
 take({_, #{type := ended, reason := Reason}}, State) ->
     drop(unavailable("the daemon has ended the stream: ~ts", [Reason]), State);
 take({Name, Item}, State) ->
     case {Item, State#state.parts} of
         {#{type := query}, #{Name := #{answer := Fun}}} -> start_answer(Name, Fun, Item, State);
+        {#{type := instances}, #{Name := #{list := _} = Source}} ->
+            take_instances(Item, Name, Source, State);
         {_, #{Name := #{error := none} = Part}} ->
             settle(Name, grapevine_part:take(Item, Part), State);
         _ -> State
@@ -196,11 +230,12 @@ take({Name, Item}, State) ->
 
 drop(Error, #state{stream = Stream, pause_ms = Pause} = State) ->
     _ = [kill(Stream) || is_pid(Stream)],
+    grapevine_list:end_stream(State#state.freshness),
     Text = grapevine:format_error(Error),
     _ = [?LOG_WARNING("grapevine: ~ts (trying again)", [Text]) || Error =/= State#state.failure],
     erlang:send_after(Pause, self(), open_stream),
     State#state{
-        stream = waiting, session = none, failure = Error, is_tried = true,
+        stream = waiting, session = none, freshness = none, failure = Error, is_tried = true,
         busy = maps:remove(Stream, State#state.busy), pause_ms = min(2 * Pause, 500)
     }.
 
@@ -215,7 +250,76 @@ start_answer(Name, Fun, Query, #state{busy = Busy} = State) ->
             State#state{busy = Busy#{Pid => {query, Name}}}
     end.
 
+%% Lookups
+
+add_lookup(#{wanted := Wanted} = Given, From, #state{sources = Sources} = State) when
+    is_map_key(Wanted, Sources)
+->
+    #{Wanted := SourceName} = Sources,
+    #{SourceName := #{lookups := ByOwner, count := Count, unread := Unread} = Source} =
+        State#state.parts,
+    #{owner := Owner, active := Credit} = Given,
+    Own = maps:get(Owner, ByOwner, #{}),
+    IsReused = Credit =:= 0 andalso map_size(Own) >= ?EQUAL_LOOKUPS_MAX,
+    Name = if IsReused -> list_to_binary([SourceName, pid_to_list(Owner)]); true -> new_name() end,
+    Next =
+        case Own of
+            #{Name := _} -> State;
+            #{} ->
+                ets:insert(State#state.table, {Name, {ok, SourceName}}),
+                Part = new_part(Name, Given#{source => SourceName, is_reused => IsReused}, State),
+                Joined = Source#{lookups := ByOwner#{Owner => Own#{Name => []}}},
+                Filled = Part#{count := Count, unread := Unread},
+                settle(Name, Filled, store(SourceName, Joined, State))
+        end,
+    if
+        Count >= 0 -> reply(From, {ok, handle(Name, Next), false}, Next);
+        true -> enqueue({add, Name, From}, limit(From, 0, Next))
+    end;
+add_lookup(#{wanted := Wanted} = Given, From, #state{table = Table, sources = Sources} = State) ->
+    Name = new_name(),
+    List = grapevine_list:new(Table, Name, map_get(name, Wanted), timeout(State)),
+    Shared = Given#{owner := none, active := 0, list => List, lookups => #{}},
+    Source = grapevine_part:new(handle(Name, State), none, Shared),
+    Next = store(Name, Source, State#state{sources = Sources#{Wanted => Name}}),
+    add_lookup(Given, From, enqueue({add, Name, none}, Next)).
+
+take_instances(Change, Name, #{list := Old} = Source, State) ->
+    List = grapevine_list:take(Change, State#state.freshness, Old),
+    {ok, Chosen} = grapevine_list:instances(chosen, List),
+    Item = #{type => instances, instances => Chosen},
+    Pass = fun(Each, #state{parts = Parts} = Acc) ->
+        settle(Each, grapevine_part:take(Item, map_get(Each, Parts)), Acc)
+    end,
+    lists:foldl(Pass, store(Name, Source#{list := List}, State), [Name | lookups_of(Source)]).
+
+lookups_of(#{lookups := ByOwner}) -> lists:flatmap(fun maps:keys/1, maps:values(ByOwner)).
+
+%% The source ends with its last lookup.
+leave_source(Name, #{source := SourceName, owner := Owner}, #state{parts = Parts} = State) ->
+    case Parts of
+        #{SourceName := #{lookups := #{Owner := #{Name := _} = Own} = ByOwner} = Source} ->
+            Keep = fun(Left) -> store(SourceName, Source#{lookups := Left}, State) end,
+            if
+                map_size(Own) > 1 -> Keep(ByOwner#{Owner := maps:remove(Name, Own)});
+                map_size(ByOwner) > 1 -> Keep(maps:remove(Owner, ByOwner));
+                true ->
+                    grapevine_list:delete(map_get(list, Source)),
+                    Sources = maps:remove(map_get(wanted, Source), State#state.sources),
+                    Next = State#state{parts = maps:remove(SourceName, Parts), sources = Sources},
+                    enqueue({{delete, []}, SourceName, none}, Next)
+            end;
+        #{} -> State
+    end.
+
 %% Parts
+
+new_name() -> integer_to_binary(erlang:unique_integer([positive])).
+
+handle(Name, State) -> {self(), State#state.table, Name}.
+
+new_part(Name, #{owner := Owner} = Given, State) ->
+    grapevine_part:new(handle(Name, State), monitor(process, Owner, [{tag, {owner, Name}}]), Given).
 
 store(Name, Part, #state{parts = Parts} = State) -> State#state{parts = Parts#{Name => Part}}.
 
@@ -238,10 +342,16 @@ remove(Name, Failure, From, State) ->
             demonitor(Monitor, [flush]),
             ets:delete(State#state.table, Name),
             _ = grapevine_part:finish(closed, pid_of(From), Part),
-            Job = {{delete, [Failure || Route =:= registrations]}, Name, From},
-            State#state{parts = Parts, jobs = State#state.jobs ++ [Job]};
+            Query = [Failure || Route =:= registrations],
+            delete(Name, Part, Query, From, State#state{parts = Parts});
         error -> State
     end.
+
+delete(Name, #{source := _} = Part, _, From, State) ->
+    reply(From, ok, leave_source(Name, Part, State));
+delete(_, #{is_deleted := true}, _, From, State) -> reply(From, ok, State);
+delete(Name, _, Query, From, State) ->
+    enqueue({{delete, Query}, Name, From}, limit(From, 0, State)).
 
 %% All hosts see the failure, so it omits the exit reason, which can hold secrets.
 failure(Reason, _) when Reason =:= normal; Reason =:= shutdown -> [];
@@ -249,6 +359,22 @@ failure({shutdown, _}, _) -> [];
 failure(_, Who) -> ["?failure=its%20", Who, "%20process%20crashed"].
 
 %% Jobs
+
+limit(none, _, State) -> State;
+limit(From, Extra, State) ->
+    erlang:send_after(max(0, timeout(State) + Extra), self(), {stop_waiting, From}),
+    State.
+
+%% If the caller still waits for a job, it gets the same answer as without a stream.
+stop_waiting(From, #state{jobs = Jobs, busy = Busy} = State) ->
+    Detach = fun({What, Name, Own}) when Own =:= From -> {What, Name, none}; (Job) -> Job end,
+    InTask = fun(_, {job, Job, Session}) -> {job, Detach(Job), Session}; (_, Task) -> Task end,
+    case lists:keyfind(From, 3, [Job || {job, Job, _} <- maps:values(Busy)] ++ Jobs) of
+        false -> State;
+        Job ->
+            Next = State#state{jobs = lists:map(Detach, Jobs), busy = maps:map(InTask, Busy)},
+            conclude(Job, false, Next)
+    end.
 
 enqueue(Job, #state{stream = unused} = State) ->
     enqueue(Job, dispatch(stream, stream, reset(State)));
@@ -272,6 +398,7 @@ run({ready, _, From}, State) -> reply(From, ok, State);
 run(Job, #state{session = none} = State) -> conclude(Job, State);
 run({{delete, Query}, Name, _} = Job, State) ->
     send(Job, <<"DELETE">>, ["parts/", Name, Query], <<>>, State);
+run({leave, Name, _} = Job, State) -> send(Job, <<"DELETE">>, ["parts/", Name], <<>>, State);
 run({_, Name, _} = Job, State) ->
     Part = maps:get(Name, State#state.parts, #{}),
     case grapevine_part:body(Part) of
@@ -286,27 +413,32 @@ send(Job, Method, Path, Body, #state{session = Session} = State) ->
     Request = {Method, iolist_to_binary(["sessions/", Session, $/, Path]), Body, 0},
     dispatch(Request, {job, Job, Session}, State#state{is_running = true}).
 
+job_done({leave, Name, _}, {ok, _}, _, State) when is_map_key(Name, State#state.parts) ->
+    settle(Name, (map_get(Name, State#state.parts))#{is_deleted := true}, State);
 job_done({_, Name, _} = Job, {ok, Answer}, _, State) ->
     conclude(Job, update(Name, fun(Part) -> grapevine_part:accepted(Answer, Part) end, State));
 job_done({{delete, [[_ | _]]}, Name, From}, {error, {refused, #{status := 400}}}, _, State) ->
     % An older daemon does not know `failure'.
     State#state{jobs = [{{delete, []}, Name, From} | State#state.jobs]};
 job_done({What, _, _} = Job, {error, {refused, #{status := Status}} = Error}, _, State) when
-    is_atom(What), Status < 500, Status =/= 401, Status =/= 404, Status =/= 429
+    What =:= add orelse What =:= put, Status < 500, Status =/= 401, Status =/= 404, Status =/= 429
 ->
     refuse(Job, Error, State);
 job_done(Job, {error, Error}, Session, #state{session = Session} = State) ->
     conclude(Job, drop(Error, State));
-job_done({{delete, _}, _, From}, {error, _}, _, State) -> reply(From, {ok, false}, State);
 job_done(Job, {error, _}, _, State) -> conclude(Job, State).
 
-%% The callers of `add' and `delete' also learn whether there is a stream.
-conclude({{delete, _}, _, From}, State) -> reply(From, {ok, State#state.session =/= none}, State);
-conclude({What, Name, From}, #state{session = Session} = State) ->
+conclude(Job, State) -> conclude(Job, State#state.session =/= none, State).
+
+%% The caller of `add' also learns whether the daemon has the part.
+conclude({ready, _, From}, false, State) ->
+    reply(From, {error, unavailable("the daemon does not answer", [])}, State);
+conclude({{delete, _}, _, From}, _, State) -> reply(From, ok, State);
+conclude({What, Name, From}, IsPut, State) ->
     case State#state.parts of
         #{Name := #{error := none, handle := Handle}} when What =:= add ->
-            IsWaiting = State#state.has_waiting_parts orelse Session =:= none,
-            reply(From, {ok, Handle, Session =/= none}, State#state{has_waiting_parts = IsWaiting});
+            IsWaiting = State#state.has_waiting_parts orelse not IsPut,
+            reply(From, {ok, Handle, IsPut}, State#state{has_waiting_parts = IsWaiting});
         #{Name := #{error := none}} -> reply(From, ok, State);
         #{Name := #{error := Error}} -> reply(From, {error, Error}, State);
         #{} -> reply(From, {error, closed}, State)
@@ -314,17 +446,26 @@ conclude({What, Name, From}, #state{session = Session} = State) ->
 
 %% A part whose handle is known stays, with its error, until it is closed.
 refuse({ready, _, From}, Error, State) -> reply(From, {error, Error}, State);
-refuse({What, Name, From}, Error, State) ->
+refuse({_, Name, From} = Job, Error, #state{parts = Parts} = State) ->
+    case Parts of
+        #{Name := #{lookups := _} = Source} ->
+            Refuse = fun(Each, #state{jobs = Jobs} = Acc) ->
+                Own = hd([Add || {add, Of, _} = Add <- Jobs, Of =:= Each] ++ [{put, Each, none}]),
+                refuse(Own, Error, Acc#state{jobs = lists:delete(Own, Jobs)})
+            end,
+            lists:foldl(Refuse, State, lookups_of(Source));
+        #{Name := Part} -> reply(From, {error, Error}, end_refused(Job, Part, Error, State));
+        #{} -> reply(From, {error, Error}, State)
+    end.
+
+end_refused({add, Name, {_, _}}, #{owner := Owner} = Part, Error, State) ->
+    remove(Name, [], none, store(Name, grapevine_part:finish(Error, Owner, Part), State));
+end_refused({_, Name, From}, Part, Error, State) ->
     Text = grapevine:format_error(Error),
     _ = [?LOG_ERROR("grapevine: a part has ended: ~ts", [Text]) || From =:= none],
-    ets:update_element(State#state.table, Name, {2, {error, Error}}),
-    Informed = fun(#{owner := Owner}) -> if What =:= add -> Owner; true -> pid_of(From) end end,
-    Finish = fun(Part) -> grapevine_part:finish(Error, Informed(Part), Part) end,
-    Next = reply(From, {error, Error}, update(Name, Finish, State)),
-    case What of
-        add -> remove(Name, [], none, Next);
-        put -> enqueue({{delete, []}, Name, none}, Next)
-    end.
+    ets:insert(State#state.table, {Name, {error, Error}}),
+    Next = store(Name, grapevine_part:finish(Error, pid_of(From), Part), State),
+    delete(Name, Part, [], none, Next).
 
 pid_of({Pid, _}) -> Pid;
 pid_of(none) -> none.

@@ -10,10 +10,12 @@
 
 -import(grapevine_values, [unavailable/2]).
 
-%% The last element is the time that the daemon may need in addition to the timeout.
--type request() :: {Method :: binary(), Path :: binary(), Body :: binary(), non_neg_integer()}.
+%% The last element is a deadline, or what is added to the client's timeout. That is negative if
+%% the call has already used some of its time.
+-type request() ::
+    {Method :: binary(), Path :: binary(), Body :: binary(), integer() | {until, integer()}}.
 
--record(state, {client, endpoint, timeout, overlay = <<>>, socket = none}).
+-record(state, {client, endpoint, timeout, limit, overlay = <<>>, socket = none}).
 
 % The daemon closes an idle connection after 60 seconds, and sends a heartbeat every 15.
 -define(IDLE_MS_MAX, 30000).
@@ -33,7 +35,8 @@ request(Connection, Overlay, Request) ->
 loop(#state{client = Client, endpoint = Endpoint, socket = Socket} = State) ->
     receive
         {request, Overlay, Request} ->
-            {Result, Next} = perform(Request, State#state{overlay = Overlay}),
+            Limit = limit(Request, State#state.timeout),
+            {Result, Next} = perform(Request, State#state{overlay = Overlay, limit = Limit}),
             Client ! {done, self(), Endpoint, Next#state.overlay, Result},
             loop(Next)
     after ?IDLE_MS_MAX ->
@@ -41,10 +44,14 @@ loop(#state{client = Client, endpoint = Endpoint, socket = Socket} = State) ->
         loop(State#state{socket = none})
     end.
 
+limit(stream, Timeout) -> Timeout;
+limit({_, _, _, {until, _} = Limit}, _) -> Limit;
+limit({_, _, _, Extra}, Timeout) -> {until, grapevine_time:deadline(Timeout + Extra)}.
+
 perform(Request, #state{endpoint = #{url := Url} = Endpoint, socket = Old} = State) ->
     Connect = fun() ->
         grapevine_http:close(Old),
-        {ok, grapevine_http:connect(Endpoint, State#state.timeout)}
+        {ok, grapevine_http:connect(Endpoint, State#state.limit)}
     end,
     case grapevine_http:is_usable(Old) orelse attempt(Connect, "cannot reach", Url, false) of
         true -> perform_connected(Request, State);
@@ -94,8 +101,8 @@ exchange(stream, #state{client = Client, socket = Socket} = State) ->
     end;
 exchange(Request, #state{socket = Socket} = State) -> answer(Socket, send(Request, State)).
 
-send({Method, <<"/", _/binary>> = Path, Body, Extra}, #state{socket = Socket} = State) ->
-    grapevine_http:send(Socket, Method, Path, Body, State#state.timeout + Extra);
+send({Method, <<"/", _/binary>> = Path, Body, _}, #state{socket = Socket} = State) ->
+    grapevine_http:send(Socket, Method, Path, Body, State#state.limit);
 send({Method, Path, Body, Extra}, #state{overlay = Overlay} = State) ->
     Whole = <<"/v1/overlays/", (grapevine_values:escape(Overlay))/binary, "/", Path/binary>>,
     send({Method, Whole, Body, Extra}, State).

@@ -9,7 +9,9 @@
 
 %% The token is in a closure, so that crash reports and `sys:get_state/1' do not show it.
 -type settings() :: #{atom() => binary() | pos_integer() | fun(() -> binary())}.
--type endpoint() :: #{url := binary(), token := fun(() -> binary()), ca := binary()}.
+-type endpoint() :: #{
+    url := binary(), token := fun(() -> binary()), token_file := binary(), ca := binary()
+}.
 
 -define(TEXTS, [url, state, token, token_file, overlay, ca]).
 -define(SOCKET, "/run/grapevine/api.sock").
@@ -49,12 +51,12 @@ matches(Text, Pattern) -> re:run(Text, Pattern, [dollar_endonly]) =/= nomatch.
 -spec find(settings()) -> endpoint().
 find(#{token := Given, token_file := TokenFile, ca := Ca} = Settings) ->
     {Url, Beside} = locate(Settings),
-    Token =
+    {Token, Source} =
         case {Given(), [File || File <- [TokenFile, Beside], File =/= <<>>]} of
-            {<<>>, [File | _]} -> read_token(File);
-            {Text, _} -> Text
+            {<<>>, [File | _]} -> {read_token(File), File};
+            {Text, _} -> {Text, <<>>}
         end,
-    #{url => Url, token => fun() -> Token end, ca => Ca}.
+    #{url => Url, token => fun() -> Token end, token_file => Source, ca => Ca}.
 
 %% The URL, and the file of the token that belongs to it.
 locate(#{url := <<>>, state := <<>>}) ->

@@ -7,18 +7,22 @@
 -export([connect/2, close/1, is_usable/1, send/5, fold_body/4]).
 -export_type([socket/0, head/0]).
 
+-include_lib("public_key/include/public_key.hrl").
+
 -record(socket, {module :: gen_tcp | ssl, socket, host :: iodata(), prefix :: binary(), token}).
 -opaque socket() :: #socket{}.
--type head() :: #{status := integer(), timeout := timeout(), atom() => term()}.
+%% A limit for each step, or for all together.
+-type limit() :: timeout() | {until, grapevine_time:deadline()}.
+-type head() :: #{status := integer(), timeout := limit(), atom() => term()}.
 
 -define(PIECE_BYTES_MAX, (1 bsl 20)).
 -define(HEADER_BYTES_MAX, 65536).
 
--spec connect(grapevine_discovery:endpoint(), timeout()) -> socket().
+-spec connect(grapevine_discovery:endpoint(), limit()) -> socket().
 connect(#{url := <<"unix:", Path/binary>>, token := Token}, Timeout) ->
-    Socket = must(gen_tcp:connect({local, Path}, 0, [local | options(Timeout)], Timeout)),
+    Socket = must(gen_tcp:connect({local, Path}, 0, [local | options()], left(Timeout))),
     #socket{module = gen_tcp, socket = Socket, host = "localhost", prefix = <<>>, token = Token};
-connect(#{url := Url, token := Token, ca := Ca}, Timeout) ->
+connect(#{url := Url, token := Token, token_file := TokenFile, ca := Ca}, Timeout) ->
     #{scheme := Scheme, host := Name, path := Prefix} = Parts = uri_string:parse(Url),
     {Host, Families} =
         case inet:parse_strict_address(binary_to_list(Name)) of
@@ -30,14 +34,21 @@ connect(#{url := Url, token := Token, ca := Ca}, Timeout) ->
             <<"http">> -> {gen_tcp, maps:get(port, Parts, 80), []};
             <<"https">> -> {ssl, maps:get(port, Parts, 443), tls_options(Host, Ca)}
         end,
-    Options = [{nodelay, true} | options(Timeout) ++ Tls],
-    Socket = first(fun(More) -> Module:connect(Host, Port, More ++ Options, Timeout) end, Families),
+    Options = [{nodelay, true} | options() ++ Tls],
+    Connect = fun(More) -> Module:connect(Host, Port, More ++ Options, left(Timeout)) end,
+    Socket = first(Connect, Families),
+    Inet = inet_of(Module),
+    grapevine_listener:check(TokenFile, must(Inet:sockname(Socket)), must(Inet:peername(Socket))),
     [_, Authority | _] = string:lexemes(Url, "/"),
     #socket{module = Module, socket = Socket, host = Authority, prefix = Prefix, token = Token}.
 
-options(Timeout) ->
-    Limits = [{buffer, ?HEADER_BYTES_MAX}, {send_timeout, Timeout}, {send_timeout_close, true}],
-    [binary, {active, false} | Limits].
+options() -> [binary, {active, false}, {buffer, ?HEADER_BYTES_MAX}, {send_timeout_close, true}].
+
+inet_of(gen_tcp) -> inet;
+inet_of(ssl) -> ssl.
+
+left({until, Deadline}) -> grapevine_time:left(Deadline);
+left(Timeout) -> Timeout.
 
 first(Connect, [Family | Others]) ->
     case Connect(Family) of
@@ -66,11 +77,13 @@ read_ca(File) ->
     end.
 
 %% OTP refuses a self-signed certificate even if it is trusted. After `valid' it checks the
-%% signature and the dates, but not the name.
+%% signature and the dates, but neither the name nor the purpose.
 verify(Certificate, Der, {bad_cert, selfsigned_peer}, {Host, Trusted, Match} = State) ->
     Name = if is_tuple(Host) -> {ip, Host}; true -> {dns_id, Host} end,
     HasName = public_key:pkix_verify_hostname(Certificate, [Name], Match),
+    IsForServers = is_for_servers(Certificate),
     case lists:member(Der, Trusted) of
+        true when not IsForServers -> {fail, {bad_cert, invalid_ext_key_usage}};
         true when HasName -> {valid, State};
         true -> {fail, {bad_cert, hostname_check_failed}};
         false -> {fail, {bad_cert, unknown_ca}}
@@ -78,6 +91,12 @@ verify(Certificate, Der, {bad_cert, selfsigned_peer}, {Host, Trusted, Match} = S
 verify(_, _, {bad_cert, _} = Reason, _) -> {fail, Reason};
 verify(_, _, {extension, _}, State) -> {unknown, State};
 verify(_, _, Valid, State) when Valid =:= valid; Valid =:= valid_peer -> {valid, State}.
+
+is_for_servers(#'OTPCertificate'{tbsCertificate = #'OTPTBSCertificate'{extensions = All}}) ->
+    case is_list(All) andalso lists:keyfind(?'id-ce-extKeyUsage', #'Extension'.extnID, All) of
+        #'Extension'{extnValue = Purposes} -> lists:member(?'id-kp-serverAuth', Purposes);
+        false -> true
+    end.
 
 -spec close(socket() | none) -> ok.
 close(none) -> ok;
@@ -90,7 +109,7 @@ is_usable(#socket{module = Module, socket = Socket}) ->
     Module:recv(Socket, 0, 0) =:= {error, timeout}.
 
 %% Returns the head of the answer. The caller must read the body with `fold_body/4'.
--spec send(socket(), binary(), iodata(), binary(), timeout()) -> head().
+-spec send(socket(), binary(), iodata(), binary(), limit()) -> head().
 send(#socket{module = Module, token = Token} = Socket, Method, Path, Body, Timeout) ->
     Request = [
         [Method, " ", Socket#socket.prefix, Path, " HTTP/1.1\r\nHost: ", Socket#socket.host],
@@ -98,6 +117,7 @@ send(#socket{module = Module, token = Token} = Socket, Method, Path, Body, Timeo
         "\r\nAccept: application/json\r\nContent-Type: application/json",
         ["\r\nContent-Length: ", integer_to_binary(byte_size(Body)), "\r\n\r\n", Body]
     ],
+    must((inet_of(Module)):setopts(Socket#socket.socket, [{send_timeout, max(1, left(Timeout))}])),
     must(Module:send(Socket#socket.socket, Request)),
     {http_response, _, Status, _} = read(Socket, http_bin, 0, Timeout),
     Head = headers(Socket, #{status => Status, timeout => Timeout}),
@@ -128,9 +148,8 @@ fold_bytes(Fun, Acc, Socket, Left, Timeout) when Left > 0 ->
     fold_bytes(Fun, Fun(Piece, Acc), Socket, Left - byte_size(Piece), Timeout).
 
 read(#socket{module = Module, socket = Socket}, Packet, Length, Timeout) ->
-    Setter = if Module =:= ssl -> ssl; true -> inet end,
-    must(Setter:setopts(Socket, [{packet, Packet}])),
-    must(Module:recv(Socket, Length, Timeout)).
+    must((inet_of(Module)):setopts(Socket, [{packet, Packet}])),
+    must(Module:recv(Socket, Length, left(Timeout))).
 
 must(ok) -> ok;
 must({ok, Value}) -> Value;

@@ -3,6 +3,8 @@
 %%
 %% Items wait in `unread' until a caller or the owner's credit takes them. The daemon limits that
 %% queue for a subscription; a lookup or a registration has at most one item in it.
+%%
+%% The daemon knows equal lookups as one part, their `source', which has the `list' and no owner.
 -module(grapevine_part).
 
 -export([new/3, take/2, add_credit/2, wait/4, expire/2, report/2, deliver/1, finish/3]).
@@ -10,18 +12,20 @@
 -export_type([part/0, condition/0]).
 
 -type part() :: #{atom() => term()}.
--type condition() :: next | drain | {count, non_neg_integer()}.
+-type condition() :: next | drain | deletion | {count, non_neg_integer()}.
 
--spec new(grapevine:part(), reference(), map()) -> part().
+-spec new(grapevine:part(), reference() | none, map()) -> part().
 new(Handle, Monitor, Given) ->
     Given#{
         handle => Handle, monitor => Monitor, unread => queue:new(), position => #{}, waiters => [],
         is_put => false, is_asked_to_end => false, is_removed => false, error => none,
-        available => #{}, count => -1
+        is_leaving => false, is_deleted => false, count => -1
     }.
 
 %% `none': the daemon has the part, or must not get it now.
 -spec body(part()) -> map() | none.
+body(#{source := _}) -> none;
+body(#{is_deleted := true}) -> none;
 body(#{is_put := false, is_removed := false, error := none, wanted := Wanted} = Part) ->
     #{route := Route, unread := Unread, position := Position} = Part,
     case Route =:= subscriptions andalso not queue:is_empty(Unread) of
@@ -43,15 +47,8 @@ report(Health, #{wanted := Wanted} = Part) ->
 -spec take(map(), part()) -> part().
 take(Item, #{route := subscriptions, unread := Unread} = Part) ->
     Part#{unread := queue:in(Item, Unread)};
-take(#{type := instances, changed := Changed, removed := Removed} = Item, Part) ->
-    #{available := Old, handle := {_, Table, Name}} = Part,
-    Kept = if map_get(is_whole, Item) -> #{}; true -> maps:without(Removed, Old) end,
-    New = maps:merge(Kept, maps:from_list([{grapevine_pick:key(I), {I, A}} || {I, A} <- Changed])),
-    All = [Each || {_, Each} <- lists:keysort(1, maps:to_list(New))],
-    Chosen = [Instance || {Instance, false} <- All],
-    ets:insert(Table, {Name, {ok, All}}),
-    Unread = queue:from_list([#{type => instances, instances => Chosen}]),
-    Part#{available := New, count := length(Chosen), unread := Unread};
+take(#{type := instances, instances := Chosen} = Item, Part) ->
+    Part#{count := length(Chosen), unread := queue:from_list([Item])};
 take(#{type := removed}, Part) -> take(#{type => drain}, Part#{is_removed := true});
 take(#{type := drain}, #{is_asked_to_end := false} = Part) ->
     Part#{is_asked_to_end := true, unread := queue:from_list([#{type => drain}])};
@@ -83,6 +80,7 @@ answer({_, Condition, _} = Waiter, #{waiters := Waiting} = Part) ->
 
 outcome(next, Part) -> pop(Part);
 outcome(drain, #{is_asked_to_end := true} = Part) -> {ok, Part};
+outcome(deletion, #{is_deleted := true, wanted := #{name := Name}} = Part) -> {{ok, Name}, Part};
 outcome({count, Wanted}, #{count := Count} = Part) when Count >= Wanted -> {ok, Part};
 outcome(_, Part) -> {none, Part}.
 

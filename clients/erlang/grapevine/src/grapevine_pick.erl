@@ -8,7 +8,7 @@
 
 -define(MASK, 16#FFFFFFFFFFFFFFFF).
 
--spec random(instances()) -> grapevine:instance().
+-spec random([Item, ...]) -> Item when Item :: #{weight := pos_integer(), atom() => term()}.
 random(Instances) ->
     at_weight(rand:uniform(lists:sum([Weight || #{weight := Weight} <- Instances])), Instances).
 

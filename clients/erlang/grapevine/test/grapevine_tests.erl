@@ -19,7 +19,9 @@ daemon_test_() ->
         fun parts_end_with_their_owner/1, fun stop_leaves_nothing/1,
         fun wrong_arguments_do_not_end_the_client/1, fun a_handler_answers_64_at_a_time/1,
         fun a_handler_can_stop_its_client/1, fun eight_connections_stay/1,
-        fun the_token_is_hidden/1
+        fun the_token_is_hidden/1, fun dropped_lookups_keep_no_memory/1,
+        fun a_refusal_ends_all_equal_lookups/1, fun a_killed_caller_ends_only_its_waiting/1,
+        fun the_timeout_bounds_each_call/1
     ],
     Start = fun() ->
         ok = logger:set_primary_config(level, critical),
@@ -104,6 +106,8 @@ wrong_arguments_do_not_end_the_client(Options) ->
         grapevine:subscribe(Client, #{topics => [{a}]}),
         grapevine:subscribe(Client, #{active => true}),
         grapevine:report(Part, passing, <<255>>),
+        grapevine:pick(Part),
+        grapevine:drain(Part, #{timeout => soon}),
         grapevine:cursor(Part)
     ],
     [?assertMatch({error, {invalid, _}}, Each) || Each <- Results],
@@ -151,6 +155,68 @@ the_token_is_hidden(Options) ->
     Shown = io_lib:format("~p", [{Spec, sys:get_state(Client), sys:get_status(Client)}]),
     ?assertNot(has(Shown, "gv_secret")).
 
+dropped_lookups_keep_no_memory(Options) ->
+    {ok, Client} = grapevine:start_link(Options),
+    Owner = spawn(timer, sleep, [infinity]),
+    Open = fun(Given) -> {ok, Lookup} = grapevine:lookup(Client, <<"shared">>, Given), Lookup end,
+    All = [Open(#{owner => Owner}) || _ <- lists:seq(1, 258)],
+    ?assertEqual(257, length(lists:usort(All))),
+    [ok = grapevine:close(Each) || Each <- [hd(All), hd(All), lists:last(All)]],
+    ?assertEqual({error, closed}, grapevine:pick(hd(All))),
+    ?assertEqual({error, no_instance}, grapevine:pick(lists:nth(257, All))),
+    {_, Table, _} = Own = Open(#{active => 9}),
+    ?assertMatch({grapevine, Own, #{instances := []}}, message()),
+    exit(Owner, shutdown),
+    {ok, Registration} = grapevine:register(Client, <<"shared">>, #{}),
+    ?assertMatch({grapevine, Own, #{instances := [_]}}, message()),
+    [ok = grapevine:close(Each) || Each <- [Own, Registration]],
+    until(fun() -> ets:info(Table, size) =:= 0 end).
+
+a_refusal_ends_all_equal_lookups(#{state := State}) ->
+    Link = filename:join(State, "later"),
+    {ok, Client} = grapevine:start_link(#{state => Link}),
+    Open = fun() -> grapevine:lookup(Client, <<"web">>, #{unknown => 1}) end,
+    [{ok, First}, {ok, Second}] = [Open(), Open()],
+    ok = file:make_symlink(State, Link),
+    [?assertMatch({grapevine_closed, _, {refused, _}}, message()) || _ <- [First, Second]],
+    ?assertMatch({error, {refused, _}}, grapevine:pick(Second)),
+    ?assertMatch({error, {refused, _}}, Open()),
+    ?assertEqual({messages, []}, process_info(self(), messages)).
+
+a_killed_caller_ends_only_its_waiting(Options) ->
+    {ok, Client} = grapevine:start_link(Options#{timeout => 600000}),
+    [{ok, _}, {ok, Leaving}] = [grapevine:register(Client, <<"cut">>, #{port => P}) || P <- [1, 2]],
+    {ok, Lookup} = grapevine:lookup(Client, <<"cut">>),
+    ok = grapevine:wait(Lookup, 2, ?PATIENCE_MS),
+    {module, _} = code:ensure_loaded(grapevine_drain),
+    while_stopped(Options, fun() ->
+        Caller = spawn(grapevine, drain, [Leaving]),
+        until(fun() -> process_info(Caller, status) =:= {status, waiting} end),
+        exit(Caller, kill)
+    end),
+    until(fun() -> [P || #{port := P} <- element(2, grapevine:instances(Lookup))] =:= [1] end).
+
+the_timeout_bounds_each_call(Options) ->
+    while_stopped(Options, fun() ->
+        {ok, Client} = grapevine:start_link(Options#{timeout => 50}),
+        {ok, Part} = grapevine:register(Client, <<"late">>, #{}),
+        {ok, Lookup} = grapevine:lookup(Client, <<"late">>),
+        Results = [
+            grapevine:ready(Client), grapevine:members(Client),
+            grapevine:publish(Client, <<"t">>, <<>>), grapevine:call(Lookup, fun(_, _) -> ok end)
+        ],
+        [?assertMatch({error, {unavailable, _}}, Each) || Each <- Results],
+        ok = grapevine:report(Part, warning),
+        ok = grapevine:close(Part),
+        ok = grapevine:stop(Client)
+    end).
+
+while_stopped(#{state := State}, Fun) ->
+    {ok, Run} = file:read_file(filename:join(State, "run.json")),
+    Pid = integer_to_list(map_get(<<"pid">>, grapevine_json:decode(Run))),
+    [] = os:cmd("kill -STOP " ++ Pid),
+    try Fun() after os:cmd("kill -CONT " ++ Pid) end.
+
 %% Servers of the test itself, for answers that a daemon never gives.
 
 a_line_has_at_most_64_mib_test_() ->
@@ -165,7 +231,7 @@ a_line_has_at_most_64_mib_test_() ->
     end}.
 
 first_failure(Client) ->
-    {error, Error} = gen_server:call(Client, ready, infinity),
+    {error, Error} = gen_server:call(Client, {ready, 0}, infinity),
     grapevine:format_error(Error).
 
 certificates_test_() ->
@@ -175,6 +241,7 @@ certificates_test_() ->
         try
             certificate(Folder, "ca", "DNS:ca", ""),
             Signed = "-CA ca.pem -CAkey ca.key",
+            ForClients = " -addext extendedKeyUsage=clientAuth",
             [
                 begin
                     certificate(Folder, "own", Names, Flags),
@@ -184,6 +251,8 @@ certificates_test_() ->
                     {"127.0.0.1", "IP:127.0.0.1", "", "own", ok},
                     {"127.0.0.1", "IP:127.0.0.1", "", "ca", "unknown_ca"},
                     {"127.0.0.1", "IP:127.0.0.2", "", "own", "hostname_check_failed"},
+                    {"localhost", "DNS:localhost", ForClients, "own", "ext_key_usage"},
+                    {"localhost", "DNS:localhost", Signed ++ ForClients, "ca", "ext_key_usage"},
                     {"localhost", "DNS:localhost", "", "own", ok},
                     {"localhost", "DNS:other", "", "own", "hostname_check_failed"},
                     {"127.0.0.1", "IP:127.0.0.1", Signed, "ca", ok},
@@ -217,7 +286,8 @@ get_with_tls(Folder, Host, Ca) ->
         {ok, null} -> ok;
         {error, Error} ->
             Text = grapevine:format_error(Error),
-            hd([Why || Why <- ["unknown_ca", "hostname_check_failed"], has(Text, Why)] ++ [Text])
+            Known = ["unknown_ca", "hostname_check_failed", "ext_key_usage"],
+            hd([Why || Why <- Known, has(Text, Why)] ++ [Text])
     end.
 
 answer_once(Module, Options, Answer) ->

@@ -1,0 +1,127 @@
+%% @private
+%% The instances that equal lookups share. The client's process writes them into its table, and
+%% callers read them there, so a pick needs no message. What callers change is in atomics.
+%%
+%% The rows are `{LookupName, {ok, ListName} | {error, _}}', `{ListName, list_row()}', and
+%% `{{ListName, Key}, Instance}'. So a pick copies only the instance that it returns.
+-module(grapevine_list).
+
+-export([new/4, take/3, delete/1, new_stream/1, heard/1, end_stream/1]).
+-export([read/1, use/1, is_stale/1, instances/2, instance/2]).
+-export_type([list_row/0, stream/0, choice/0]).
+
+-include_lib("kernel/include/logger.hrl").
+
+%% The atomic has the time until which the instance is avoided after a failure.
+-type choice() :: #{key := binary(), weight := pos_integer(), until := atomics:atomics_ref()}.
+-type list_row() :: #{choices := [choice()], stream := stream() | none, atom() => term()}.
+-type stream() :: {atomics:atomics_ref(), StaleAfterMs :: pos_integer()}.
+
+-define(HEARD_AT, 1).
+-define(HAS_ENDED, 2).
+
+%% In the client's process
+
+-spec new(ets:table(), Name :: binary(), Service :: term(), Timeout :: pos_integer()) -> list_row().
+new(Table, Name, Service, Timeout) ->
+    List = #{
+        table => Table, name => Name, service => Service, timeout => Timeout, stream => none,
+        choices => [], available => [], spent => atomics:new(1, []), warned_of => past_time()
+    },
+    ets:insert(Table, {Name, List}),
+    List.
+
+-spec take(map(), stream(), list_row()) -> list_row().
+take(#{changed := Changed, removed := Removed, is_whole := IsWhole}, Stream, List) ->
+    #{table := Table, name := Name, available := Old, choices := OldChoices} = List,
+    News = [{grapevine_pick:key(Each), Each, IsAvoided} || {Each, IsAvoided} <- Changed],
+    Keys = [Key || {Key, _, _} <- News],
+    Kept = if IsWhole -> []; true -> Old -- (Removed ++ Keys) end,
+    Before = maps:from_list([{Key, Choice} || #{key := Key} = Choice <- OldChoices]),
+    Chosen = [choice(Key, Weight, Before) || {Key, #{weight := Weight}, false} <- News],
+    Choices = lists:sort(Chosen ++ maps:values(maps:with(Kept, Before))),
+    Next = List#{stream := Stream, choices := Choices, available := Kept ++ Keys},
+    ets:insert(Table, [{Name, Next} | [{{Name, Key}, Each} || {Key, Each, _} <- News]]),
+    [ets:delete(Table, {Name, Key}) || Key <- Old -- (Kept ++ Keys)],
+    Next.
+
+choice(Key, Weight, Before) ->
+    case Before of
+        #{Key := Choice} -> Choice#{weight := Weight};
+        #{} -> #{key => Key, weight => Weight, until => past_time()}
+    end.
+
+past_time() ->
+    Time = atomics:new(1, []),
+    atomics:put(Time, 1, grapevine_time:now_ms() - 1),
+    Time.
+
+-spec delete(list_row()) -> ok.
+delete(#{table := Table, name := Name, available := Keys}) ->
+    lists:foreach(fun(Row) -> ets:delete(Table, Row) end, [Name | [{Name, Key} || Key <- Keys]]).
+
+-spec new_stream(HeartbeatMs :: pos_integer() | undefined) -> stream().
+new_stream(undefined) -> new_stream(15000);
+new_stream(HeartbeatMs) ->
+    Stream = {atomics:new(2, []), 3 * HeartbeatMs},
+    heard(Stream),
+    Stream.
+
+-spec heard(stream() | none) -> ok.
+heard(none) -> ok;
+heard({Values, _}) -> atomics:put(Values, ?HEARD_AT, grapevine_time:now_ms()).
+
+-spec end_stream(stream() | none) -> ok.
+end_stream(none) -> ok;
+end_stream({Values, _}) -> atomics:put(Values, ?HAS_ENDED, 1).
+
+%% In any process
+
+-spec read(grapevine:part()) -> grapevine:result(list_row()).
+read({_, Table, Name}) ->
+    case row(Table, Name) of
+        {ok, {ok, ListName}} -> row(Table, ListName);
+        {ok, Error} -> Error;
+        Closed -> Closed
+    end.
+
+%% For code that acts on the instances: it warns once for each silence of the daemon.
+-spec use(grapevine:part()) -> grapevine:result(list_row()).
+use(Lookup) ->
+    Result = read(Lookup),
+    _ = [warn(List) || {ok, #{stream := {_, _}} = List} <- [Result], is_stale(List)],
+    Result.
+
+warn(#{stream := {Values, _}, warned_of := WarnedOf, service := Service}) ->
+    HeardAt = atomics:get(Values, ?HEARD_AT),
+    Text = "grapevine: the list of '~ts' is stale, because the daemon does not answer",
+    atomics:exchange(WarnedOf, 1, HeardAt) =:= HeardAt orelse ?LOG_WARNING(Text, [Service]).
+
+-spec is_stale(list_row()) -> boolean().
+is_stale(#{stream := none}) -> true;
+is_stale(#{stream := {Values, StaleAfter}}) ->
+    atomics:get(Values, ?HAS_ENDED) =:= 1 orelse
+        grapevine_time:now_ms() - atomics:get(Values, ?HEARD_AT) > StaleAfter.
+
+%% This and `instance/2' fail if an instance has left since the list was read.
+-spec instances(chosen | available, list_row()) -> {ok, [grapevine:instance()]} | changed.
+instances(chosen, #{choices := Choices} = List) ->
+    instances(available, List#{available := [Key || #{key := Key} <- Choices]});
+instances(available, #{available := Keys} = List) ->
+    Found = [instance(Key, List) || Key <- Keys],
+    case lists:member(changed, Found) of
+        true -> changed;
+        false -> {ok, [Each || {ok, Each} <- Found]}
+    end.
+
+-spec instance(binary(), list_row()) -> {ok, grapevine:instance()} | changed.
+instance(Key, #{table := Table, name := Name}) ->
+    case row(Table, {Name, Key}) of
+        {error, closed} -> changed;
+        Found -> Found
+    end.
+
+row(Table, Key) ->
+    try {ok, ets:lookup_element(Table, Key, 2)}
+    catch error:badarg -> {error, closed}
+    end.
