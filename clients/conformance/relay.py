@@ -12,12 +12,13 @@ _BUSY = b"HTTP/1.1 429 Busy\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n"
 
 class Relay(socketserver.ThreadingTCPServer):
     daemon_threads = True
+    allow_reuse_address = True
 
-    def __init__(self, port: int) -> None:
-        super().__init__(("127.0.0.1", 0), _Connection)
+    def __init__(self, port: int, own_port: int = 0) -> None:
+        super().__init__(("127.0.0.1", own_port), _Connection)
         self.port = port
         self.counts = {"streams": 0, "open_streams": 0, "open_others": 0, "too_early": 0}
-        self.counts["confirms"] = 0
+        self.counts |= {"confirms": 0, "lookups": 0, "tokens": 0}
         self.is_old = False  # Makes the route `confirm` unknown, as it is to an older daemon.
         self.may_confirm = threading.Event()  # While it is clear, that request is delayed.
         self.may_confirm.set()
@@ -48,6 +49,8 @@ class _Connection(socketserver.BaseRequestHandler):
 
     def _ask(self, daemon: socket.socket, data: bytes) -> None:
         relay = self.server
+        relay.counts["tokens"] += b"Bearer " in data
+        relay.counts["lookups"] += data.startswith(b"PUT") and b"/lookups/" in data
         if data.startswith(b"POST") and b"/sessions HTTP" in data:
             relay.counts[self.kind] -= 1
             self.kind = "open_streams"

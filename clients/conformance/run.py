@@ -2,6 +2,7 @@
 """Installs and lints the client libraries, and judges them against real daemons."""
 
 import argparse
+import os
 import re
 import shutil
 import signal
@@ -10,6 +11,7 @@ import sys
 import time
 from pathlib import Path
 
+from adapters import adapters_of, check_adapters
 from browser import check_browser
 from languages import (
     BINARY,
@@ -33,6 +35,8 @@ def check(name: str, languages: list[str], drivers: list[Driver]) -> dict[str, s
     if name in SCENARIOS:
         return play(SCENARIOS[name], drivers)
     try:
+        if name == "adapters":
+            return check_adapters(adapters_of(languages))
         if name == "browser":
             check_browser()
         elif name == "fork":
@@ -65,7 +69,7 @@ def table_of(columns: list[str], results: dict[str, dict[str, str]]) -> str:
 def main() -> int:
     # A shell starts background jobs with SIGINT ignored, and the drivers would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    everything = [*SCENARIOS, "fork", "own", "chat", "browser"]
+    everything = [*SCENARIOS, "adapters", "fork", "own", "chat", "browser"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("languages", nargs="*", default=DEFAULT_LANGUAGES)
     parser.add_argument("--only", nargs="+", choices=everything, help="these, and no linters")
@@ -81,6 +85,11 @@ def main() -> int:
                 continue
             if name == "browser" and not shutil.which("chromium"):
                 print("LEFT OUT: browser, which needs chromium")
+                continue
+            if name == "token_owner" and os.geteuid() != 0:
+                print("LEFT OUT: token_owner, which needs root to act as another user")
+                continue
+            if name == "adapters" and not adapters_of(languages):
                 continue
             if name == "fork" and "python" not in languages:
                 continue
@@ -99,7 +108,7 @@ def main() -> int:
     print(table := table_of([driver.name for driver in drivers], results))
     if any(results.values()):
         return 1
-    if languages == LANGUAGES and not arguments.only:
+    if languages == LANGUAGES and not arguments.only and set(SCENARIOS) <= set(results):
         page = _TABLE.sub(table, PAGE.read_text())
         if arguments.write:
             PAGE.write_text(page)

@@ -55,6 +55,13 @@ class Driver:
             self.program.kill()
             self.program = Program(self._path, **given)
             return None
+        if verb == "logged":
+            return given["text"] in self.program.errors()
+        # `begin` and `finish` let the world change during a call.
+        if verb == "begin":
+            return self.program.write(json.dumps(given))
+        if verb == "finish":
+            return json.loads(self.program.read())
         earliest = time.monotonic() + given.pop("at_least_ms", 0) / 1000
         answer = self.program.obey(verb, **given)
         if (early := earliest - time.monotonic()) > 0:

@@ -17,6 +17,8 @@ from typing import Any
 from languages import BINARY, BUILT, PATIENCE_SECONDS, Failure, Program
 from relay import Relay
 
+_NOBODY = 65534
+
 
 def matches(found: Any, expected: Any) -> bool:
     """Equal, but an object may have more fields. An expected null matches a missing field."""
@@ -70,6 +72,24 @@ class World(contextlib.ExitStack):
             os.waitpid(self._daemons[name].process.pid, os.WUNTRACED)
         else:
             self._daemons[name].process.wait(PATIENCE_SECONDS)
+
+    def resume(self, name: str) -> None:
+        """Continues a daemon after STOP."""
+        self._daemons[name].process.send_signal(signal.SIGCONT)
+        self._runs[name] = json.loads((self.root / name / "run.json").read_text())
+
+    def replace(self, name: str, to: str) -> None:
+        """Kills a daemon. A relay of another user takes its port and name, and leads to `to`."""
+        port = self.port(name)
+        self.kill(name)
+        relay = self._relays[name] = self.enter_context(Relay(self.port(to), port))
+        self.callback(relay.shutdown)
+        os.fchown(relay.fileno(), _NOBODY, _NOBODY)
+
+    def instances(self, on: str, service: str, count: int) -> None:
+        """Registers SERVICE-1 on port 1, and so on."""
+        for port in range(1, count + 1):
+            self.http(on, f"services/{service}-{port}", "PUT", {"name": service, "port": port})
 
     def http(self, on: str, path: str, method: str = "GET", body: Any = None) -> Any:
         with self._connect(on) as connection:
@@ -156,12 +176,20 @@ class World(contextlib.ExitStack):
             )
             world.callback(server.kill)
             try:
+                world._call_server(driver)
                 world._stop_server(server, world._relays["r"])
             except (Failure, OSError, subprocess.TimeoutExpired) as failure:
                 raise Failure(f"{failure}\n{server.errors()}") from failure
 
-    def _stop_server(self, server: Program, relay: Relay) -> None:
+    def _call_server(self, driver: str) -> None:
         expect(lambda: self.http("a", "services/web"), {"instances": [{"status": "passing"}]})
+        path = next(BUILT.glob(f"*/caller-{driver}"))
+        caller = Program(path, GRAPEVINE_STATE=str(self.root / "a"))
+        self.callback(caller.kill)
+        if "hello" not in (line := caller.read()) or caller.process.wait(PATIENCE_SECONDS) != 0:
+            raise Failure(f"the caller has printed {line!r}: {caller.errors()}")
+
+    def _stop_server(self, server: Program, relay: Relay) -> None:
         port = self.http("a", "services/web")["instances"][0]["port"]
 
         def is_greeted() -> bool:
