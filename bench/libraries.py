@@ -20,7 +20,9 @@ HOSTS = ("a", "b", "c", "d", "e")
 KILL_SECONDS_MAX = 0.5
 PAYLOAD_BYTES = 100
 ROUNDS = 5
-SHARE_OF_CURL_MIN = {"go": 0.5, "java": 0.5}
+# As clients/README.md states. A share of curl's rate is no bound for a library: curl parses
+# nothing, so that share falls whenever the daemon becomes faster.
+EVENTS_A_SECOND_MIN = {"go": 60_000, "java": 60_000, "typescript": 60_000}
 
 
 def time_kill(world: World, driver: pathlib.Path, name: str, own_host: str) -> float:
@@ -100,7 +102,7 @@ def measure_events(drivers: dict[str, pathlib.Path], count: int) -> bool:
             curl, own = (statistics.median(times) for times in zip(*rounds))
             print(f"  {name:<11}{count / own:>8,.0f} a second, {curl / own:.2f} of curl's "
                   f"{count / curl:,.0f}; in the first round {curl / rounds[0][1]:.2f}", flush=True)
-            is_good &= curl / own >= SHARE_OF_CURL_MIN.get(name, 0)
+            is_good &= count / own >= EVENTS_A_SECOND_MIN.get(name, 0)
     return is_good
 
 
@@ -113,7 +115,7 @@ def main() -> None:
     drivers = drivers_of(install(arguments.languages))
     parts = ((measure_kills, arguments.kills), (measure_events, arguments.events))
     if not all([measure(drivers, count) for measure, count in parts if count > 0]):
-        sys.exit(f"error: wanted a p99 of {KILL_SECONDS_MAX} s, and of curl {SHARE_OF_CURL_MIN}")
+        sys.exit(f"error: wanted a p99 of {KILL_SECONDS_MAX} s, and rates of {EVENTS_A_SECOND_MIN}")
 
 
 if __name__ == "__main__":

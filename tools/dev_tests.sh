@@ -5,8 +5,8 @@
 DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
 CHECK_STEPS=(format workflows lint sanitizers fuzz asan tsan mono libraries
     year asan-simulated mutations determinism)
-NAMED_STEPS=(platforms install upgrades site consul-clients grpc-clients containers pipeline deploys
-    alerts provisioning arm seeds)
+NAMED_STEPS=(platforms install upgrades old-programs calls site consul-clients grpc-clients
+    containers pipeline deploys alerts provisioning arm seeds)
 WAITING_STEPS='unit web system clients asan tsan mono libraries'
 COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism'
 
@@ -51,7 +51,7 @@ step_lint() {
     run_logged flake8 . tests/consul/suites/consul
     run_logged mypy tools/*.py tests/compatibility bench/*.py lab
     run_logged mypy --ignore-missing-imports bench/peers/sidebyside
-    run_logged mypy tests/alerts tests/consul tests/containers
+    run_logged mypy tests/alerts tests/calls tests/consul tests/containers
     run_logged mypy examples/gossip
     run_logged mypy --ignore-missing-imports examples/pipeline/python
     run_logged mypy packaging tests/packaging examples/raspberry-pi examples/datacenters
@@ -223,6 +223,10 @@ step_system() {
 test_libraries() {
     use_program
     JOBS=$JOBS run_logged python3 -B clients/conformance/run.py "$@"
+    fail_if_left_out
+}
+
+fail_if_left_out() {
     if grep -q '^LEFT OUT' "build/log/$STEP.txt"; then
         say "error: a library was left out: install what the line LEFT OUT names"
         exit 1
@@ -235,6 +239,19 @@ step_clients() { test_libraries --no-lint cpp python typescript; }
 # All ten, with their linters, installs from git and oldest compilers. C# runs on .NET there.
 step_libraries() { GRAPEVINE_CLIENTS=all test_libraries; }
 step_mono() { test_libraries --no-lint csharp; }
+
+# The second run is for .NET; in the first, C# runs on Mono.
+step_old-programs() {
+    use_program
+    JOBS=$JOBS run_logged python3 -B tests/compatibility/old_programs.py
+    GRAPEVINE_CLIENTS=all run_logged python3 -B tests/compatibility/old_programs.py csharp
+    fail_if_left_out
+}
+
+step_calls() {
+    use_program
+    GRAPEVINE_TIMED=${GRAPEVINE_TIMED:-1} JOBS=$JOBS run_logged python3 -B tests/calls/test_calls.py
+}
 
 # The clients of Consul that take minutes to fetch, build or run, and Consul itself.
 step_consul-clients() {
@@ -257,7 +274,8 @@ step_grpc-clients() {
     use_program
     JOBS=$JOBS run_logged tests/clients/build.sh grpc-{python,go,java,node}
     GRAPEVINE_CLIENTS=all \
-        run_logged python3 -B tests/system/test_xds.py test_real_clients_follow_a_service
+        run_logged python3 -B tests/system/test_xds.py test_real_clients_follow_a_service \
+        test_real_clients_go_through_outages
 }
 
 step_pipeline() {
@@ -368,12 +386,13 @@ need_for_steps() {
     local step sections=(build test)
     for step in "$@"; do
         case $step in
-            workflows | libraries | platforms | consul-clients | containers)
+            workflows | libraries | old-programs | calls | platforms | consul-clients | containers)
                 need_micromamba "$step" ;;&
             lint) sections+=(lint sanitizers) ;;
             sanitizers | fuzz | asan* | tsan | mutations | determinism) sections+=(sanitizers) ;;
-            mono | pipeline) sections+=(clients) ;;
+            mono | pipeline | calls) sections+=(clients) ;;
             libraries) sections+=(lint clients libraries) ;;
+            old-programs) sections+=(clients libraries) ;;
             containers | site) sections+=("$step") ;;
             upgrades) sections+=(released) ;;
             platforms) sections+=(site package roots platforms) ;;
@@ -432,5 +451,6 @@ command_test() {
     need_for_steps "$@"
     run_steps "$@"
     [[ " $* " != *" grpc-clients "* ]] || sed -n 's/^ *TIME  //p' build/log/grpc-clients.txt
+    [[ " $* " != *" calls "* ]] || sed -n 's/^COUNT //p' build/log/calls.txt
     print_summary
 }
