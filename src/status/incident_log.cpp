@@ -35,7 +35,17 @@ void IncidentLog::follow_outages(std::int64_t now_ms, const control::StatusView&
     }
     for (auto each = outages_.begin(); each != outages_.end();) {
         auto& [name, outage] = *each;
-        if (!outage.is_recorded && now_ms >= outage.since_ms + kOutageMinMs) {
+        const auto tally =
+            std::ranges::lower_bound(view.services, name, {}, &control::ServiceTally::name);
+        const bool is_known = tally != view.services.end() && tally->name == name;
+        const bool has_reserve = is_known && tally->has_reserve;
+        const bool serves = has_reserve || (is_known && tally->available > 0);
+        const bool goes_on =
+            is_known && !serves &&
+            (tally->verdict == control::ServiceVerdict::down || tally->starting > 0);
+        const bool may_have_served = has_reserve || (goes_on && tally->lost > 0);
+        if (!outage.is_recorded &&
+            now_ms >= outage.since_ms + (may_have_served ? kReserveNewsMs : kOutageMinMs)) {
             outage.is_recorded = true;
             entries.push_back({.at_ms = outage.since_ms,
                                .event = control::HistoryEvent::down,
@@ -43,12 +53,7 @@ void IncidentLog::follow_outages(std::int64_t now_ms, const control::StatusView&
                                .service = name,
                                .text = name + " is down"});
         }
-        const auto tally =
-            std::ranges::lower_bound(view.services, name, {}, &control::ServiceTally::name);
-        const bool is_known = tally != view.services.end() && tally->name == name;
-        const bool serves = is_known && (tally->available > 0 || tally->has_reserve);
-        if (is_known && !serves &&
-            (tally->verdict == control::ServiceVerdict::down || tally->starting > 0)) {
+        if (goes_on) {
             ++each;
             continue;
         }

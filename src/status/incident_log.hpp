@@ -15,6 +15,9 @@ class IncidentLog {
 public:
     /// A shorter outage has only the entries of its instances.
     static constexpr std::int64_t kOutageMinMs = 3000;
+    /// When daemons fall silent, their readers need up to this time to report that they still use
+    /// the instances. Such an outage is recorded after it, or at its end.
+    static constexpr std::int64_t kReserveNewsMs = 30'000;
     /// After a start, hosts and conditions are found again within this time.
     static constexpr std::int64_t kRediscoveryMs = 20'000;
 

@@ -376,14 +376,29 @@ void absorb_results(const Overview& overview, std::vector<ProblemView>& problems
         if (condition->kind == control::ConditionKind::reserve_in_use) {
             result->text = fmt::format("{} is still used on {}, although nobody checks it",
                                        condition->subject, where_of(result->details));
-            // Its requests work, so only its daemon needs somebody.
-            for (Consequence& each : cause->consequences) {
-                if (each.service == condition->subject) each.severity = Severity::warning;
-            }
         }
         absorb(*cause, std::move(*result));
         problems.erase(result);
     }
+}
+
+/// The requests of a service in reserve work, so only its daemons need somebody. Its instances can
+/// be part of several problems.
+void allow_for_reserves(const Tallies& tallies, ProblemView& problem) {
+    bool is_milder = false;
+    for (Consequence& each : problem.consequences) {
+        const auto tally = tallies.find(each.service);
+        if (tally == tallies.end() || !tally->second.has_reserve ||
+            each.severity != Severity::error)
+            continue;
+        each.text = each.service + " is served by instances whose daemon is silent";
+        each.severity = Severity::warning;
+        is_milder = true;
+    }
+    if (!is_milder) return;
+    std::ranges::stable_sort(problem.consequences, std::greater(), &Consequence::severity);
+    if (problem.kind == ProblemKind::member_dead)
+        problem.severity = problem.consequences.front().severity;
 }
 
 void add_conditions(const Overview& overview, std::vector<ProblemView>& problems) {
@@ -510,6 +525,7 @@ control::StatusView find_problems(const Overview& overview) {
     add_service_problems(overview, tallies, view.problems);
     for (ProblemView& problem : view.problems) complete(problem);
     absorb_results(overview, view.problems);
+    for (ProblemView& problem : view.problems) allow_for_reserves(tallies, problem);
     view.drains = drains_of(overview.hosts);
     for (const auto& [name, tally] : tallies) {
         if (tally.total() > 0 || tally.needs > 0 || tally.is_wanted) view.services.push_back(tally);

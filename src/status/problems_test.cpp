@@ -353,20 +353,42 @@ TEST_F(IncidentsTest, a_service_does_not_page_as_down_while_its_reserve_works) {
     EXPECT_EQ(pages.back(), "+service_down member:h2");
 }
 
+TEST_F(IncidentsTest, a_reserve_counts_for_each_problem_that_has_taken_an_instance) {
+    add(2, "db");
+    add(3, "db");
+    kill(2);
+    pass(400);
+    kill(3);
+    host(9).bulletin.conditions = {{control::ConditionKind::reserve_in_use, {}, "", ""}};
+    host(9).bulletin.conditions.front().subject = "db";
+    pass(400);
+    EXPECT_EQ(pages, (Texts{"+member_dead member:h2", "+member_dead member:h3"}));
+    const control::ProblemView last = view().problems.at(1);
+    EXPECT_EQ(last.severity, control::Severity::warning);
+    EXPECT_EQ(last.consequences.at(0).text, "db is served by instances whose daemon is silent");
+}
+
 TEST_F(IncidentsTest, the_history_has_no_outage_while_the_reserve_works) {
     History history("demo", {});
     IncidentLog log(history);
-    const auto entries = [&] {
-        (void)log.follow(now_ms, view());
-        return log.follow(now_ms += IncidentLog::kOutageMinMs, view()).size();
+    const auto entries_in = [&](std::int64_t time_ms) {
+        const std::size_t at_once = log.follow(now_ms, view()).size();
+        return at_once + log.follow(now_ms += time_ms, view()).size();
     };
     add(2, "db");
     kill(2);
+    EXPECT_EQ(entries_in(10'000), 0U);
     host(9).bulletin.conditions = {{control::ConditionKind::reserve_in_use, {}, "", ""}};
     host(9).bulletin.conditions.front().subject = "db";
-    EXPECT_EQ(entries(), 0U);
+    EXPECT_EQ(entries_in(IncidentLog::kReserveNewsMs), 0U);
     host(9).bulletin.conditions.clear();
-    EXPECT_EQ(entries(), 1U);
+    EXPECT_EQ(entries_in(IncidentLog::kReserveNewsMs), 1U);
+    set(2, Presence::alive);
+    EXPECT_EQ(entries_in(0), 1U);
+    kill(2);
+    EXPECT_EQ(entries_in(IncidentLog::kOutageMinMs), 0U);
+    set(2, Presence::alive);
+    EXPECT_EQ(entries_in(0), 2U);
 }
 
 TEST_F(IncidentsTest, of_a_replaced_host_only_the_services_that_served_are_missed) {
