@@ -237,7 +237,11 @@ Outcome<LocalServices::StoreNumber> LocalServices::put(Moment moment, Registrati
     wanted.has_old_row = wanted.has_old_row && is_same;
     if (!wanted.is_file || !GV_MUTANT(store_keeps_replaced)) unstored_.insert(id);
     const bool can_be_taken_back = wanted.needs_disk();
+    const bool has_moved = held != nullptr && (held->spec.port != wanted.spec.port ||
+                                               held->spec.address != wanted.spec.address);
     add(moment.now, std::move(wanted), {});
+    // Its results are those of the old port. They count until then, so that a move leaves no gap.
+    if (has_moved) health_.run_now(moment.now, id);
     const StoreNumber number = finish(moment, Durability::flush);
     if (can_be_taken_back) {
         undos_.emplace(number, std::move(undo));

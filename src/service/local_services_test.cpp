@@ -607,6 +607,31 @@ TEST_F(LocalServicesTest,
     EXPECT_TRUE(local->statuses().failing.empty());
 }
 
+TEST_F(LocalServicesTest, a_new_port_is_checked_at_once) {
+    const auto runs_after = [&](Duration time) {
+        moment.now += time;
+        local->advance(moment);
+        int runs = 0;
+        while (const auto action = local->poll()) {
+            if (const auto* run = std::get_if<Health::Run>(&*action)) {
+                local->ran(moment, *run, Health::Result{Status::passing, ""});
+                ++runs;
+            }
+        }
+        return runs;
+    };
+    Registration wanted = registration("web", {"http"});
+    ASSERT_TRUE(local->put(moment, wanted));
+    EXPECT_EQ(runs_after(0s), 1);
+    EXPECT_EQ(runs_after(1min), 1);
+    ASSERT_TRUE(local->put(moment, wanted));
+    EXPECT_EQ(runs_after(0s), 0);
+    ++wanted.spec.port;
+    ASSERT_TRUE(local->put(moment, wanted));
+    EXPECT_EQ(status(), Status::passing);
+    EXPECT_EQ(runs_after(0s), 1);
+}
+
 TEST_F(LocalServicesTest, a_holder_whose_process_has_ended_is_not_listed_after_a_restart) {
     Registration wanted = registration("web", {"connection"});
     wanted.process = Process{42, 7, "first"};

@@ -112,8 +112,13 @@ void Registry::advance(Moment moment) {
     addresses_.advance(moment.now);
     selector_.advance(moment.now);
     time_.follow(moment);
-    if (follower_.is_loaded() && !fed_.is_loaded)
+    if (follower_.is_loaded() && !fed_.is_loaded) {
         notes_.adopt(moment.now, catalogue_.host_table().own_entries());
+        // A server may have ended while the daemon was away. Only now is its address known.
+        for (const control::OwnService& own : local_.list(moment.now)) {
+            if (is_available(own.status)) local_.run_checks(moment, own.spec.id);
+        }
+    }
     notes_.advance(moment.now);
     feed_publisher();
     publisher_.advance(moment.now);

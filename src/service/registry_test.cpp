@@ -35,6 +35,7 @@ struct RegistryTest : testing::Test {
     std::deque<LocalServices::Store> storing;
     std::map<std::string, control::StateEntryView> map;
     std::size_t map_writes = 0;
+    std::vector<Health::Run> runs;
     Stamp stamp{1};
     std::unique_ptr<Registry> registry;
 
@@ -89,6 +90,7 @@ struct RegistryTest : testing::Test {
                            for (const auto& [key, entry] : map) page.entries.push_back(entry);
                            follower.take_page(moment.now, read.reading, page);
                        },
+                       [&](const Health::Run& run) { runs.push_back(run); },
                        [](const auto& /*for readers and the log*/) {},
                    },
                    action);
@@ -240,6 +242,21 @@ TEST_F(RegistryTest, a_lease_of_a_container_that_is_not_renewed_is_a_condition) 
     EXPECT_TRUE(found.empty());
     registry->add_conditions(moment.now + control::kContainerSilenceMax, found);
     EXPECT_EQ(found.at(0).kind, control::ConditionKind::container_engine_failing);
+}
+
+TEST_F(RegistryTest, a_stored_good_result_is_checked_at_once_after_a_restart) {
+    put(80, "http");
+    for (int round = 0; round < 2; ++round) {
+        moment.now += std::chrono::seconds(1);
+        drain();
+        for (const Health::Run& run : std::exchange(runs, {}))
+            registry->local().ran(moment, run, Health::Result{Status::passing, ""});
+    }
+    recover();
+    runs.clear();
+    start();
+    EXPECT_EQ(listed(), Texts{"80 passing"});
+    EXPECT_EQ(runs.size(), 1U);
 }
 
 }  // namespace
