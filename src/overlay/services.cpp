@@ -182,7 +182,8 @@ std::optional<std::vector<service::PathVerdict>> path_verdicts(const Overlay& ov
     if (std::exchange(version, watch.version()) == watch.version()) return std::nullopt;
     std::vector<service::PathVerdict> verdicts;
     for (const protocol::PathWatch::Verdict& each : watch.verdicts())
-        verdicts.push_back({each.member, each.is_silent, each.round_trip, each.is_stale});
+        verdicts.push_back(
+            {each.member, each.is_silent, each.round_trip, each.is_stale, each.is_overdue});
     return verdicts;
 }
 

@@ -37,7 +37,7 @@ SecondOpinions::Verdicts SecondOpinions::judge(Instant now, const control::Servi
             continue;
         const MemberId id = host_of(instance.host_id);
         const bool is_path_silent = paths.contains(id) && paths.at(id);
-        if (is_alive && !is_path_silent && !is_cut_off_ && !has_probes) continue;
+        if (is_alive && !is_path_silent && !is_unheard(id) && !has_probes) continue;
         const PortProbes::Key key(instance.host_id, instance.id);
         const Case one{instance,
                        id,
@@ -69,8 +69,8 @@ void SecondOpinions::judge_available(Instant now, const Case& one, bool is_path_
     const bool has_ended =
         one.findings.last == PortAnswer::refuses && (one.findings.is_tcp || is_announced);
     const bool is_preferred = one.wish == WhenSilent::prefer;
-    const bool is_silent = one.host.status != control::MemberStatus::alive || is_cut_off_ ||
-                           (is_path_silent && is_preferred);
+    const bool is_silent = one.host.status != control::MemberStatus::alive ||
+                           is_unheard(one.host_id) || (is_path_silent && is_preferred);
     if (!is_silent && !(has_ended && now < one.host.since + kReturnPatience)) return;
     verdicts.targets[one.key] = {.address = one.instance.address,
                                  .port = one.instance.port,

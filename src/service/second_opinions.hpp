@@ -40,6 +40,11 @@ public:
     bool set_cut_off(bool is_cut_off) {
         return std::exchange(is_cut_off_, is_cut_off) != is_cut_off;
     }
+    /// These daemons are either overloaded or dead. Their instances are asked, because a kernel
+    /// accepts connections also when its processes wait. True if it has changed.
+    bool set_overdue(const std::set<MemberId>& hosts) {
+        return std::exchange(overdue_, hosts) != hosts;
+    }
     /// `paths`: whether each watched host is silent for this one.
     [[nodiscard]] Verdicts judge(Instant now, const control::ServiceList& list,
                                  const std::map<MemberId, bool>& paths);
@@ -59,6 +64,9 @@ private:
         }
     };
 
+    [[nodiscard]] bool is_unheard(MemberId id) const {
+        return is_cut_off_ || overdue_.contains(id);
+    }
     void judge_available(Instant now, const Case& one, bool is_path_silent,
                          Verdicts& verdicts) const;
     void judge_lost(Instant now, const Case& one, Verdicts& verdicts);
@@ -72,6 +80,7 @@ private:
     Instant isolated_until_ = Instant::min();
     bool is_isolated_ = false;
     bool is_cut_off_ = false;
+    std::set<MemberId> overdue_;
     std::set<std::vector<Endpoint>> living_addresses_;
     std::uint64_t addresses_index_ = 0;  ///< Of the hosts, when that was made.
 };

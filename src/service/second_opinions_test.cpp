@@ -135,6 +135,17 @@ TEST_F(SecondOpinionsTest, the_last_instance_stays_while_a_farewell_may_be_that_
     EXPECT_EQ(used(1200ms), "");
 }
 
+TEST_F(SecondOpinionsTest, during_an_overload_the_port_tells_a_dead_host_from_a_slow_one) {
+    add({2, 3, 4});
+    ports[3] = PortAnswer::silent;
+    EXPECT_EQ(used(3s), "234");
+    selector.take_verdicts(
+        now, {{.host = id(2), .is_overdue = true}, {.host = id(3), .is_overdue = true}, {id(4)}});
+    EXPECT_EQ(used(2s), "24");
+    selector.take_verdicts(now, {{id(2)}, {id(3)}, {id(4)}});
+    EXPECT_EQ(used(), "234");
+}
+
 TEST_F(SecondOpinionsTest, a_preferred_primary_stays_until_its_port_has_answered) {
     add({2}, {{std::string(control::kWhenSilentKey), "prefer"}});
     add({3});

@@ -62,6 +62,7 @@ void Selector::start() {
     watched_.clear();
     is_silent_.clear();
     opinions_.set_cut_off(false);
+    opinions_.set_overdue({});
     are_all_old_ = are_hosts_old_ = true;
 }
 
@@ -74,10 +75,14 @@ void Selector::configure(const std::string& zone_label, const control::Policy& p
 
 void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdicts) {
     std::map<MemberId, bool> is_silent;
+    std::set<MemberId> overdue;
     std::map<std::string, std::vector<Duration>> round_trips;
     for (const PathVerdict& verdict : verdicts) {
+        if (verdict.is_overdue) overdue.insert(verdict.host);
         // It has never answered, so nothing is known of it.
-        if (verdict.is_stale && !verdict.is_silent && !is_silent_.contains(verdict.host)) continue;
+        if ((verdict.is_stale || verdict.is_overdue) && !verdict.is_silent &&
+            !is_silent_.contains(verdict.host))
+            continue;
         is_silent[verdict.host] = verdict.is_silent;
         const HostDescription* const host = catalogue_.host_table().description_of(verdict.host);
         if (host == nullptr || !verdict.round_trip || zone_label_.empty()) continue;
@@ -89,6 +94,7 @@ void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdic
     if (zone_order_.take(now, std::move(round_trips))) are_all_old_ = true;
     if (opinions_.set_cut_off(std::ranges::any_of(verdicts, &PathVerdict::is_stale)))
         are_all_old_ = true;
+    if (opinions_.set_overdue(overdue)) are_all_old_ = true;
     if (std::exchange(is_silent_, is_silent) != is_silent) are_all_old_ = true;
 }
 

@@ -24,6 +24,7 @@ struct PathVerdict {
     bool is_silent = false;
     std::optional<Duration> round_trip{};
     bool is_stale = false;
+    bool is_overdue = false;
 };
 
 /// Keeps the control::Outlook of each service that is read on this host, and has the paths to the

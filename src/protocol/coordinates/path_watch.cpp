@@ -52,14 +52,16 @@ void PathWatch::watch(Instant now, const std::vector<MemberId>& members) {
 std::vector<PathWatch::Verdict> PathWatch::verdicts() const {
     std::vector<Verdict> all;
     for (const auto& [member, watched] : members_) {
-        if (watched.is_silent || is_cut_off_)
-            all.push_back({member, watched.is_silent == true, watched.round_trip, is_cut_off_});
+        if (!watched.is_silent && !is_cut_off_ && !watched.is_overdue) continue;
+        all.push_back({member, watched.is_silent == true, watched.round_trip, is_cut_off_,
+                       watched.is_overdue});
     }
     return all;
 }
 
 void PathWatch::judge(Watched& watched, bool is_silent) {
     if (std::exchange(watched.is_silent, is_silent) != is_silent) ++version_;
+    if (std::exchange(watched.is_overdue, false)) ++version_;
     watched.has_answered_once = false;
 }
 
@@ -101,7 +103,10 @@ bool PathWatch::continue_probe(Instant now, MemberId member, Series& probe) {
     if (now - probe.due > lateness_max_) return false;
     if (probe.sent > kBurstPings) {
         probe.due = probe.began + overload_.patience(now, zone_.peer_count());
-        if (now < probe.due) return true;
+        if (now < probe.due) {
+            if (!std::exchange(watched.is_overdue, true)) ++version_;
+            return true;
+        }
         if (witnessed_at_ > probe.began + timeout_) judge(watched, /*is_silent=*/true);
         if (heard_at_ < probe.began && !std::exchange(is_cut_off_, true)) ++version_;
         return false;

@@ -60,6 +60,8 @@ public:
         std::optional<Duration> round_trip{};  ///< Smoothed; it stays during a silence.
         /// Nobody at all has answered during a whole burst and since, so the verdict is old.
         bool is_stale = false;
+        /// A whole burst is unanswered, but an overload delays the verdict.
+        bool is_overdue = false;
     };
 
     /// `zone` and `all` outlive it: the peers of our zone, and those of the overlay.
@@ -75,7 +77,7 @@ public:
     [[nodiscard]] bool has_actions() const { return !outbox_.is_empty(); }
     [[nodiscard]] Instant deadline() const;
 
-    /// Of the members that have answered or were found silent.
+    /// Of the members that have answered, or have left a burst unanswered.
     [[nodiscard]] std::vector<Verdict> verdicts() const;
     /// Rises with each new verdict, and every few rounds for the round trips.
     [[nodiscard]] std::uint64_t version() const { return version_; }
@@ -95,6 +97,7 @@ private:
         std::optional<bool> is_silent{};
         std::optional<Duration> round_trip{};
         bool has_answered_once = false;  ///< While it is silent.
+        bool is_overdue = false;
     };
 
     [[nodiscard]] Series begin_series(Instant now);

@@ -61,8 +61,10 @@ TEST_F(WatchedPaths, a_late_answer_ends_a_silence_before_the_next_turn) {
 TEST_F(WatchedPaths, a_reader_whose_timers_are_late_calls_a_path_silent_later) {
     run_for(2s, 25ms);
     EXPECT_FALSE(is_silent());
+    EXPECT_EQ(std::ranges::count_if(watch.verdicts(), &PathWatch::Verdict::is_overdue), 1);
     run_for(3s, 25ms);
     EXPECT_TRUE(is_silent());
+    EXPECT_EQ(std::ranges::count_if(watch.verdicts(), &PathWatch::Verdict::is_overdue), 0);
 }
 
 }  // namespace
