@@ -169,7 +169,7 @@ const service: Script = {
     },
     {
       text: "The program is started again, and the good news travels the same way. Nobody had to edit a configuration.",
-      run: kCrash, between: [10_050, 10_130], shows: ["service"],
+      run: kCrash, between: [10_050, 10_350], shows: ["service"],
     },
     {
       text: "Now a harder case: the whole machine of Web 3 loses power. No daemon is left there to tell anybody.",
