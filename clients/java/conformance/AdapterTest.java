@@ -54,6 +54,8 @@ final class AdapterTest {
           new ServiceHttpClient(client, own.followRedirects(HttpClient.Redirect.NORMAL).build());
       var test = new AdapterTest(client, http, server, isAsync);
       test.redirectsAndCookiesUseNames();
+      test.aRedirectToTheHostHeaderStaysInTheService();
+      test.theJdkRejectsAnUnderscore();
       test.aPostIsNotRepeatedAfterItsRedirectFails();
       test.onlyReplayableBodiesAreRepeated();
       test.onlyBufferedAnswersAreRepeated();
@@ -83,8 +85,27 @@ final class AdapterTest {
     LibraryTest.expect(5, arrivals.get());
   }
 
+  private void aRedirectToTheHostHeaderStaysInTheService() throws Exception {
+    HttpHandler moved =
+        exchange -> {
+          String host = exchange.getRequestHeaders().getFirst("Host");
+          redirect(302, "http://" + host + exchange.getRequestURI() + "a%2F?b").handle(exchange);
+        };
+    HttpHandler echo =
+        exchange -> answer(exchange, "" + exchange.getRequestHeaders().get("Authorization"));
+    var request = service(1, moved, echo).header("Authorization", "own");
+    var response = send(request);
+    LibraryTest.expect("[own]", response.body());
+    LibraryTest.expect(request.build().uri().resolve("a%2F?b"), response.uri());
+  }
+
+  private void theJdkRejectsAnUnderscore() {
+    LibraryTest.expectFailure(
+        IllegalArgumentException.class, () -> HttpRequest.newBuilder(URI.create("http://a_b/")));
+  }
+
   private void aPostIsNotRepeatedAfterItsRedirectFails() {
-    var away = redirect(303, "http://127.0.0.1:" + server.getAddress().getPort());
+    var away = redirect(303, "http://localhost:" + server.getAddress().getPort());
     var post = service(2, away, OK).POST(BodyPublishers.noBody());
     LibraryTest.expectFailure(ConnectException.class, () -> send(post));
     LibraryTest.expect(1, arrivals.get());

@@ -30,6 +30,7 @@ final class HttpHop<T> {
   private final HttpClient settings;
   TimeLimit limit;
   private HttpResponse<T> previous;
+  private URI answeredAt; // With the address of the instance.
   private int number = 1;
 
   private record Answer<T>(
@@ -67,9 +68,8 @@ final class HttpHop<T> {
   /** The request for one instance. The body is null if the request has none. */
   HttpRequest addressedTo(Instance instance, HttpBody body) throws IOException {
     URI uri = request.uri();
-    String query = uri.getRawQuery() == null ? "" : "?" + uri.getRawQuery();
     var copy = HttpRequest.newBuilder(request, (name, value) -> true);
-    copy.uri(URI.create("http://" + instance.authority() + uri.getRawPath() + query));
+    copy.uri(at(instance.authority(), uri));
     if (body != null) copy.method(request.method(), body);
     if (MAY_SET_HOST && request.headers().firstValue("Host").isEmpty())
       copy.header("Host", uri.getHost());
@@ -89,6 +89,7 @@ final class HttpHop<T> {
   }
 
   HttpResponse<T> answered(HttpResponse<T> response) {
+    answeredAt = response.uri();
     var named = ServiceHttpClient.isService(request.uri()) ? request : response.request();
     return new Answer<>(
         response.statusCode(),
@@ -119,8 +120,9 @@ final class HttpHop<T> {
 
   /** Null if this response is the last. */
   HttpHop<T> next(HttpResponse<T> response) {
-    URI target = redirect(response.statusCode(), response.headers());
-    if (target == null) return null;
+    URI location = redirect(response.statusCode(), response.headers());
+    if (location == null) return null;
+    URI target = byName(location);
     boolean isSameOrigin = request.uri().resolve("/").equals(target.resolve("/"));
     var copy =
         HttpRequest.newBuilder(
@@ -133,6 +135,24 @@ final class HttpHop<T> {
     next.previous = response;
     next.number = number + 1;
     return next;
+  }
+
+  /** A server that builds a redirect from the Host header names its address, and means itself. */
+  private URI byName(URI location) {
+    boolean isOfInstance =
+        location.getScheme().equalsIgnoreCase("http")
+            && location.getHost().equalsIgnoreCase(answeredAt.getHost())
+            && portOf(location) == portOf(answeredAt);
+    return isOfInstance && !MAY_SET_HOST ? at(request.uri().getRawAuthority(), location) : location;
+  }
+
+  private static int portOf(URI uri) {
+    return uri.getPort() < 0 ? 80 : uri.getPort();
+  }
+
+  private static URI at(String authority, URI uri) {
+    String query = uri.getRawQuery() == null ? "" : "?" + uri.getRawQuery();
+    return URI.create("http://" + authority + uri.getRawPath() + query);
   }
 
   private boolean becomesGet(int status) {
