@@ -34,7 +34,6 @@ func (o outcome) discard() {
 func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
 	e := &exchange{pool: r.pool, request: request}
 	e.list, e.kind = r.lookup.list, idempotencyOf(request)
-	e.header = headerFor(request, e.kind)
 	defer func() {
 		if hasBody(request) && !e.isBodyTaken.Swap(true) {
 			request.Body.Close()
@@ -44,6 +43,7 @@ func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	e.header = e.headerForPool()
 	last := e.tryFrom(request.Context(), instance)
 	if last.response == nil {
 		return nil, last.err
@@ -64,10 +64,11 @@ func idempotencyOf(request *http.Request) Idempotency {
 	return NotIdempotent
 }
 
-// headerFor makes the pool agree with us on what is idempotent. The pool repeats a request if a
+// headerForPool says what the pool may repeat. It sends a request to the same instance again if a
 // kept connection turns out to be closed: a GET always, others if the map has one of these keys.
-func headerFor(request *http.Request, kind Idempotency) http.Header {
-	header := request.Header
+// That adds to our own repetitions, so we ask for it only if no other instance can be tried.
+func (e *exchange) headerForPool() http.Header {
+	header, method, kind := e.request.Header, e.request.Method, e.kind
 	for _, key := range [...]string{"Idempotency-Key", "X-Idempotency-Key"} {
 		values, isSet := header[key]
 		switch {
@@ -76,13 +77,18 @@ func headerFor(request *http.Request, kind Idempotency) http.Header {
 			header[strings.ToLower(key)] = values
 			delete(header, key)
 		case kind == NotIdempotent || isSet || header == nil:
-		case request.Method == "PUT" || request.Method == "DELETE":
+		case (method == "PUT" || method == "DELETE") && e.hasOneInstance():
 			header = header.Clone()
 			header[key] = nil // Without a value it is not sent.
 			return header
 		}
 	}
 	return header
+}
+
+func (e *exchange) hasOneInstance() (hasOne bool) {
+	e.list.read(func() { hasOne = len(e.list.sorted) == 1 })
+	return hasOne
 }
 
 func (e *exchange) tryFrom(ctx context.Context, instance *Instance) outcome {

@@ -53,7 +53,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	if !isService(request.URL) {
 		return t.others.RoundTrip(request)
 	}
-	r := t.acquire(request.URL.Host)
+	r := t.acquire(strings.ToLower(request.URL.Host))
 	defer func() {
 		t.mutex.Lock()
 		defer t.mutex.Unlock()
