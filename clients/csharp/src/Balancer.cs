@@ -39,6 +39,7 @@ namespace Grapevine {
       lock (dice) return ByWeight(nowMs, tried) ?? ByWeight(double.MaxValue, tried);
     }
 
+    public int Count { get { lock (dice) return listed.Count; } }
     public bool Has(string key) { lock (dice) return listed.ContainsKey(key); }
     public void Fail(string key, double nowMs) => Avoid(key, nowMs + AvoidedMs);
     public void Succeed(string key) => Avoid(key, 0);

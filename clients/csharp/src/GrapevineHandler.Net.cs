@@ -89,20 +89,25 @@ namespace Grapevine {
 
     private Task<HttpResponseMessage> CallService(
       ServiceList list, HttpRequestMessage request, bool isIdempotent, CancellationToken token) {
-      var needsCopy = AllowsHttp3(request) || (!isIdempotent && request.Content == null);
+      var isFirst = true;
       var call = new Call<HttpResponseMessage>(list, (instance, end) => {
-        var message = needsCopy ? Copy(request, isIdempotent) : request;
-        needsCopy = true; // Attempts can overlap.
-        return instances.Reserve(instance).Send(message, isIdempotent, end);
+        // .NET silently repeats a request without content up to three times, even a POST. Empty
+        // content prevents that, but adds Content-Length, which a first GET should not have.
+        var mayRepeat = isFirst && isIdempotent;
+        var content = request.Content ?? (mayRepeat ? null : new ByteArrayContent([]));
+        // Attempts can overlap, so only the first can use the caller's message.
+        var needsCopy = !isFirst || content != request.Content || AllowsHttp3(request);
+        isFirst = false;
+        return instances.Reserve(instance).Send(needsCopy ? Copy(request, content) : request,
+          mayResend: mayRepeat && list.Balancer.Count == 1, end);
       }, isIdempotent ? Repeat.Unlisted : Repeat.Unsent);
       return call.Run(Deadline.Never(token), token);
     }
 
     // The copy is never disposed, because that would dispose the caller's content.
-    private static HttpRequestMessage Copy(HttpRequestMessage request, bool isIdempotent) {
+    private static HttpRequestMessage Copy(HttpRequestMessage request, HttpContent content) {
       var copy = new HttpRequestMessage(request.Method, request.RequestUri) {
-        // .NET silently repeats a request without content, even a POST.
-        Content = request.Content ?? (isIdempotent ? null : new ByteArrayContent([])),
+        Content = content,
         Version = request.Version,
         VersionPolicy = request.VersionPolicy,
       };
