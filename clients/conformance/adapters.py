@@ -64,6 +64,7 @@ class Caller(contextlib.ExitStack):
         self.backends = self.enter_context(Backends())
         self.ports = [self.backends.start() for _ in range(4)]
         self._adapter, self._url = adapter, self.world.relay("r", "a")
+        self.name = name_of(adapter)
         self._numbers = itertools.count()
         self.start_program()
 
@@ -134,6 +135,14 @@ def other_urls_pass(caller: Caller) -> None:
     same("lookups", caller.world.counts("r")["lookups"], before)
 
 
+def a_host_is_read_in_lower_case(caller: Caller) -> None:
+    name = caller.service(1)
+    caller.world.http("a", "services/up", "PUT", {"name": name.upper(), "port": caller.ports[1]})
+    for host in (name.upper(), name.title()):
+        ports = [each.port for each in caller.send("GET", host, "ok/ok", OK)]
+        same(f"the instances of {host}", ports, caller.ports[:1])
+
+
 def an_unknown_service_fails_until_it_is_registered(caller: Caller) -> None:
     name = caller.service(0)
 
@@ -171,6 +180,32 @@ def only_idempotent_requests_are_repeated_after_a_hang_up(caller: Caller) -> Non
             same("the repeated body", last.body, first.body)
         else:
             same(f"arrivals of a {method}", len(caller.send(method, name, "hang-up/ok", ERROR)), 1)
+
+
+def repetitions_do_not_multiply(caller: Caller) -> None:
+    for is_kept_alive, method in itertools.product((False, True), ("PUT", "GET")):
+        name = caller.service(0)
+        for _ in range(4):
+            caller.register(name, caller.backends.start())
+        if is_kept_alive:
+            caller.use_connections(name, 4)
+        ports = [each.port for each in caller.send(method, name, "hang-up/hang-up", ERROR)]
+        same(f"instances of a {method}", len(set(ports)), 3)
+        # These clients repeat a GET by themselves, as clients/README.md says.
+        is_repeating = caller.name in ("dotnet", "java") or (caller.name == "go" and is_kept_alive)
+        if len(ports) > (6 if is_repeating and method == "GET" else 3):
+            raise Failure(f"a {method} has arrived {len(ports)} times")
+
+
+def the_only_instance_may_close_a_kept_connection(caller: Caller) -> None:
+    for method in ("GET", "PUT"):
+        caller.register(name := caller.service(0), caller.backends.start())
+
+        def is_repeated() -> bool:
+            caller.use_connections(name, 1)
+            return len(caller.send(method, name, "hang-up/ok", ERROR)) > 1
+
+        expect(is_repeated, True)
 
 
 def an_empty_post_is_not_repeated(caller: Caller) -> None:
@@ -254,10 +289,13 @@ def a_hung_daemon_delays_no_call(caller: Caller) -> None:
 CLAIMS: Sequence[Callable[[Caller], None]] = (
     the_request_arrives_unchanged,
     other_urls_pass,
+    a_host_is_read_in_lower_case,
     an_unknown_service_fails_until_it_is_registered,
     a_refused_request_goes_elsewhere,
     connections_are_kept_alive,
     only_idempotent_requests_are_repeated_after_a_hang_up,
+    repetitions_do_not_multiply,
+    the_only_instance_may_close_a_kept_connection,
     an_empty_post_is_not_repeated,
     only_the_status_503_is_repeated,
     a_slow_answer_of_a_draining_instance_arrives,
