@@ -48,6 +48,23 @@ class LibraryTest < Minitest::Test
   def eventually = (sleep 0.01 until yield)
   def ports(name) = @other.request(:get, "services/#{name}")['instances'].map { _1['port'] }
 
+  def answer_once(server, status)
+    peer = server.accept
+    peer.gets("\r\n\r\n")
+    peer.write("HTTP/1.1 #{status} Any\r\nContent-Length: 3\r\n\r\n#{status}")
+    peer.close
+  end
+
+  def test_the_caller_of_the_readme_passes_over_a_busy_instance
+    TCPServer.open('127.0.0.1', 0) do |server|
+      %w[a b].each { @client.register('web', id: _1, address: '127.0.0.1', port: server.addr[1]) }
+      eventually { ports('web').size == 2 }
+      Thread.new { [503, 200].each { answer_once(server, _1) } }
+      variables = { 'GRAPEVINE_STATE' => GROUP.states.first }
+      assert_equal "200\n", IO.popen([variables, 'ruby', "#{__dir__}/caller.rb"], &:read)
+    end
+  end
+
   def sockets
     Dir['/proc/self/fd/*'].filter_map do |path|
       File.readlink(path)[/\Asocket:.*/]
