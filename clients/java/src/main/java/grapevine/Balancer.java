@@ -61,6 +61,7 @@ final class Balancer {
   }
 
   synchronized Optional<Instance> pick(List<String> tried, long nowNanos) {
+    if (tried.isEmpty() && failedAt.isEmpty()) return random();
     failedAt.values().removeIf(at -> nowNanos - at >= AVOID_NANOS);
     // Most draws are usable, and then the list need not be filtered.
     var drawn = random().filter(each -> !hasFailed(each) && !tried.contains(each.key()));

@@ -30,6 +30,7 @@ final class HttpCall<T> {
   private final HttpClient client;
   private final HttpHop<T> hop;
   private final ServiceList list;
+  private final List<Instance> firstInstances; // Each change of the list replaces them.
   private final TimeLimit listLimit;
   private final Attempts attempts;
   private final CompletableFuture<HttpResponse<T>> result = new CompletableFuture<>();
@@ -47,6 +48,7 @@ final class HttpCall<T> {
     this.client = client;
     this.hop = hop;
     list = lookup.list;
+    firstInstances = list.balancer.instances();
     listLimit = hop.request.timeout().isPresent() ? hop.limit : TimeLimit.after(timeout);
     attempts = new Attempts(list, hop.isIdempotent(), hop.limit);
     if (hop.isIdempotent()) list.listeners.add(listener);
@@ -118,7 +120,7 @@ final class HttpCall<T> {
     begun.add(attempt);
     running.add(attempt);
     if (result.isDone()) attempt.cancel();
-    else listChanged(); // The instance may have left since it was picked.
+    else if (list.balancer.instances() != firstInstances) listChanged(); // It may have left.
     return attempt;
   }
 

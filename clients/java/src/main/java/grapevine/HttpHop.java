@@ -68,9 +68,10 @@ final class HttpHop<T> {
   /** The request for one instance. The body is null if the request has none. */
   HttpRequest addressedTo(Instance instance, HttpBody body) throws IOException {
     URI uri = request.uri();
+    URI address = at(instance.authority(), uri);
+    if (!MAY_SET_HOST && settings.cookieHandler().isEmpty())
+      return new AddressedRequest(request, address, body, timeLeft());
     var copy = HttpRequest.newBuilder(request, (name, value) -> true);
-    copy.uri(at(instance.authority(), uri));
-    if (body != null) copy.method(request.method(), body);
     if (MAY_SET_HOST && request.headers().firstValue("Host").isEmpty())
       copy.header("Host", uri.getHost());
     if (settings.cookieHandler().isPresent()) {
@@ -80,7 +81,7 @@ final class HttpHop<T> {
           copy.header(header.getKey(), String.join("; ", header.getValue()));
       }
     }
-    return withTimeLeft(copy);
+    return new AddressedRequest(copy.build(), address, body, timeLeft());
   }
 
   void storeCookies(HttpHeaders headers) throws IOException {
@@ -130,7 +131,8 @@ final class HttpHop<T> {
             (name, value) ->
                 isSameOrigin || !PRIVATE_HEADERS.contains(name.toLowerCase(Locale.ROOT)));
     if (becomesGet(response.statusCode())) copy.GET();
-    var next = new HttpHop<>(settings, withTimeLeft(copy.uri(target)), handler, pushes);
+    timeLeft().ifPresent(copy::timeout);
+    var next = new HttpHop<>(settings, copy.uri(target).build(), handler, pushes);
     next.limit = limit;
     next.previous = response;
     next.number = number + 1;
@@ -160,10 +162,9 @@ final class HttpHop<T> {
     return status < 303 && request.method().equals("POST");
   }
 
-  private HttpRequest withTimeLeft(HttpRequest.Builder copy) {
+  private Optional<Duration> timeLeft() {
     // The JDK's timers round down to milliseconds, and must not end before the limit.
-    if (request.timeout().isPresent()) copy.timeout(limit.left().plus(Duration.ofMillis(2)));
-    return copy.build();
+    return request.timeout().map(given -> limit.left().plusMillis(2));
   }
 
   /** The JDK allows it only with -Djdk.httpclient.allowRestrictedHeaders=host. */

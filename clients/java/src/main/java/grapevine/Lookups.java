@@ -23,6 +23,11 @@ final class Lookups {
       session.insert(list);
       lists.put(key, list);
     }
+    return share(list);
+  }
+
+  /** The list must not have lost its last lookup. */
+  synchronized Lookup share(ServiceList list) {
     list.lookupCount++;
     return new Lookup(this, list);
   }

@@ -194,10 +194,11 @@ public final class ServiceHttpClient extends HttpClient implements AutoCloseable
     if (isClosed) throw new Closed();
     Lookup kept = recent.get(name);
     if (kept == null || kept.list.error != null) {
-      recent.put(name, client.lookups.open(name, List.of()));
+      kept = client.lookups.open(name, List.of());
+      recent.put(name, kept);
       if (recent.size() > NAMES_MAX) recent.remove(recent.keySet().iterator().next()).close();
     }
-    return client.lookups.open(name, List.of());
+    return client.lookups.share(kept.list);
   }
 
   /** As with the JDK's client, cancelling a derived future cancels the request. */
