@@ -17,6 +17,11 @@ type exchange struct {
 	request     *http.Request
 	header      http.Header
 	isBodyTaken atomic.Bool // The pool has the request's own body, and closes it.
+
+	// Most requests need one attempt, which so costs no further allocations.
+	firstTried   [1]*Instance
+	firstAttempt attempt
+	hasAttempted atomic.Bool
 }
 
 // outcome has both a response and an error for the status 503.
@@ -33,7 +38,7 @@ func (o outcome) discard() {
 
 func (r *route) roundTrip(request *http.Request) (*http.Response, error) {
 	e := &exchange{pool: r.pool, request: request}
-	e.list, e.kind = r.lookup.list, idempotencyOf(request)
+	e.list, e.kind, e.tried = r.lookup.list, idempotencyOf(request), e.firstTried[:0]
 	defer func() {
 		if hasBody(request) && !e.isBodyTaken.Swap(true) {
 			request.Body.Close()
@@ -119,7 +124,10 @@ type attempt struct {
 
 // send makes one attempt, and records its result.
 func (e *exchange) send(ctx context.Context, instance *Instance) outcome {
-	a := &attempt{}
+	a := &e.firstAttempt
+	if e.hasAttempted.Swap(true) {
+		a = &attempt{}
+	}
 	a.trace.GetConn = func(string) { a.isValid.Store(true); a.isConnected.Store(false) }
 	a.trace.GotConn = func(httptrace.GotConnInfo) { a.isConnected.Store(true) }
 	request := e.request.WithContext(httptrace.WithClientTrace(ctx, &a.trace))
