@@ -17,8 +17,10 @@ export function fetchByName(client: Client): typeof fetch {
   }
   const plainFetch = fetch; // The application may replace the global one with the result.
   const recent = new Map<string, SharedList>(); // The one that was used last is at the end.
+  let latest: SharedList | undefined;
 
   function listOf(name: string): SharedList {
+    if (latest?.service === name && !latest.error) return latest;
     let list = recent.get(name);
     recent.delete(name);
     if (recent.size >= NAMES_MAX) {
@@ -28,7 +30,7 @@ export function fetchByName(client: Client): typeof fetch {
     }
     if (!list || list.error) list = client._lists.acquire(name, []);
     recent.set(name, list);
-    return list;
+    return (latest = list);
   }
 
   const routeAbove = (given?: Dispatcher): Dispatcher => ({
@@ -46,9 +48,9 @@ export function fetchByName(client: Client): typeof fetch {
       return plainFetch(input, init);
     }
     const dispatcher = routeAbove((init as { dispatcher?: Dispatcher } | undefined)?.dispatcher);
-    // A Request can serve as the options, but a spread does not copy its fields.
+    // A Request can serve as the options, but its fields cannot be copied.
     if (init instanceof Request) input = new Request(input, init);
-    return plainFetch(input, { ...init, dispatcher } as RequestInit);
+    return plainFetch(input, Object.assign({}, init, { dispatcher }));
   };
 }
 

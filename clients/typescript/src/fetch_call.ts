@@ -74,8 +74,8 @@ export class FetchCall {
     this.#running.add(attempt);
     const isSecure = this.options.origin.startsWith("https:");
     const origin = isSecure ? instance.url.replace("http:", "https:") : instance.url;
-    // undici checks the certificate against this header.
-    const headers = { ...this.options.headers, host: this.list.service };
+    // undici checks the certificate against this header. V8 is slow to add a field to a spread.
+    const headers = Object.assign({}, this.options.headers, { host: this.list.service });
     const handler = observe(this.handler, {
       connected: (abort) => {
         attempt.cancelTimer?.();

@@ -38,10 +38,12 @@ export interface Observer {
   failed(error: Error): void;
 }
 
+const OLDER_KEY = Symbol.for("undici.globalDispatcher.1");
+const NEWER_KEY = Symbol.for("undici.globalDispatcher.2");
+
 /** What `setGlobalDispatcher` has set. Fetch has made the default before it calls a dispatcher. */
 export function globalDispatcher(handler: DispatchHandler): Dispatcher {
-  const key = handler.onConnect ? "undici.globalDispatcher.1" : "undici.globalDispatcher.2";
-  return Reflect.get(globalThis, Symbol.for(key)) as Dispatcher;
+  return Reflect.get(globalThis, handler.onConnect ? OLDER_KEY : NEWER_KEY) as Dispatcher;
 }
 
 /** Makes fetch call `abort` when its signal aborts, or when the answer is cancelled. */

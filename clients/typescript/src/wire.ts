@@ -80,7 +80,7 @@ export function readRecord<T>(items: WireValue[], deleted: T): Record<string, st
 export function readItem(item: WireItem): Item | undefined {
   switch (item.type) {
     case "event":
-      return { ...item, ...readPayload(item) };
+      return Object.assign(item, readPayload(item)); // A copy costs more than the parsing.
     case "gap":
     case "missed":
     case "member":
