@@ -35,6 +35,8 @@ async function codeOf03(client: Client): Promise<void> {
   const instance: Instance = lookup.random()!;
   const texts = [instance.url, instance.endpoint] satisfies string[];
   assert.deepEqual(texts, ["http://127.0.0.1:1", "127.0.0.1:1"]);
+  const urls: string[] = lookup.instances.map(({ url }) => `${url}/a`);
+  assert.equal(urls[lookup.instances.indexOf(instance)], `${instance.url}/a`);
 
   const { behind, ...rest } = await registration.drain();
   assert.equal(behind.map(({ host }) => host).join(), "");
