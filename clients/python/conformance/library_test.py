@@ -50,7 +50,8 @@ class BalancerTest(unittest.TestCase):
 
     def test_an_instance_with_32_unanswered_calls_is_drawn_again_twice(self) -> None:
         def picked(*draws: grapevine.Instance) -> grapevine.Instance | None:
-            with mock.patch("random.choices", side_effect=[[each] for each in draws]):
+            points = [0.25 if each is self.a else 0.75 for each in draws]
+            with mock.patch("random.random", side_effect=points):
                 return self.balancer.pick(0)
 
         for _ in range(32):

@@ -1,5 +1,6 @@
 """Chooses the instance for each attempt of a call. It has no clock, lock or socket."""
 
+import bisect
 import itertools
 import random
 from collections.abc import Collection
@@ -60,7 +61,7 @@ class Balancer:
             return None
         # The first draw nearly always fits, and spares a pass over the list.
         for _ in range(1 + _REDRAWS_MAX):
-            drawn = random.choices(instances, cum_weights=weight_sums)[0]
+            drawn = instances[bisect.bisect(weight_sums, random.random() * weight_sums[-1])]
             if not self._unanswered or self._unanswered.get(key_of(drawn), 0) < _UNANSWERED_MAX:
                 break
         if not tried and not (self._avoided_until and self._is_avoided(key_of(drawn), now)):

@@ -247,8 +247,8 @@ class Lookup:
     def _begin(self, is_idempotent: bool) -> Attempts:
         self._check_open()
         shared = self._list
-        shared.warn_if_stale()
-        is_stale = shared.is_stale()  # Before the pick, as a list may arrive between the two.
+        if is_stale := shared.is_stale():  # Before the pick, as a list may arrive between the two.
+            shared.warn_if_stale()
         if first := shared.balancer.pick(time.monotonic()):
             return Attempts(shared.balancer, first, is_idempotent)
         if is_stale:

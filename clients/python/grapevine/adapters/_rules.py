@@ -79,11 +79,13 @@ class RecentLookups:
 
     def borrow(self, name: str) -> contextlib.AbstractContextManager[Lookup]:
         """Does not wait. The usual case takes no lock."""
-        with contextlib.suppress(KeyError):
+        try:
             self._kept.move_to_end(name)
             known = self._kept[name]
             if known._list.is_current() and not known._list._error and len(self._kept) < NAMES_MAX:
                 return contextlib.nullcontext(known)
+        except KeyError:
+            pass
         # The name could be displaced during this call, which therefore gets a lookup of its own.
         lookup = Lookup(self._session, name)
         with self._session.lock:

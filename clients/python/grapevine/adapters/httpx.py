@@ -40,8 +40,8 @@ class _Call:
         self.is_idempotent = size is not None and request.method in _rules.IDEMPOTENT_METHODS
         # An instance can also fail after the head of its answer.
         self.reads_body = not request.extensions.get(_IS_STREAMED, True)
-        self._timeouts = request.extensions.get("timeout", {})
-        self.seconds = _rules.call_seconds(*map(self._timeouts.get, ("connect", "read")))
+        self._timeouts = timeouts = request.extensions.get("timeout", {})
+        self.seconds = _rules.call_seconds(timeouts.get("connect"), timeouts.get("read"))
 
     def request_for(self, instance: Instance, needs_whole_url: bool) -> httpx.Request:
         given = self.request
@@ -105,6 +105,9 @@ class _Services(Generic[_Transport]):
                 )
             return self._given
         key = (verified_name, call.has_small_body)
+        # The order of use matters only when a pool is about to be dropped.
+        if len(self._pools) < _rules.NAMES_MAX and (known := self._pools.get(key)):
+            return known
         with self._lock:
             if key in self._pools:
                 pool = self._pools.pop(key)
