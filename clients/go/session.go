@@ -19,7 +19,7 @@ type session struct {
 	parts           sync.Map // Of *part, by name.
 	partCount       atomic.Int64
 	hasWaitingParts atomic.Bool            // Added while the daemon was away.
-	stream          atomic.Pointer[stream] // Nil while there is none. Only jobs change it.
+	stream          atomic.Pointer[stream] // Nil while disconnected. Only jobs change it.
 	lastJob         atomic.Pointer[chan struct{}]
 
 	monitor
