@@ -77,6 +77,15 @@ inline constexpr std::size_t kTokensMax = 256;
 /// Names or patterns of services to which one token is limited.
 /// At the limit: refused.
 inline constexpr std::size_t kTokenServicesMax = 256;
+/// Prefixes of keys to which one token is limited. Each write is compared with all of them.
+/// At the limit: refused.
+inline constexpr std::size_t kTokenKeysMax = 64;
+/// Bytes of such a prefix: those of the longest key.
+/// At the limit: refused.
+inline constexpr std::size_t kTokenKeyPrefixBytesMax = 256;
+/// Patterns of topics to which one token is limited. Each event is compared with all of them.
+/// At the limit: refused.
+inline constexpr std::size_t kTokenTopicsMax = 64;
 /// Bytes of the name of a token.
 /// At the limit: refused.
 inline constexpr std::size_t kTokenNameBytesMax = 64;

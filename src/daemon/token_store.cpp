@@ -24,6 +24,23 @@ const std::string kLoginKey = "all";
 constexpr std::string_view kRootName = "root";
 constexpr std::size_t kTextMax = 4096;
 constexpr std::size_t kScopesMax = 3;
+/// In the place of the number of scopes: keys and topics follow, and then that number. Older daemons refuse such a token. They would read bytes at its end as services, and ignore its limits.
+constexpr std::uint64_t kLimitsMark = 127;
+static_assert(kLimitsMark > kScopesMax);
+
+void write_token_list(Writer& writer, const std::vector<std::string>& texts) {
+    writer.varint(texts.size());
+    for (const std::string& text : texts) writer.sized_text(text);
+}
+
+Result<std::vector<std::string>> read_token_list(Reader& reader, std::string_view field) {
+    std::vector<std::string> texts;
+    const auto count = GV_TRY(reader.varint(field));
+    for (std::uint64_t index = 0; index < count; ++index) {
+        texts.push_back(GV_TRY(reader.sized_text(kTextMax, field)));
+    }
+    return texts;
+}
 
 Bytes encode(const api::TokenEntry& entry) {
     Bytes bytes;
@@ -31,10 +48,14 @@ Bytes encode(const api::TokenEntry& entry) {
     writer.sized_text(entry.hash);
     writer.sized_text(entry.name);
     writer.integer(static_cast<std::uint64_t>(entry.created_at.unix_ms));
+    if (!entry.limits.is_empty()) {
+        writer.varint(kLimitsMark);
+        write_token_list(writer, entry.limits.keys);
+        write_token_list(writer, entry.limits.topics);
+    }
     writer.varint(entry.scopes.size());
     for (const api::Scope scope : entry.scopes) writer.integer(static_cast<std::uint8_t>(scope));
-    writer.varint(entry.overlays.size());
-    for (const std::string& overlay : entry.overlays) writer.sized_text(overlay);
+    write_token_list(writer, entry.overlays);
     // 0.2.0 refuses a token with more bytes, which is better than to ignore its limit.
     for (const std::string& service : entry.services) writer.sized_text(service);
     return bytes;
@@ -48,7 +69,12 @@ Result<api::TokenEntry> decode(const std::string& id, ByteView bytes) {
     entry.name = GV_TRY(reader.sized_text(kTextMax, "token.name"));
     entry.created_at.unix_ms =
         static_cast<std::int64_t>(GV_TRY(reader.integer<std::uint64_t>("token.created")));
-    const auto scopes = GV_TRY(reader.varint("token.scopes"));
+    auto scopes = GV_TRY(reader.varint("token.scopes"));
+    if (scopes == kLimitsMark) {
+        entry.limits.keys = GV_TRY(read_token_list(reader, "token.keys"));
+        entry.limits.topics = GV_TRY(read_token_list(reader, "token.topics"));
+        scopes = GV_TRY(reader.varint("token.scopes"));
+    }
     if (scopes > kScopesMax) {
         return reader.refuse<api::TokenEntry>(Error::Code::over_limit, "token.scopes");
     }
@@ -59,10 +85,7 @@ Result<api::TokenEntry> decode(const std::string& id, ByteView bytes) {
         }
         entry.scopes.push_back(static_cast<api::Scope>(scope));
     }
-    const auto overlays = GV_TRY(reader.varint("token.overlays"));
-    for (std::uint64_t index = 0; index < overlays; ++index) {
-        entry.overlays.push_back(GV_TRY(reader.sized_text(kTextMax, "token.overlay")));
-    }
+    entry.overlays = GV_TRY(read_token_list(reader, "token.overlays"));
     while (!reader.at_end())
         entry.services.push_back(GV_TRY(reader.sized_text(kTextMax, "token.service")));
     return entry;

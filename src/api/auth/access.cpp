@@ -217,6 +217,11 @@ bool Caller::may_on_any(Scope scope) const {
     return may_everything || (token && token->has_scope(scope));
 }
 
+const WriteLimits& Caller::limits() const {
+    static const WriteLimits kNone;
+    return token ? token->limits : kNone;
+}
+
 Checked<Caller> authenticate(const Request& request, const Route& route, const TokenBook& tokens,
                              const Logins& logins, Instant now, const Options& options) {
     if (route.access == Access::open) return Caller{};

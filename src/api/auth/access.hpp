@@ -29,6 +29,8 @@ struct Caller {
     [[nodiscard]] bool may(Scope scope, std::string_view overlay) const;
     [[nodiscard]] bool may_on_all(Scope scope) const;
     [[nodiscard]] bool may_on_any(Scope scope) const;
+    /// Empty without a token.
+    [[nodiscard]] const WriteLimits& limits() const;
 };
 
 /// Finds the caller, and refuses a request without rights if the route needs some. A token decides

@@ -68,6 +68,7 @@ Outcome<Logins::Login> Logins::redeem(Instant now, std::string_view code) {
     login.entry.scopes = std::move(offered->rights.scopes);
     login.entry.overlays = std::move(offered->rights.overlays);
     login.entry.services = std::move(offered->rights.services);
+    login.entry.limits = std::move(offered->rights.limits);
     login.entry.created_at = environment_.wall_now();
     Instant until = now + kLoginLife;
     const auto maker = std::ranges::find(logins_, offered->rights.giver, &Kept::id);

@@ -33,6 +33,7 @@ public:
         /// Id of the token or login that granted them; empty for a request without a token.
         std::string giver{};
         std::vector<std::string> services{};  ///< As in a TokenEntry.
+        WriteLimits limits{};
     };
     struct Login {
         std::string token;  ///< Not stored.

@@ -112,7 +112,8 @@ TokenBook::TokenBook(Environment environment, std::vector<TokenEntry> entries)
 
 Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scope> scopes,
                                               std::vector<std::string> overlays,
-                                              std::vector<std::string> services) {
+                                              std::vector<std::string> services,
+                                              WriteLimits limits) {
     if (scopes.empty()) {
         return refuse(Refusal::Code::invalid, "no scope is given",
                       "give some of read, publish, admin", "scopes");
@@ -122,6 +123,12 @@ Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scop
     GV_TRY_VOID(check_token_name(name));
     GV_TRY_VOID(check_overlays(overlays));
     GV_TRY_VOID(check_services(services, scopes));
+    if (!limits.is_empty() && std::ranges::count(scopes, Scope::admin) > 0) {
+        return refuse(Refusal::Code::invalid, "an administrator can use every key and topic",
+                      "give the scope publish in the place of admin",
+                      limits.keys.empty() ? "topics" : "keys");
+    }
+    GV_TRY_VOID(limits.check());
     if (entries_.size() >= kTokensMax) {
         return refuse(Refusal::Code::over_limit,
                       fmt::format("there are {} tokens", entries_.size()),
@@ -136,6 +143,7 @@ Outcome<TokenBook::Created> TokenBook::create(std::string name, std::vector<Scop
     created.entry.scopes = std::move(scopes);
     created.entry.overlays = std::move(overlays);
     created.entry.services = std::move(services);
+    created.entry.limits = std::move(limits);
     // Entries are in order of creation even if the clock of the host was set back.
     created.entry.created_at = environment_.wall_now();
     if (!entries_.empty()) {

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/auth/write_limits.hpp"
 #include "api/limits.hpp"
 #include "base/bytes.hpp"
 #include "base/error.hpp"
@@ -33,6 +34,7 @@ struct TokenEntry {
     WallTime created_at;
     /// Patterns of the names of the services that it may change; none: all.
     std::vector<std::string> services{};
+    WriteLimits limits{};
 
     [[nodiscard]] bool has_scope(Scope scope) const;
     [[nodiscard]] bool reaches(std::string_view overlay) const;
@@ -83,11 +85,12 @@ public:
     TokenBook(Environment environment, std::vector<TokenEntry> entries);
 
     /// Refuses: no scope, an empty, overlong or unprintable name, no overlay, "*" beside others,
-    /// services for an administrator, `kTokensMax` entries, and what `save` refuses. The daemon
+    /// invalid limits, services or limits for an administrator, `kTokensMax` entries, and what `save` refuses. The daemon
     /// makes the first one ("root": admin on "*") when the book is empty.
     [[nodiscard]] Outcome<Created> create(std::string name, std::vector<Scope> scopes,
                                           std::vector<std::string> overlays,
-                                          std::vector<std::string> services = {});
+                                          std::vector<std::string> services = {},
+                                          WriteLimits limits = {});
 
     /// Refuses an unknown id. Also refuses the last token that is admin on all overlays, because
     /// without one no token can be created.

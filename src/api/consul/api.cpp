@@ -78,6 +78,7 @@ struct Api::State {
         std::uint64_t index = 0;
         bool must_wait = false;
         Datacenters datacenters{};
+        WriteLimits limits{};  ///< Only of writes, which never wait.
     };
 
     // -- One request --
@@ -265,7 +266,8 @@ struct Api::State {
         const Duration wait = pending.query.wait;
         const Duration jitter(random.below(static_cast<std::uint64_t>(wait.count()) / 16));
         pending.until = now + (pending.query.is_blocking() ? wait + jitter : kStartPatience);
-        const Situation found = GV_TRY(look(now, pending));
+        Situation found = GV_TRY(look(now, pending));
+        if (known != nullptr && !pending.query.is_read()) found.limits = known->limits;
         if (!found.must_wait) {
             answer(pending.query, request.body, found, {exchange});
             return std::nullopt;
@@ -284,7 +286,7 @@ struct Api::State {
         if (query.has("cached")) reply.headers = {{"x-cache", "HIT"}, {"age", "0"}};
         const auto handled =
             query.route->handler({query, body, control, found.overlay, found.services, keys, events,
-                                  found.by, found.index, reply, found.datacenters});
+                                  found.by, found.limits, found.index, reply, found.datacenters});
         if (!handled) reply.refuse(handled.error());
     }
 

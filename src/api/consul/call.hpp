@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/auth/write_limits.hpp"
 #include "api/consul/failure.hpp"
 #include "api/consul/filter.hpp"
 #include "api/consul/key_indexes.hpp"
@@ -141,6 +142,7 @@ struct Call {
     std::shared_ptr<const KeyIndexes> keys;
     const RecentEvents& events;
     const control::Registrar& by;
+    const WriteLimits& limits;
     std::uint64_t index = 0;  ///< Of the answer.
     Reply reply;
     Datacenters datacenters{};

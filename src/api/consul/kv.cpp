@@ -185,12 +185,15 @@ Attempt<void> check_key(const Query& query) {
 
 Attempt<void> read_or_erase_keys(const Call& call) {
     GV_TRY_VOID(check_key(call.query));
+    // A recursive deletion needs the right to its whole prefix, whichever keys exist now.
+    if (!call.query.is_read()) GV_TRY_VOID(call.limits.permit_key(call.query.argument));
     std::make_shared<Errand>(call)->collect(call.query.is_read() ? &Errand::show : &Errand::erase);
     return {};
 }
 
 Attempt<void> write_key(const Call& call) {
     GV_TRY_VOID(check_key(call.query));
+    GV_TRY_VOID(call.limits.permit_key(call.query.argument));
     if (!call.by.is_admin) GV_TRY_VOID(control::check_open_to_applications(call.query.argument));
     const std::string text = call.query.value("flags");
     const auto flags = parse_number<std::uint64_t>(text.empty() ? "0" : text);

@@ -67,6 +67,7 @@ bool is_meant_for_us(const json::value& event, const control::Services& services
 }
 
 Attempt<void> fire_event(const Call& call) {
+    GV_TRY_VOID(call.limits.permit_topic(kEventTopic));
     json::object fields;
     fields["Name"] = call.query.argument;
     fields["Payload"] = to_base64(as_bytes(call.body));

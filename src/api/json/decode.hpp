@@ -57,6 +57,7 @@ struct TokenBody {
     std::vector<Scope> scopes;
     std::vector<std::string> overlays{"*"};
     std::vector<std::string> services{};
+    WriteLimits limits{};
 };
 /// read, publish or admin.
 [[nodiscard]] Outcome<Scope> decode_scope(std::string_view name, std::string_view field);

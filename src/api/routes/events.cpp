@@ -239,6 +239,8 @@ void reply_page(const Call& call, Feed feed) {
 void handle_publish(Service& service, const CallPointer& call) {
     auto event = read_event(*call);
     if (!event) return call->refuse(event.error());
+    if (const auto allowed = call->caller.limits().permit_topic(event->topic); !allowed)
+        return call->refuse(allowed.error());
     service.control().publish(call->path_value("overlay"),
                               {std::move(event->topic), std::move(event->payload), event->is_traced,
                                std::move(event->after)},

@@ -244,6 +244,8 @@ Outcome<Bytes> read_answer(const Call& call) {
 void handle_ask_query(Service& service, const CallPointer& call) {
     auto wanted = decode<control::AskQuery>(call->request.body);
     if (!wanted) return call->refuse(wanted.error());
+    if (const auto allowed = call->caller.limits().permit_query(wanted->name); !allowed)
+        return call->refuse(allowed.error());
     std::make_shared<Asking>(service.weak_from_this(), call, wants_stream(call->request))
         ->begin(service.control(), *std::move(wanted));
 }
@@ -254,6 +256,8 @@ void handle_serve_queries(Service& service, const CallPointer& call) {
         return call->refuse(Refusal{Refusal::Code::invalid, "is missing",
                                     "give ?name=, the queries that are answered", "name"});
     }
+    if (const auto allowed = call->caller.limits().permit_query(*name); !allowed)
+        return call->refuse(allowed.error());
     if (const auto room = service.check_room_for_stream(); !room) {
         return call->refuse(room.error());
     }

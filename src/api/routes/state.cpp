@@ -301,6 +301,7 @@ Checked<void> check_intent(const Call& call) {
 
 /// What the daemon itself keeps in the map has commands of its own.
 Outcome<void> check_key(const Call& call, const std::string& key) {
+    GV_TRY_VOID(call.caller.limits().permit_key(key));
     if (!call.caller.may(Scope::admin, call.path_value("overlay")))
         GV_TRY_VOID(control::check_open_to_applications(key));
     if (!key.starts_with(kReserved)) return {};

@@ -47,6 +47,16 @@ void add_fields(BodyFields& from, LoginCode& body) {
     from.add("code", body.code, {"The code in the link."});
 }
 
+/// Refuses an empty list: its sender means "nothing", and the token would get everything.
+std::vector<std::string> limit_of(BodyFields& from, std::string_view field,
+                                  const std::optional<std::vector<std::string>>& given) {
+    if (given && given->empty()) {
+        from.check(refuse(Refusal::Code::invalid, "is empty",
+                          "give at least one, or leave the field out to allow all", field));
+    }
+    return given.value_or(std::vector<std::string>());
+}
+
 }  // namespace
 
 void add_fields(BodyFields& from, TokenBody& body) {
@@ -66,6 +76,19 @@ void add_fields(BodyFields& from, TokenBody& body) {
                                 "A star stands for any letters. Default: all.",
                        .min = 1,
                        .max = kTokenServicesMax});
+    std::optional<std::vector<std::string>> keys;
+    from.add_optional("keys", keys,
+                      {.about = "It may change only keys of the shared map that begin with one of "
+                                "these. Default: all.",
+                       .min = 1,
+                       .max = kTokenKeysMax});
+    std::optional<std::vector<std::string>> topics;
+    from.add_optional("topics", topics,
+                      {.about = "It may publish only topics, and ask and serve only queries, that "
+                                "match one of these patterns. Default: all.",
+                       .min = 1,
+                       .max = kTokenTopicsMax});
+    body.limits = {limit_of(from, "keys", keys), limit_of(from, "topics", topics)};
     from.add_optional("name", body.name, {.about = "For people.", .max = kTokenNameBytesMax});
 }
 
@@ -84,6 +107,8 @@ void add_fields(AnswerFields& to, const TokenEntry& entry) {
     to.add("scopes", names_of(entry.scopes));
     to.add("overlays", entry.overlays);
     to.add_if(!entry.services.empty(), "services", entry.services);
+    to.add_if(!entry.limits.keys.empty(), "keys", entry.limits.keys);
+    to.add_if(!entry.limits.topics.empty(), "topics", entry.limits.topics);
     to.add("created_at_ms", entry.created_at.unix_ms);
 }
 
@@ -120,7 +145,7 @@ Outcome<Logins::Rights> rights_of(const Call& call) {
     Logins::Rights rights{{Scope::read, Scope::publish, Scope::admin}, {"*"}};
     if (call.caller.token) {
         rights = {call.caller.token->scopes, call.caller.token->overlays, call.caller.token->id,
-                  call.caller.token->services};
+                  call.caller.token->services, call.caller.token->limits};
     }
     if (call.request.body.empty()) return rights;
     const LoginWish wanted = GV_TRY(decode<LoginWish>(call.request.body));
@@ -179,9 +204,9 @@ void handle_list_tokens(Service& service, const CallPointer& call) {
 void handle_create_token(Service& service, const CallPointer& call) {
     auto body = decode<TokenBody>(call->request.body);
     if (!body) return call->refuse(body.error());
-    const auto created =
-        service.tokens().create(std::move(body->name), std::move(body->scopes),
-                                std::move(body->overlays), std::move(body->services));
+    const auto created = service.tokens().create(
+        std::move(body->name), std::move(body->scopes), std::move(body->overlays),
+        std::move(body->services), std::move(body->limits));
     if (!created) return call->refuse(created.error());
     call->reply(encode(created->entry, created->token),
                 {{"location", "/v1/tokens/" + created->entry.id}});

@@ -151,6 +151,7 @@ Outcome<void> put_lookup(Service& service, const Call& call) {
 
 Outcome<void> put_handler(Service& service, const Call& call) {
     const auto body = GV_TRY(decode<HandlerBody>(call.request.body));
+    GV_TRY_VOID(call.caller.limits().permit_query(body.name));
     const auto session = GV_TRY(session_with_room(service, call));
     const std::string& name = call.path_value("part");
     const auto pass_on = [weak = std::weak_ptr(session), name](const control::QueryCall& query) {

@@ -114,6 +114,10 @@ void SocketSession::handle(PublishMessage message) {
         refuse(message.id, allowed.error());
         return;
     }
+    if (const auto allowed = caller_.limits().permit_topic(message.event.topic); !allowed) {
+        refuse(message.id, to_problem(allowed.error()));
+        return;
+    }
     if (publishes_in_flight_ >= kSocketPublishesMax) {
         refuse(message.id,
                to_problem({Refusal::Code::over_limit,

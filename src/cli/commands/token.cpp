@@ -13,7 +13,9 @@ std::string tokens_table(const json::value& answer, const Paint& paint) {
                      {"NAME", "/name"},
                      {"SCOPES", "/scopes"},
                      {"OVERLAYS", "/overlays", {}, show_text, kFlowing},
-                     {"SERVICES", "/services", {}, show_text, kFlowing}},
+                     {"SERVICES", "/services", {}, show_text, kFlowing},
+                     {"KEYS", "/keys", {}, show_text, kFlowing},
+                     {"TOPICS", "/topics", {}, show_text, kFlowing}},
                     paint);
 }
 
@@ -36,6 +38,10 @@ struct TokenCreate : DaemonCommand {
     ListOption services{this, "--service NAME",
                         "It may change only this service; * stands for any text. May be repeated.",
                         NotEmpty{}};
+    ListOption keys{this, "--key-prefix PREFIX",
+                    "It may change only keys that begin with this. May be repeated.", NotEmpty{}};
+    ListOption topics{this, "--topic PATTERN",
+                      "It may publish and query only these topics. May be repeated.", NotEmpty{}};
 
     Attempt<void> run() override {
         json::object wanted;
@@ -45,6 +51,8 @@ struct TokenCreate : DaemonCommand {
             wanted["overlays"] = json::array(overlays->begin(), overlays->end());
         if (!services->empty())
             wanted["services"] = json::array(services->begin(), services->end());
+        if (!keys->empty()) wanted["keys"] = json::array(keys->begin(), keys->end());
+        if (!topics->empty()) wanted["topics"] = json::array(topics->begin(), topics->end());
         const json::value created = GV_TRY(remote.send("POST", "/v1/tokens", wanted));
         if (!*is_json) {
             console.err << fmt::format("the token is shown only once; its id is {}\n",
@@ -82,6 +90,7 @@ void add_token(Commands& commands) {
   curl -H "Authorization: Bearer $(grapevine token)" http://127.0.0.1:9470/v1/info)#");
     family.add<TokenCreate>("create", "Create a token for this daemon, and print it.", R"(Examples:
   grapevine token create monitor --scope read > monitor.token
+  grapevine token create web --scope publish --service web --key-prefix web/ --topic 'web.>'
   grapevine token create deployer --scope read --scope publish --overlay prod --service 'web*')");
     family.add<TokenList>("list", "List the tokens of this daemon, without their secrets.",
                           R"(Examples:

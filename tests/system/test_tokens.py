@@ -1,0 +1,31 @@
+"""Limited tokens on a real daemon."""
+
+import unittest
+
+from discovery import PATIENCE, Case, Request
+
+
+class Tokens(Case):
+    def setUp(self) -> None:
+        self.one = self.start("one", "--consul-bind", "127.0.0.1:0")
+        self.token = self.ok(self.one, "token", "create", "web", "--scope", "publish", "--service",
+                             "web", "--key-prefix", "web/", "--topic", "web.>").strip()
+
+    def native(self, method: str, path: str, body: object = None) -> int:
+        return int(self.one.ask_overlay(method, path, body, token=self.token).status)
+
+    def consul(self, method: str, path: str) -> int:
+        return int(Request(self.one, path, method, token=self.token).answer().status)
+
+    def test_the_limits_of_a_token_survive_a_restart(self) -> None:
+        self.one.stop()
+        self.one.start(PATIENCE)
+        self.assertRegex(self.ok(self.one, "token", "list"), r"publish +\* +web +web/ +web\.>")
+        self.becomes(lambda: self.native("PUT", "/state/web%2Fa", {"value": "1"}), 200)
+        self.assertEqual(self.native("DELETE", "/state/config%2Fdb%2Furl"), 403)
+        self.assertEqual(self.native("POST", "/events", {"topic": "db.up", "payload": ""}), 403)
+        self.assertEqual(self.consul("DELETE", "kv/?recurse"), 403)
+
+
+if __name__ == "__main__":
+    unittest.main()
