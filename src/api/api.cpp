@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <optional>
 
+#include "api/audit/audited_calls.hpp"
 #include "api/auth/access.hpp"
 #include "api/auth/origins.hpp"
 #include "api/headers.hpp"
@@ -251,6 +252,7 @@ void Api::handle(Instant now, Request request, std::shared_ptr<Exchange> exchang
         return;
     }
     (*call)->exchange = std::move(exchange);
+    audit_by_route(*service_, **call);
     handle_when_settled(*service_, *call);
 }
 

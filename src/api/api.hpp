@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/audit/audit_log.hpp"
 #include "api/auth/token_book.hpp"
 #include "api/http.hpp"
 #include "api/limits.hpp"
@@ -65,6 +66,7 @@ struct Options {
     std::function<Dns()> dns = [] { return Dns(); };
     /// The same for xDS.
     std::function<std::string()> xds = [] { return std::string(); };
+    AuditLog::Sink audit{};
 };
 
 /// The HTTP API, version 1. It answers each request through its exchange, at once or when `control`

@@ -89,6 +89,13 @@ inline constexpr std::size_t kTokenTopicsMax = 64;
 /// Bytes of the name of a token.
 /// At the limit: refused.
 inline constexpr std::size_t kTokenNameBytesMax = 64;
+/// Log lines of one API for deletions of keys; the same for deregistrations, and for drains. Both
+/// APIs then write at most 3,000 a minute; journald drops lines above 10,000 in 30 seconds.
+/// At the limit: one line says so; the first such change of a later minute logs their number.
+inline constexpr std::size_t kAuditLinesPerMinuteMax = 500;
+/// One text of a user in such a line: the longest key, and room for the route of Consul.
+/// At the limit: it is cut.
+inline constexpr std::size_t kAuditTextBytesMax = 300;
 /// Frames are sent while less than this waits for the watcher; otherwise they are merged.
 /// At the limit: frames merge.
 inline constexpr std::size_t kLabPendingBytesMax = 64 * 1024;

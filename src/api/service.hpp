@@ -68,6 +68,7 @@ public:
     [[nodiscard]] TokenBook& tokens() { return tokens_; }
     [[nodiscard]] const Options& options() const { return options_; }
     [[nodiscard]] Logins& logins() { return logins_; }
+    [[nodiscard]] AuditLog& audit() { return *audit_; }
 
     // -- Streams --
 
@@ -98,6 +99,7 @@ private:
     TokenBook& tokens_;
     Options options_;
     Logins logins_;
+    std::shared_ptr<AuditLog> audit_ = std::make_shared<AuditLog>(options_.audit);
     std::vector<std::shared_ptr<Stream>> streams_;
     std::map<std::string, std::weak_ptr<Session>> sessions_;
     control::ServiceOwner last_owner_ = control::kUnknownOwner;

@@ -156,7 +156,10 @@ public:
     /// Returns the exit code, or why the API could not be opened.
     Outcome<int> run() {
         loop_.on_signal({SIGTERM, SIGINT}, [this](int) { stop(0); });
-        loop_.on_signal({SIGHUP}, [this](int) { reload(); });
+        loop_.on_signal({SIGHUP}, [this](int) {
+            runtime::log::info("audit", "reloadConfiguration requested by SIGHUP");
+            reload();
+        });
         if (::getpid() == 1) loop_.on_signal({SIGCHLD}, [](int) { runtime::reap_orphans(); });
         host_.reload_from([this] { return read_config_again(); });
         GV_TRY_VOID(open_api());
@@ -178,6 +181,7 @@ private:
         tokens_ = GV_TRY(open_token_book(store_, config_.http.token_file));
         metrics_token_ = GV_TRY(read_metrics_token(config_.http.metrics_token_file));
         api::Options options;
+        options.audit = [](std::string_view line) { runtime::log::info("audit", "{}", line); };
         options.is_metrics_token = [this](std::string_view token) {
             // The time that a comparison of hashes takes says nothing about the secret.
             const auto& hash = tokens_->environment().hash;

@@ -23,6 +23,7 @@ Outcome<std::unique_ptr<ConsulListener>> ConsulListener::open(runtime::Loop& loo
     ConsulListener* const self = listener.get();
 
     api::consul::Options options;
+    options.audit = [](std::string_view line) { runtime::log::info("audit", "{}", line); };
     options.overlay = [&host, configured = config.consul.overlay] {
         return host.served_overlay("consul", configured);
     };

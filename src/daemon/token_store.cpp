@@ -24,7 +24,9 @@ const std::string kLoginKey = "all";
 constexpr std::string_view kRootName = "root";
 constexpr std::size_t kTextMax = 4096;
 constexpr std::size_t kScopesMax = 3;
-/// In the place of the number of scopes: keys and topics follow, and then that number. Older daemons refuse such a token. They would read bytes at its end as services, and ignore its limits.
+/// In the place of the number of scopes: keys and topics follow, and then that number. Older
+/// daemons refuse such a token. They would read bytes at its end as services, and ignore its
+/// limits.
 constexpr std::uint64_t kLimitsMark = 127;
 static_assert(kLimitsMark > kScopesMax);
 

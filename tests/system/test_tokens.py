@@ -1,4 +1,4 @@
-"""Limited tokens on a real daemon."""
+"""Limited tokens and the log of changes, on a real daemon."""
 
 import unittest
 
@@ -25,6 +25,17 @@ class Tokens(Case):
         self.assertEqual(self.native("DELETE", "/state/config%2Fdb%2Furl"), 403)
         self.assertEqual(self.native("POST", "/events", {"topic": "db.up", "payload": ""}), 403)
         self.assertEqual(self.consul("DELETE", "kv/?recurse"), 403)
+
+    def test_the_log_names_who_changed_what(self) -> None:
+        self.becomes(lambda: self.native("PUT", "/state/web%2Fa", {"value": "hunter2"}), 200)
+        self.assertEqual(self.native("DELETE", "/state/web%2Fa"), 204)
+        self.assertEqual(self.consul("DELETE", "kv/web/?recurse"), 200)
+        self.becomes(lambda: 'audit: consul DELETE "kv/web/"' in self.one.log(), True)
+        log = self.one.log()
+        self.assertRegex(log, 'audit: createToken name="web" .* by token "root"')
+        self.assertRegex(log, r'key="web/a" by token "web" \(\w{16}\) from 127\.0\.0\.1')
+        for secret in (self.token, "hunter2"):
+            self.assertNotIn(secret, log)
 
 
 if __name__ == "__main__":

@@ -92,6 +92,14 @@ const TokenEntry* Logins::recognise(Instant now, std::string_view token) const {
     return found == logins_.end() || found->until <= now ? nullptr : &found->entry;
 }
 
+std::string Logins::first_giver_of(const std::string& id) const {
+    std::string giver = id;
+    for (auto login = logins_.rbegin(); login != logins_.rend(); ++login) {
+        if (login->id() == giver) giver = login->giver;
+    }
+    return giver == id ? std::string() : giver;
+}
+
 Logins::Logout Logins::end(std::string_view id) {
     Logout logout{drop([id](const Kept& kept) { return kept.id() == id; }), {}};
     if (!logout.ended.empty()) logout.stored = save();

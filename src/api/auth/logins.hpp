@@ -59,6 +59,9 @@ public:
     /// The login of this token, or null. Valid until the next `redeem`, `end` or `expire`.
     [[nodiscard]] const TokenEntry* recognise(Instant now, std::string_view token) const;
 
+    /// The `giver` of the first link in the chain that led to this login. Empty for other ids.
+    [[nodiscard]] std::string first_giver_of(const std::string& id) const;
+
     // These three also end the links and logins that the ended logins made. Each returns the ids of
     // all logins that it ended.
 

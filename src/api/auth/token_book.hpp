@@ -85,8 +85,9 @@ public:
     TokenBook(Environment environment, std::vector<TokenEntry> entries);
 
     /// Refuses: no scope, an empty, overlong or unprintable name, no overlay, "*" beside others,
-    /// invalid limits, services or limits for an administrator, `kTokensMax` entries, and what `save` refuses. The daemon
-    /// makes the first one ("root": admin on "*") when the book is empty.
+    /// invalid limits, services or limits for an administrator, `kTokensMax` entries, and what
+    /// `save` refuses. The daemon makes the first one ("root": admin on "*") when the book is
+    /// empty.
     [[nodiscard]] Outcome<Created> create(std::string name, std::vector<Scope> scopes,
                                           std::vector<std::string> overlays,
                                           std::vector<std::string> services = {},

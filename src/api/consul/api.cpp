@@ -57,6 +57,24 @@ Attempt<Sender> sender_of(const Request& request, const Query& query, const Opti
     return sender;
 }
 
+std::optional<AuditLog::Kind> audit_kind_of(const Route& route) {
+    if (route.method == "DELETE") return AuditLog::Kind::key_deletion;
+    if (route.path.contains("/deregister")) return AuditLog::Kind::deregistration;
+    if (route.path.contains("/maintenance")) return AuditLog::Kind::drain;
+    return std::nullopt;
+}
+
+/// Not the target as it was sent, which can hold a token.
+std::string audit_action_of(const Query& query, std::string_view overlay) {
+    std::string what = fmt::format("consul {} {} overlay={}", query.route->method,
+                                   audit_text(std::string(query.route->path) + query.argument),
+                                   audit_text(overlay));
+    if (query.has("recurse")) what += " recurse";
+    if (query.has("enable"))
+        what += fmt::format(" enable={}", query.truth("enable").value_or(false));
+    return what;
+}
+
 using Exchanges = std::vector<std::shared_ptr<Exchange>>;
 
 }  // namespace
@@ -268,8 +286,13 @@ struct Api::State {
         pending.until = now + (pending.query.is_blocking() ? wait + jitter : kStartPatience);
         Situation found = GV_TRY(look(now, pending));
         if (known != nullptr && !pending.query.is_read()) found.limits = known->limits;
+        if (const auto kind = audit_kind_of(*pending.query.route)) {
+            pending.exchange =
+                audit->watch(exchange, now, *kind, audit_action_of(pending.query, found.overlay),
+                             audit_caller(request, known));
+        }
         if (!found.must_wait) {
-            answer(pending.query, request.body, found, {exchange});
+            answer(pending.query, request.body, found, {pending.exchange});
             return std::nullopt;
         }
         if (waiting.size() < options.waiting_max) return park(std::move(pending), found);
@@ -434,6 +457,7 @@ struct Api::State {
     std::shared_ptr<KeyIndexes> keys = std::make_shared<KeyIndexes>(options.started);
     std::shared_ptr<Counters> counters = std::make_shared<Counters>();  ///< Replies outlive us.
     RecentEvents events{options.started};
+    std::shared_ptr<AuditLog> audit = std::make_shared<AuditLog>(options.audit);
 
     Ticket last_ticket = 0;
     std::map<Ticket, Pending> waiting{};

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "api/audit/audit_log.hpp"
 #include "api/auth/token_book.hpp"
 #include "api/consul/limits.hpp"
 #include "api/http.hpp"
@@ -28,6 +29,7 @@ struct Options {
     std::size_t waiting_max = kConsulWaitingMax;
     WallTime started;
     std::uint64_t seed = 0;
+    AuditLog::Sink audit{};
 };
 
 struct Counters {

@@ -70,6 +70,21 @@ void challenge(const CallPointer& call) {
                               fmt::format(fmt::runtime(call->route->realm), call->overlay))}});
 }
 
+void audit_old_call(Call& call) {
+    const Route& route = *call.route;
+    if (route.method == "GET" || route.handler == handle_digest) return;
+    std::string what = fmt::format("gossiperl {} /{}", route.method, route.word);
+    if (!call.overlay.empty()) what += " overlay=" + audit_text(call.overlay);
+    if (route.handler == handle_configure_property) what += " property=" + audit_text(call.extra);
+    const std::string_view role = route.access == Access::token       ? "overlay's token"
+                                  : route.access == Access::superuser ? "superuser"
+                                                                      : "REST user";
+    // Administration has no limit per minute, so it needs no time.
+    call.exchange = call.service->audit->watch(
+        call.exchange, Instant(), AuditLog::Kind::administration, std::move(what),
+        fmt::format("the {} {}", role, audit_source(call.request)));
+}
+
 void go_on(const CallPointer& call) {
     if (call->request.body.size() > kOldRequestBodyBytesMax) {
         return call->reply(413,
@@ -82,6 +97,7 @@ void go_on(const CallPointer& call) {
         return call->reply(info(problem.kind).status,
                            fmt::format("{}; {}", problem.detail, problem.cure), problem.headers);
     }
+    audit_old_call(*call);
     call->route->handler(call);
 }
 

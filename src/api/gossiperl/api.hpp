@@ -5,6 +5,7 @@
 #include <optional>
 #include <string_view>
 
+#include "api/audit/audit_log.hpp"
 #include "api/gossiperl/credentials.hpp"
 #include "api/gossiperl/token_table.hpp"
 #include "api/http.hpp"
@@ -57,6 +58,7 @@ public:
         /// Reads settings.json again, and gives its credentials; nothing if there is no such file.
         /// The superuser gets the text of a refusal.
         std::function<Outcome<std::optional<Credentials>>()> reread;
+        AuditLog::Sink audit{};
     };
 
     /// `random` and `reread` must be set.

@@ -19,6 +19,7 @@ struct Service {
     control::Control& control;
     Api::Environment environment;
     TokenTable tokens;
+    std::shared_ptr<AuditLog> audit = std::make_shared<AuditLog>(environment.audit);
 };
 
 enum class Access : std::uint8_t { rest_user, superuser, token };

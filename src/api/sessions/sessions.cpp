@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 
 #include "api/asking.hpp"
+#include "api/audit/audited_calls.hpp"
 #include "api/sessions/session.hpp"
 #include "api/sessions/session_lookup.hpp"
 #include "api/sessions/session_subscription.hpp"
@@ -240,7 +241,10 @@ void handle_erase_part(Service& service, const CallPointer& call) {
     const auto services = services_of(service, *call);
     if (!services) return;
     const auto failure = call->query_value("failure");
-    if (!failure) return services->erase(instance, (*session)->number, answer(call));
+    if (!failure) {
+        audit_deregistration(service, *call, instance);
+        return services->erase(instance, (*session)->number, answer(call));
+    }
     // The instance fails when `part` is destroyed. If it is not ours any more, nothing is to do.
     const auto explained = services->explain_end(instance, (*session)->number, *failure);
     if (explained || explained.error().code == Refusal::Code::not_found) return call->reply({});

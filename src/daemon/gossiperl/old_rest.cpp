@@ -46,6 +46,7 @@ Outcome<std::unique_ptr<OldRest>> OldRest::open(runtime::Loop& loop, control::Co
     api::gossiperl::Api::Environment environment;
     environment.credentials = rest->settings_.credentials;
     environment.random = random_bytes;
+    environment.audit = [](std::string_view line) { runtime::log::info("audit", "{}", line); };
     environment.reread = [raw =
                               rest.get()]() -> Outcome<std::optional<api::gossiperl::Credentials>> {
         const auto settings = GV_TRY(read_configured_settings(raw->config_.settings_file));
