@@ -105,7 +105,8 @@ target_compile_definitions(gv_runtime PUBLIC
 grapevine_module(api FUZZED UNOPTIMIZED LINKS gv_control gv_client Boost::json Boost::url
                  PkgConfig::RE2)
 grapevine_module(overlay FUZZED LABELS simulated soak LINKS gv_protocol gv_gossiperl gv_crypto
-                 gv_discovery gv_storage gv_control gv_service)
+                 gv_discovery gv_storage gv_control gv_service gv_admission)
+grapevine_module(admission FUZZED DECODER LINKS gv_control gv_crypto gv_storage)
 grapevine_module(gossiperl FUZZED LABELS simulated LINKS gv_wire gv_client)
 grapevine_module(client FUZZED LINKS gv_control gv_wire gv_crypto)
 grapevine_module(storage FUZZED LINKS gv_wire)

@@ -29,7 +29,7 @@ target_compile_definitions(gv_flags INTERFACE FMT_HEADER_ONLY FMT_STATIC_THOUSAN
 set(left_out "_test\\.cpp$|/testing/|/gossiperl/|^sim/(scenario_parse|year/)")
 string(APPEND left_out "|^crypto/(aead|boot_key|hash|identity|keyed_hash)\\.cpp")
 foreach(module protocol sim overlay keeper status service control wire storage discovery crypto
-               base browser)
+               admission base browser)
   file(GLOB_RECURSE found CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src
        ${CMAKE_SOURCE_DIR}/src/${module}/*.cpp)
   list(FILTER found EXCLUDE REGEX ${left_out})

@@ -13,7 +13,8 @@ import re
 import sys
 
 # Folder -> folders whose headers it may include. Itself is always allowed.
-CORE = {"base", "wire", "crypto", "protocol", "gossiperl", "discovery", "storage", "control"}
+CORE = {"base", "wire", "crypto", "protocol", "gossiperl", "discovery", "storage", "control",
+        "admission"}
 OUTSIDE = {"client", "service", "status", "keeper", "dns", "xds", "api", "sql"}
 LAYERS = {
     "base": set(),
@@ -28,6 +29,8 @@ LAYERS = {
     # control: rows and answers are in the words of the outside. Asked by the daemon only.
     "sql": {"base", "control"},
     "storage": {"base", "wire"},
+    # wire: it judges the records of members. control: roles, and the orders of operators.
+    "admission": {"base", "control", "crypto", "storage", "wire"},
     # client: an overlay of either protocol serves applications that attach over loopback.
     # service: it writes, signs and reads the entries of services, for both drivers alike.
     "overlay": CORE | {"client", "service"},
@@ -57,8 +60,9 @@ LAYERS = {
     # The tool talks HTTP like anybody else. daemon: `agent` and `demo` start it; sim: `sim` runs
     # it; runtime: its HTTP client and files; control: the words of what it asks; render:
     # `render` drives it; client: it checks topic patterns without a daemon; containers:
-    # `containers` drives it.
-    "cli": {"base", "control", "daemon", "sim", "runtime", "render", "client", "containers"},
+    # `containers` drives it; admission: it signs rulings and tickets, so no daemon has the key.
+    "cli": {"base", "control", "daemon", "sim", "runtime", "render", "client", "containers",
+            "admission"},
 }
 
 # Rooms that may touch the machine.

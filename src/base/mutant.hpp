@@ -58,6 +58,15 @@ enum class Mutant : std::uint8_t {
     forget_hosts,              ///< Services: store nothing about other hosts.
     grace_for_witnesses,       ///< Services: a restart counts only where its farewell was seen.
     restart_ttl,               ///< Services: a time-to-live starts again with the daemon.
+    hear_any_sender,           ///< Admission: accept data from every holder of the overlay's key.
+    send_unpaired,             ///< Admission: seal first datagrams with the overlay's key.
+    believe_any_record,        ///< Admission: accept the records that members pass on.
+    count_any_voter,           ///< Admission: take the key of a voter from its own packet.
+    copy_for_anybody,          ///< Admission: the overlay's key opens a copy of the map.
+    list_any_service,          ///< Admission: hide no entry from the catalogue.
+    forget_rulings,            ///< Admission: a restart loses the rulings.
+    forget_uses,               ///< Admission: a restart loses the uses of tickets.
+    void_before_grants,        ///< Admission: void passes before their hosts are confirmed.
     old_reforward,             ///< Old protocol: pass messages of one daemon on to the others.
     old_ask_for_events,        ///< Old protocol: subscribe to member events at other daemons.
     old_forget_ids,            ///< Old protocol: every copy of a message is a new message.

@@ -5,7 +5,6 @@
 #include "base/reader.hpp"
 
 namespace grapevine::crypto {
-namespace {
 
 Bytes signed_text(std::string_view place, ByteView content) {
     Bytes text;
@@ -15,8 +14,6 @@ Bytes signed_text(std::string_view place, ByteView content) {
     writer.bytes(content);
     return text;
 }
-
-}  // namespace
 
 Bytes sign_bytes(const Signer& author, std::string_view place, ByteView content) {
     const Signature signature = author.sign(signed_text(place, content));

@@ -11,6 +11,9 @@
 // a reader needs no more than its id.
 namespace grapevine::crypto {
 
+/// What such a signature covers, for formats that keep it in a field of their own.
+Bytes signed_text(std::string_view place, ByteView content);
+
 /// `place`: where the bytes belong, such as an overlay and a key. Elsewhere the signature is
 /// invalid. Adds 96 bytes. Costs 40 us.
 Bytes sign_bytes(const Signer& author, std::string_view place, ByteView content);

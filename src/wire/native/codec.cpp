@@ -121,6 +121,7 @@ void Decoded::clear() {
             topics.give_back(std::move(fragment->topic));
     }
     packet.clear();
+    admission.clear();
 }
 
 Result<Decoded> decode(ByteView bytes, RecordIntern& records) {
@@ -154,6 +155,8 @@ Result<void> decode_into(Decoded& decoded, ByteView bytes,
             continue;
         }
         if (type >= kSkippable) {
+            if (type == to_bits(SectionType::admission))
+                decoded.admission.assign(body.begin(), body.end());
             ++decoded.skipped_count;
             continue;
         }

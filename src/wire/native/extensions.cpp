@@ -15,21 +15,43 @@ Bytes encode_boot_key(const BootKeyBytes& key) {
     return extensions;
 }
 
-std::optional<BootKeyBytes> boot_key_of(const MemberRecord& record) {
+void append_operators_mark(Bytes& extensions, std::uint32_t mark) {
+    Writer writer(extensions);
+    writer.integer(static_cast<std::uint8_t>(Extension::operators));
+    writer.integer(std::uint8_t{sizeof(mark)});
+    writer.integer(mark);
+}
+
+namespace {
+
+/// Empty if the record has none.
+ByteView extension_of(const MemberRecord& record, Extension wanted) {
     Reader reader(record.extensions);
     while (!reader.at_end()) {
         const auto type = reader.integer<std::uint8_t>("extension.type");
         const auto size = reader.integer<std::uint8_t>("extension.size");
-        if (!type || !size) return std::nullopt;
+        if (!type || !size) return {};
         const auto body = reader.bytes(*size, "extension");
-        if (!body) return std::nullopt;
-        if (*type != static_cast<std::uint8_t>(Extension::boot_key)) continue;
-        BootKeyBytes key{};
-        if (body->size() != key.size()) return std::nullopt;
-        std::ranges::copy(*body, key.begin());
-        return key;
+        if (!body) return {};
+        if (*type == static_cast<std::uint8_t>(wanted)) return *body;
     }
-    return std::nullopt;
+    return {};
+}
+
+}  // namespace
+
+std::optional<BootKeyBytes> boot_key_of(const MemberRecord& record) {
+    const ByteView body = extension_of(record, Extension::boot_key);
+    BootKeyBytes key{};
+    if (body.size() != key.size()) return std::nullopt;
+    std::ranges::copy(body, key.begin());
+    return key;
+}
+
+std::optional<std::uint32_t> operators_mark_of(const MemberRecord& record) {
+    const auto mark =
+        Reader(extension_of(record, Extension::operators)).integer<std::uint32_t>("mark");
+    return mark ? std::optional(*mark) : std::nullopt;
 }
 
 }  // namespace grapevine::wire::native

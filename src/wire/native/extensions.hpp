@@ -12,7 +12,8 @@ namespace grapevine::wire::native {
 
 /// Numbers of the items; a number is never used again for another item.
 enum class Extension : std::uint8_t {
-    boot_key = 1,  ///< The public half of the key pair of this boot: X25519, 32 bytes.
+    boot_key = 1,   ///< The public half of the key pair of this boot: X25519, 32 bytes.
+    operators = 2,  ///< The member knows admission, and names the operators with this mark.
 };
 
 using BootKeyBytes = std::array<std::uint8_t, 32>;
@@ -22,5 +23,8 @@ Bytes encode_boot_key(const BootKeyBytes& key);
 
 /// The boot key in this record, if there is one.
 std::optional<BootKeyBytes> boot_key_of(const MemberRecord& record);
+
+void append_operators_mark(Bytes& extensions, std::uint32_t mark);
+std::optional<std::uint32_t> operators_mark_of(const MemberRecord& record);
 
 }  // namespace grapevine::wire::native

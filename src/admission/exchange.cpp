@@ -1,0 +1,167 @@
+#include "admission/exchange.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+#include "admission/limits.hpp"
+#include "base/overloaded.hpp"
+
+namespace grapevine::admission {
+namespace {
+
+/// With the two neighbours, all members get a ruling in a few hops, also if some are dead.
+constexpr std::size_t kFanout = 3;
+/// A part with so few rulings is sent whole: they fill one datagram.
+constexpr std::size_t kWholePartRulings = 6;
+constexpr int kWantTries = 8;
+
+template <typename Visit>
+void visit_range(const Ledger& ledger, Range range, Visit visit) {
+    const auto& rulings = ledger.rulings();
+    for (auto each = rulings.lower_bound({range.first, Ruling::Kind::mode});
+         each != rulings.end() && each->first.first <= range.last(); ++each)
+        visit(static_cast<std::size_t>((each->first.first >> range.part_bits()) % Range::kParts),
+              each->second);
+}
+
+}  // namespace
+
+void Exchange::receive(Instant now, MemberId from, const Messages& messages) {
+    const Overloaded handle{
+        [&](const Ruling& ruling) {
+            if (ledger_.take(ruling) != Ledger::Taken::stranger) return;
+            refused_ = ruling;
+            refused_at_ = now;
+            // This difference lasts until a person acts.
+            next_comparison_ = now + std::chrono::seconds(5);
+        },
+        [&](const Pass& pass) { ledger_.take(pass); },
+        [&](const Fingerprint& theirs) {
+            if (theirs.sum != ledger_.fingerprint()) compare(now, from);
+        },
+        [&](const Range& range) { sends_[from].emplace_back(sums_of(range)); },
+        [&](const Sums& theirs) { repair(now, from, theirs); },
+        [&](const Want& want) {
+            for (const MemberId host : want.hosts) {
+                if (const auto granted = ledger_.verdict(host)) send_role(from, granted->role);
+                for (Message& paper : ledger_.papers_of(host))
+                    sends_[from].push_back(std::move(paper));
+            }
+        },
+        [](const auto& /*of introductions only*/) {},
+    };
+    for (const Message& message : messages) std::visit(handle, message);
+}
+
+std::optional<PublicKey> Exchange::refused_author(Instant now) const {
+    const bool is_open = refused_ && now - refused_at_ < std::chrono::minutes(1) &&
+                         ledger_.judge(*refused_) == Ledger::Taken::stranger;
+    return is_open ? std::optional(refused_->author) : std::nullopt;
+}
+
+// -- Rulings --
+
+void Exchange::introduce(MemberId peer) {
+    if (ledger_.is_in_use()) sends_[peer].emplace_back(sums_of({}));
+}
+
+void Exchange::compare(Instant now, MemberId with) {
+    if (now < next_comparison_) return;
+    next_comparison_ = now + kPause;
+    sends_[with].emplace_back(sums_of({}));
+}
+
+Sums Exchange::sums_of(Range range) const {
+    Sums sums{range};
+    visit_range(ledger_, range,
+                [&](std::size_t part, const auto& held) { sums.parts.at(part) += held.mark; });
+    return sums;
+}
+
+void Exchange::repair(Instant now, MemberId to, const Sums& theirs) {
+    const Range range = theirs.range;
+    const Sums ours = sums_of(range);
+    std::array<std::vector<const Ruling*>, Range::kParts> differing;
+    visit_range(ledger_, range, [&](std::size_t part, const auto& held) {
+        if (ours.parts.at(part) != theirs.parts.at(part))
+            differing.at(part).push_back(&held.ruling);
+    });
+    for (std::size_t part = 0; part < Range::kParts && repairs_.has_any(now); ++part) {
+        const auto& rulings = differing.at(part);
+        if (rulings.size() > kWholePartRulings && range.depth < Range::kDepthMax) {
+            sends_[to].emplace_back(Range{static_cast<std::uint8_t>(range.depth + 1),
+                                          range.first | std::uint64_t{part} << range.part_bits()});
+            continue;
+        }
+        repairs_.charge(static_cast<double>(rulings.size()));
+        for (const Ruling* const ruling : rulings) {
+            if (ruling->kind == Ruling::Kind::member) send_role(to, ruling->role.name);
+            sends_[to].emplace_back(*ruling);
+        }
+    }
+}
+
+/// Before the hosts that have it, because an unknown role permits nothing.
+void Exchange::send_role(MemberId to, std::string_view name) {
+    const Ruling* const role = ledger_.find_role(name);
+    if (role == nullptr) return;
+    const auto is_same = [&](const Message& sent) {
+        return std::holds_alternative<Ruling>(sent) && std::get<Ruling>(sent) == *role;
+    };
+    if (std::ranges::none_of(sends_[to], is_same)) sends_[to].emplace_back(*role);
+}
+
+void Exchange::follow(const Ledger::Changes& changes, std::vector<MemberId> neighbours) {
+    for (const MemberId host : changes.hosts) {
+        const auto found = wanted_.find(host);
+        if (found != wanted_.end() && release(host, found->second)) wanted_.erase(found);
+    }
+    if (changes.rulings.empty()) return;
+    std::ranges::copy(pick_(kFanout), std::back_inserter(neighbours));
+    for (const MemberId to : std::set(neighbours.begin(), neighbours.end())) {
+        for (const Ruling& ruling : changes.rulings) {
+            if (ruling.kind == Ruling::Kind::member) send_role(to, ruling.role.name);
+            sends_[to].emplace_back(ruling);
+        }
+    }
+}
+
+// -- Passes --
+
+void Exchange::want(Instant now, MemberId host, MemberId from, Waiting waiting) {
+    if (ledger_.is_evicted(host) || wanted_.size() == kWantedHostsMax) return;
+    if (wanted_.empty()) next_want_ = now + kPause;
+    const auto [found, is_new] = wanted_.try_emplace(host);
+    if (waiting.record) found->second.waiting = std::move(waiting);
+    if (!is_new) return;
+    for (const MemberId to : from == kNobody ? pick_(1) : std::vector{from}) ask(to, host);
+}
+
+void Exchange::ask(MemberId to, MemberId host) {
+    Messages& messages = sends_[to];
+    const Want* const last = messages.empty() ? nullptr : std::get_if<Want>(&messages.back());
+    if (last == nullptr || last->hosts.size() == kHostsPerWantMax) messages.emplace_back(Want());
+    std::get<Want>(messages.back()).hosts.push_back(host);
+}
+
+bool Exchange::release(MemberId host, Wanted& wanted) {
+    if (wanted.waiting.record && ledger_.lets_in(*wanted.waiting.record))
+        released_.push_back(std::exchange(wanted.waiting, {}));
+    return ledger_.is_evicted(host) || (!wanted.waiting.record && ledger_.role_of(host) != nullptr);
+}
+
+void Exchange::advance(Instant now) {
+    if (now < deadline()) return;
+    next_want_ = now + kPause;
+    const std::vector<MemberId> asked = pick_(1);
+    for (auto next = wanted_.begin(); next != wanted_.end();) {
+        const auto each = next++;
+        if (release(each->first, each->second) || ++each->second.tries > kWantTries) {
+            wanted_.erase(each);
+        } else if (!asked.empty()) {
+            ask(asked.front(), each->first);
+        }
+    }
+}
+
+}  // namespace grapevine::admission

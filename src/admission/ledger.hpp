@@ -1,0 +1,136 @@
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "admission/messages.hpp"
+#include "storage/batch.hpp"
+#include "wire/messages.hpp"
+
+namespace grapevine::admission {
+
+/// "admission/NAME", which earlier releases ignore.
+[[nodiscard]] std::string bucket_of(std::string_view overlay);
+/// What a record announces of the operators that its member names. Their order does not count.
+[[nodiscard]] std::uint32_t mark_of_operators(const std::vector<PublicKey>& operators);
+
+/// The rulings and passes that this member holds, and the verdicts that follow from them.
+///
+/// A verdict depends on no clock, and not on the order in which rulings have arrived. A document
+/// is judged once, when it is new: what was stored outlives the right of its author to sign.
+/// All members hold all rulings. They hold a pass only while they know its host.
+///
+/// A refused document changes nothing. Limits: kRulingsMax, kGrantsMax, kPassesMax.
+class Ledger {
+public:
+    struct Setup {
+        std::string overlay;
+        std::vector<PublicKey> operators;
+        MemberId self{};
+        bool is_required = false;          ///< Enforce until there is a ruling about the mode.
+        std::uint64_t mode_epoch_min = 0;  ///< See Ticket::mode_epoch.
+    };
+    /// Views into the ledger, valid until its next change.
+    struct Grant {
+        const PublicKey* key = nullptr;
+        std::string_view name;
+        std::string_view role;
+    };
+    using Verdict = std::expected<Grant, Reason>;
+    enum class Taken : std::uint8_t { news, known, stranger, forged, full };
+
+    /// The slot of a key is its member id, so that the header of a datagram finds its rulings.
+    using Subject = std::pair<std::uint64_t, Ruling::Kind>;
+    struct HeldRuling {
+        Ruling ruling;
+        std::uint64_t mark = 0;  ///< Its share of a fingerprint.
+    };
+    struct HeldPass {
+        Pass pass;
+        MemberId ticket;
+        MemberId sponsor;
+        bool is_unused = false;
+    };
+    struct Changes {
+        storage::Batch batch;
+        std::vector<Ruling> rulings;
+        std::set<MemberId> hosts;  ///< Their verdicts may have changed.
+        bool is_general = false;   ///< Those of all hosts may have.
+    };
+
+    /// Damaged entries are left out, and other members supply them again.
+    Ledger(Setup setup, const std::vector<storage::Entry>& stored);
+
+    /// What `take` would say. It checks the signature.
+    [[nodiscard]] Taken judge(const Ruling& ruling) const;
+    Taken take(const Ruling& ruling);
+    Taken take(const Pass& pass);
+    /// Forgets the passes of hosts that were unknown at this call and the one before.
+    void forget_passes(const std::function<bool(MemberId)>& is_known);
+    [[nodiscard]] bool has_changes() const { return !changes_.batch.writes.empty(); }
+    [[nodiscard]] Changes take_changes() { return std::exchange(changes_, {}); }
+
+    [[nodiscard]] Mode mode() const { return mode_; }
+    [[nodiscard]] bool is_enforced() const { return mode_ == Mode::enforce; }
+    /// False in an overlay that has never used admission, where nothing of it is sent.
+    [[nodiscard]] bool is_in_use() const { return is_enforced() || !rulings_.empty(); }
+
+    [[nodiscard]] Verdict verdict(MemberId host) const;
+    [[nodiscard]] Verdict verdict(const wire::MemberRecord& record) const;
+    /// Whether the present mode lets it in. An eviction holds in every mode.
+    [[nodiscard]] bool lets_in(MemberId host) const {
+        return is_enforced() ? verdict(host).has_value() : rulings_.empty() || !is_evicted(host);
+    }
+    [[nodiscard]] bool lets_in(const wire::MemberRecord& record) const {
+        return is_enforced() ? verdict(record).has_value() : lets_in(record.member);
+    }
+    [[nodiscard]] bool is_evicted(MemberId host) const {
+        return find(Ruling::Kind::evicted, host) != nullptr;
+    }
+    /// Null if the host is not admitted, or its role is not known.
+    [[nodiscard]] const control::Role* role_of(MemberId host) const;
+    [[nodiscard]] const control::Role* role_named(std::string_view name) const;
+    /// The key of the ticket that the host has used.
+    [[nodiscard]] std::optional<PublicKey> ticket_of(MemberId host) const;
+    /// The documents from which the verdict of this host follows.
+    [[nodiscard]] Messages papers_of(MemberId host) const;
+
+    /// `key`: the id of a host or ticket; kNobody for the mode.
+    [[nodiscard]] const Ruling* find(Ruling::Kind kind, MemberId key = kNobody) const;
+    [[nodiscard]] const Ruling* find_role(std::string_view name) const;
+    /// The held ruling with the subject of this one.
+    [[nodiscard]] const Ruling* find_like(const Ruling& ruling) const;
+    [[nodiscard]] const std::map<Subject, HeldRuling>& rulings() const { return rulings_; }
+    [[nodiscard]] const std::map<MemberId, HeldPass>& passes() const { return passes_; }
+    /// See Ruling::after.
+    [[nodiscard]] std::uint32_t grant_count() const { return grant_count_; }
+    [[nodiscard]] std::uint32_t eviction_count() const { return eviction_count_; }
+    [[nodiscard]] std::uint64_t fingerprint() const { return fingerprint_; }
+    [[nodiscard]] bool is_operator(const PublicKey& key) const;
+    [[nodiscard]] const Setup& setup() const { return setup_; }
+    [[nodiscard]] std::uint64_t verification_count() const { return verification_count_; }
+
+private:
+    void hold(const Ruling& ruling);
+    void derive_mode();
+    [[nodiscard]] bool is_void(const HeldPass& held) const;
+
+    Setup setup_;
+    std::map<Subject, HeldRuling> rulings_;
+    std::map<MemberId, HeldPass> passes_;
+    std::set<std::uint32_t> thresholds_;  ///< Values of `after` that were not reached on arrival.
+    std::uint32_t grant_count_ = 0;
+    std::uint32_t eviction_count_ = 0;
+    std::uint64_t fingerprint_ = 0;
+    Mode mode_;
+    Changes changes_;
+    mutable std::uint64_t verification_count_ = 0;
+};
+
+}  // namespace grapevine::admission

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstddef>
+
+// The limits that this folder enforces. docs/reference/limits.md lists those that users can meet.
+namespace grapevine {
+
+/// Rulings of one overlay, about 400 bytes of memory each.
+/// At the limit: refused.
+inline constexpr std::size_t kRulingsMax = 32'768;
+/// Of these, the rulings about members and roles. The rest is reserved for evictions.
+/// At the limit: refused.
+inline constexpr std::size_t kGrantsMax = 24'576;
+/// Passes that a member holds.
+/// At the limit: further hosts are not admitted here until unused passes are forgotten.
+inline constexpr std::size_t kPassesMax = 32'768;
+/// Bytes of the name of a role.
+/// At the limit: refused.
+inline constexpr std::size_t kRoleNameBytesMax = 32;
+/// Bytes of the patterns and prefixes of a role, with one more for each: it must fit a datagram.
+/// At the limit: refused.
+inline constexpr std::size_t kRoleBytesMax = 700;
+/// Sponsors of one invitation.
+/// At the limit: refused.
+inline constexpr std::size_t kSponsorsMax = 3;
+/// Invitations whose uses one sponsor remembers.
+/// At the limit: the one that expired first is forgotten; if none has expired, the host is refused.
+inline constexpr std::size_t kSponsoredTicketsMax = 4096;
+/// The latest hosts of one invitation, which may repeat their request.
+/// At the limit: the request of an earlier one counts as another use.
+inline constexpr std::size_t kRepeatableClaimsMax = 256;
+/// Hosts whose admission is being asked for.
+/// At the limit: anti-entropy brings the others again.
+inline constexpr std::size_t kWantedHostsMax = 4096;
+/// Hosts in one such request.
+/// At the limit: another request follows.
+inline constexpr std::size_t kHostsPerWantMax = 32;
+/// Refused hosts that `grapevine admission` lists.
+/// At the limit: the one that was heard longest ago is forgotten.
+inline constexpr std::size_t kKnockingHostsMax = 256;
+
+}  // namespace grapevine
