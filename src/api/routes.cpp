@@ -122,6 +122,7 @@ std::span<const Route> routes() {
         add("answers", answer_routes());
         add("queries", query_routes());
         add("keys", keys_routes());
+        add("admission", admission_routes());
         add("config", rollout_routes());
         add("summary", summary_routes());
         add("logins", login_routes());

@@ -161,6 +161,7 @@ Routes session_routes();
 Routes answer_routes();
 Routes query_routes();
 Routes keys_routes();
+Routes admission_routes();
 Routes rollout_routes();
 Routes summary_routes();
 Routes login_routes();

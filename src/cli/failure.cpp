@@ -11,12 +11,12 @@ namespace {
 
 /// An invitation in the wrong place is quoted like any wrong argument, and logs would keep its key.
 std::string without_invitations(std::string text) {
-    constexpr std::string_view kStart = "gv1.";
     constexpr std::string_view kAlphabet =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     constexpr std::size_t kHarmlessMax = 24;  // Also a host name, such as gv1.example.
-    for (std::size_t at = 0; (at = text.find(kStart, at)) != std::string::npos;) {
-        at += kStart.size();
+    for (std::size_t at = 0;
+         (at = std::min(text.find("gv1.", at), text.find("gv2.", at))) != std::string::npos;) {
+        at = text.find('.', at) + 1;
         const std::size_t length =
             std::min(text.find_first_not_of(kAlphabet, at), text.size()) - at;
         if (length > kHarmlessMax) text.replace(at, length, "(an invitation)");

@@ -13,7 +13,8 @@ namespace {
 /// Every user of the host can read the arguments of a process, as `ps` does.
 void hide_secrets(std::span<char*> arguments) {
     const auto takes_secret = [](std::string_view flag) {
-        return flag == "--join" || flag == "--key" || flag == "--token" || flag == "--client-key";
+        return flag == "--join" || flag == "--key" || flag == "--token" || flag == "--ticket" ||
+               flag == "--client-key";
     };
     std::string_view previous;
     for (char* const argument : arguments) {

@@ -91,7 +91,8 @@ INSTANTIATE_TEST_SUITE_P(
                 "members, forget, owners, status, retire, dismiss, history, ui, top, rtt, "
                 "reachability, "
                 "sql, aggregate, estimate, summary, "
-                "publish, subscribe, trace, query, state, record, keys, operator, config, wipe, "
+                "publish, subscribe, trace, query, state, record, admit, evict, admission, keys, "
+                "operator, config, wipe, "
                 "demo, lab, sim, version, completion, help\n"},
         Mistake{{"members", "--url", "ftp://x"},
                 "error: \"ftp://x\" is not an http or https URL\n  cure: write it like "

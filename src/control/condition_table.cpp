@@ -9,6 +9,11 @@ constexpr ConditionRule kConditionRules[] = {
     {ConditionKind::address_missing, "address_missing", Severity::warning, ConditionScope::overlay,
      "the interface, network or name in `bind` or `advertise` has no address any more",
      "bring the interface up, or correct the setting"},
+    {ConditionKind::admission_pending, "admission_pending", Severity::warning,
+     ConditionScope::overlay,
+     "admission is in the mode `report`, and `enforce` would refuse this member",
+     "run `grapevine admit`; `grapevine admission` lists all such members",
+     ConditionAudience::this_host},
     {ConditionKind::alone, "alone", Severity::warning, ConditionScope::overlay,
      "the overlay has seeds or multicast, and for 10 seconds no other member",
      "compare seeds, keys and firewall; the text says what each seed did",
@@ -95,6 +100,10 @@ constexpr ConditionRule kConditionRules[] = {
      "for 10 seconds another living host has had the name of this one, so DNS and Consul's"
      " API know both only as `NAME-ID`",
      "give one of them another `name`, and restart its daemon"},
+    {ConditionKind::not_admitted, "not_admitted", Severity::error, ConditionScope::overlay,
+     "the other members refuse this host: it was evicted, or has no valid invitation",
+     "join with a new invitation, or run `grapevine admit` on a member",
+     ConditionAudience::this_host},
     {ConditionKind::overlay_ambiguous, "overlay_ambiguous", Severity::error, ConditionScope::daemon,
      "DNS, xDS or Consul's API has several overlays to choose from; name one in the "
      "configuration",
@@ -141,6 +150,10 @@ constexpr ConditionRule kConditionRules[] = {
      "a service file is left out, or keeps its previous definition; the subject is its "
      "name",
      "correct the file, test it with `grapevine agent --check`, and reload"},
+    {ConditionKind::service_forbidden, "service_forbidden", Severity::warning,
+     ConditionScope::overlay,
+     "the role of this host may not publish a service that is registered here",
+     "widen the role, give the host another one, or deregister the service"},
     {ConditionKind::service_on_loopback, "service_on_loopback", Severity::warning,
      ConditionScope::overlay,
      "a service of this host has a loopback address, and a living member has an address "

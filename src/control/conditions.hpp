@@ -13,6 +13,7 @@ namespace grapevine::control {
 /// In the order of `condition_table`. Only the names are published and stored.
 enum class ConditionKind : std::uint8_t {
     address_missing,
+    admission_pending,
     alone,
     bridge_missing,
     clock_differs,
@@ -36,6 +37,7 @@ enum class ConditionKind : std::uint8_t {
     member_flapping,
     members_missing,
     name_shared,
+    not_admitted,
     overlay_ambiguous,
     overlay_failed,
     overlay_stopped,
@@ -47,6 +49,7 @@ enum class ConditionKind : std::uint8_t {
     service_damaged,
     service_failing,
     service_file_failing,
+    service_forbidden,
     service_on_loopback,
     services_unpublished,
     state_restored,

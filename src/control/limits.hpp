@@ -146,5 +146,11 @@ inline constexpr std::size_t kRelayedHostsMax = 16;
 /// Inquiries that one host passes on at the same time.
 /// At the limit: further ones get an empty answer, and are repeated.
 inline constexpr std::size_t kRelaysMax = 8;
+/// Hosts, patterns or prefixes in one order about admission.
+/// At the limit: refused.
+inline constexpr std::size_t kOrderItemsMax = 1024;
+/// Rulings in one request. Their signatures hold up the overlay for two milliseconds.
+/// At the limit: refused; the commands send several requests.
+inline constexpr std::size_t kRulingsPerRequestMax = 16;
 
 }  // namespace grapevine

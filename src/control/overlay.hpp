@@ -13,6 +13,7 @@
 #include "base/bytes.hpp"
 #include "base/error.hpp"
 #include "base/limits.hpp"
+#include "control/admission.hpp"
 #include "control/estimate.hpp"
 #include "control/event_id.hpp"
 #include "control/gossiperl.hpp"
@@ -126,6 +127,9 @@ public:
     virtual Outcome<Decided<WipeView>> wipe(const Wipe& wanted) = 0;
     [[nodiscard]] virtual std::vector<DecisionView> decisions() const = 0;
     virtual Outcome<Decided<std::vector<DecisionView>>> adopt(const AdoptDecision& wanted) = 0;
+    [[nodiscard]] virtual AdmissionView admission() const = 0;
+    [[nodiscard]] virtual Outcome<Rulings> draft_rulings(const AdmissionOrder& order) const = 0;
+    virtual Outcome<void> take_rulings(const Rulings& signed_rulings) = 0;
     [[nodiscard]] virtual RolloutView rollout() const = 0;
     virtual Outcome<Decided<RolloutView>> propose_rollout(const ProposeRollout& wanted) = 0;
     virtual Outcome<RolloutView> return_rollout() = 0;

@@ -62,6 +62,13 @@ const std::array kOverlaySettings = {
         "new` prints them, at most 8. Set the same on all members. Without operators every member "
         "may rotate keys, and no one may wipe data or roll out settings.",
         {.own_flag = "--operator"}),
+    row("overlay.admission", &Spec::admission, kAdmissionNames,
+        "With `required`, this host talks only to admitted hosts from its first start, until an "
+        "operator switches admission off. It needs `operators`.",
+        {.default_words = "optional; required with a ticket", .alone = "required"}),
+    row("overlay.ticket", &Spec::ticket, Type::text, {},
+        "The secret with which this host asks for its admission. `join` takes it from the "
+        "invitation."),
     row("overlay.multicast", &Spec::multicast, Type::text, {},
         "Hosts on the same network find each other without seeds: `on` (in the group "
         "239.255.94.71:9470, with an IPv6 bind [ff15::9471:9470]:9470), `off`, or another group "

@@ -25,6 +25,8 @@ struct OverlaySpec {
     std::optional<std::vector<std::string>> seeds;
     std::optional<std::vector<std::string>> keys;
     std::optional<std::vector<std::string>> operators;
+    std::optional<std::string> admission;
+    std::optional<std::string> ticket;
     std::optional<std::string> multicast;
     std::optional<std::string> profile;
     std::optional<std::string> cipher;

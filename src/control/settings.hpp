@@ -112,6 +112,7 @@ inline constexpr std::array<std::string_view, 2> kCipherNames = {"chacha20-poly1
                                                                  "aes-256-gcm"};
 inline constexpr std::array<std::string_view, 4> kDetectorNames = {"rings", "swim", "heartbeat",
                                                                    "phi"};
+inline constexpr std::array<std::string_view, 2> kAdmissionNames = {"optional", "required"};
 inline constexpr std::array<std::string_view, 2> kDisseminations = {"tree", "rumor"};
 inline constexpr std::array<std::string_view, 3> kRumorDirections = {"push", "pull", "push-pull"};
 /// Of this and the next the first means "true".

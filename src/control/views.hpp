@@ -30,6 +30,7 @@ struct MemberView {
     /// The round trip to it: measured if it was, else estimated by coordinates.
     std::optional<std::int64_t> rtt_us{};
     bool is_rtt_measured = false;
+    std::string role{};  ///< Empty unless an operator has admitted it.
 };
 
 /// The round trip between two members, as far as it is known here.

@@ -179,13 +179,20 @@ std::vector<std::string> Keeper::ids_of(const std::string& id) const {
     return ids;
 }
 
+Outcome<void> Keeper::permit_put(const control::ServiceSpec& spec,
+                                 const control::Registrar& by) const {
+    const control::Role* const role = registry_.follower().own_role().binding();
+    if (role != nullptr && !spec.is_host_check) GV_TRY_VOID(role->check_service(spec.name));
+    return check_rights(registry_.local(), spec, by, driver_.check_scope());
+}
+
 void Keeper::put(control::ServiceSpec spec, const control::Registrar& by, Reply<OwnService> reply) {
     const std::string id = spec.id.empty() ? spec.name : spec.id;
     const auto storing = [&]() -> Outcome<StoreNumber> {
         service::Registration wanted{.spec = GV_TRY(control::completed(std::move(spec)))};
         wanted.by = by.applicant;
         wanted.is_repeated = by.repeats;
-        GV_TRY_VOID(check_rights(registry_.local(), wanted.spec, by, driver_.check_scope()));
+        GV_TRY_VOID(permit_put(wanted.spec, by));
         if (by.process) {
             wanted.process =
                 driver_.identify_process(named_process(wanted.spec).value_or(*by.process));
@@ -207,7 +214,7 @@ void Keeper::put(control::ServiceSpec spec, const control::Registrar& by, Reply<
 Outcome<void> Keeper::check_put(const control::ServiceSpec& spec,
                                 const control::Registrar& by) const {
     const service::Registration wanted{.spec = GV_TRY(control::completed(spec))};
-    GV_TRY_VOID(check_rights(registry_.local(), wanted.spec, by, driver_.check_scope()));
+    GV_TRY_VOID(permit_put(wanted.spec, by));
     GV_TRY_VOID(registry_.local().room_for(wanted));
     return {};
 }

@@ -134,6 +134,8 @@ private:
     [[nodiscard]] service::Moment moment() const { return driver_.moment(); }
     /// If another host has the instance that this one lacks, the cure names it.
     [[nodiscard]] Refusal with_hint(Refusal refusal, const std::string& id) const;
+    [[nodiscard]] Outcome<void> permit_put(const control::ServiceSpec& spec,
+                                           const control::Registrar& by) const;
     void perform(service::Registry::Action action);
     void store(const service::LocalServices::Store& store);
     void watch(const service::LocalServices::Watch& watch);

@@ -88,6 +88,7 @@ void Keeper::perform(service::Registry::Action action) {
                 driver_.watch_paths(std::move(wanted.hosts));
             },
             [&](const service::Selector::Shift& shift) { status_.note(shift); },
+            [&](const control::Eviction& eviction) { status_.note(eviction); },
             [&](const service::PortProbes::Connect& to) { connect(to); },
             [&](service::AddressFinder::Try& wanted) {
                 driver_.try_addresses(

@@ -40,6 +40,7 @@ public:
     /// Records the announcements of renderers, and ignores other events.
     void note(const control::LogItem::Event& event);
     void note(const service::Selector::Shift& shift) { watch_.add(driver_.now(), shift); }
+    void note(const control::Eviction& eviction) { watch_.add(driver_.now(), eviction); }
     /// After each input of the registry.
     void advance();
     /// The daemon ends.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "overlay/admin/decisions.hpp"
+#include "overlay/admission/reports.hpp"
 #include "overlay/map_conditions.hpp"
 #include "overlay/services.hpp"
 #include "overlay/twins/conditions.hpp"
@@ -172,7 +173,7 @@ bool is_this_member(const Settings& settings, const Endpoint& bound, const Endpo
 bool may_be_first(Instant now, const Overlay& overlay, const Endpoint& bound) {
     const std::vector<Seeds::Report> seeds = overlay.seeds().reports(now);
     if (seeds.empty()) return true;
-    if (overlay.node().membership().peer_count() > 0) return false;
+    if (overlay.node().membership().peer_count() > 0 || overlay.settings().ticket) return false;
     return std::ranges::any_of(seeds, [&](const Seeds::Report& seed) {
         return std::ranges::any_of(seed.endpoints, [&](const Endpoint& endpoint) {
             return is_this_member(overlay.settings(), bound, endpoint);
@@ -236,7 +237,9 @@ std::optional<std::vector<control::Condition>> OverlayWatch::look(Instant now,
     add_flood(now, overlay, present);
     std::ranges::move(twin_conditions(now, overlay.settings().name, overlay.twins()),
                       std::back_inserter(present));
-    if (now - had_company_at_ >= kAlonePatience) {
+    std::ranges::move(admission_conditions(overlay, now), std::back_inserter(present));
+    if (now - had_company_at_ >= kAlonePatience && !overlay.introductions().refusal() &&
+        own_refusal(overlay) != admission::Reason::evicted) {
         if (auto alone = find_alone(now, overlay, bound)) present.push_back(*std::move(alone));
     }
     if (const auto& hello = overlay.refused_hello(); hello && now - hello->at < kRefusalLife) {

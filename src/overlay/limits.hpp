@@ -11,6 +11,9 @@ namespace grapevine {
 /// Members with whom we hold a key of the pair, 250 bytes each. If full, the oldest key is
 /// displaced, and agreed on again when it is needed.
 inline constexpr std::size_t kPairKeysMax = 4096;
+/// Records from introductions, which give the key of a pair before the host is a member.
+/// At the limit: the oldest is forgotten; its host introduces itself again.
+inline constexpr std::size_t kIntroducedMax = 1024;
 /// Buffers of datagrams that are kept for reuse, 300 kB at most. Further ones are freed.
 inline constexpr std::size_t kSpareBuffersMax = 256;
 /// Other lives of our own identity that are examined at once.

@@ -70,7 +70,18 @@ Overlay::Overlay(Settings settings, Start start, std::shared_ptr<RecordCache> re
       cookies_(crypto::Secret<32>(start.cookie_secret), kCookieLife),
       boot_(start.boot),
       random_(mix64(start.seed + 2)),
-      strangers_(mix64(start.seed + 5)) {
+      strangers_(mix64(start.seed + 5)),
+      introduction_gate_(mix64(start.seed + 5), kIntroductionCost),
+      ledger_({.overlay = settings_.name,
+               .operators = settings_.operators,
+               .self = identity_.member(),
+               .is_required = settings_.is_admission_required || settings_.ticket,
+               .mode_epoch_min = settings_.ticket ? settings_.ticket->ticket.mode_epoch : 0},
+              start.admission),
+      exchange_(ledger_,
+                [this](std::size_t count) { return node_.membership().pick(random_, count); }),
+      introductions_(ledger_, identity_, settings_.ticket, start.admission) {
+    node_.set_record_gate(std::bind_front(&Overlay::lets_record_in, this));
     if (!settings_.groups.empty()) {
         announcer_.emplace([this](MemberId member) { return is_alive(member); },
                            mix64(start.seed + 3));
@@ -117,6 +128,9 @@ wire::MemberRecord Overlay::first_record(const Start& start) const {
     if (start.boot_key) {
         const auto key = crypto::BootKey::from_seed(*start.boot_key);
         record.extensions = native::encode_boot_key(key.public_half());
+        if (!settings_.operators.empty())
+            native::append_operators_mark(record.extensions,
+                                          admission::mark_of_operators(settings_.operators));
     }
     return record;
 }
@@ -151,7 +165,7 @@ void Overlay::replace_listed_seeds(Instant now, const std::vector<std::string>& 
 Instant Overlay::deadline() const {
     return std::min({node_.deadline(), seeds_.deadline(), next_housekeeping_, rotation_.deadline(),
                      rollout_.deadline(), summaries_.deadline(), twins_.deadline(),
-                     announcer_ ? announcer_->deadline() : kNever});
+                     exchange_.deadline(), announcer_ ? announcer_->deadline() : kNever});
 }
 
 }  // namespace grapevine::overlay

@@ -8,6 +8,8 @@
 #include <variant>
 #include <vector>
 
+#include "admission/exchange.hpp"
+#include "admission/introductions.hpp"
 #include "base/bytes.hpp"
 #include "base/containers/sliding_queue.hpp"
 #include "base/containers/spares.hpp"
@@ -124,11 +126,23 @@ public:
         bool is_overruled = false;  ///< It replaces one that was proposed here.
         friend bool operator==(const ConfigChanged&, const ConfigChanged&) = default;
     };
+    /// New rulings of admission.
+    struct Ruled {
+        std::vector<admission::Ruling> rulings;
+        bool may_exclude = false;  ///< Copies that are under way must prove their keys again.
+    };
+    /// We have counted a use of an invitation.
+    struct Sponsored {
+        std::string name;
+        MemberId host;
+        std::string role;
+        crypto::PublicKey ticket{};
+    };
     using Action =
         std::variant<Transmit, Persist, Resolve, MemberChanged, MembersChanged, ViewSettled,
                      RecordChanged, EventDelivered, EventGap, Announce, LiarFound, Gathered,
                      PathChanged, Answered, Asked, Estimated, StateChanged, StateReloaded,
-                     CopyWanted, KeysChanged, ConfigChanged>;
+                     CopyWanted, KeysChanged, ConfigChanged, Ruled, Sponsored>;
 
     struct Counters {
         std::uint64_t datagrams_received = 0;
@@ -144,11 +158,13 @@ public:
         std::uint64_t dropped_unproven = 0;         ///< From a stranger, who got a challenge.
         /// Data in the name of a member with a boot key, without proof of the key of the pair.
         std::uint64_t dropped_unpaired = 0;
-        std::uint64_t key_agreements = 0;   ///< With members whose boot key was new to us.
-        std::uint64_t dropped_limited = 0;  ///< From strangers, above the rate limit.
-        std::uint64_t dropped_record = 0;   ///< A record whose signature or id is false.
-        std::uint64_t dropped_vote = 0;     ///< Sections with a vote whose signature is false.
-        std::uint64_t unknown_voters = 0;   ///< Votes left out: we hold no key of the voter.
+        std::uint64_t dropped_unadmitted = 0;  ///< Data that no admitted host has provably sent.
+        std::uint64_t introductions = 0;       ///< Received.
+        std::uint64_t key_agreements = 0;      ///< With members whose boot key was new to us.
+        std::uint64_t dropped_limited = 0;     ///< From strangers, above the rate limit.
+        std::uint64_t dropped_record = 0;      ///< A record whose signature or id is false.
+        std::uint64_t dropped_vote = 0;        ///< Sections with a vote whose signature is false.
+        std::uint64_t unknown_voters = 0;      ///< Votes left out: we hold no key of the voter.
         std::uint64_t zone_inside_datagrams = 0;  ///< Sent to members of our zone.
         std::uint64_t zone_inside_bytes = 0;
         std::uint64_t zone_across_datagrams = 0;  ///< Sent to other zones; 0 without zones.
@@ -239,6 +255,8 @@ public:
     /// by `Summaries::make_notice` and `Notices::propose`.
     Outcome<void> set_summary(Instant now, protocol::SummaryStatement statement,
                               const crypto::Signer& signer);
+    /// Signed rulings of an operator. A false signature or an outdated ruling refuses all of them.
+    Outcome<void> take_rulings(Instant now, const std::vector<admission::Ruling>& rulings);
 
     // -- Outputs --
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
@@ -252,6 +270,9 @@ public:
     [[nodiscard]] const Rotation& rotation() const { return rotation_; }
     [[nodiscard]] const Rollout& rollout() const { return rollout_; }
     [[nodiscard]] const Summaries& summaries() const { return summaries_; }
+    [[nodiscard]] const admission::Ledger& ledger() const { return ledger_; }
+    [[nodiscard]] const admission::Exchange& exchange() const { return exchange_; }
+    [[nodiscard]] const admission::Introductions& introductions() const { return introductions_; }
     /// When it has yielded, the overlay sends nothing any more, and its driver should end it.
     [[nodiscard]] const Twins& twins() const { return twins_; }
     /// To set our own values (`Summaries::set_own`), which causes no action.
@@ -272,6 +293,16 @@ public:
     /// The keys for transfers of full copies of the shared map, derived from each key of the ring:
     /// the first one seals. HKDF as in crypto/key_ring.hpp.
     [[nodiscard]] std::vector<crypto::OverlayKey> copy_keys() const;
+    /// What a host shows when it fetches a copy.
+    struct CopyKey {
+        crypto::OverlayKey key;
+        std::string holder;  ///< Names its life if the key is that of a pair; else empty.
+    };
+    /// Nothing if we may not fetch from that member, or cannot now.
+    [[nodiscard]] std::optional<CopyKey> key_to_fetch(Instant now, MemberId from);
+    /// Nothing if that holder gets no copy.
+    [[nodiscard]] std::optional<crypto::OverlayKey> key_to_serve(Instant now, KeyId id,
+                                                                 std::string_view holder);
     /// Signs as this member.
     [[nodiscard]] const crypto::Signer& signer() const { return identity_; }
 
@@ -302,6 +333,7 @@ private:
         another,  ///< Not the member: that would have proven the key of the pair.
     };
     enum class Truth : std::uint8_t { proven, unknown, lie };
+    enum class Introducing : std::uint8_t { request, answer };
 
     // overlay.cpp: construction
     [[nodiscard]] wire::MemberRecord first_record(const Start& start) const;
@@ -311,6 +343,11 @@ private:
     // receiving.cpp
     void receive_data(Instant now, const Endpoint& from, ByteView datagram,
                       const native::DatagramHeader& header);
+    void accept_data(Instant now, const Endpoint& from, const native::DatagramHeader& header,
+                     ByteView sections, Speaker speaker, bool is_proven);
+    void answer_challenge(Instant now, const Endpoint& at, const native::DatagramHeader& header,
+                          const Bytes& sections);
+    [[nodiscard]] bool is_impostor(MemberId member, const Endpoint& at);
     void receive_hello(Instant now, const Endpoint& from, ByteView datagram,
                        const native::DatagramHeader& header);
     void receive_challenge(Instant now, const Endpoint& from, ByteView datagram,
@@ -336,6 +373,7 @@ private:
     void confirm(MemberId member, Boot boot);
 
     // pairing.cpp
+    const wire::MemberRecord* record_of_life(MemberId member, Boot boot);
     PairKey* pair_with(Instant now, MemberId member, Boot boot);
     const crypto::SubKey* key_to(PairKey& pair, KeyId key, MemberId receiver);
     const crypto::SubKey* key_from(PairKey& pair, KeyId key, MemberId sender);
@@ -349,6 +387,27 @@ private:
     void look_for_own_record(Instant now, const Endpoint& from, MemberId sender, ByteView sections);
     void tell_record(Instant now, const Endpoint& to, const native::DatagramHeader& header);
     void tell_former_life(Instant now, const Endpoint& to, const native::DatagramHeader& header);
+
+    // admission/gates.cpp
+    /// `header`: of the datagram that is answered.
+    void send_introduction(const Endpoint& to, const native::DatagramHeader& header,
+                           const std::optional<native::Proof>& proof,
+                           const admission::Messages& messages);
+    void receive_introduction(Instant now, const Endpoint& from,
+                              const native::DatagramHeader& header, ByteView sections,
+                              Introducing kind);
+    void answer_claim(Instant now, const Endpoint& from, const native::DatagramHeader& header,
+                      const admission::Claim& claim);
+    void introduce(Instant now, MemberId peer);
+    bool lets_record_in(Instant now, MemberId from, const wire::SharedRecord& record,
+                        bool is_repair);
+    void want_papers(Instant now, MemberId host, MemberId from);
+    void want_papers_of_entries(Instant now, const std::vector<std::string>& keys);
+    [[nodiscard]] Outcome<void> check_all_know_evictions(
+        Instant now, const std::vector<MemberId>& without) const;
+    void follow_admission(Instant now);
+    void obey_ledger(Instant now, const admission::Ledger::Changes& changes);
+    void review_admission(Instant now);
 
     // twins/greeting.cpp
     void receive_from_twin(Instant now, const Endpoint& from, ByteView datagram,
@@ -382,6 +441,8 @@ private:
     void seek(Instant now, MemberId member, Peer& peer);
     /// Valid until the next call.
     ByteView encode_signed(const wire::Packet& packet);
+    /// Appends it to `sections_` if they hold this packet, and it has a ping.
+    void add_fingerprint_of_rulings(const wire::Packet& packet);
     wire::SharedRecord signed_self(const wire::SharedRecord& record);
 
     // rotating.cpp, rolling.cpp: keys, notices and settings of the whole overlay
@@ -436,6 +497,11 @@ private:
     /// The incarnation is raised this often, so that members can tell us when we start from a copy
     /// of our disk that is older. It costs six flushed writes and six rumors a day.
     static constexpr Duration kMarkInterval = std::chrono::hours(4);
+    /// For passes that are missing or unused. Nothing special in this value.
+    static constexpr Duration kReviewInterval = std::chrono::minutes(1);
+    /// An introduction costs up to six signatures, so a flood from one network costs a sixth of a
+    /// core.
+    static constexpr double kIntroductionCost = 10;
 
     Settings settings_;
     Counters counters_;
@@ -473,6 +539,12 @@ private:
     TokenBucket announcements_{kAnnouncementsPerSecond, kAnnouncementsPerSecond};
     SeenAnnouncements seen_;
     StrangerGate strangers_;
+    StrangerGate introduction_gate_;
+    admission::Ledger ledger_;
+    admission::Exchange exchange_;
+    admission::Introductions introductions_;
+    BoundedMap<std::unordered_map<std::uint64_t, wire::SharedRecord>, kIntroducedMax> introduced_;
+    Instant next_review_{};
     SlidingQueue<Unanswered> unanswered_;
     wire::SharedRecord unsigned_self_;
     wire::SharedRecord signed_self_;

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.hpp"
 #include "overlay/overlay.hpp"
 #include "overlay/peers/handshake.hpp"
 #include "overlay/peers/routes.hpp"
@@ -140,6 +141,9 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
         return;
     }
     const auto key = key_of(now, header, session);
+    // With admission even first datagrams are paired. The challenge asks for an introduction.
+    if (!key && ledger_.is_in_use() && holds_key(header.key) && strangers_.admit(now, from, false))
+        challenge(now, from, header, header.counter, datagram.size());
     if (!key || !open(datagram, header, *key, identity_.member(), boot_)) return;
     const auto body = native::decode_data_body(*plain_);
     if (!body) return drop_input(counters_.dropped_malformed);
@@ -157,12 +161,29 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
         }
         return;
     }
+    if (!body->sections.empty() &&
+        body->sections.front() == std::to_underlying(native::SectionType::introduction))
+        return receive_introduction(now, from, header, body->sections,
+                                    is_proven ? Introducing::request : Introducing::answer);
     const Speaker speaker = speaker_of(now, datagram, header, session);
+    // Only an admitted host has the key of a pair.
+    if (speaker != Speaker::itself && (ledger_.is_enforced() || !ledger_.lets_in(header.sender)) &&
+        !GV_MUTANT(hear_any_sender)) {
+        if (is_proven && introduction_gate_.admit(now, from, false))
+            send_introduction(from, header, {}, introductions_.notice_for(header.sender));
+        return drop_input(counters_.dropped_unadmitted);
+    }
     if (speaker == Speaker::another && !(is_proven && begins_life(header, body->sections))) {
         ++counters_.dropped_unpaired;
         if (is_proven) tell_record(now, from, header);
         return look_for_own_record(now, from, header.sender, body->sections);
     }
+    accept_data(now, from, header, body->sections, speaker, is_proven);
+}
+
+void Overlay::accept_data(Instant now, const Endpoint& from, const native::DatagramHeader& header,
+                          ByteView sections, Speaker speaker, bool is_proven) {
+    Session* session = sessions_.find_session(header.sender, header.boot);
     const bool is_new = session == nullptr && is_proven;
     if (is_new) tell_former_life(now, from, header);
     if (session == nullptr) {
@@ -188,11 +209,8 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
         peer.paired_boot = header.boot;
     }
     confirm(header.sender, header.boot);
-    deliver(now, header.sender, body->sections);
-    if (is_new) {
-        node_.introduce(now, header.sender);
-        finish(now);
-    }
+    deliver(now, header.sender, sections);
+    if (is_new) introduce(now, header.sender);
 }
 
 /// The session of a life that contacts us for the first time; null, and counted, if there are too
@@ -239,7 +257,10 @@ void Overlay::confirm(MemberId member, Boot boot) {
 /// `sections` lie in `plain_`.
 void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
     if (!sessions_.peer(from).signatures.has_any(now)) return drop_input(counters_.dropped_limited);
-    const std::uint64_t before = records_->verification_count() + judged_count_;
+    const auto verified = [this] {
+        return records_->verification_count() + judged_count_ + ledger_.verification_count();
+    };
+    const std::uint64_t before = verified();
     wire::Packet& packet = decoded_.packet;
     const auto decoded = native::decode_into(decoded_, sections, plain_, *records_);
     if (decoded) {
@@ -247,6 +268,11 @@ void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
             return std::holds_alternative<wire::Ack>(section);
         };
         if (std::ranges::any_of(packet, is_ack)) sessions_.peer(from).awaits_ack = false;
+        if (!decoded_.admission.empty()) {
+            const auto messages = admission::decode_messages(decoded_.admission);
+            if (messages) exchange_.receive(now, from, *messages);
+            if (!messages) ++counters_.dropped_malformed;
+        }
         check_votes(now, from, packet);
         look_for_twins(now, packet);
         node_.receive(now, from, packet);
@@ -255,7 +281,7 @@ void Overlay::deliver(Instant now, MemberId from, ByteView sections) {
         ++(is_record ? counters_.dropped_record : counters_.dropped_malformed);
     }
     decoded_.clear();
-    const std::uint64_t checked = records_->verification_count() + judged_count_ - before;
+    const std::uint64_t checked = verified() - before;
     sessions_.peer(from).signatures.charge(static_cast<double>(checked));
     finish(now);
 }
@@ -265,7 +291,7 @@ void Overlay::receive_hello(Instant now, const Endpoint& from, ByteView datagram
     const auto key = stranger_key(now, from, header);
     if (!key || !open(datagram, header, *key, kNobody, Boot{})) {
         // During a rotation members try each of their keys.
-        if (is_alive(header.sender)) return;
+        if (is_alive(header.sender) || ledger_.is_evicted(header.sender)) return;
         if (key) refused_hello_ = {from, std::nullopt, now};
         if (!holds_key(header.key)) refused_hello_ = {from, header.key, now};
         return;
@@ -292,6 +318,8 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
     if (!is_hello && (sent->to != header.sender || sent->boot != header.boot))
         return drop_input(counters_.dropped_unproven);
     if (is_hello) seeds_.note(now, sent->at, discovery::Seeds::Reaction::answered);
+    if (is_hello && !is_at_home(header.sender, from) && is_impostor(header.sender, sent->at))
+        return;
     if (sent->is_trial) {
         Peer* const tried = sent->to == header.sender ? sessions_.find(header.sender) : nullptr;
         if (tried != nullptr && !is_among(tried->answered_at, sent->at))
@@ -325,13 +353,33 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
     peer.paired_boot = Boot{};  // A challenger may have forgotten us and our record.
     peer.cookie = message->cookie;
     peer.cookie_expires = now + kCookieLife;
-    // Send our record first, or the answer to what follows could not prove the key of the pair.
-    node_.introduce(now, header.sender);
-    finish(now);
-    Peer* challenger = sessions_.find(header.sender);
-    if (challenger != nullptr && !sections.empty()) {
-        send_sections(now, header.sender, *challenger, sections);
+    answer_challenge(now, at, header, sections);
+}
+
+/// An evicted seed could answer a hello in the name of a member, and so divert what we send to it.
+bool Overlay::is_impostor(MemberId member, const Endpoint& at) {
+    if (!ledger_.is_enforced() || !is_alive(member) || is_at_home(member, at)) return false;
+    const Peer* const peer = sessions_.find(member);
+    return peer == nullptr || peer->endpoint != at;
+}
+
+/// Sends our record first, or the answer to `sections` could not prove the key of the pair.
+void Overlay::answer_challenge(Instant now, const Endpoint& at,
+                               const native::DatagramHeader& header, const Bytes& sections) {
+    if (ledger_.is_evicted(header.sender)) return;
+    if (ledger_.is_in_use()) {
+        Peer& peer = sessions_.peer(header.sender);
+        peer.awaits_introduction = true;
+        send_introduction(at, header, native::Proof{*peer.cookie},
+                          introductions_.request(*signed_self(node_.membership().self_record())));
     }
+    if (!ledger_.is_enforced()) introduce(now, header.sender);
+    Peer* const challenger = sessions_.find(header.sender);
+    if (challenger == nullptr || sections.empty()) return;
+    send_sections(now, header.sender, *challenger, sections);
+    // A member that refuses us would challenge it without end.
+    if (ledger_.is_enforced() && !unanswered_.empty() && unanswered_.back().nonce == counter_)
+        unanswered_.back().sections.clear();
 }
 
 /// The session of a member that has challenged us. A challenge is accepted only once, because its

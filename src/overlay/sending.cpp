@@ -88,7 +88,8 @@ Bytes Overlay::buffer_for(std::size_t size) {
 }
 
 void Overlay::transmit(const Endpoint& to, Bytes bytes, const Endpoint& from) {
-    if (!twins_.yielded_to()) put_out(to, std::move(bytes), from);
+    if (!twins_.yielded_to() && !ledger_.is_evicted(identity_.member()))
+        put_out(to, std::move(bytes), from);
 }
 
 void Overlay::put_out(const Endpoint& to, Bytes bytes, const Endpoint& from) {
@@ -135,6 +136,7 @@ void Overlay::send_apart(Instant now, MemberId to, Peer& peer, const wire::Packe
 }
 
 void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView sections) {
+    if (!ledger_.lets_in(to)) return;
     if (peer.unheard_count < kUnheardMax) {
         ++peer.unheard_count;
     } else {
@@ -144,7 +146,10 @@ void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView secti
     }
     // A peer that has proven the key of the pair can open it, unless it has forgotten us since.
     const PairKey* pair = pair_with(now, to, peer.boot);
-    const bool is_paired = pair != nullptr && peer.is_confirmed && peer.paired_boot == peer.boot;
+    const bool must_pair = ledger_.is_enforced() && !GV_MUTANT(send_unpaired);
+    if (must_pair && pair == nullptr) return;
+    const bool is_paired =
+        must_pair || (pair != nullptr && peer.is_confirmed && peer.paired_boot == peer.boot);
     std::optional<native::Proof> proof;
     if (!peer.is_confirmed && peer.cookie && now < peer.cookie_expires) {
         proof = native::Proof{*peer.cookie};
@@ -155,7 +160,8 @@ void Overlay::send_sections(Instant now, MemberId to, Peer& peer, ByteView secti
     const bool is_reused = GV_MUTANT(reuse_counter) && counter_ % 16 == 15;
     const std::uint64_t counter = is_reused ? counter_ : ++counter_;
     if (!peer.is_confirmed) {
-        const std::size_t tag_bytes = pair == nullptr ? 0 : native::kPairTagSectionBytes;
+        const std::size_t tag_bytes =
+            pair == nullptr || is_paired ? 0 : native::kPairTagSectionBytes;
         native::pad_to(body_, kStrangerDatagramBytesMin - kSealBytes - tag_bytes);
         Bytes copy = buffer_for(sections.size());
         copy.assign(sections.begin(), sections.end());
@@ -201,6 +207,7 @@ ByteView Overlay::encode_signed(const wire::Packet& packet) {
     sections_.clear();
     if (std::ranges::none_of(packet, has_own)) {
         native::append(sections_, packet);
+        add_fingerprint_of_rulings(packet);
         return sections_;
     }
     wire::Packet signed_packet = packet;
@@ -213,7 +220,26 @@ ByteView Overlay::encode_signed(const wire::Packet& packet) {
         }
     }
     native::append(sections_, signed_packet);
+    add_fingerprint_of_rulings(packet);
     return sections_;
+}
+
+void Overlay::add_fingerprint_of_rulings(const wire::Packet& packet) {
+    const auto has_summary = [](const wire::Section& section) {
+        return std::holds_alternative<wire::Ping>(section) ||
+               std::holds_alternative<wire::Heartbeats>(section);
+    };
+    // The rest of the sections is for padding and the pair tag.
+    if (!ledger_.is_in_use() || packet.size() > kSectionsMax / 2 ||
+        std::ranges::none_of(packet, has_summary))
+        return;
+    const Bytes section =
+        admission::encode_sections(native::SectionType::admission,
+                                   {admission::Fingerprint{ledger_.fingerprint()}})
+            .front();
+    if (sections_.size() + section.size() + kProofBytesMax + native::kPairTagSectionBytes <=
+        kPacketBytesMax)
+        sections_.insert(sections_.end(), section.begin(), section.end());
 }
 
 wire::SharedRecord Overlay::signed_self(const wire::SharedRecord& record) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "crypto/signed_bytes.hpp"
+#include "overlay/admission/entries.hpp"
 #include "overlay/join_watch.hpp"
 
 namespace grapevine::overlay {
@@ -52,6 +53,24 @@ void end_between_hosts(service::EntryPage& page) {
     if (first == page.entries.begin()) return;
     page.entries.erase(first, page.entries.end());
     page.next = page.entries.back().key;
+}
+
+void apply_admission(const Overlay& overlay, service::EntryPage& page) {
+    const admission::Ledger& ledger = overlay.ledger();
+    std::erase_if(page.entries,
+                  [&](const auto& entry) { return is_hidden(ledger, entry.key, entry.value); });
+    if (!page.next.empty()) return;
+    // Services are missing while the passes of their hosts are on their way.
+    if (ledger.is_enforced() && page.is_newcomer && overlay.exchange().wanted_count() > 0)
+        page.is_synced = page.is_complete = false;
+    page.own_role.mode = ledger.mode();
+    if (const control::Role* const role = ledger.role_of(ledger.setup().self))
+        page.own_role.role = *role;
+    for (const auto& [subject, held] : ledger.rulings()) {
+        if (subject.second == admission::Ruling::Kind::evicted)
+            page.evictions.push_back(
+                {MemberId(subject.first), held.ruling.name, held.ruling.at_ms});
+    }
 }
 
 Outcome<void> write_entries(protocol::SharedMap& map, protocol::Moment moment,
@@ -113,13 +132,15 @@ service::EntryPage read_services(const Overlay& overlay, Instant now, const Endp
     for (protocol::StateEntry& entry : listed.entries)
         page.entries.push_back(service_entry(std::move(entry), moment));
     end_between_hosts(page);
+    apply_admission(overlay, page);
     return page;
 }
 
 control::LogItem::State service_news(const Overlay& overlay, Instant now, const std::string& key) {
     const protocol::Moment moment = overlay.node().moment(now);
     auto entry = overlay.node().state().find(moment, key, 0);
-    if (!entry) return {.key = key, .entry = std::nullopt};
+    if (!entry || is_hidden(overlay.ledger(), key, entry->value))
+        return {.key = key, .entry = std::nullopt};
     return {.key = key, .entry = service_entry(*std::move(entry), moment)};
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "admission/documents.hpp"
 #include "base/bytes.hpp"
 #include "base/endpoint.hpp"
 #include "base/ids.hpp"
@@ -39,6 +40,9 @@ struct Settings {
     std::vector<crypto::OverlayKey> keys;
     /// Who may sign notices. Empty: every member may sign notices of rotation, and no others.
     std::vector<crypto::PublicKey> operators;
+    /// Enforces admission until a ruling says otherwise. A ticket implies that.
+    bool is_admission_required = false;
+    std::optional<admission::SecretTicket> ticket;
     protocol::ProtocolConfig protocol;
     std::string member_name;
     std::vector<wire::Label> labels;
@@ -63,6 +67,7 @@ struct Settings {
 struct Start {
     storage::OverlayImage image;                    ///< As loaded; empty at the first start.
     storage::StateImage state;                      ///< The shared map, as loaded.
+    std::vector<storage::Entry> admission;          ///< All of admission::bucket_of.
     std::array<std::uint8_t, 32> fresh_identity{};  ///< Used and stored if the image has none.
     Boot boot;                                      ///< 64 random bits.
     std::array<std::uint8_t, 32> cookie_secret{};   ///< Random.

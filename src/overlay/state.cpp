@@ -1,9 +1,12 @@
 // Connects a node's shared map with its transfer and storage. See protocol/map/map.hpp.
 
 #include <algorithm>
+#include <fmt/core.h>
 #include <utility>
 
+#include "base/mutant.hpp"
 #include "base/reader.hpp"
+#include "base/text.hpp"
 #include "crypto/hash.hpp"
 #include "crypto/keyed_hash.hpp"
 #include "overlay/overlay.hpp"
@@ -54,6 +57,44 @@ std::vector<crypto::OverlayKey> Overlay::copy_keys() const {
         keys.push_back(std::move(derived));
     }
     return keys;
+}
+
+namespace {
+
+crypto::OverlayKey copy_key_of_pair(const crypto::OverlayKey& key, const PairKey& pair,
+                                    std::string_view holder) {
+    crypto::OverlayKey derived{key.id, {}};
+    crypto::hkdf_sha256(pair.agreed.view(), key.secret.view(), as_bytes(holder),
+                        derived.secret.writable());
+    return derived;
+}
+
+}  // namespace
+
+std::optional<Overlay::CopyKey> Overlay::key_to_fetch(Instant now, MemberId from) {
+    if (!ledger_.is_enforced()) return CopyKey{copy_keys().front(), ""};
+    const Peer* const peer = route(from);
+    const PairKey* const pair = peer == nullptr ? nullptr : pair_with(now, from, peer->boot);
+    if (pair == nullptr) return std::nullopt;
+    const std::string holder =
+        fmt::format("{:016x}{:016x}", identity_.member().value(), boot_.value());
+    return CopyKey{copy_key_of_pair(copy_keys().front(), *pair, holder), holder};
+}
+
+std::optional<crypto::OverlayKey> Overlay::key_to_serve(Instant now, KeyId id,
+                                                        std::string_view holder) {
+    constexpr std::size_t kDigits = 16;
+    const std::vector<crypto::OverlayKey> keys = copy_keys();
+    const auto key = std::ranges::find(keys, id, &crypto::OverlayKey::id);
+    if (key == keys.end()) return std::nullopt;
+    if (holder.empty() && (!ledger_.is_enforced() || GV_MUTANT(copy_for_anybody))) return *key;
+    if (holder.size() != 2 * kDigits) return std::nullopt;
+    const auto member = parse_number<std::uint64_t>(holder.substr(0, kDigits), 16);
+    const auto boot = parse_number<std::uint64_t>(holder.substr(kDigits), 16);
+    const PairKey* const pair =
+        member && boot ? pair_with(now, MemberId(*member), Boot(*boot)) : nullptr;
+    if (pair == nullptr) return std::nullopt;
+    return copy_key_of_pair(*key, *pair, holder);
 }
 
 }  // namespace grapevine::overlay

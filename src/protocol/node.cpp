@@ -269,6 +269,21 @@ Outcome<void> Node::forget(Instant now, MemberId member) {
     return {};
 }
 
+void Node::hear_record(Instant now, const wire::SharedRecord& record, bool is_repair) {
+    is_repair_ = is_repair;
+    membership_.handle_record(now, kNobody, record);
+    settle(now);
+    is_repair_ = false;
+    finish(now);
+}
+
+void Node::expel(Instant now, MemberId member) {
+    membership_.dismiss(now, member);
+    settle(now);
+    membership_.forget(now, member);
+    finish(now);
+}
+
 void Node::leave(Instant now) {
     state_.send_batch();
     events_.push_gathered();
@@ -388,6 +403,7 @@ void Node::handle_push(Instant now, MemberId from, const wire::RumorPush& push) 
         const bool is_news = std::visit(
             Overloaded{
                 [&](const wire::SharedRecord& record) {
+                    if (record_gate_ && !record_gate_(now, from, record, is_repair_)) return false;
                     const bool is_new = membership_.handle_record(now, from, record);
                     follow_own_record(*record);
                     return is_new;

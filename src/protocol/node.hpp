@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -130,6 +131,14 @@ public:
     void introduce(Instant now, MemberId peer);
     /// A signed record of ourselves from a sender that is not authenticated.
     void hear_own_record(Instant now, const wire::SharedRecord& record);
+    /// Decides whether a record in a packet counts. Without it, all do.
+    using RecordGate = std::function<bool(Instant now, MemberId from,
+                                          const wire::SharedRecord& record, bool is_repair)>;
+    void set_record_gate(RecordGate gate) { record_gate_ = std::move(gate); }
+    /// A record of another member that the gate has held back.
+    void hear_record(Instant now, const wire::SharedRecord& record, bool is_repair);
+    /// Removes a known member whose record the gate no longer accepts. Users see it leave.
+    void expel(Instant now, MemberId member);
     /// Another daemon has run with our identity, up to this incarnation: makes what we say from now
     /// on newer than what it has said.
     void outrank(Instant now, Incarnation incarnation);
@@ -391,6 +400,7 @@ private:
     /// Questions about our reachability that wait for the end of examinations.
     std::vector<ReachDebt> reach_debts_;
     Counters counters_;
+    RecordGate record_gate_;
 
     Incarnation born_as_;  ///< Raised if an earlier start had reached a higher one.
     Epoch epoch_;

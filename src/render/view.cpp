@@ -68,12 +68,19 @@ json::value compared_part(Kind kind, const json::value& row) {
         rest.stable_erase("is_external");
         return rest;
     }
+    // Handlers have stored rows of releases without roles.
+    if (kind == Kind::members && row.is_object() && value_at(row, "admitted_as").is_null()) {
+        json::object rest = row.get_object();
+        rest.stable_erase("admitted_as");
+        return rest;
+    }
     if (kind != Kind::problems || row.is_null()) return row;
     return copy_of(row, {"id", "severity", "text"});
 }
 
 void View::put_member(const json::value& member) {
     json::object row = copy_of(member, {"id", "name", "status", "is_self"});
+    row["admitted_as"] = value_at(member, "role");
     if (row["status"] == "suspect") row["status"] = "alive";
     const bool lives = row["status"] == "alive";
     row["is_alive"] = lives;

@@ -83,6 +83,7 @@ void Follower::note(Instant now, const control::LogItem::What& news, const Prove
             [&](const Item::State& changed) {
                 const auto change = change_in(news);
                 if (!change) return;
+                if (changed.key == kAllEntriesKey) return read_again();
                 if (reading_) reading_->changed_keys.insert(changed.key);
                 take_entry(now, *change, proven);
             },
@@ -200,6 +201,7 @@ void Follower::take_page(Instant now, std::uint64_t number, const Outcome<EntryP
 void Follower::end_reading(Instant now, const EntryPage& last) {
     if (reading_ && reading_->is_audit && reading_->has_repaired) ++repairs_;
     reading_.reset();
+    follow_admission(now, last);
     // Otherwise the entries of hosts that have ended could pile up faster than audits remove them.
     constexpr Duration kBacklogPause = std::chrono::seconds(5);
     const bool has_backlog =
@@ -214,6 +216,21 @@ void Follower::end_reading(Instant now, const EntryPage& last) {
     is_complete_ = is_complete_ || (last.is_complete && !last.is_reloading);
     may_be_first_ = last.may_be_first;
     is_loaded_ = true;
+}
+
+void Follower::follow_admission(Instant now, const EntryPage& last) {
+    if (std::exchange(own_role_, last.own_role) != last.own_role) ++role_version_;
+    const bool is_first = !evicted_;
+    if (is_first) evicted_.emplace();
+    for (const control::Eviction& eviction : last.evictions) {
+        if (!evicted_->insert(eviction.host).second) continue;
+        // The catalogue remembers dead hosts that the members have forgotten.
+        const HostTable& table = catalogue_.host_table();
+        const bool is_remembered =
+            eviction.host != table.self() && table.records().contains(eviction.host);
+        if (is_remembered) catalogue_.forget_member(now, eviction.host);
+        if (is_remembered || !is_first) outbox_.push(eviction);
+    }
 }
 
 void Follower::follow_completeness(Instant now) {

@@ -55,7 +55,8 @@ public:
     struct Contact {
         Endpoint address;
     };
-    using Action = std::variant<ReadMembers, ReadEntries, Erase, Turned, Contact>;
+    using Action =
+        std::variant<ReadMembers, ReadEntries, Erase, Turned, Contact, control::Eviction>;
 
     /// `catalogue` outlives it.
     Follower(std::string overlay, Catalogue& catalogue)
@@ -91,6 +92,9 @@ public:
     [[nodiscard]] bool is_current() const {
         return is_loaded_ && !reading_ && !settling_ && !is_due_;
     }
+    [[nodiscard]] const OwnRole& own_role() const { return own_role_; }
+    /// Rises with each change of it.
+    [[nodiscard]] std::uint64_t role_version() const { return role_version_; }
     /// Audits that found a difference.
     [[nodiscard]] std::uint64_t repairs() const { return repairs_; }
 
@@ -111,6 +115,7 @@ private:
     void take_member(Instant now, const control::MemberView& member, control::MemberEvent kind);
     void end_reading(Instant now, const EntryPage& last);
     void follow_completeness(Instant now);
+    void follow_admission(Instant now, const EntryPage& last);
 
     std::string overlay_;
     Catalogue& catalogue_;
@@ -130,6 +135,9 @@ private:
     Instant next_reading_ = kNever;
     bool is_due_ = false;  ///< The next reading is no audit: a difference is expected.
     std::uint64_t repairs_ = 0;
+    OwnRole own_role_;
+    std::uint64_t role_version_ = 0;
+    std::optional<std::set<MemberId>> evicted_;  ///< Nothing before the first reading.
     Outbox<Action> outbox_;
 };
 

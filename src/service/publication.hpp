@@ -14,6 +14,7 @@
 #include "base/ids.hpp"
 #include "base/limits.hpp"
 #include "base/service_keys.hpp"
+#include "control/admission.hpp"
 #include "control/services.hpp"
 #include "control/state.hpp"
 #include "crypto/hash.hpp"
@@ -140,6 +141,21 @@ using EncodedEntries = std::map<EntryName, Result<Bytes>>;
 /// Changes of entries. Nothing: it is removed.
 using EntryWrites = std::vector<std::pair<EntryName, std::optional<Bytes>>>;
 
+/// A change of this key says that any entry may have been hidden or shown: read all again.
+inline constexpr std::string_view kAllEntriesKey = kPrefix;
+
+/// What admission lets this host publish. While its role is not known, it is refused nothing.
+struct OwnRole {
+    control::AdmissionMode mode = control::AdmissionMode::off;
+    std::optional<control::Role> role{};
+
+    /// Null unless it is enforced.
+    [[nodiscard]] const control::Role* binding() const {
+        return role && mode == control::AdmissionMode::enforce ? &*role : nullptr;
+    }
+    friend bool operator==(const OwnRole&, const OwnRole&) = default;
+};
+
 /// A part of all entries of services, by key.
 struct EntryPage {
     /// Some milliseconds of signatures.
@@ -157,6 +173,8 @@ struct EntryPage {
     bool may_be_first = true;
     /// It has met other members for the first time, so entries can be theirs and not of its disk.
     bool is_newcomer = false;
+    OwnRole own_role{};  ///< This and the next are on the last page only.
+    std::vector<control::Eviction> evictions{};
 };
 
 [[nodiscard]] std::string key_of(const EntryName& name);

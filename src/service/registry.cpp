@@ -30,6 +30,19 @@ bool has_unfollowed_container(const LocalServices& local, Instant now) {
     });
 }
 
+void add_forbidden(const OwnRole& own, const std::string& overlay, const control::ServiceSpec& spec,
+                   std::vector<control::Condition>& found) {
+    if (!own.role || own.mode == control::AdmissionMode::off || spec.is_host_check) return;
+    const auto permitted = own.role->check_service(spec.name);
+    if (permitted) return;
+    found.push_back(
+        {control::ConditionKind::service_forbidden,
+         {overlay, spec.id},
+         permitted.error().message +
+             (own.binding() != nullptr ? ", so it is in no list" : " once admission is enforced"),
+         permitted.error().cure});
+}
+
 }  // namespace
 
 Registry::Registry(Moment moment, std::string overlay, const ServiceStore& store,
@@ -144,11 +157,18 @@ void Registry::feed_publisher() {
                            has_left_,
                            is_ephemeral_,
                            has_services_ ? reads_ : std::nullopt,
-                           has_joined};
+                           has_joined,
+                           follower_.role_version()};
     if (std::exchange(fed_, present) == present) return;
     const HostDescription* const description = catalogue_.own_description();
     if (!present.is_loaded || description == nullptr) return publisher_.see(std::nullopt);
     Entries wanted = local_.entries(self_);
+    // They stay registered, so a wider role needs no new registration.
+    if (const control::Role* const role = follower_.own_role().binding()) {
+        std::erase_if(wanted, [&](const auto& entry) {
+            return !role->permits_service(local_.find(entry.first.id)->spec.name);
+        });
+    }
     EncodedEntries encoded;
     const bool is_missed = local_.size() > 0 || (has_services_ && reads_ && !reads_->empty());
     // The description also says that this host is expected, to those that start after its death.
@@ -287,6 +307,7 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
              "deregister others, then register it again or restart the daemon"});
     }
     for (control::OwnService& own : local_.list(now)) {
+        add_forbidden(follower_.own_role(), overlay_, own.spec, found);
         if (own.status != Status::critical && own.status != Status::flapping) continue;
         own = control::without_secrets(std::move(own));
         std::string text =

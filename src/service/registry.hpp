@@ -44,7 +44,7 @@ public:
                      Follower::ReadEntries, Follower::Erase, Follower::Turned, Catalogue::Changed,
                      Catalogue::Removed, Catalogue::Woken, Selector::WatchPaths, Selector::Shift,
                      PortProbes::Connect, AddressFinder::Try, Catalogue::Retired, Follower::Contact,
-                     Remember>;
+                     control::Eviction, Remember>;
 
     Registry(Moment moment, std::string overlay, const ServiceStore& store,
              const StoredServices& stored, std::uint64_t seed);
@@ -110,6 +110,7 @@ private:
         bool is_ephemeral = false;
         std::optional<std::vector<std::uint32_t>> reads{};
         bool has_joined = false;
+        std::uint64_t role = 0;
         friend bool operator==(const Versions&, const Versions&) = default;
     };
 

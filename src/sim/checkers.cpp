@@ -140,7 +140,8 @@ std::uint64_t Checkers::refused_count(HostIndex host) const {
     return counters.dropped_size + counters.dropped_version + counters.dropped_key +
            counters.dropped_unauthenticated + counters.dropped_replayed +
            counters.dropped_malformed + counters.dropped_unproven + counters.dropped_limited +
-           counters.dropped_record + counters.dropped_vote + counters.dropped_unpaired;
+           counters.dropped_record + counters.dropped_vote + counters.dropped_unpaired +
+           counters.dropped_unadmitted + counters.introductions;
 }
 
 void Checkers::accepted(HostIndex host, const Datagram& datagram) {
@@ -247,7 +248,8 @@ void Checkers::check_view(HostIndex host, const protocol::Member& member) {
         report("incarnation_issued", "m{} knows incarnation {} of {}, which is at {}", host,
                highest.value(), name_of(member.record->member), identity->second.issued.value());
     }
-    if (member.status == wire::Status::left && !identity->second.has_left) {
+    if (member.status == wire::Status::left && !identity->second.has_left &&
+        world_.overlay(host).ledger().lets_in(*member.record)) {
         report("left_by_itself", "m{} believes that {} has left", host,
                name_of(member.record->member));
     }

@@ -138,6 +138,7 @@ overlay::Settings World::settings_for(HostIndex host) const {
         settings.seeds.push_back(seed % 2 == 0 ? to_string(Network::endpoint_of(seed))
                                                : fmt::format("m{}.sim:9471", seed));
     }
+    if (config_.adjust) config_.adjust(host, settings);
     return settings;
 }
 
@@ -150,6 +151,7 @@ void World::start(HostIndex index, Identity identity) {
     if (identity == Identity::fresh) start.image.has_identity = false;
     start.state = storage::load_state(host.disk.read(storage::state_bucket_of(kOverlayName)),
                                       host.disk.read(storage::horizon_bucket_of(kOverlayName)));
+    start.admission = host.disk.read(admission::bucket_of(kOverlayName));
     start.fresh_identity = random_bytes<32>(births_);
     start.boot = Boot(births_.next());
     start.cookie_secret = random_bytes<32>(births_);

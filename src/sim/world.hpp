@@ -46,6 +46,8 @@ struct WorldConfig {
     std::function<std::vector<crypto::OverlayKey>(HostIndex host)> keys;
     /// Who may sign notices.
     std::vector<crypto::PublicKey> operators;
+    /// Changes the settings with which a host starts, such as its ticket.
+    std::function<void(HostIndex host, overlay::Settings& settings)> adjust;
     /// Which hosts announce a boot key; empty: all. Other hosts behave like members of the first
     /// release.
     std::function<bool(HostIndex host)> has_boot_key;
@@ -94,6 +96,8 @@ public:
     void erase_state(HostIndex host, std::string_view key);
     void count_state(HostIndex host, std::string_view key, std::int64_t change);
     [[nodiscard]] const protocol::SharedMap& state(HostIndex host) const;
+    /// Whether the handshake of a copy between two running hosts succeeds.
+    [[nodiscard]] bool has_key_to_copy(HostIndex to, HostIndex from);
     /// True if all running hosts have the same map, byte by byte.
     [[nodiscard]] bool has_equal_state() const;
     void run_until(Moment end);

@@ -62,13 +62,20 @@ bool World::has_equal_state() const {
     return true;
 }
 
+bool World::has_key_to_copy(HostIndex to, HostIndex from) {
+    const auto shown = hosts_[to].overlay->key_to_fetch(clock(to), member_of(from));
+    return shown && hosts_[from].overlay->key_to_serve(clock(from), shown->key.id, shown->holder) ==
+                        shown->key;
+}
+
 /// A stream carries the complete copy at once, or nothing if the other host cannot be reached.
 bool World::copy_state(HostIndex index) {
     const MemberId from = std::exchange(hosts_[index].copy_from, kNobody);
     if (from == kNobody) return false;
     const auto owner = owners_.find(from);
     const bool is_there = owner != owners_.end() && hosts_[owner->second].overlay &&
-                          !network_.is_cut(owner->second, index);
+                          !network_.is_cut(owner->second, index) &&
+                          has_key_to_copy(index, owner->second);
     overlay::Overlay& to = *hosts_[index].overlay;
     const Instant now = clock(index);
     std::optional<wire::StatePosition> next;

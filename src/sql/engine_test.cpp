@@ -30,9 +30,10 @@ TEST(Engine, answers_the_example_of_the_reference_as_it_is_written) {
 }
 
 TEST(Engine, knows_every_table_and_column) {
-    EXPECT_EQ(ask("select * from members where id = 'a'"),
-              "id,name,status,incarnation,address,zone,status_age_ms,is_self,rtt_us,path"
-              "|a,alpha,alive,0,NULL,NULL,0,0,NULL,NULL");
+    EXPECT_EQ(
+        ask("select * from members where id = 'a'"),
+        "id,name,status,incarnation,address,zone,status_age_ms,is_self,rtt_us,path,admitted_as"
+        "|a,alpha,alive,0,NULL,NULL,0,0,NULL,NULL,NULL");
     EXPECT_EQ(ask("select * from labels where member = 'b'"), "member,key,value|b,dc,ams");
     EXPECT_EQ(ask("select * from records where member = 'a'"),
               "member,key,value,version,age_ms|a,load,1.5,3,100");

@@ -88,7 +88,8 @@ MemberRow row_of(const control::MemberView& member, std::string_view zone_label)
             .status_age_ms = member.status_age_ms,
             .is_self = member.is_self,
             .rtt_us = member.rtt_us,
-            .path = member.path ? std::string(to_string(*member.path)) : ""};
+            .path = member.path ? std::string(to_string(*member.path)) : "",
+            .role = member.role};
 }
 
 void add_state_row(const control::StateEntryView& entry, Snapshot& rows) {

@@ -59,6 +59,7 @@ struct MemberRow {
     bool is_self = false;
     std::optional<std::int64_t> rtt_us{};
     std::string path;
+    std::string role{};
 };
 
 struct LabelRow {

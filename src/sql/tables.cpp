@@ -98,6 +98,8 @@ constexpr std::array kMemberColumns = {
     column<&MemberRow::is_self>("is_self"),
     column<&MemberRow::rtt_us>("rtt_us"),
     column<&MemberRow::path, known>("path"),
+    // Not "role": a column would outrank that alias in the statements of users.
+    column<&MemberRow::role, known>("admitted_as"),
     column<&MemberRow::id, hidden>(kMemberColumn),
 };
 constexpr std::array kLabelColumns = {

@@ -286,6 +286,17 @@ void Chronicle::add(std::int64_t now_ms, const HostView& self,
             .reason = shift.reason});
 }
 
+void Chronicle::add(std::int64_t now_ms, const control::Eviction& eviction) {
+    const std::int64_t at_ms = std::min(now_ms, eviction.at_ms);
+    const HistoryEntry entry{.at_ms = at_ms,
+                             .event = Event::left,
+                             .host = eviction.name,
+                             .text = eviction.name + " was evicted",
+                             .last_at_ms = at_ms};
+    history_.add({eviction.host, "", entry});
+    changes_.push_back({entry});
+}
+
 void Chronicle::end_failovers(std::int64_t now_ms, const HostView& self) {
     for (const auto& [key, subject] : hosts_[self.id]) {
         if (subject.event == Event::failed_over)

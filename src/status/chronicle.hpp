@@ -59,6 +59,7 @@ public:
     /// Ignores one that is not newer than the last: a restarted daemon gets old events again.
     void add(std::int64_t now_ms, const HostView& host, const Reconfiguration& reconfiguration);
     void add(std::int64_t now_ms, const HostView& self, const service::Selector::Shift& shift);
+    void add(std::int64_t now_ms, const control::Eviction& eviction);
     /// Those that an earlier daemon has left open.
     void end_failovers(std::int64_t now_ms, const HostView& self);
     /// This daemon has not followed the overlay in this time.

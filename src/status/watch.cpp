@@ -283,6 +283,11 @@ void Watch::add(Instant now, const service::Selector::Shift& shift) {
     take_changes(now);
 }
 
+void Watch::add(Instant now, const control::Eviction& eviction) {
+    chronicle_.add(ms_of(now), eviction);
+    take_changes(now);
+}
+
 void Watch::take_changes(Instant now) {
     for (Chronicle::Change& change : chronicle_.take_changes()) {
         save_at_ = std::min(save_at_, now + (change.is_folded ? kFoldedSavePause : kSavePause));

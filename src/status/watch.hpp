@@ -82,6 +82,7 @@ public:
     [[nodiscard]] std::vector<std::string> absent() const { return clerk_.absent(); }
     void add(Instant now, MemberId publisher, Chronicle::Reconfiguration reconfiguration);
     void add(Instant now, const service::Selector::Shift& shift);
+    void add(Instant now, const control::Eviction& eviction);
     void advance(Instant now);
     /// The daemon ends. Nothing is recorded after that.
     void close(Instant now);

@@ -18,6 +18,7 @@
 #include "overlay/admin/rotation.hpp"
 #include "sim/chaos.hpp"
 #include "sim/testing.hpp"
+#include "sim/testing/admission_world.hpp"
 #include "sim/testing/answer_chaos.hpp"
 #include "sim/testing/map_months.hpp"
 #include "sim/testing/service_scenarios.hpp"
@@ -366,6 +367,8 @@ auto scenario_for(Mutant mutant) -> Finding (*)(std::uint64_t) {
     if (mutant != none &&
         std::ranges::count(service_scenarios(), mutant, &ServiceScenario::shows) > 0)
         return services;
+    const auto shown = std::ranges::find(admission_scenarios(), mutant, &ServiceScenario::shows);
+    if (mutant != none && shown != admission_scenarios().end()) return shown->run;
     switch (mutant) {
         case skip_reset_rule:
         case skip_scuttlebutt_item:

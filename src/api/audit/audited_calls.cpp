@@ -10,7 +10,8 @@ namespace grapevine::api {
 namespace {
 
 /// No other field of a body is logged, because it could hold a secret.
-constexpr std::array kAuditedFields = {"name", "names", "kind", "part", "without", "scopes"};
+constexpr std::array kAuditedFields = {"name",   "names",  "kind",    "part", "without",
+                                       "scopes", "action", "targets", "role"};
 
 std::optional<AuditLog::Kind> audit_kind_of(const Route& route) {
     if (route.method == "GET") return std::nullopt;

@@ -50,6 +50,7 @@ void add_fields(AnswerFields& to, const control::MemberView& member) {
     to.add("status_age_ms", member.status_age_ms,
            {"How long this daemon has seen it with this status."});
     to.add("is_self", member.is_self);
+    to.add_optional("role", member.role, {"With which an operator has admitted it."});
     to.add_optional("is_refused", member.is_refused,
                     {"In the news of its death: its host refuses datagrams, so only its daemon has "
                      "ended."});

@@ -349,7 +349,8 @@ Routes overlay_routes() {
         Route("POST /v1/overlays/{overlay}/invite", "inviteToOverlay", Access::admin, handle_invite)
             .about("Make an invitation",
                    "A token with the name, key and seeds of the overlay. Everybody who has it can "
-                   "join: keep it secret. It is valid for as long as the key.")
+                   "join: keep it secret. It is valid for as long as the key. While admission is "
+                   "enforced it admits nobody: `grapevine invite` adds the ticket.")
             .takes<InviteSeeds>(Body::optional_json)
             .answers<Invitation>(),
         Route("POST /v1/join", "joinByInvitation", Access::admin, handle_join_token)

@@ -210,6 +210,16 @@ public:
         const control::AdoptDecision& /*what*/) override {
         return decisions();
     }
+    control::AdmissionView admission() const override {
+        control::AdmissionView view;
+        view.roles = {{"web", {"web*"}}};
+        view.hosts = {{MemberId(7), "a", "K", "alive", "web"}};
+        return view;
+    }
+    Outcome<control::Rulings> draft_rulings(const control::AdmissionOrder& order) const override {
+        return control::Rulings{order.targets};
+    }
+    Outcome<void> take_rulings(const control::Rulings& /*what*/) override { return {}; }
     control::RolloutView rollout() const override {
         control::RolloutView view;
         view.epoch = 3;

@@ -13,8 +13,6 @@
 // Joining and leaving an overlay.
 namespace grapevine::cli {
 
-namespace {
-
 Attempt<json::array> checked_seeds(Texts pasted) {
     for (std::string& text : pasted) text = std::string(trim(text, " \t\r\n\"',"));
     json::array checked;
@@ -24,6 +22,8 @@ Attempt<json::array> checked_seeds(Texts pasted) {
     }
     return checked;
 }
+
+namespace {
 
 struct Join : OverlayCommand {
     using OverlayCommand::OverlayCommand;
@@ -77,6 +77,16 @@ private:
         });
     }
 
+    Attempt<void> check_admission(const std::string& name) {
+        // Daemons before 0.4.0 have no such route.
+        const auto view = remote.get("/v1/overlays/" + percent_encoded(name) + "/admission");
+        if (!view || text_at(*view, "refusal").empty()) return {};
+        return fail(ExitCode::failed,
+                    fmt::format("not joined: this host ({}) is not admitted, because {}",
+                                text_at(*view, "self"), text_at(*view, "refusal")),
+                    text_at(*view, "cure"));
+    }
+
     /// Until one of `seeds` has answered and the daemon knows another member.
     Attempt<void> await_answer(const std::string& name, const json::array& seeds) {
         if (timeout.ms() == 0) return {};
@@ -87,9 +97,11 @@ private:
             const bool has_company = number_at(overlay, "members_alive") > 1;
             Texts texts;
             Texts cures;
+            bool has_answer = false;
             for (const json::value& report : items_at(overlay, "seed_reports")) {
                 if (std::ranges::count(seeds, value_at(report, "seed")) == 0) continue;
                 const std::string result = text_at(report, "result");
+                has_answer = has_answer || result == "answered";
                 if (has_company &&
                     (result == "answered" || (result == "self" && seeds.size() == 1)))
                     return {};
@@ -99,6 +111,7 @@ private:
             }
             if (texts.empty()) return {};  // A daemon of version 0.1.0 does not report on seeds.
             if (clock.now() >= end) {
+                if (has_answer) GV_TRY_VOID(check_admission(name));
                 cures.emplace_back("the daemon keeps the seeds and continues to try them");
                 return fail(ExitCode::failed, fmt::format("not joined: {}", fmt::join(texts, "; ")),
                             fmt::format("{}", fmt::join(cures, "; ")));
@@ -129,27 +142,6 @@ struct Rejoin : OverlayCommand {
     }
 };
 
-struct Invite : OverlayCommand {
-    using OverlayCommand::OverlayCommand;
-
-    ListOption seeds{this, "--seed HOST:PORT",
-                     "Addresses to put into the token instead of ours. May be repeated."};
-
-    Attempt<void> run() override {
-        json::object wanted;
-        if (!seeds->empty()) wanted["seeds"] = GV_TRY(checked_seeds(*seeds));
-        const json::value answer = GV_TRY(remote.send("POST", "/invite", wanted));
-        if (!*is_json && console.is_out_terminal) {
-            console.err
-                << "on the other host: grapevine join TOKEN, or grapevine agent --join TOKEN\n"
-                   "the token contains the overlay's key: treat it like a password\n";
-        }
-        return print(answer, [](const json::value& invitation, const Paint&) {
-            return text_at(invitation, "token") + "\n";
-        });
-    }
-};
-
 }  // namespace
 
 void add_join(Commands& commands) {
@@ -167,15 +159,6 @@ The host returns with `grapevine rejoin`, and when its daemon starts again.)");
   grapevine rejoin --overlay demo
 
 The host keeps its identity, record and services. If it has not left, nothing changes.)");
-}
-
-void add_invite(Commands& commands) {
-    commands.add<Invite>("invite", "Print a token with which another host can join.",
-                         R"(Examples:
-  grapevine invite                                 then, on the other host: grapevine join TOKEN
-  grapevine invite --seed gateway.example:9471     an address that the other host can reach
-
-The token contains the overlay's key: treat it like a password.)");
 }
 
 }  // namespace grapevine::cli

@@ -2,7 +2,7 @@
 #include <filesystem>
 
 #include "cli/daemon_command.hpp"
-#include "cli/deciding.hpp"
+#include "cli/ruling.hpp"
 
 namespace grapevine::cli {
 
@@ -79,6 +79,12 @@ struct OperatorAdopt : OverlayCommand {
                 GV_TRY(decide(remote, "POST", "/decisions/adopt",
                               json::object{{"kind", kind}, {"name", name}}, *file, *known, name));
         }
+        const auto rulings = rule(remote, key, {control::AdmissionOrder::Action::adopt}, console);
+        // Daemons before 0.4.0 have no admission.
+        if (!rulings && rulings.error().code != ExitCode::not_found)
+            return std::unexpected(rulings.error());
+        for (const json::value& each : rulings.value_or(json::array()))
+            console.err << fmt::format("adopted: {}\n", safe_text(text_of(each)));
         for (const json::value& decision : items_at(answer, "decisions")) {
             if (text_at(decision, "signer") == key.public_key) continue;
             console.err << fmt::format(
@@ -106,7 +112,8 @@ void add_operator(Commands& commands) {
   grapevine operator adopt --operator-key ops.key
 
 Members keep obeying earlier rotations, wipes, settings and summaries when the operators change.
-New members accept them only after this command. It signs what `grapevine operator decisions` lists.
+New members accept them only after this command. It signs what `grapevine operator decisions` lists,
+and the rulings of `grapevine admission`.
 An unfinished rotation goes on, and settings that are still on trial are returned.)");
 }
 

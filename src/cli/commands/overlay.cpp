@@ -4,7 +4,7 @@
 #include "cli/commands/pages.hpp"
 #include "cli/config_flags.hpp"
 #include "cli/daemon_command.hpp"
-#include "cli/deciding.hpp"
+#include "cli/ruling.hpp"
 #include "daemon/settings/config_keys.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "daemon/settings/overlay_spec.hpp"
@@ -134,11 +134,26 @@ struct OverlayCreate : OverlaySettingsCommand {
                 "settings, wipes; keep it safe, and not on a host of the overlay\n",
                 file);
         }
+        if (text_at(wanted, "admission") == "required" && !file.empty() &&
+            !wanted.contains("seeds"))
+            GV_TRY_VOID(found(overlay, file));
         console.err << shared_files_note(overlay);
         return print_overlay(overlay);
     }
 
 private:
+    /// Admits the first member.
+    Attempt<void> found(const json::value& overlay, const std::string& file) {
+        using Action = control::AdmissionOrder::Action;
+        Connection named = connection;
+        named.overlay = *name;
+        Remote made(named, console);
+        const auto key = GV_TRY(read_operator_file(file));
+        GV_TRY_VOID(rule(made, key, {Action::admit, {text_at(overlay, "id")}}, console));
+        GV_TRY_VOID(rule(made, key, {Action::enforce}, console));
+        return {};
+    }
+
     /// Names an operator in the request. An overlay that exists on other hosts, or whose operators
     /// the user has named, gets none unless there is --operator-key. Returns the file of the key.
     [[nodiscard]] Attempt<std::string> name_operator(json::object& wanted) const {
@@ -193,6 +208,7 @@ void add_overlay(Commands& commands) {
   grapevine overlay show demo)");
     family.add<OverlayCreate>("create", "Create an overlay and store it.", R"(Examples:
   grapevine overlay create demo --bind 0.0.0.0:9471
+  grapevine overlay create demo --admission        hosts can be evicted, and invitations expire
   grapevine overlay create demo --profile fast --seed web-1:9471 --key 1:SECRET)");
     family.add<OverlayChange>("change", "Change the given settings only.", R"(Examples:
   grapevine overlay change demo --label rack=r2

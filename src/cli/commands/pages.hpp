@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "cli/command.hpp"
 #include "cli/json.hpp"
 
 // Texts made of answers, for several commands and for tests.
@@ -23,5 +24,8 @@ std::string reachability_page(const json::value& answer, const Paint& paint);
 
 /// For the answer to creating or joining an overlay; empty if no file is published in another too.
 std::string shared_files_note(const json::value& overlay);
+
+/// Seeds as people paste them, as the API takes them.
+Attempt<json::array> checked_seeds(Texts pasted);
 
 }  // namespace grapevine::cli

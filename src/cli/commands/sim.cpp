@@ -127,6 +127,8 @@ struct Sim : JsonCommand {
     using JsonCommand::JsonCommand;
 
     TextOption name{this, "scenario SCENARIO", "A file, a name of --list, or year."};
+    Flag has_admission{this, "--admission",
+                       "For year: the hosts join with invitations that expire."};
     Flag is_list{this, "--list", "List the scenarios in the program."};
     NumberOption seed{this, "--seed S", "Same seed, same run.", Preset{1}};
     Option<std::optional<std::uint64_t>> members{
@@ -142,6 +144,8 @@ struct Sim : JsonCommand {
             return fail(ExitCode::usage, "no scenario is named", "see: grapevine sim --help");
         }
         if (*name == "year" && !find()) return judge_year();
+        if (*has_admission)
+            return fail(ExitCode::usage, "--admission is only for the year", "leave it out");
         const ScenarioText text = GV_TRY(find());
         const sim::Scenario scenario = GV_TRY(text.parse(overrides().members));
         std::ofstream trace;
@@ -179,15 +183,17 @@ private:
     Attempt<void> judge_year() {
         if (members->has_value() || !detector->empty() || !trace_file->empty()) {
             return fail(ExitCode::usage, "a year has its own fleet and settings, and no trace",
-                        "give only --seed and --json");
+                        "give only --seed, --admission and --json");
         }
         console.err << "simulating a year; this takes a minute or two\n" << std::flush;
-        const sim::year::Verdict verdict = sim::year::run_year(*seed);
+        const sim::year::Verdict verdict = sim::year::run_year(
+            *seed, *has_admission ? sim::year::Admission::enforced : sim::year::Admission::off);
         console.out << (*is_json ? pretty(year_json(verdict, *seed))
                                  : year_page(verdict, *seed, console.out_paint()));
         if (verdict.is_ok()) return {};
         return fail(ExitCode::failed, "not all scores are good",
-                    fmt::format("replay it: grapevine sim year --seed {}", *seed));
+                    fmt::format("replay it: grapevine sim year --seed {}{}", *seed,
+                                *has_admission ? " --admission" : ""));
     }
 
     Attempt<void> list() {

@@ -16,6 +16,8 @@ namespace {
 
 const std::string kOverlaysBucket = "overlays";
 const std::string kKeysBucket = "overlay-keys";
+/// Apart from the definitions, because releases before 0.4.0 refuse unknown settings.
+const std::string kAdmissionBucket = "overlay-admission";
 
 storage::Batch one(const std::string& bucket, const std::string& key, std::optional<Bytes> value) {
     return {{{bucket, key, std::move(value)}}, storage::Durability::flush};
@@ -47,8 +49,15 @@ void drop_invalid_seeds(control::OverlaySpec& spec) {
 
 Outcome<std::vector<control::OverlaySpec>> Definitions::load(std::vector<std::string>& damaged) {
     std::vector<control::OverlaySpec> specs;
+    const auto additions = GV_TRY(store_.list(kAdmissionBucket));
     for (const storage::Entry& entry : GV_TRY(store_.list(kOverlaysBucket))) {
         auto spec = api::decode_overlay_spec(as_text(entry.value), api::OverlayName::required);
+        if (const auto more = std::ranges::find(additions, entry.key, &storage::Entry::key);
+            spec && more != additions.end()) {
+            const auto added =
+                api::decode_overlay_spec(as_text(more->value), api::OverlayName::required);
+            spec = added ? control::merged(*spec, *added) : added;
+        }
         if (spec) drop_invalid_seeds(*spec);
         if (spec && check_overlay_spec(*spec).empty() && spec->keys) {
             specs.push_back(std::move(*spec));
@@ -62,12 +71,21 @@ Outcome<std::vector<control::OverlaySpec>> Definitions::load(std::vector<std::st
 Outcome<void> Definitions::save(const control::OverlaySpec& spec) {
     control::OverlaySpec kept = spec;
     kept.protocol.reset();  // Only native ones are stored, always without this field.
-    return store_.apply(one(kOverlaysBucket, spec.name, to_bytes(api::encode(kept))));
+    control::OverlaySpec added;
+    added.name = spec.name;
+    std::swap(added.admission, kept.admission);
+    std::swap(added.ticket, kept.ticket);
+    storage::Batch batch = one(kOverlaysBucket, spec.name, to_bytes(api::encode(kept)));
+    batch.writes.push_back({kAdmissionBucket, spec.name, std::nullopt});
+    if (added.admission || added.ticket) batch.writes.back().value = to_bytes(api::encode(added));
+    return store_.apply(batch);
 }
 
 Outcome<void> Definitions::erase(const std::string& overlay) {
     GV_TRY_VOID(store_.apply(one(kKeysBucket, overlay, std::nullopt)));
-    return store_.apply(one(kOverlaysBucket, overlay, std::nullopt));
+    storage::Batch batch = one(kOverlaysBucket, overlay, std::nullopt);
+    batch.writes.push_back({kAdmissionBucket, overlay, std::nullopt});
+    return store_.apply(batch);
 }
 
 Outcome<std::string> Definitions::own_key(const std::string& overlay) {
@@ -118,6 +136,8 @@ overlay::Settings settings_of(const control::OverlaySpec& spec) {
     each(spec.operators, [&](const std::string& text) {
         settings.operators.push_back(parse_operator(text).value());
     });
+    settings.is_admission_required = spec.admission == "required";
+    if (spec.ticket) settings.ticket = admission::parse_ticket(*spec.ticket).value();
     settings.protocol = protocol_of(spec);
     settings.member_name = *spec.member_name;
     for (const auto& [key, value] : *spec.labels) settings.labels.push_back({key, value});

@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "admission/documents.hpp"
 #include "base/limits.hpp"
 #include "daemon/host/invitation_fit.hpp"
 #include "daemon/host/service_conditions.hpp"
@@ -138,8 +139,11 @@ control::InfoView Host::info() const {
     add_if(has(OverlayState::failed), "an overlay could not be started");
     add_if(!has_company(), "an overlay has fewer members than wait_for asks for");
     add_if(store_.is_failing(), "the disk takes no writes");
-    view.is_ready = view.not_ready.empty();
     view.conditions = conditions_.list();
+    add_if(std::ranges::count(view.conditions, control::ConditionKind::not_admitted,
+                              &control::Condition::kind) > 0,
+           "an overlay does not admit this host");
+    view.is_ready = view.not_ready.empty();
     return view;
 }
 
@@ -426,7 +430,31 @@ void Host::take_keys(const Invitation& invitation, Shown reply) {
     });
 }
 
+void Host::take_ticket(const Invitation& invitation, Shown reply) {
+    in_turn(invitation.overlay, std::move(reply), [this, invitation](Shown changed) {
+        const auto entry = overlays_.find(invitation.overlay);
+        if (!entry) return changed(std::unexpected(entry.error()));
+        control::OverlaySpec next = (*entry)->spec;
+        next.ticket = invitation.ticket;
+        next.operators = invitation.operators;
+        change(invitation.overlay, next, std::move(changed));
+    });
+}
+
 void Host::extend(const Invitation& invitation, Shown reply) {
+    const auto issued_ms = [](const std::string& text) {
+        const auto secret = admission::parse_ticket(text);
+        return secret ? secret->ticket.issued_ms : -1;
+    };
+    const HostedOverlay* const entry = overlays_.get(invitation.overlay);
+    if (entry != nullptr &&
+        issued_ms(invitation.ticket) > issued_ms(entry->spec.ticket.value_or(""))) {
+        return take_ticket(invitation,
+                           [this, invitation, reply](const Outcome<control::OverlayView>& taken) {
+                               if (!taken) return reply(taken);
+                               extend(invitation, reply);
+                           });
+    }
     add_seeds(
         invitation.overlay, invitation.seeds,
         [this, name = invitation.overlay, reply = std::move(reply)](const Outcome<void>& added) {

@@ -168,6 +168,7 @@ private:
     void extend(const Invitation& invitation, Shown reply);
     /// Replaces the configured keys of the overlay by those of the invitation.
     void take_keys(const Invitation& invitation, Shown reply);
+    void take_ticket(const Invitation& invitation, Shown reply);
 
     // -- Creating, changing and removing (host_lifecycle.cpp) --
     /// Runs `step` after all earlier operations on this overlay, and passes its outcome to `reply`.

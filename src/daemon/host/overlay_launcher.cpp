@@ -34,6 +34,7 @@ Outcome<OverlayLauncher::Stored> read_stored(StoreGate& store, const std::string
     const auto horizon = GV_TRY(store.list(storage::horizon_bucket_of(name)));
     stored.state = storage::load_state(GV_TRY(store.list(storage::state_bucket_of(name))), horizon);
     report(stored.state.damaged_entries, "cells of the shared map");
+    stored.admission = GV_TRY(store.list(admission::bucket_of(name)));
     LoadedSessions loaded = load_sessions(GV_TRY(store.list(sessions_bucket_of(name))));
     report(loaded.damaged_entries, "sessions of clients");
     stored.sessions = std::move(loaded.sessions);
@@ -49,6 +50,7 @@ Outcome<void> erase_stored(StoreGate& store, const std::string& name) {
     GV_TRY_VOID(store.erase(storage::epoch_bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::state_bucket_of(name)));
     GV_TRY_VOID(store.erase(storage::horizon_bucket_of(name)));
+    GV_TRY_VOID(store.erase(admission::bucket_of(name)));
     GV_TRY_VOID(erase_services(store, name));
     GV_TRY_VOID(store.erase(status::History::bucket_of(name)));
     return store.erase(sessions_bucket_of(name));
@@ -180,6 +182,13 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
     const auto groups = parse_groups(*entry.spec.multicast, location.bind);
     if (!groups) return reply(std::unexpected(groups.error()));
     settings.groups = *groups;
+    if ((settings.is_admission_required || settings.ticket) && settings.operators.empty()) {
+        return reply(refuse(
+            Refusal::Code::invalid, "admission needs an operator, and the overlay names none",
+            "make one with 'grapevine operator new', and set 'operators'", "operators"));
+    }
+    overlay::Start start = start_of(std::move(stored.image), std::move(stored.state));
+    start.admission = std::move(stored.admission);
     std::optional<OldClients> clients;
     if (entry.spec.client_key) {
         clients = OldClients{*entry.spec.client_key,
@@ -192,8 +201,7 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
     launch(
         name,
         [&resolver = host_.resolver, worker = entry.worker, bind = location.bind,
-         settings = std::move(settings),
-         start = start_of(std::move(stored.image), std::move(stored.state)),
+         settings = std::move(settings), start = std::move(start),
          clients](OverlayPump::Sinks sinks) mutable -> Outcome<std::unique_ptr<OverlayPump>> {
             return Pump::open(*worker, resolver, bind, std::move(settings), std::move(start),
                               std::move(sinks), std::move(clients));

@@ -42,6 +42,7 @@ public:
     struct Stored {
         storage::OverlayImage image;
         storage::StateImage state;
+        std::vector<storage::Entry> admission;
         std::vector<client::SavedSession> sessions;
         std::optional<PassedEvents> passed;
         std::string name_suffix;  ///< See name_suffix.hpp.

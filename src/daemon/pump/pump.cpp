@@ -196,7 +196,6 @@ void Pump::change(const control::OverlaySpec& before, const control::OverlaySpec
     overlay::Settings settings = settings_of(after);
     if (before.keys != after.keys) {
         overlay_->set_keys(loop_.now(), std::move(settings.keys));
-        parts_->map.update_copy_keys();
     }
     drain();
     if (before.seeds != after.seeds) (void)join(settings.seeds);
@@ -348,7 +347,7 @@ void Pump::perform(Instant now) {
                     const auto* member = overlay_->node().membership().find(changed.member);
                     if (member == nullptr) return;
                     note(control::LogItem::Member{control::MemberEvent::path,
-                                                  view_of(overlay_->node(), *member, loop_.now())});
+                                                  view_of(*overlay_, *member, loop_.now())});
                     runtime::log::info("overlay", "'{}': the path to {} is {}",
                                        overlay_->settings().name, member->record->name,
                                        to_string(changed.path));
@@ -399,9 +398,7 @@ void Pump::perform(Instant now) {
                 [&](const overlay::Overlay::StateReloaded& reloaded) {
                     parts_->map.note_reload(reloaded);
                 },
-                [&](const overlay::Overlay::CopyWanted& wanted) {
-                    parts_->map.fetch_copy(wanted.addresses);
-                },
+                [&](const overlay::Overlay::CopyWanted& wanted) { parts_->map.fetch_copy(wanted); },
                 [&](overlay::Overlay::Answered& answered) {
                     parts_->named_queries.on_answered(answered);
                 },
@@ -409,12 +406,16 @@ void Pump::perform(Instant now) {
                     parts_->named_queries.on_asked(std::move(asked));
                 },
                 [&](const overlay::Overlay::KeysChanged& changed) {
-                    parts_->map.update_copy_keys();
                     parts_->admin.log_keys(changed);
                 },
                 [&](const overlay::Overlay::ConfigChanged& changed) {
                     tell_retention();
                     parts_->admin.log_settings(changed);
+                },
+                [&](const overlay::Overlay::Sponsored& use) { parts_->admin.log_use(use); },
+                [&](const overlay::Overlay::Ruled& ruled) {
+                    if (ruled.may_exclude) parts_->map.interrupt_copies();
+                    parts_->admin.log_rulings(ruled);
                 },
                 [&](const overlay::Overlay::Estimated& told) {
                     parts_->queries.on_estimated(told);
@@ -436,7 +437,7 @@ void Pump::resolve(const std::string& name) {
 }
 
 control::MemberView Pump::view_of_change(const protocol::MemberChange& change) const {
-    control::MemberView view = view_of(overlay_->node(), change.member, loop_.now());
+    control::MemberView view = view_of(*overlay_, change.member, loop_.now());
     view.is_refused = change.is_refused;
     return view;
 }
@@ -450,7 +451,7 @@ void Pump::note(control::LogItem::What what) {
 Outcome<control::MemberView> Pump::member(const std::string& member) const {
     const auto& membership = overlay_->node().membership();
     const MemberId id = GV_TRY(find_member(overlay_->node().membership(), member));
-    return view_of(overlay_->node(), *membership.find(id), loop_.now());
+    return view_of(*overlay_, *membership.find(id), loop_.now());
 }
 
 Outcome<control::RecordView> Pump::record(const std::string& member) const {
@@ -464,7 +465,7 @@ std::vector<control::MemberView> Pump::members() const {
     std::vector<control::MemberView> views;
     views.reserve(membership.member_count());
     membership.for_each([&](const protocol::Member& member) {
-        views.push_back(view_of(overlay_->node(), member, loop_.now()));
+        views.push_back(view_of(*overlay_, member, loop_.now()));
     });
     return views;
 }

@@ -65,8 +65,9 @@ control::MemberEvent view_of(protocol::MemberChange::Kind kind) {
     std::unreachable();
 }
 
-control::MemberView view_of(const protocol::Node& node, const protocol::Member& member,
+control::MemberView view_of(const overlay::Overlay& overlay, const protocol::Member& member,
                             Instant now) {
+    const protocol::Node& node = overlay.node();
     const MemberId self = node.membership().self();
     const wire::MemberRecord& record = *member.record;
     control::MemberView view;
@@ -79,6 +80,7 @@ control::MemberView view_of(const protocol::Node& node, const protocol::Member& 
     view.status_age_ms =
         std::chrono::duration_cast<std::chrono::milliseconds>(now - member.since).count();
     view.is_self = record.member == self;
+    if (const auto granted = overlay.ledger().verdict(record)) view.role = granted->role;
     if (view.is_self) return view;
     view.path = view_of(node.paths().of(now, record.member).path);
     const auto trip = node.coordinates().between(self, record.member);
@@ -155,6 +157,8 @@ std::vector<std::pair<std::string, std::uint64_t>> counters_of(const overlay::Ov
         {"dropped_malformed_total", wire.dropped_malformed},
         {"dropped_unproven_total", wire.dropped_unproven},
         {"dropped_unpaired_total", wire.dropped_unpaired},
+        {"dropped_unadmitted_total", wire.dropped_unadmitted},
+        {"introductions_total", wire.introductions},
         {"dropped_limited_total", wire.dropped_limited},
         {"dropped_record_total", wire.dropped_record},
         {"dropped_vote_total", wire.dropped_vote},

@@ -31,7 +31,7 @@ Outcome<MemberId> find_member(const protocol::Membership& membership, const std:
 /// The alive and suspect ones, ourselves included.
 std::vector<MemberId> present_members(const protocol::Membership& membership);
 
-control::MemberView view_of(const protocol::Node& node, const protocol::Member& member,
+control::MemberView view_of(const overlay::Overlay& overlay, const protocol::Member& member,
                             Instant now);
 control::RecordView view_of(MemberId member, const protocol::Record* record);
 

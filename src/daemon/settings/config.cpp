@@ -256,6 +256,10 @@ private:
             if (invitation_ && spec.name == invitation_->overlay && !spec.keys) {
                 spec = control::merged(to_spec(*invitation_), spec);
             }
+            if (invitation_ && spec.name == invitation_->overlay && !invitation_->ticket.empty()) {
+                spec.ticket = invitation_->ticket;
+                if (!spec.operators) spec.operators = invitation_->operators;
+            }
             if (is_lan_implied_ && spec.name == kLanOverlay && !spec.keys && !is_gossiperl(spec)) {
                 spec.keys = {std::string(kOpenKey)};
             }

@@ -112,6 +112,8 @@ std::vector<Refusal> check_gossiperl_spec(const control::OverlaySpec& spec) {
     };
     refuse_foreign(spec.keys.has_value(), "keys");
     refuse_foreign(spec.operators.has_value(), "operators");
+    refuse_foreign(spec.admission.has_value(), "admission");
+    refuse_foreign(spec.ticket.has_value(), "ticket");
     refuse_foreign(spec.advertise.has_value(), "advertise");
     refuse_foreign(spec.client_key.has_value(), "client_key");
     refuse_foreign(spec.samples.has_value(), "samples");

@@ -17,6 +17,7 @@ namespace grapevine::daemon {
 namespace {
 
 constexpr std::string_view kPrefix = "gv1.";
+constexpr std::string_view kTicketPrefix = "gv2.";
 constexpr std::size_t kChecksumBytes = 4;
 constexpr std::size_t kLengthBytes = 2;
 /// In place of a detector: as the profile says.
@@ -26,6 +27,10 @@ const char* const kCopyAgain = "copy the whole output of `grapevine invite` agai
 
 std::unexpected<Refusal> refuse_token(std::string message, std::string cure = kCopyAgain) {
     return refuse(Refusal::Code::invalid, std::move(message), std::move(cure), "token");
+}
+
+std::size_t start_of_token(std::string_view text) {
+    return std::min(text.find(kPrefix), text.find(kTicketPrefix));
 }
 
 /// CRC-32 of IEEE 802.3. It finds every burst of up to 32 bits, and all but one in 2^32 of other
@@ -53,8 +58,13 @@ Result<std::uint8_t> read_count(Reader& reader, std::size_t min, std::size_t max
 
 /// The fields between length and checksum, whose bytes are known to be as they were written. A
 /// refusal therefore means another version of Grapevine, or a token that was made by hand.
-Result<Invitation> read_fields(Reader& reader) {
+Result<Invitation> read_fields(Reader& reader, std::string_view prefix) {
     Invitation invitation;
+    if (prefix == kTicketPrefix) {
+        invitation.ticket = to_base64url(GV_TRY(reader.sized_bytes(kInvitationBytesMax, "ticket")));
+        if (invitation.ticket.empty())
+            return reader.refuse<Invitation>(Error::Code::malformed, "ticket");
+    }
     invitation.overlay = GV_TRY(reader.sized_text(kOverlayNameBytesMax, "overlay name"));
     invitation.cipher = GV_TRY(read_name(reader, kCipherNames, "cipher"));
     invitation.profile = GV_TRY(read_name(reader, kProfileNames, "profile"));
@@ -89,7 +99,7 @@ Result<Invitation> read_fields(Reader& reader) {
 /// checks the alphabet. Positions count as in the token that was given.
 Outcome<std::string> clean(std::string_view token) {
     std::string text;
-    const std::size_t start = token.contains(kPrefix) ? token.find(kPrefix) : 0;
+    const std::size_t start = start_of_token(token) < token.size() ? start_of_token(token) : 0;
     for (std::size_t index = start; index < token.size(); ++index) {
         const char c = token[index];
         // Also the typographic quotes of chats and mail.
@@ -144,7 +154,7 @@ Outcome<Bytes> verified_body(std::string_view text) {
 }  // namespace
 
 bool looks_like_invitation(std::string_view text) {
-    const std::size_t start = text.find(kPrefix);
+    const std::size_t start = start_of_token(text);
     if (start == std::string_view::npos) return false;
     // A host name, such as gv1.example, has a port.
     return !parse_integer(text.substr(text.rfind(':') + 1), 0, 65'535);
@@ -156,6 +166,8 @@ std::string format_invitation(const Invitation& invitation) {
     assert(invitation.seeds.size() <= kSeedsMax);
     Bytes fields;
     Writer writer(fields);
+    if (!invitation.ticket.empty())
+        writer.sized_text(as_text(from_base64url(invitation.ticket).value()));
     writer.sized_text(invitation.overlay);
     writer.integer(static_cast<std::uint8_t>(index_of(kCipherNames, invitation.cipher)));
     writer.integer(static_cast<std::uint8_t>(index_of(kProfileNames, invitation.profile)));
@@ -184,7 +196,7 @@ std::string format_invitation(const Invitation& invitation) {
     frame.integer(static_cast<std::uint16_t>(fields.size() + kChecksumBytes));
     frame.bytes(fields);
     frame.integer(crc32(body));
-    return std::string(kPrefix) + to_base64url(body);
+    return std::string(invitation.ticket.empty() ? kPrefix : kTicketPrefix) + to_base64url(body);
 }
 
 Outcome<Invitation> parse_invitation(std::string_view token) {
@@ -194,18 +206,18 @@ Outcome<Invitation> parse_invitation(std::string_view token) {
     }
     const std::string text = GV_TRY(clean(token));
     if (text.empty()) return refuse_token("the token is empty", "get one from `grapevine invite`");
-    if (!text.starts_with(kPrefix)) {
-        if (text.size() >= 3 && text.starts_with("gv") && text[2] >= '2' && text[2] <= '9') {
+    if (start_of_token(text) != 0) {
+        if (text.size() >= 3 && text.starts_with("gv") && text[2] >= '3' && text[2] <= '9') {
             return refuse_token("the token was made by a newer Grapevine",
                                 "update this host's Grapevine");
         }
-        return refuse_token("this is not an invitation: it does not begin with 'gv1.'",
+        return refuse_token("this is not an invitation: it does not begin with 'gv1.' or 'gv2.'",
                             "paste what `grapevine invite` printed on a member of the overlay");
     }
     const Bytes body = GV_TRY(verified_body(text));
     Reader reader(
         ByteView(body).subspan(kLengthBytes, body.size() - kLengthBytes - kChecksumBytes));
-    auto invitation = read_fields(reader);
+    auto invitation = read_fields(reader, text.substr(0, kPrefix.size()));
     if (!invitation) {
         return refuse_token(
             fmt::format("the token is whole, but not one that this version understands ({})",
@@ -233,6 +245,7 @@ control::OverlaySpec to_spec(const Invitation& invitation) {
     if (!invitation.detector.empty()) spec.detector = invitation.detector;
     spec.seeds = invitation.seeds;
     if (!invitation.operators.empty()) spec.operators = invitation.operators;
+    if (!invitation.ticket.empty()) spec.ticket = invitation.ticket;
     spec.keys.emplace();
     for (const KeyText& key : invitation.keys) spec.keys->push_back(format_key(key));
     return spec;

@@ -18,11 +18,12 @@ inline constexpr std::size_t kInvitationBytesMax = 48 * 1024;
 /// Everything that another host needs to join an overlay, as one word that can be pasted into a
 /// chat.
 ///
-/// The token contains the overlay keys: treat it like a password. It is not bound to one member and
-/// does not expire; it stops working when its keys have been rotated out.
+/// The token contains the overlay keys: treat it like a password. Without a ticket it is not bound
+/// to one member, and works until its keys have been rotated out.
 ///
-///     token   "gv1." base64url(body)
+///     token   "gv1." base64url(body), or with a ticket "gv2."
 ///     body    length u16, of all that follows the length, checksum included
+///             with "gv2.": the ticket and its seed (sized; FORMAT.md, 12.1)
 ///             overlay name (sized), cipher u8, profile u8,
 ///             key count u8, per key: id u8, secret 32 bytes
 ///             seed count u8, per seed: "host:port" (sized)
@@ -41,6 +42,7 @@ struct Invitation {
     std::vector<KeyText> keys;             ///< 1 to kKeysMax; the first is used to send.
     std::vector<std::string> seeds;        ///< At most kSeedsMax; may be empty.
     std::vector<std::string> operators{};  ///< At most kOperatorsMax; base64url.
+    std::string ticket{};                  ///< See admission::parse_ticket; may be empty.
 
     friend bool operator==(const Invitation&, const Invitation&) = default;
 };

@@ -111,8 +111,9 @@ TEST(Invitation, with_any_changed_character_is_refused) {
 
 TEST(Invitation, other_things_are_told_apart) {
     EXPECT_EQ(problem(""), "the token is empty");
-    EXPECT_EQ(problem("hello"), "this is not an invitation: it does not begin with 'gv1.'");
-    EXPECT_EQ(problem("gv2.AAAA"), "the token was made by a newer Grapevine");
+    EXPECT_EQ(problem("hello"),
+              "this is not an invitation: it does not begin with 'gv1.' or 'gv2.'");
+    EXPECT_EQ(problem("gv3.AAAA"), "the token was made by a newer Grapevine");
     EXPECT_EQ(problem(std::string(100'000, 'a')),
               "the token has 100000 characters, more than any token");
 }

@@ -6,6 +6,7 @@
 #include <ranges>
 #include <set>
 
+#include "admission/documents.hpp"
 #include "base/bytes.hpp"
 #include "base/endpoint.hpp"
 #include "base/error.hpp"
@@ -425,6 +426,7 @@ std::vector<Refusal> check_overlay_spec(control::OverlaySpec spec) {
     check_each(spec.seeds, "seeds", check_seed);
     check(spec.keys, "keys", check_keys);
     check_each(spec.operators, "operators", parse_operator);
+    check(spec.ticket, "ticket", admission::parse_ticket);
     check(spec.multicast, "multicast", [&spec](const std::string& multicast) {
         const auto bind =
             AddressRule::parse(spec.bind.value_or(std::string(kDefaultOverlayBind)), 0);

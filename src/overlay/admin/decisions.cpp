@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <fmt/core.h>
 
+#include "overlay/admission/reports.hpp"
+
 namespace grapevine::overlay {
 
 std::vector<control::DecisionView> decisions_of(const Overlay& overlay) {
@@ -22,7 +24,8 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
     const std::string& name = overlay.settings().name;
     std::vector<control::Condition> found;
     const auto unadopted =
-        std::ranges::count_if(decisions_of(overlay), &control::DecisionView::needs_adoption);
+        std::ranges::count_if(decisions_of(overlay), &control::DecisionView::needs_adoption) +
+        static_cast<std::ptrdiff_t>(unadopted_count(overlay.ledger()));
     if (unadopted > 0) {
         found.push_back({control::ConditionKind::decisions_unadopted,
                          {name},
@@ -40,7 +43,7 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
                          "rotation encrypts, and every host that has it stays a member",
                          id->value(), overlay.rotation().ring().front().id.value()),
              "change to it with 'grapevine keys rotate --key KEY', or take it out of the "
-             "configuration; to exclude a stolen host, create a new overlay"});
+             "configuration; to exclude a stolen host, use 'grapevine evict'"});
     }
     if (overlay.rotation().has_no_valid_key()) {
         found.push_back({control::ConditionKind::key_missing,
@@ -54,16 +57,19 @@ std::vector<control::Condition> decision_conditions(const Overlay& overlay) {
 
 std::optional<control::Condition> refusal_condition(Instant now, const Overlay& overlay) {
     const wire::Notice* const refused = overlay.node().notices().refused(now);
-    if (refused == nullptr) return std::nullopt;
+    const auto author =
+        refused != nullptr ? refused->author : overlay.exchange().refused_author(now);
+    if (!author) return std::nullopt;
     const std::string& name = overlay.settings().name;
     return control::Condition{
         control::ConditionKind::decisions_refused,
         {name},
-        fmt::format("this host ignores decisions of the overlay, such as rotations and wipes, "
+        fmt::format("this host ignores decisions of the overlay, such as rotations and evictions, "
                     "because their signer {} is not one of its operators",
-                    to_base64url(refused->author)),
+                    to_base64url(*author)),
         fmt::format(
-            "if that is a present operator, name it in the configuration or with 'grapevine "
+            "if that is a present operator, name it in the configuration, in a new token of "
+            "--join, or with 'grapevine "
             "overlay change {} "
             "--operator KEY'; if a former one, run 'grapevine operator adopt' on an older member",
             name)};

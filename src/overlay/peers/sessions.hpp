@@ -59,7 +59,8 @@ struct Peer {
     bool is_confirmed = false;
     /// The life in which it has proven the key of the pair, which shows that it holds our record.
     Boot paired_boot;
-    std::uint8_t unheard_count = 0;  ///< Datagrams sent to it since it was last heard.
+    bool awaits_introduction = false;  ///< We have sent ours.
+    std::uint8_t unheard_count = 0;    ///< Datagrams sent to it since it was last heard.
     std::optional<crypto::Cookie> cookie;
     Instant cookie_expires{};
     std::optional<KeyId> heard_under;  ///< The key of its last datagram.

@@ -28,17 +28,19 @@ inline constexpr double kKnownPerSecond = 2000;
 /// Networks (`network_of`) share 256 buckets by a secret hash. 10 kB.
 class StrangerGate {
 public:
-    explicit StrangerGate(std::uint64_t secret) : secret_(secret) {}
+    /// `cost`: of one datagram, as a multiple of that of a hello.
+    explicit StrangerGate(std::uint64_t secret, double cost = 1) : secret_(secret), cost_(cost) {}
 
     /// `is_at_home`: `from` is an address of the member that the datagram names.
     [[nodiscard]] bool admit(Instant now, const Endpoint& from, bool is_at_home) {
-        if (is_at_home && known_.take(now)) return true;
+        if (is_at_home && known_.take(now, cost_)) return true;
         const std::uint64_t place = mix64(network_of(from) ^ secret_) % networks_.size();
-        return networks_[to_size(place)].take(now) && all_.take(now);
+        return networks_[to_size(place)].take(now, cost_) && all_.take(now, cost_);
     }
 
 private:
     std::uint64_t secret_;
+    double cost_;
     std::vector<TokenBucket> networks_{256, {kStrangersPerNetwork, kStrangersPerNetwork}};
     TokenBucket all_{kStrangersPerSecond, kStrangersPerSecond};
     TokenBucket known_{kKnownPerSecond, kKnownPerSecond};

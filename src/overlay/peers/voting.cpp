@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/mutant.hpp"
 #include "overlay/overlay.hpp"
 #include "protocol/find.hpp"
 
@@ -73,7 +74,8 @@ const wire::MemberRecord* Overlay::voter_of(const wire::Packet& packet, MemberId
         if (push == nullptr) continue;
         for (const wire::RumorItem& item : push->items) {
             const auto* record = std::get_if<wire::SharedRecord>(&item);
-            if (record != nullptr && (*record)->member == voter) return record->get();
+            if (record == nullptr || (*record)->member != voter) continue;
+            if (ledger_.lets_in(**record) || GV_MUTANT(count_any_voter)) return record->get();
         }
     }
     return nullptr;

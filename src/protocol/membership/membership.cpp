@@ -331,6 +331,14 @@ bool Membership::forget(Instant now, MemberId member) {
     return true;
 }
 
+void Membership::dismiss(Instant now, MemberId member) {
+    const auto position = members_.find(member);
+    assert(position && member != self_);
+    if (is_gone(members_[*position].status)) return;
+    set_claim(now, *position, {members_[*position].incarnation, Status::left});
+    emit(Kind::left, *members_.find(member));
+}
+
 void Membership::forget_at(Instant now, Position position) {
     const MemberId member = id_at(position);
     assert(member != self_ && position >= peer_count_);

@@ -223,6 +223,8 @@ public:
     /// Removes a dead or left member from the view here (the node spreads nothing: the certificate
     /// stays valid, so old news does not add it again). False if unknown or alive.
     bool forget(Instant now, MemberId member);
+    /// Takes another member as left, whatever it says itself. Call `forget` next.
+    void dismiss(Instant now, MemberId member);
 
     /// Uses other times from now on. Suspicions in progress keep theirs.
     void configure(const ProtocolConfig& config);

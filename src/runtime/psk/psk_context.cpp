@@ -8,6 +8,7 @@
 #include <openssl/ssl.h>
 
 #include "base/limits.hpp"
+#include "base/text.hpp"
 #include "runtime/system_refusal.hpp"
 
 namespace grapevine::runtime {
@@ -20,38 +21,41 @@ namespace {
 constexpr const char* kCiphers = "TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256";
 constexpr std::array<unsigned char, 2> kSessionCipher = {0x13, 0x03};
 
-/// The identity of a key for OpenSSL: its id as two hexadecimal digits, and the name of the
-/// overlay.
-std::string identity_of(KeyId key, std::string_view overlay) {
-    return fmt::format("{:02x}{}", key.value(), overlay);
+/// The identity of a key for OpenSSL: its id as two hexadecimal digits, the name of the overlay,
+/// and perhaps a blank and its holder.
+std::string identity_of(const PskKey& key, std::string_view overlay) {
+    return fmt::format("{:02x}{}{}{}", key.id.value(), overlay, key.holder.empty() ? "" : " ",
+                       key.holder);
 }
-
-struct Entry {
-    KeyId id;
-    std::string identity;
-    PskSecret secret{};
-};
 
 struct PskContext {
     explicit PskContext(asio::ssl::context::method method) : context(method) {}
-    ~PskContext() {
-        for (Entry& entry : entries) OPENSSL_cleanse(entry.secret.data(), entry.secret.size());
-    }
+    ~PskContext() { OPENSSL_cleanse(own.secret.data(), own.secret.size()); }
     PskContext(const PskContext&) = delete;
     PskContext& operator=(const PskContext&) = delete;
 
     asio::ssl::context context;
-    std::vector<Entry> entries;
+    std::string overlay;
+    FindPsk find;  ///< Of a server.
+    PskKey own;    ///< Of a client.
+    std::string own_identity;
 };
 
-/// The slot for the PskContext in a context, and that for the proven Entry in a connection.
+/// The slot for the PskContext in a context.
 int context_slot() {
     static const int slot = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, nullptr);
     return slot;
 }
+/// That for the PskKey which a client has named, without its secret. The connection owns it.
 int connection_slot() {
-    static const int slot = SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, nullptr);
+    const auto release = [](void*, void* key, CRYPTO_EX_DATA*, int, long, void*) {
+        delete static_cast<PskKey*>(key);
+    };
+    static const int slot = SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, release);
     return slot;
+}
+PskKey* named_key(SSL* connection) {
+    return static_cast<PskKey*>(SSL_get_ex_data(connection, connection_slot()));
 }
 
 PskContext& keys_of(SSL* connection) {
@@ -61,11 +65,11 @@ PskContext& keys_of(SSL* connection) {
 }
 
 /// A key in the form that OpenSSL needs; null without memory. The caller owns it.
-SSL_SESSION* make_session(SSL* connection, const Entry& entry) {
+SSL_SESSION* make_session(SSL* connection, const PskSecret& secret) {
     SSL_SESSION* session = SSL_SESSION_new();
     const SSL_CIPHER* cipher = SSL_CIPHER_find(connection, kSessionCipher.data());
     if (session != nullptr && cipher != nullptr &&
-        SSL_SESSION_set1_master_key(session, entry.secret.data(), entry.secret.size()) == 1 &&
+        SSL_SESSION_set1_master_key(session, secret.data(), secret.size()) == 1 &&
         SSL_SESSION_set_cipher(session, cipher) == 1 &&
         SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) == 1) {
         return session;
@@ -78,37 +82,36 @@ int find_key(SSL* connection, const unsigned char* identity, std::size_t length,
              SSL_SESSION** session) {
     *session = nullptr;
     const std::string_view wanted(reinterpret_cast<const char*>(identity), length);
-    for (Entry& entry : keys_of(connection).entries) {
-        if (entry.identity != wanted) continue;
-        *session = make_session(connection, entry);
-        SSL_set_ex_data(connection, connection_slot(), &entry);
-        return *session != nullptr ? 1 : 0;
-    }
+    const PskContext& keys = keys_of(connection);
+    PskKey key{KeyId(parse_number<std::uint8_t>(wanted.substr(0, 2), 16).value_or(0))};
+    key.holder = wanted.substr(std::min(wanted.size(), identity_of(key, keys.overlay).size() + 1));
+    auto secret =
+        identity_of(key, keys.overlay) == wanted ? keys.find(key.id, key.holder) : std::nullopt;
     // No session and no error: the handshake continues without a key, and fails because there is no
     // certificate either.
-    return 1;
+    if (!secret) return 1;
+    *session = make_session(connection, *secret);
+    OPENSSL_cleanse(secret->data(), secret->size());
+    const std::unique_ptr<PskKey> former(named_key(connection));
+    SSL_set_ex_data(connection, connection_slot(), new PskKey(std::move(key)));
+    return *session != nullptr ? 1 : 0;
 }
 
 int offer_key(SSL* connection, const EVP_MD* /*hash*/, const unsigned char** identity,
               std::size_t* length, SSL_SESSION** session) {
-    Entry& entry = keys_of(connection).entries.front();
-    *session = make_session(connection, entry);
+    const PskContext& keys = keys_of(connection);
+    *session = make_session(connection, keys.own.secret);
     if (*session == nullptr) return 0;
-    *identity = reinterpret_cast<const unsigned char*>(entry.identity.data());
-    *length = entry.identity.size();
-    SSL_set_ex_data(connection, connection_slot(), &entry);
+    *identity = reinterpret_cast<const unsigned char*>(keys.own_identity.data());
+    *length = keys.own_identity.size();
     return 1;
 }
 
 Outcome<std::shared_ptr<PskContext>> make_context(asio::ssl::context::method method,
-                                                  const PskKeys& keys) {
-    assert(!keys.keys.empty() && keys.keys.size() <= kKeysMax);
-    assert(keys.overlay.size() <= kOverlayNameBytesMax);
+                                                  const std::string& overlay) {
+    assert(overlay.size() <= kOverlayNameBytesMax);
     auto made = std::make_shared<PskContext>(method);
-    made->entries.reserve(keys.keys.size());
-    for (const PskKey& key : keys.keys) {
-        made->entries.push_back({key.id, identity_of(key.id, keys.overlay), key.secret});
-    }
+    made->overlay = overlay;
     SSL_CTX* native = made->context.native_handle();
     const bool is_set = SSL_CTX_set_min_proto_version(native, TLS1_3_VERSION) == 1 &&
                         SSL_CTX_set_ciphersuites(native, kCiphers) == 1 &&
@@ -130,14 +133,17 @@ TlsContext shared(std::shared_ptr<PskContext> made) {
 
 }  // namespace
 
-Outcome<TlsContext> make_psk_server_tls(const PskKeys& keys) {
-    auto made = GV_TRY(make_context(asio::ssl::context::tls_server, keys));
+Outcome<TlsContext> make_psk_server_tls(const std::string& overlay, FindPsk find) {
+    auto made = GV_TRY(make_context(asio::ssl::context::tls_server, overlay));
+    made->find = std::move(find);
     SSL_CTX_set_psk_find_session_callback(made->context.native_handle(), find_key);
     return shared(std::move(made));
 }
 
-Outcome<TlsContext> make_psk_client_tls(const PskKeys& keys) {
-    auto made = GV_TRY(make_context(asio::ssl::context::tls_client, keys));
+Outcome<TlsContext> make_psk_client_tls(const std::string& overlay, const PskKey& key) {
+    auto made = GV_TRY(make_context(asio::ssl::context::tls_client, overlay));
+    made->own = key;
+    made->own_identity = identity_of(key, overlay);
     // A server that answers with a certificate instead of the key is never trusted.
     made->context.set_verify_mode(asio::ssl::verify_peer);
     SSL_CTX_set_psk_use_session_callback(made->context.native_handle(), offer_key);
@@ -148,9 +154,11 @@ std::optional<KeyId> psk_key_of(Transport& transport) {
     SSL* const connection = transport.native_tls();
     assert(connection != nullptr);
     if (SSL_session_reused(connection) != 1) return std::nullopt;
-    const auto* entry = static_cast<const Entry*>(SSL_get_ex_data(connection, connection_slot()));
-    if (entry == nullptr) return std::nullopt;
-    return entry->id;
+    const PskContext& keys = keys_of(connection);
+    if (!keys.find) return keys.own.id;
+    const PskKey* const key = named_key(connection);
+    if (key == nullptr || !keys.find(key->id, key->holder)) return std::nullopt;
+    return key->id;
 }
 
 }  // namespace grapevine::runtime

@@ -9,11 +9,10 @@
 namespace grapevine::runtime {
 
 /// Only TLS 1.3, with an ephemeral key exchange in addition to the shared key, so that a stolen key
-/// opens no earlier connection. No certificates, tickets or early data. The keys are erased with
-/// the context.
-Outcome<TlsContext> make_psk_server_tls(const PskKeys& keys);
-/// Offers the first of the keys.
-Outcome<TlsContext> make_psk_client_tls(const PskKeys& keys);
+/// opens no earlier connection. No certificates, tickets or early data. The key of a client is
+/// erased with the context.
+Outcome<TlsContext> make_psk_server_tls(const std::string& overlay, FindPsk find);
+Outcome<TlsContext> make_psk_client_tls(const std::string& overlay, const PskKey& key);
 
 /// The key that authenticated a connection, after its handshake; empty if there is none. Then the
 /// connection must be closed.

@@ -128,17 +128,12 @@ struct PskListener::State : std::enable_shared_from_this<State> {
 
 Outcome<PskListener> PskListener::listen(Loop& loop, PskListenerOptions options, Opened on_opened) {
     auto state = std::make_shared<State>(loop, std::move(options.limits), std::move(on_opened));
-    state->tls = GV_TRY(make_psk_server_tls(options.keys));
+    state->tls = GV_TRY(make_psk_server_tls(options.overlay, std::move(options.find_key)));
     state->listener = GV_TRY(TcpListener::listen(
         loop, options.bind, [state = state.get()](tcp::socket socket, const Endpoint& peer) {
             state->admit(std::move(socket), peer);
         }));
     return PskListener(own(std::move(state)));
-}
-
-Outcome<void> PskListener::use_keys(const PskKeys& keys) {
-    state_->tls = GV_TRY(make_psk_server_tls(keys));
-    return {};
 }
 
 const Endpoint& PskListener::bound() const {
@@ -151,12 +146,12 @@ const PskListenerCounters& PskListener::counters() const {
 // -- The connector --
 
 struct PskConnector::State : std::enable_shared_from_this<State> {
-    State(Loop& its_loop, const Endpoint& endpoint, const PskKeys& keys, PskLimits its_limits,
-          Done when_done)
+    State(Loop& its_loop, const Endpoint& endpoint, std::string its_overlay, KeyId its_key,
+          PskLimits its_limits, Done when_done)
         : loop(its_loop),
           to(endpoint),
-          overlay(keys.overlay),
-          key(keys.keys.front().id),
+          overlay(std::move(its_overlay)),
+          key(its_key),
           limits(std::move(its_limits)),
           done(std::move(when_done)),
           socket(loop.context()),
@@ -254,11 +249,12 @@ struct PskConnector::State : std::enable_shared_from_this<State> {
     std::shared_ptr<PskHandshake> handshake;
 };
 
-PskConnector::PskConnector(Loop& loop, const Endpoint& to, const PskKeys& keys, PskLimits limits,
-                           Done done) {
-    auto state = std::make_shared<State>(loop, to, keys, std::move(limits), std::move(done));
+PskConnector::PskConnector(Loop& loop, const Endpoint& to, const std::string& overlay,
+                           const PskKey& key, PskLimits limits, Done done) {
+    auto state =
+        std::make_shared<State>(loop, to, overlay, key.id, std::move(limits), std::move(done));
     state_ = own(state);
-    auto context = make_psk_client_tls(keys);
+    auto context = make_psk_client_tls(overlay, key);
     if (context) {
         state->connect(*std::move(context));
     } else {

@@ -64,20 +64,26 @@ TEST_F(PskStreams, a_listener_takes_any_of_its_keys_and_says_which) {
 
 TEST_F(PskStreams, keys_are_exchanged_while_streams_are_open) {
     open();
-    ASSERT_TRUE(listener->use_keys(keys_of({7})));
+    accepted = keys_of({7});
     EXPECT_FALSE(connect(keys_of({3})));
     EXPECT_TRUE(connect(keys_of({7})));
     client->write_all({frame_of(100)});
     EXPECT_TRUE(wait_for([&] { return servers[0]->frames.size() == 1; }));
 }
 
-TEST_F(PskStreams, there_are_as_many_keys_as_the_limit_says) {
-    std::vector<std::uint8_t> ids;
-    for (std::uint8_t id = 0; id < kKeysMax; ++id) ids.push_back(id);
-    listen(keys_of(ids));
-    EXPECT_TRUE(connect(keys_of({kKeysMax - 1})));
-    ids.push_back(kKeysMax);
-    EXPECT_DEATH((void)listener->use_keys(keys_of(ids)), "kKeysMax");
+TEST_F(PskStreams, a_key_of_one_holder_must_be_valid_until_the_handshake_ends) {
+    PskKeys keys = keys_of({3});
+    keys.keys.front().holder = "a";
+    listen(keys);
+    EXPECT_FALSE(connect(keys_of({3})));
+    const auto first = connect(keys);
+    ASSERT_TRUE(wait_for([&] { return servers.size() == 1; }));
+    accepted = [&](KeyId id, std::string_view holder) {
+        return std::exchange(keys, {})(id, holder);
+    };
+    const auto late = connect(keys);
+    ASSERT_TRUE(wait_for([&] { return listener->counters().unproven == 2; }));
+    EXPECT_EQ(servers.size(), 1U);
 }
 
 // -- Strangers --
@@ -200,7 +206,7 @@ TEST_F(PskStreams, where_nobody_listens_the_refusal_says_so) {
 TEST_F(PskStreams, a_port_that_is_taken_is_refused_with_the_cure) {
     listen(keys_of({3}));
     const auto second =
-        PskListener::listen(loop, {listener->bound(), keys_of({3})}, [](PskStream) {});
+        PskListener::listen(loop, {listener->bound(), "blue", keys_of({3})}, [](PskStream) {});
     ASSERT_FALSE(second);
     EXPECT_EQ(second.error().code, Refusal::Code::conflict);
     EXPECT_FALSE(second.error().cure.empty());
@@ -227,7 +233,7 @@ TEST_F(PskStreams, everything_ends_at_any_moment) {
         listen(keys_of({3}));
         bool is_called = false;
         {
-            PskConnector connector(loop, listener->bound(), keys_of({3}), {},
+            PskConnector connector(loop, listener->bound(), "blue", keys_of({3}).keys[0], {},
                                    [&](Outcome<PskStream>) { is_called = true; });
             for (int turn = 0; turn < turns && !is_called; ++turn) loop.run_for(50us);
             is_called = false;

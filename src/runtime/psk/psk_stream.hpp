@@ -3,6 +3,7 @@
 #include <array>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,18 +30,16 @@ namespace grapevine::runtime {
 /// Derived by the caller from the key of the overlay, only for streams.
 using PskSecret = std::array<std::uint8_t, 32>;
 
+/// Its id, the name of the overlay and its holder identify a key. They are sent in clear text.
 struct PskKey {
     KeyId id;
     PskSecret secret{};
+    std::string holder{};  ///< Empty for a key that all members have.
 };
 
-/// 1 to kKeysMax keys. We connect with the first one and accept any of them, so that keys can be
-/// replaced without a pause. The id of a key and the name of the overlay identify it; both are sent
-/// in clear text.
-struct PskKeys {
-    std::string overlay;
-    std::vector<PskKey> keys;
-};
+/// The secret that a client must prove; nothing if it is refused. It is asked at the beginning and
+/// at the end of a handshake, so that a slow client cannot outlast its key.
+using FindPsk = std::function<std::optional<PskSecret>(KeyId id, std::string_view holder)>;
 
 struct PskLimits {
     /// From the first byte, or the attempt to connect, until both sides have proven the key.
@@ -96,7 +95,8 @@ private:
 struct PskListenerOptions {
     /// The port of the overlay, which also receives its datagrams.
     Endpoint bind;
-    PskKeys keys;
+    std::string overlay;
+    FindPsk find_key;
     PskLimits limits{};
 };
 
@@ -116,9 +116,6 @@ public:
     /// Refuses, with the cure, a port in use or an address of another host.
     static Outcome<PskListener> listen(Loop& loop, PskListenerOptions options, Opened on_opened);
 
-    /// For later connections; `keys` as in the options.
-    Outcome<void> use_keys(const PskKeys& keys);
-
     [[nodiscard]] const Endpoint& bound() const;
     [[nodiscard]] const PskListenerCounters& counters() const;
 
@@ -135,7 +132,8 @@ class PskConnector {
 public:
     using Done = std::move_only_function<void(Outcome<PskStream>)>;
 
-    PskConnector(Loop& loop, const Endpoint& to, const PskKeys& keys, PskLimits limits, Done done);
+    PskConnector(Loop& loop, const Endpoint& to, const std::string& overlay, const PskKey& key,
+                 PskLimits limits, Done done);
 
 private:
     struct State;

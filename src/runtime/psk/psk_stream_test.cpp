@@ -71,7 +71,7 @@ std::string verdict_on_length(PskStreams& test, std::uint32_t length) {
     boost::asio::ip::tcp::socket socket(test.loop.context());
     socket.connect(to_tcp(test.listener->bound()));
     const auto transport = make_tls_client_transport(
-        std::move(socket), make_psk_client_tls(keys_of({3})).value(), "127.0.0.1");
+        std::move(socket), make_psk_client_tls("blue", keys_of({3}).keys[0]).value(), "127.0.0.1");
     bool is_open = false;
     transport->handshake([&](boost::system::error_code failure) { is_open = !failure; });
     EXPECT_TRUE(test.wait_for([&] { return is_open && !test.servers.empty(); }));

@@ -16,6 +16,19 @@
 // What the tests of byte streams share: a listener on loopback, and streams to it.
 namespace grapevine::runtime {
 
+/// A client offers the first, and a server accepts all.
+struct PskKeys {
+    std::string overlay;
+    std::vector<PskKey> keys;
+
+    std::optional<PskSecret> operator()(KeyId id, std::string_view holder) const {
+        for (const PskKey& key : keys) {
+            if (key.id == id && key.holder == holder) return key.secret;
+        }
+        return std::nullopt;
+    }
+};
+
 inline PskKeys keys_of(std::vector<std::uint8_t> ids, std::string overlay = "blue") {
     PskKeys keys{std::move(overlay), {}};
     for (const std::uint8_t id : ids) {
@@ -74,8 +87,11 @@ struct PskEnd {
 
 struct PskStreams : ::testing::Test {
     void listen(const PskKeys& keys, PskLimits limits = {}) {
+        accepted = keys;
         auto opened =
-            PskListener::listen(loop, {Endpoint::v4(127, 0, 0, 1, 0), keys, std::move(limits)},
+            PskListener::listen(loop,
+                                {Endpoint::v4(127, 0, 0, 1, 0), keys.overlay,
+                                 FindPsk(std::ref(accepted)), std::move(limits)},
                                 [this](PskStream stream) {
                                     servers.push_back(std::make_unique<PskEnd>(std::move(stream)));
                                 });
@@ -96,7 +112,7 @@ struct PskStreams : ::testing::Test {
     }
     Outcome<PskStream> connect_to(const Endpoint& to, const PskKeys& keys, PskLimits limits = {}) {
         std::optional<Outcome<PskStream>> result;
-        PskConnector connector(loop, to, keys, std::move(limits),
+        PskConnector connector(loop, to, keys.overlay, keys.keys.front(), std::move(limits),
                                [&](Outcome<PskStream> outcome) { result = std::move(outcome); });
         EXPECT_TRUE(wait_for([&] { return result.has_value(); }));
         return std::move(*result);
@@ -121,6 +137,7 @@ struct PskStreams : ::testing::Test {
         return socket;
     }
 
+    FindPsk accepted;
     Loop loop;
     std::optional<PskListener> listener;
     std::vector<std::unique_ptr<PskEnd>> servers;

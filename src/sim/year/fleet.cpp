@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "control/choice/wishes.hpp"
+#include "sim/operator.hpp"
 
 namespace grapevine::sim::year {
 namespace {
@@ -72,6 +73,11 @@ WorldConfig Fleet::config_of(std::uint64_t seed) {
     config.names = [this](HostIndex index) { return host(index).name; };
     config.keys = [this](HostIndex index) { return host(index).keys; };
     config.operators = {operator_.public_key()};
+    config.adjust = [this](HostIndex index, overlay::Settings& settings) {
+        settings.ticket = host(index).ticket;
+        if (settings.ticket)
+            settings.seeds.push_back(to_string(Network::endpoint_of(host(index).sponsor)));
+    };
     config.drift_ppm_max = 0;  // A time server keeps the clocks together.
     config.is_checked = false;
     return config;
@@ -146,8 +152,17 @@ void Fleet::install(HostIndex index, const std::string& name) {
     } else {
         host(index).keys = world_.overlay(members.front()).rotation().ring();
     }
+    if (has_admission_ && !members.empty()) {
+        host(index).sponsor = std::ranges::min(
+            members, {}, [this](HostIndex each) { return world_.started_at(each); });
+        host(index).ticket = invite(world_, {host(index).sponsor}, operator_);
+    }
     note(index, "the machine is new");
     boot(index);
+    if (!has_admission_ || !members.empty()) return;
+    using Action = control::AdmissionOrder::Action;
+    rule(world_, index, operator_, {Action::admit, {"*"}}).value();
+    rule(world_, index, operator_, {Action::enforce}).value();
 }
 
 void Fleet::boot(HostIndex index) {

@@ -44,6 +44,8 @@ struct Program {
 struct Host {
     std::string name;
     std::vector<crypto::OverlayKey> keys;  ///< Of its configuration.
+    std::optional<admission::SecretTicket> ticket;
+    HostIndex sponsor = 0;
     bool is_on = false;
     bool is_unplugged = false;  ///< From the network, for requests too.
     Moment excused_until{};
@@ -81,6 +83,8 @@ public:
     }
     [[nodiscard]] std::vector<HostIndex> hosts_of(Service service);
     [[nodiscard]] const crypto::Identity& operator_key() const { return operator_; }
+    /// Before the first host is installed.
+    void require_admission() { has_admission_ = true; }
 
     // -- Time --
     void run(Duration duration);
@@ -148,6 +152,7 @@ private:
     void switch_off(HostIndex index, Crash crash);
 
     crypto::Identity operator_ = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{7});
+    bool has_admission_ = false;
     World world_;
     std::vector<Host> hosts_;
     std::map<std::string, HostIndex> by_address_;

@@ -4,7 +4,8 @@ namespace grapevine::sim::year {
 
 using namespace std::chrono_literals;
 
-Judge::Judge(std::uint64_t seed) : fleet(seed) {
+Judge::Judge(std::uint64_t seed, Admission admission) : fleet(seed) {
+    if (admission == Admission::enforced) fleet.require_admission();
     fleet.tell = [this](const std::string& text) { card.note(text); };
     fleet.on_scrap = [this](HostIndex host) { writers.scrapped(host); };
     fleet.on_step = [this] {

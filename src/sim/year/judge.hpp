@@ -21,7 +21,7 @@ struct Episode {
 
 /// A fleet with its users. They see the daemons only as applications and operators do.
 struct Judge {
-    explicit Judge(std::uint64_t seed);
+    explicit Judge(std::uint64_t seed, Admission admission = Admission::off);
 
     /// Plays the episode while keys are written, and lets a night pass. Problems that outlast the
     /// repair page in that night.

@@ -33,8 +33,8 @@ std::vector<Episode> plan_year(Random& random) {
 
 }  // namespace
 
-Verdict run_year(std::uint64_t seed) {
-    Judge judge(seed);
+Verdict run_year(std::uint64_t seed, Admission admission) {
+    Judge judge(seed, admission);
     World& world = judge.fleet.world();
     const std::vector<Episode> plan = plan_year(world.random());
     // The last week is that of `measure`.
@@ -49,7 +49,7 @@ Verdict run_year(std::uint64_t seed) {
         }
     }
     std::vector<Growth> growth = judge.measure();
-    Judge young(seed);
+    Judge young(seed, admission);
     young.play(growth_to(Fleet::kHostsMax));
     const std::vector<Growth> reference = young.measure();
     for (std::size_t index = 0; index < growth.size(); ++index)

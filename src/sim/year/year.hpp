@@ -68,6 +68,9 @@ struct Verdict {
     }
 };
 
-[[nodiscard]] Verdict run_year(std::uint64_t seed);
+/// With admission, each new host joins with an invitation of its own.
+enum class Admission : std::uint8_t { off, enforced };
+
+[[nodiscard]] Verdict run_year(std::uint64_t seed, Admission admission = Admission::off);
 
 }  // namespace grapevine::sim::year

@@ -129,6 +129,8 @@ export interface components {
             seeds?: string[];
             keys?: string[];
             operators?: string[];
+            admission?: "optional" | "required";
+            ticket?: string;
             multicast?: string;
             profile?: "fast" | "lan" | "wan";
             cipher?: "chacha20-poly1305" | "aes-256-gcm";
@@ -172,6 +174,8 @@ export interface components {
             seeds?: string[];
             keys?: string[];
             operators?: string[];
+            admission?: "optional" | "required";
+            ticket?: string;
             multicast?: string;
             profile?: "fast" | "lan" | "wan";
             cipher?: "chacha20-poly1305" | "aes-256-gcm";
@@ -237,6 +241,7 @@ export interface components {
             labels: components["schemas"]["Labels"];
             status_age_ms: number;
             is_self: boolean;
+            role?: string;
             is_refused?: boolean;
             path?: "unknown" | "both" | "in only" | "out only" | "relayed" | "none";
             rtt_us?: number;
@@ -1054,6 +1059,44 @@ export interface components {
             signatures?: string[];
             operator_key?: string;
         };
+        Admission: {
+            mode: "off" | "report" | "enforce";
+            epoch: number;
+            now_ms: number;
+            self: string;
+            refusal?: string;
+            cure?: string;
+            roles: {
+                name: string;
+                services: string[];
+                keys: string[];
+            }[];
+            hosts: {
+                id: string;
+                name: string;
+                public_key: string;
+                status: "alive" | "suspect" | "dead" | "left" | "away" | "knocking" | "evicted";
+                role?: string;
+                invitation?: string;
+                problem?: string;
+            }[];
+        };
+        AdmissionOrder: {
+            action: "off" | "report" | "enforce" | "admit" | "evict" | "role" | "withdraw" | "adopt";
+            targets?: string[];
+            role?: string;
+            services?: string[];
+            keys?: string[];
+            force?: boolean;
+            operator: string;
+        };
+        DraftedRulings: {
+            rulings: string[];
+            warnings: string[];
+        };
+        SignedRulings: {
+            rulings: string[];
+        };
         Config: {
             epoch: number;
             stage: "none" | "canary" | "everywhere" | "returned" | "unread";
@@ -1157,6 +1200,8 @@ export interface components {
             scopes: string[];
             overlays: string[];
             services?: string[];
+            keys?: string[];
+            topics?: string[];
             created_at_ms: number;
         };
         TokenList: {
@@ -1166,6 +1211,8 @@ export interface components {
             scopes: ("read" | "publish" | "admin")[];
             overlays?: string[];
             services?: string[];
+            keys?: string[];
+            topics?: string[];
             name?: string;
         };
         NewToken: {
@@ -1174,6 +1221,8 @@ export interface components {
             scopes: string[];
             overlays: string[];
             services?: string[];
+            keys?: string[];
+            topics?: string[];
             created_at_ms: number;
             token: string;
         };
@@ -1358,6 +1407,10 @@ export type WipeOrder = components['schemas']['WipeOrder'];
 export type Decision = components['schemas']['Decision'];
 export type Decisions = components['schemas']['Decisions'];
 export type Adoption = components['schemas']['Adoption'];
+export type Admission = components['schemas']['Admission'];
+export type AdmissionOrder = components['schemas']['AdmissionOrder'];
+export type DraftedRulings = components['schemas']['DraftedRulings'];
+export type SignedRulings = components['schemas']['SignedRulings'];
 export type Config = components['schemas']['Config'];
 export type ConfigOrder = components['schemas']['ConfigOrder'];
 export type Summary = components['schemas']['Summary'];

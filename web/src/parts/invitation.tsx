@@ -38,6 +38,9 @@ export function Invitation({ store, onClose }: { store: OverlayStore; onClose: (
   const [isCopied, setCopied] = useState(false);
   const { problem, run } = useAction();
   const invite = () => run(async () => {
+    if ((await store.request<{ mode: string }>("GET", ["admission"])).mode === "enforce") {
+      throw new Error("This overlay enforces admission, so an operator must sign the invitation: run grapevine invite.");
+    }
     const body = seeds.trim() === "" ? {} : { seeds: listOf(seeds) };
     setToken((await store.request<{ token: string }>("POST", ["invite"], { body })).token);
   });

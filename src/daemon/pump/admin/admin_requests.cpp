@@ -14,6 +14,7 @@
 #include "overlay/admin/rollout.hpp"
 #include "overlay/admin/rotation.hpp"
 #include "overlay/admin/summaries.hpp"
+#include "overlay/admission/reports.hpp"
 #include "runtime/log.hpp"
 #include "runtime/os_random.hpp"
 
@@ -119,8 +120,7 @@ control::KeysView AdminRequests::keys() const {
         control::KeysView::Member member;
         member.id = standing.id;
         if (standing.member != nullptr) {
-            const control::MemberView known =
-                view_of(overlay_.node(), *standing.member, pump_.loop.now());
+            const control::MemberView known = view_of(overlay_, *standing.member, pump_.loop.now());
             member.name = known.name;
             member.status = known.status;
             member.status_age_ms = known.status_age_ms;
@@ -225,6 +225,42 @@ void AdminRequests::log_keys(const overlay::Overlay::KeysChanged& changed) const
     }
 }
 
+// -- Admission --
+
+control::AdmissionView AdminRequests::admission() const {
+    return overlay::admission_of(overlay_, pump_.loop.now());
+}
+
+Outcome<control::Rulings> AdminRequests::draft_rulings(const control::AdmissionOrder& order) const {
+    admission::Draft draft = GV_TRY(overlay::draft_rulings(overlay_, pump_.loop.now(), order));
+    control::Rulings texts{{}, std::move(draft.warnings)};
+    for (const admission::Ruling& ruling : draft.rulings) texts.rulings.push_back(to_text(ruling));
+    return texts;
+}
+
+Outcome<void> AdminRequests::take_rulings(const control::Rulings& signed_rulings) {
+    std::vector<admission::Ruling> rulings;
+    for (const std::string& text : signed_rulings.rulings)
+        rulings.push_back(GV_TRY(admission::parse_ruling(text)));
+    auto taken = overlay_.take_rulings(pump_.loop.now(), rulings);
+    pump_.drain_change();
+    return taken;
+}
+
+void AdminRequests::log_rulings(const overlay::Overlay::Ruled& ruled) const {
+    for (const admission::Ruling& ruling : ruled.rulings) {
+        runtime::log::info("admission", "'{}': {}, by operator {}", overlay_.settings().name,
+                           sentence_of(ruling), to_base64url(ruling.author));
+    }
+}
+
+void AdminRequests::log_use(const overlay::Overlay::Sponsored& use) const {
+    runtime::log::info("admission",
+                       "'{}': {} ({}) is admitted with the role {}, by the invitation {}",
+                       overlay_.settings().name, use.name, id_text(use.host), use.role,
+                       admission::invitation_id(use.ticket));
+}
+
 // -- Roll-outs --
 
 control::RolloutView AdminRequests::rollout() const {
@@ -244,7 +280,7 @@ control::RolloutView AdminRequests::rollout() const {
     if (view.epoch == 0) return view;
     for (const Rollout::Standing& standing : rollout.standings(overlay_.node())) {
         view.members.push_back(
-            view_of(standing, view_of(overlay_.node(), *standing.member, pump_.loop.now())));
+            view_of(standing, view_of(overlay_, *standing.member, pump_.loop.now())));
     }
     return view;
 }

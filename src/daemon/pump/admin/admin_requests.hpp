@@ -26,6 +26,10 @@ public:
     [[nodiscard]] std::vector<control::DecisionView> decisions() const override;
     Outcome<control::Decided<std::vector<control::DecisionView>>> adopt(
         const control::AdoptDecision& wanted) override;
+    [[nodiscard]] control::AdmissionView admission() const override;
+    [[nodiscard]] Outcome<control::Rulings> draft_rulings(
+        const control::AdmissionOrder& order) const override;
+    Outcome<void> take_rulings(const control::Rulings& signed_rulings) override;
     [[nodiscard]] control::RolloutView rollout() const override;
     Outcome<control::Decided<control::RolloutView>> propose_rollout(
         const control::ProposeRollout& wanted) override;
@@ -45,6 +49,8 @@ public:
     }
 
     void log_keys(const overlay::Overlay::KeysChanged& changed) const;
+    void log_use(const overlay::Overlay::Sponsored& use) const;
+    void log_rulings(const overlay::Overlay::Ruled& ruled) const;
     void log_settings(const overlay::Overlay::ConfigChanged& changed) const;
 
 private:

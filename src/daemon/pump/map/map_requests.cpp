@@ -8,6 +8,7 @@
 #include "control/consul/flags.hpp"
 #include "daemon/pump/map/state_load.hpp"
 #include "daemon/pump/views.hpp"
+#include "overlay/admission/reports.hpp"
 #include "overlay/services.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -84,6 +85,7 @@ std::invoke_result_t<Write, Instant> MapRequests::write_state(Write write) {
 }
 
 Outcome<control::StateEntryView> MapRequests::put_state(const control::PutState& wanted) {
+    GV_TRY_VOID(check_role(wanted.key));
     // In one input, so that the value and its flags leave together.
     const auto put = [&](const auto& map, protocol::Moment moment) -> Outcome<void> {
         const Stamp version = GV_TRY(
@@ -122,6 +124,9 @@ void MapRequests::write_in_steps(WriteStep step, LongTasks::Done done) {
 }
 
 void MapRequests::load_state(control::LoadState wanted, control::Reply<void> reply) {
+    for (const control::StateEntryView& entry : wanted.entries) {
+        if (const auto permitted = check_role(entry.key); !permitted) return reply(permitted);
+    }
     auto flags = std::exchange(wanted.flags, {});
     if (wanted.is_dry_run) flags.clear();
     write_in_steps(
@@ -152,6 +157,7 @@ void MapRequests::load_state(control::LoadState wanted, control::Reply<void> rep
 }
 
 Outcome<void> MapRequests::erase_state(const std::string& key, std::optional<Stamp> expected) {
+    GV_TRY_VOID(check_role(key));
     const auto held =
         overlay_.node().state().find(overlay_.node().moment(pump_.loop.now()), key, 0);
     const bool is_large = held && held->element_count > kStepCells;
@@ -177,6 +183,7 @@ Outcome<void> MapRequests::erase_state(const std::string& key, std::optional<Sta
 
 Outcome<control::StateEntryView> MapRequests::count_state(const std::string& key,
                                                           std::int64_t change) {
+    GV_TRY_VOID(check_role(key));
     return write_state([&](Instant now) -> Outcome<control::StateEntryView> {
         return view_of(GV_TRY(
             overlay_.node(now)->state(now)->count(overlay_.node().moment(now), key, change)));
@@ -185,6 +192,8 @@ Outcome<control::StateEntryView> MapRequests::count_state(const std::string& key
 
 void MapRequests::change_state_set(control::ChangeStateSet wanted,
                                    control::Reply<control::StateEntryView> reply) {
+    if (const auto permitted = check_role(wanted.key); !permitted)
+        return reply(std::unexpected(permitted.error()));
     // All elements are checked before the first step.
     for (auto* elements : {&wanted.added, &wanted.removed}) {
         const auto checked = protocol::check_elements(*elements);
@@ -213,6 +222,14 @@ Outcome<void> MapRequests::write_services(const service::EntryWrites& entries) {
     // After the datagrams, but without a pause: after a crash, our own lists begin with these.
     pump_.writes.write_map();
     return written;
+}
+
+Outcome<void> MapRequests::check_role(const std::string& key) const {
+    GV_TRY_VOID(overlay::check_not_evicted(overlay_));
+    const admission::Ledger& ledger = overlay_.ledger();
+    const control::Role* const role =
+        ledger.is_enforced() ? ledger.role_of(ledger.setup().self) : nullptr;
+    return role != nullptr ? role->check_key(key) : Outcome<void>();
 }
 
 /// While writes to the disk fail, the map is read-only.
@@ -309,8 +326,11 @@ void MapRequests::open_copies(const Endpoint& bound) {
         overlay_.node(now)->state(now)->copy_ended(overlay_.node().moment(now), is_whole);
         pump_.drain();
     };
-    copies_.emplace(pump_.loop, overlay_.settings().name, bound, overlay_.copy_keys(),
-                    std::move(hooks));
+    hooks.find_key = [this](KeyId id, std::string_view holder) {
+        const auto key = overlay_.key_to_serve(pump_.loop.now(), id, holder);
+        return key ? std::optional(key->secret.bytes()) : std::nullopt;
+    };
+    copies_.emplace(pump_.loop, overlay_.settings().name, bound, std::move(hooks));
 }
 
 void MapRequests::note_state(const overlay::Overlay::StateChanged& changed) {
@@ -355,14 +375,19 @@ void MapRequests::note_large_set() {
     pump_.drain();
 }
 
-void MapRequests::fetch_copy(std::vector<Endpoint> holders) {
+void MapRequests::fetch_copy(const overlay::Overlay::CopyWanted& wanted) {
     assert(copies_ && "an overlay asks for a copy only after it has begun");
-    copies_->fetch(std::move(holders), overlay_.node().state().copy_start());
+    copies_->fetch(wanted.addresses, overlay_.node().state().copy_start(),
+                   [this, from = wanted.from]() -> std::optional<runtime::PskKey> {
+                       const auto shown = overlay_.key_to_fetch(pump_.loop.now(), from);
+                       if (!shown) return std::nullopt;
+                       return runtime::PskKey{shown->key.id, shown->key.secret.bytes(),
+                                              shown->holder};
+                   });
 }
 
-void MapRequests::update_copy_keys() {
-    // Copies that are opened later get the present keys.
-    if (copies_) copies_->use_keys(overlay_.copy_keys());
+void MapRequests::interrupt_copies() {
+    if (copies_) copies_->interrupt();
 }
 
 }  // namespace grapevine::daemon

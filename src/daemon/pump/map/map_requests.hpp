@@ -43,9 +43,9 @@ public:
 
     /// Serves copies on the TCP port of `bound`. Call once, before the overlay's first input.
     void open_copies(const Endpoint& bound);
-    void fetch_copy(std::vector<Endpoint> holders);
-    /// After the keys of the overlay have changed.
-    void update_copy_keys();
+    void fetch_copy(const overlay::Overlay::CopyWanted& wanted);
+    /// See StateCopies::interrupt.
+    void interrupt_copies();
 
     void note_state(const overlay::Overlay::StateChanged& changed);
     void note_reload(const overlay::Overlay::StateReloaded& reloaded);
@@ -55,6 +55,7 @@ private:
     using WriteStep = std::move_only_function<Outcome<Progress>(Instant)>;
 
     Outcome<void> check_store();
+    [[nodiscard]] Outcome<void> check_role(const std::string& key) const;
     /// Changes the shared map, unless writes to the disk are failing.
     template <typename Write>
     std::invoke_result_t<Write, Instant> write_state(Write write);

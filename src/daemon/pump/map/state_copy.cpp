@@ -25,11 +25,11 @@ Result<wire::StatePosition> read_position(Reader& reader) {
 }  // namespace
 
 StateCopies::StateCopies(runtime::Loop& loop, std::string overlay, const Endpoint& bind,
-                         const std::vector<crypto::OverlayKey>& keys, Hooks hooks)
-    : loop_(loop), overlay_(std::move(overlay)), hooks_(std::move(hooks)), keys_(psk_keys(keys)) {
+                         Hooks hooks)
+    : loop_(loop), overlay_(std::move(overlay)), hooks_(std::move(hooks)) {
     limits_.rate = std::make_shared<runtime::SendRate>(kRate);
     auto listener = runtime::PskListener::listen(
-        loop_, {bind, keys_, limits_},
+        loop_, {bind, overlay_, hooks_.find_key, limits_},
         [this](runtime::PskStream stream) { serve(std::move(stream)); });
     if (listener) {
         listener_.emplace(*std::move(listener));
@@ -40,22 +40,9 @@ StateCopies::StateCopies(runtime::Loop& loop, std::string overlay, const Endpoin
     }
 }
 
-runtime::PskKeys StateCopies::psk_keys(const std::vector<crypto::OverlayKey>& keys) const {
-    runtime::PskKeys psk{overlay_, {}};
-    for (const crypto::OverlayKey& key : keys) {
-        runtime::PskKey one{key.id, {}};
-        std::ranges::copy(key.secret.view(), one.secret.begin());
-        psk.keys.push_back(one);
-    }
-    return psk;
-}
-
-void StateCopies::use_keys(const std::vector<crypto::OverlayKey>& keys) {
-    keys_ = psk_keys(keys);
-    if (!listener_) return;
-    if (const auto used = listener_->use_keys(keys_); !used) {
-        runtime::log::error("state", "'{}': {}", overlay_, describe(used.error()));
-    }
+void StateCopies::interrupt() {
+    for (const auto& serving : serving_) serving->cut();
+    sweep();
 }
 
 std::optional<Endpoint> StateCopies::bound() const {
@@ -122,19 +109,21 @@ void StateCopies::send_page(const std::shared_ptr<Serving>& serving) {
 
 // -- Fetching --
 
-void StateCopies::fetch(std::vector<Endpoint> from, const wire::StatePosition& start) {
+void StateCopies::fetch(std::vector<Endpoint> from, const wire::StatePosition& start, OwnKey key) {
     fetching_.emplace(std::move(from));
     fetching_->next = start;
+    fetching_->key = std::move(key);
     loop_.post(lifetime_.guard([this] { connect(); }));
 }
 
 void StateCopies::connect() {
     if (!fetching_) return;
-    if (fetching_->attempts == kAttempts || fetching_->from.empty()) return finish(false);
+    const auto key = fetching_->key();
+    if (!key || fetching_->attempts == kAttempts || fetching_->from.empty()) return finish(false);
     ++fetching_->attempts;
     const Endpoint& to = fetching_->from[fetching_->address++ % fetching_->from.size()];
     fetching_->connector.emplace(
-        loop_, to, keys_, limits_,
+        loop_, to, overlay_, *key, limits_,
         [this](Outcome<runtime::PskStream> stream) { on_connected(std::move(stream)); });
 }
 
@@ -162,6 +151,10 @@ void StateCopies::on_connected(Outcome<runtime::PskStream> stream) {
 
 void StateCopies::on_page(ByteView frame) {
     if (fetching_->is_whole) return;
+    if (!fetching_->key()) {  // Its sender was evicted meanwhile.
+        fetching_->stream.reset();
+        return loop_.post(lifetime_.guard([this] { on_fetch_ended({}); }));
+    }
     Reader reader(frame);
     const auto flags = reader.integer<std::uint8_t>("copy.flags");
     const auto next = read_position(reader);

@@ -12,7 +12,6 @@
 #include "base/error.hpp"
 #include "base/lifetime.hpp"
 #include "base/time.hpp"
-#include "crypto/key_ring.hpp"
 #include "protocol/map/map.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/net/send_rate.hpp"
@@ -22,7 +21,7 @@
 namespace grapevine::daemon {
 
 /// Full copies of an overlay's shared map, from member to member: a stream over TCP on the
-/// overlay's port, under a key derived from the overlay's (TLS 1.3).
+/// overlay's port, under a key that the overlay derives (TLS 1.3).
 ///
 /// A request names the position where the copy begins. The answer is pages, oldest entries first,
 /// each with the position of the next one. All members use the same order, so a copy that breaks
@@ -47,22 +46,25 @@ public:
         /// False: the bytes are not a valid page.
         std::function<bool(ByteView)> take;
         std::function<void(bool is_whole)> ended;
+        runtime::FindPsk find_key;
     };
 
     /// Listens on the TCP port of `bind`'s number. If it is taken, we can fetch copies but not
     /// serve them; that is logged.
-    StateCopies(runtime::Loop& loop, std::string overlay, const Endpoint& bind,
-                const std::vector<crypto::OverlayKey>& keys, Hooks hooks);
+    StateCopies(runtime::Loop& loop, std::string overlay, const Endpoint& bind, Hooks hooks);
 
     ~StateCopies();
     StateCopies(const StateCopies&) = delete;
     StateCopies& operator=(const StateCopies&) = delete;
 
-    void use_keys(const std::vector<crypto::OverlayKey>& keys);
+    /// Ends the streams that we serve. Hosts whose keys are still valid continue where they were.
+    void interrupt();
     /// Where others can fetch copies from us; nothing if the port was taken.
     [[nodiscard]] std::optional<Endpoint> bound() const;
+    /// Asked for each connection and page; nothing ends the copy.
+    using OwnKey = std::function<std::optional<runtime::PskKey>()>;
     /// One at a time. Calls `ended` at the end, never from within this call.
-    void fetch(std::vector<Endpoint> from, const wire::StatePosition& start);
+    void fetch(std::vector<Endpoint> from, const wire::StatePosition& start, OwnKey key);
 
 private:
     struct Serving {
@@ -79,6 +81,7 @@ private:
         explicit Fetching(std::vector<Endpoint> holders) : from(std::move(holders)) {}
 
         std::vector<Endpoint> from;
+        OwnKey key;
         std::size_t address = 0;
         int attempts = 0;
         wire::StatePosition next;
@@ -96,12 +99,10 @@ private:
     void on_page(ByteView frame);
     void on_fetch_ended(const Outcome<void>& outcome);
     void finish(bool is_whole);
-    [[nodiscard]] runtime::PskKeys psk_keys(const std::vector<crypto::OverlayKey>& keys) const;
 
     runtime::Loop& loop_;
     std::string overlay_;
     Hooks hooks_;
-    runtime::PskKeys keys_;
     runtime::PskLimits limits_;
     std::optional<runtime::PskListener> listener_;
     std::list<std::shared_ptr<Serving>> serving_;

@@ -11,12 +11,6 @@ namespace {
 using namespace std::chrono_literals;
 using runtime::PskEnd;
 
-std::vector<crypto::OverlayKey> ring_of(std::uint8_t id) {
-    std::array<std::uint8_t, 32> secret{};
-    secret.fill(id);
-    return {{KeyId(id), crypto::Secret<32>(secret)}};
-}
-
 runtime::PskKeys psk_of(std::uint8_t id) {
     runtime::PskKeys keys{"web", {{KeyId(id), {}}}};
     keys.keys.front().secret.fill(id);
@@ -46,7 +40,9 @@ protected:
         };
         hooks.take = [](ByteView) { return true; };
         hooks.ended = [this](bool is_whole) { copied = is_whole; };
-        copies.emplace(loop, "web", Endpoint::v4(127, 0, 0, 1, 0), ring_of(1), std::move(hooks));
+        accepted = psk_of(1);
+        hooks.find_key = std::ref(accepted);
+        copies.emplace(loop, "web", Endpoint::v4(127, 0, 0, 1, 0), std::move(hooks));
         ASSERT_TRUE(copies->bound());
     }
 
@@ -98,7 +94,7 @@ TEST_F(Copies, end_while_somebody_copies) {
 
 TEST_F(Copies, pages_that_nobody_asked_for_do_no_harm) {
     listen(psk_of(1));
-    copies->fetch({listener->bound()}, wire::kStateBegin);
+    copies->fetch({listener->bound()}, wire::kStateBegin, [] { return psk_of(1).keys[0]; });
     for (int attempt = 0; attempt < StateCopies::kAttempts; ++attempt) {
         EXPECT_FALSE(copied);
         ASSERT_TRUE(wait_for([&] { return servers.size() > static_cast<std::size_t>(attempt); }));
@@ -109,9 +105,18 @@ TEST_F(Copies, pages_that_nobody_asked_for_do_no_harm) {
 }
 
 TEST_F(Copies, are_had_with_the_keys_of_now_only) {
-    copies->use_keys(ring_of(2));
+    accepted = psk_of(2);
     EXPECT_FALSE(connect_to(*copies->bound(), psk_of(1)));
     EXPECT_TRUE(connect_to(*copies->bound(), psk_of(2)));
+}
+
+TEST_F(Copies, an_open_stream_does_not_outlast_an_eviction) {
+    pages_left = 1'000'000;
+    const auto asker = peer();
+    asker->write_all({request()});
+    ASSERT_TRUE(wait_for([&] { return !asker->frames.empty(); }));
+    copies->interrupt();
+    EXPECT_TRUE(wait_for([&] { return asker->ended.has_value(); }));
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ void SnapshotReader::list_members(control::Reply<std::vector<control::MemberView
             for (std::size_t count = 0; !ids.empty(); ids.pop_front(), ++count) {
                 if (count == kMemberStepRows) return Progress::more;
                 if (const auto* known = membership.find(ids.front()))
-                    views->push_back(view_of(overlay_.node(), *known, pump_.loop.now()));
+                    views->push_back(view_of(overlay_, *known, pump_.loop.now()));
             }
             return Progress::done;
         },
@@ -58,7 +58,7 @@ void SnapshotReader::add_member(MemberId member, sql::TableSet tables, sql::Snap
     if (known == nullptr) return;
     const std::string id = control::id_text(member);
     if (tables.has(sql::Table::members)) {
-        rows.members.push_back(sql::row_of(view_of(overlay_.node(), *known, pump_.loop.now()),
+        rows.members.push_back(sql::row_of(view_of(overlay_, *known, pump_.loop.now()),
                                            overlay_.settings().protocol.zone_label));
     }
     if (tables.has(sql::Table::labels)) {

@@ -1,0 +1,178 @@
+#include "admission/documents.hpp"
+#include "cli/daemon_command.hpp"
+#include "cli/ruling.hpp"
+#include "daemon/settings/invitation.hpp"
+
+// Which hosts belong to an overlay, and what they may publish.
+namespace grapevine::cli {
+namespace {
+
+using OrderAction = control::AdmissionOrder::Action;
+
+std::string admission_page(const json::value& view, const Paint& paint) {
+    std::string page = fmt::format("mode: {}\n", safe_text(text_at(view, "mode")));
+    if (const std::string refusal = text_at(view, "refusal"); !refusal.empty()) {
+        page += paint(Style::bad, "this host is not admitted: " + safe_text(refusal)) +
+                fmt::format("\n{}\n", safe_text(text_at(view, "cure")));
+    }
+    if (const json::array& roles = items_at(view, "roles"); !roles.empty()) {
+        page += "\n" + table_of(roles,
+                                {{"ROLE", "/name"},
+                                 {"SERVICES", "/services", {}, show_text, kFlowing},
+                                 {"KEYS", "/keys", {}, show_text, kFlowing}},
+                                paint);
+    }
+    return page + "\n" +
+           table_of(items_at(view, "hosts"),
+                    {{"HOST", "/name"},
+                     {"ID", "/id"},
+                     {"STATUS", "/status"},
+                     {"ROLE", "/role"},
+                     {"ENFORCE REFUSES IT BECAUSE", "/problem", {}, show_text, kFlowing}},
+                    paint);
+}
+
+struct RulingCommand : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    TextOption key_file{
+        this, "--operator-key FILE",
+        "File with the key of an operator. Default: the one that `overlay create` made."};
+    Flag is_dry_run{this, "--dry-run", "Only say what would be decided."};
+
+    Attempt<void> order(const control::AdmissionOrder& wanted) {
+        const auto key = GV_TRY(find_operator_key(remote, *key_file, console));
+        const json::array sentences = GV_TRY(
+            rule(remote, key, wanted, console, *is_dry_run ? Ruling::only_show : Ruling::submit));
+        return print(json::object{{"rulings", sentences}}, [&](const json::value&, const Paint&) {
+            std::string page = *is_dry_run ? "nothing has changed; this would be decided:\n" : "";
+            for (const json::value& each : sentences) page += safe_text(text_of(each)) + "\n";
+            return page;
+        });
+    }
+};
+
+struct Admit : RulingCommand {
+    using RulingCommand::RulingCommand;
+
+    ListOption hosts{this, "host HOST", "Names, patterns with *, or ids.", kRequired, NotEmpty{}};
+    TextOption role{this, "--role NAME", "Default: the role that a host has, or else any.",
+                    NotEmpty{}};
+    Flag is_forced{this, "--force", "Also if that takes published services out of the lists."};
+
+    Attempt<void> run() override {
+        return order({OrderAction::admit, *hosts, {*role}, *is_forced});
+    }
+};
+
+struct Evict : RulingCommand {
+    using RulingCommand::RulingCommand;
+
+    ListOption hosts{this, "host HOST", "Names or ids.", kRequired, NotEmpty{}};
+
+    Attempt<void> run() override {
+        GV_TRY_VOID(order({OrderAction::evict, *hosts}));
+        const json::value overlay =
+            GV_TRY(remote.get("/v1/overlays/" + percent_encoded(GV_TRY(remote.overlay()))));
+        if (const auto dead =
+                number_at(overlay, "members_dead") + number_at(overlay, "members_left");
+            dead > 0 && !*is_dry_run) {
+            console.err << fmt::format(
+                "warning: {} of the other members cannot be reached; they serve an evicted "
+                "host until they have met a member that knows of the eviction\n",
+                dead);
+        }
+        return {};
+    }
+};
+
+struct AdmissionSwitch : RulingCommand {
+    AdmissionSwitch(const Place& place, OrderAction wanted)
+        : RulingCommand(place), action(wanted) {}
+
+    OrderAction action;
+
+    Attempt<void> run() override { return order({action}); }
+};
+
+struct AdmissionEnforce : RulingCommand {
+    using RulingCommand::RulingCommand;
+
+    ListOption without{this, "--without HOST",
+                       "Go on although this host, or a service of it, is refused. May be repeated.",
+                       NotEmpty{}};
+
+    Attempt<void> run() override { return order({OrderAction::enforce, *without}); }
+};
+
+struct AdmissionRole : RulingCommand {
+    using RulingCommand::RulingCommand;
+
+    TextOption name{this, "name NAME", "The role.", kRequired, NotEmpty{}};
+    ListOption services{
+        this, "--service NAME",
+        "Its hosts may publish this service; * stands for any text. May be repeated.", NotEmpty{}};
+    ListOption keys{this, "--key-prefix PREFIX",
+                    "They may change only such keys. May be repeated. Default: all.", NotEmpty{}};
+    Flag is_forced{this, "--force", "Also if that takes published services out of the lists."};
+
+    Attempt<void> run() override {
+        return order({OrderAction::role, {}, {*name, *services, *keys}, *is_forced});
+    }
+};
+
+struct AdmissionWithdraw : RulingCommand {
+    using RulingCommand::RulingCommand;
+
+    TextOption invitation{this, "invitation TOKEN|ID",
+                          "The token, or the id that `invite` printed.", kRequired};
+
+    Attempt<void> run() override {
+        if (!daemon::looks_like_invitation(*invitation))
+            return order({OrderAction::withdraw, {*invitation}});
+        const auto parsed = GV_TRY(attempt(daemon::parse_invitation(*invitation), ExitCode::usage));
+        const auto secret = admission::parse_ticket(parsed.ticket);
+        if (secret)
+            return order({OrderAction::withdraw, {admission::invitation_id(secret->ticket.key)}});
+        return fail(ExitCode::usage,
+                    "this invitation has only the overlay's key, and admits nobody",
+                    "it is useless while admission is enforced, and after: grapevine keys rotate");
+    }
+};
+
+}  // namespace
+
+void add_admission(Commands& commands) {
+    commands.add<Admit>("admit", "Admit hosts, or give them another role.", R"(Examples:
+  grapevine admit '*' --dry-run                    shows names and ids
+  grapevine admit 'web-*' --role web)");
+    commands.add<Evict>("evict", "Put a lost or stolen host out for good.", R"(Examples:
+  grapevine evict web-7
+
+The host leaves all lists and reads nothing more. Its invitation is withdrawn.
+This needs `grapevine admission enforce`, and cannot be undone.)");
+    Commands family = commands.add<ShowCommand>(
+        "admission", "Show or decide which hosts belong to the overlay.", R"(Examples:
+  grapevine admission)",
+        "/admission", admission_page);
+    family.add<AdmissionSwitch>("report", "Refuse nothing, and report what would be refused.",
+                                R"(Examples:
+  grapevine admission report)",
+                                OrderAction::report);
+    family.add<AdmissionEnforce>("enforce", "Refuse hosts and services that are not admitted.",
+                                 R"(Examples:
+  grapevine admission enforce
+  grapevine admission enforce --without old-laptop)");
+    family.add<AdmissionSwitch>("off", "Let every holder of the overlay's key in again.",
+                                R"(Examples:
+  grapevine admission off)",
+                                OrderAction::off);
+    family.add<AdmissionRole>("role", "Define or replace a role.", R"(Examples:
+  grapevine admission role web --service web --service 'web-*'
+  grapevine admission role laptop                  it publishes no service)");
+    family.add<AdmissionWithdraw>(
+        "withdraw", "End an invitation. The hosts that have used it stay.", R"(Examples:
+  grapevine admission withdraw "$ID")");
+}
+
+}  // namespace grapevine::cli

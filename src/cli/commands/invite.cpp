@@ -1,0 +1,157 @@
+#include <algorithm>
+#include <fmt/ranges.h>
+
+#include "admission/documents.hpp"
+#include "admission/limits.hpp"
+#include "cli/commands/pages.hpp"
+#include "cli/daemon_command.hpp"
+#include "cli/ruling.hpp"
+#include "daemon/settings/invitation.hpp"
+#include "runtime/os_random.hpp"
+
+namespace grapevine::cli {
+namespace {
+
+struct Invite : OverlayCommand {
+    using OverlayCommand::OverlayCommand;
+
+    ListOption seeds{this, "--seed HOST:PORT",
+                     "Addresses to put into the token instead of ours. May be repeated."};
+    TextOption role{this, "--role NAME", "With admission: the role of the new host. Default: any.",
+                    NotEmpty{}};
+    TextOption names{this, "--name PATTERN",
+                     "With admission: the name that it must have; * stands for any text.",
+                     NotEmpty{}};
+    DurationOption expires{this,
+                           "--expires",
+                           "With admission: how long the token is valid.",
+                           {.preset = "1h", .min = "1s"}};
+    NumberOption uses{this, "--uses N",
+                      "With admission: how many hosts each sponsor lets in. Default: 1.",
+                      Range{1, 1e9}};
+    ListOption sponsors{
+        this, "--sponsor HOST",
+        "With admission: a member that checks the token, up to 3. Default: this host.", NotEmpty{}};
+    OperatorFile key_file{this};
+
+    Attempt<void> run() override {
+        json::object wanted;
+        if (!seeds->empty()) wanted["seeds"] = GV_TRY(checked_seeds(*seeds));
+        json::value answer = GV_TRY(remote.send("POST", "/invite", wanted));
+        // Daemons before 0.4.0 have no admission.
+        const auto view = remote.get("/admission");
+        if (!view && view.error().code != ExitCode::not_found) return std::unexpected(view.error());
+        if (view && text_at(*view, "mode") != "off") {
+            answer = GV_TRY(with_ticket(text_at(answer, "token"), *view));
+        } else if (!role->empty() || !names->empty() || expires.is_given() || *uses > 0 ||
+                   !sponsors->empty()) {
+            return fail(ExitCode::failed,
+                        "without admission, an invitation has no role and does not expire",
+                        "leave these flags out, or switch it on: grapevine admission --help");
+        }
+        if (!*is_json && console.is_out_terminal) {
+            console.err
+                << "on the other host: grapevine join TOKEN, or grapevine agent --join TOKEN\n"
+                   "the token contains the overlay's key: treat it like a password\n";
+        }
+        return print(answer, [](const json::value& invitation, const Paint&) {
+            return text_at(invitation, "token") + "\n";
+        });
+    }
+
+private:
+    /// The secret of the ticket is made here, so that no sponsor has it.
+    Attempt<json::value> with_ticket(const std::string& token, const json::value& view) {
+        daemon::Invitation invitation = GV_TRY(attempt(daemon::parse_invitation(token)));
+        const auto key = GV_TRY(find_operator_key(remote, *key_file, console));
+        if (std::ranges::count(invitation.operators, key.public_key) == 0)
+            return fail(ExitCode::failed, "this key is not an operator of the overlay",
+                        "give the key of one with --operator-key FILE");
+        admission::Ticket terms = GV_TRY(terms_in(view));
+        Texts named;
+        for (const std::string& sponsor :
+             sponsors->empty() ? Texts{text_at(view, "self")} : *sponsors) {
+            const json::value member = GV_TRY(remote.get("/members/" + percent_encoded(sponsor)));
+            terms.sponsors.push_back(GV_TRY(key_of_sponsor(view, member)));
+            named.push_back(name_of(member));
+            if (text_at(member, "status") != "alive")
+                console.err << fmt::format("warning: the sponsor {} is not running\n",
+                                           name_of(member));
+            for (const json::value& address : items_at(member, "addresses")) {
+                if (seeds->empty() && std::ranges::count(invitation.seeds, text_of(address)) == 0)
+                    invitation.seeds.push_back(text_of(address));
+            }
+        }
+        std::array<std::uint8_t, 32> seed{};
+        runtime::os_random(seed);
+        const auto secret = issue_ticket(GV_TRY(attempt(daemon::signer_of(key.secret))),
+                                         invitation.overlay, terms, seed);
+        invitation.ticket = to_text(secret);
+        const std::string id = admission::invitation_id(secret.ticket.key);
+        if (!*is_json) {
+            console.err << fmt::format(
+                "for {}, {} will admit {} with the role {}\nits id: {}\n", expires.text(),
+                fmt::join(named, " and "),
+                fmt::format("{} host{}{}", terms.uses, terms.uses > 1 ? "s" : "",
+                            named.size() > 1 ? " each" : ""),
+                safe_text(terms.role), id);
+        }
+        if (text_at(view, "mode") == "report")
+            console.err << "warning: until admission is enforced, the key in this token lets every "
+                           "host in\n";
+        return json::object{{"token", format_invitation(invitation)},
+                            {"id", id},
+                            {"expires_at_ms", terms.expires_ms}};
+    }
+
+    [[nodiscard]] Attempt<admission::Ticket> terms_in(const json::value& view) const {
+        admission::Ticket terms;
+        if (!role->empty()) terms.role = *role;
+        if (!names->empty()) terms.names = *names;
+        terms.issued_ms = number_at(view, "now_ms");
+        terms.expires_ms = terms.issued_ms + expires.ms();
+        terms.uses = static_cast<std::uint32_t>(std::max<std::uint64_t>(*uses, 1));
+        terms.mode_epoch = static_cast<std::uint64_t>(number_at(view, "epoch"));
+        const auto is_its_role = [&](const json::value& each) {
+            return text_at(each, "name") == terms.role;
+        };
+        if (terms.role != control::kAnyRole &&
+            std::ranges::none_of(items_at(view, "roles"), is_its_role)) {
+            return fail(ExitCode::not_found,
+                        fmt::format("there is no role '{}'", safe_text(terms.role)),
+                        "define it first: grapevine admission role NAME --service PATTERN");
+        }
+        std::string example = terms.names;
+        std::ranges::replace(example, '*', 'a');
+        GV_TRY_VOID(attempt(daemon::check_member_name(example), ExitCode::usage));
+        if (sponsors->size() <= kSponsorsMax) return terms;
+        return fail(ExitCode::usage,
+                    fmt::format("an invitation has at most {} sponsors", kSponsorsMax),
+                    "give fewer: one that answers is enough");
+    }
+
+    static Attempt<admission::PublicKey> key_of_sponsor(const json::value& view,
+                                                        const json::value& member) {
+        for (const json::value& host : items_at(view, "hosts")) {
+            if (text_at(host, "id") == text_at(member, "id") && !text_at(host, "role").empty())
+                return attempt(daemon::parse_operator(text_at(host, "public_key")));
+        }
+        return fail(ExitCode::failed,
+                    fmt::format("{} is not admitted, so it cannot let others in", name_of(member)),
+                    "run 'grapevine admit' for it, or name another host with --sponsor");
+    }
+};
+
+}  // namespace
+
+void add_invite(Commands& commands) {
+    commands.add<Invite>("invite", "Print a token with which another host can join.", R"(Examples:
+  grapevine invite                                 then, on the other host: grapevine join TOKEN
+  grapevine invite --seed gateway.example:9471     an address that the other host can reach
+  grapevine invite --role web --uses 500 --expires 30d --sponsor seed-1 --sponsor seed-2
+
+The token contains the overlay's key: treat it like a password. With `grapevine admission` it
+expires, and needs the key of an operator.)");
+}
+
+}  // namespace grapevine::cli

@@ -1,0 +1,66 @@
+#include "overlay/admission/entries.hpp"
+
+#include <tuple>
+
+#include "base/mutant.hpp"
+#include "crypto/signed_bytes.hpp"
+
+namespace grapevine::overlay {
+namespace {
+
+/// All keys of a host begin with that of its statuses.
+std::string prefix_of_host(MemberId host) {
+    return service::key_of({host, service::EntryKind::statuses});
+}
+
+}  // namespace
+
+std::set<MemberId> hosts_in_map(const protocol::Node& node, Instant now) {
+    std::set<MemberId> hosts;
+    for (std::string after;;) {
+        const auto page = node.state().list(node.moment(now), service::kPrefix, after, 1, SIZE_MAX);
+        const auto name =
+            page.entries.empty() ? std::nullopt : service::parse_key(page.entries.front().key);
+        if (name && name->host != kNobody) hosts.insert(name->host);
+        if (page.next.empty()) return hosts;
+        after = name ? std::max(page.next, prefix_of_host(name->host) + '\x7f') : page.next;
+    }
+}
+
+std::vector<protocol::StateEntry> entries_of(const protocol::Node& node, Instant now,
+                                             MemberId host) {
+    return node.state()
+        .list(node.moment(now), prefix_of_host(host), "", kStateCellsMax, SIZE_MAX)
+        .entries;
+}
+
+void erase_entries_of(protocol::Node& node, Instant now, MemberId host) {
+    const std::vector<protocol::StateEntry> entries = entries_of(node, now, host);
+    const auto map = node.state(now);
+    // They are hidden anyway, and the next review tries again.
+    for (const protocol::StateEntry& entry : entries)
+        std::ignore = map->erase(node.moment(now), entry.key, std::nullopt);
+}
+
+std::optional<std::string> service_in(std::string_view key, std::string_view value) {
+    const auto name = service::parse_key(key);
+    if (!name || name->kind != service::EntryKind::instance) return std::nullopt;
+    auto instance = service::decode_instance(crypto::unverified_content(as_bytes(value)));
+    if (!instance) return std::nullopt;
+    return std::move(instance->name);
+}
+
+bool is_hidden(const admission::Ledger& ledger, std::string_view key, std::string_view value) {
+    if (!ledger.is_in_use() || GV_MUTANT(list_any_service)) return false;
+    const auto name = service::parse_key(key);
+    // The publisher must see its own entries, and withholds the forbidden ones itself.
+    if (!name || name->host == kNobody || name->host == ledger.setup().self) return false;
+    if (!ledger.lets_in(name->host)) return true;
+    if (!ledger.is_enforced() || name->kind != service::EntryKind::instance) return false;
+    const control::Role* const role = ledger.role_of(name->host);
+    if (role == nullptr) return true;
+    return role->name != control::kAnyRole &&
+           !role->permits_service(service_in(key, value).value_or(""));
+}
+
+}  // namespace grapevine::overlay

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "admission/ledger.hpp"
+#include "protocol/node.hpp"
+#include "service/publication.hpp"
+
+// The entries of services in the shared map, as admission sees them.
+namespace grapevine::overlay {
+
+[[nodiscard]] std::set<MemberId> hosts_in_map(const protocol::Node& node, Instant now);
+[[nodiscard]] std::vector<protocol::StateEntry> entries_of(const protocol::Node& node, Instant now,
+                                                           MemberId host);
+/// One input to the node.
+void erase_entries_of(protocol::Node& node, Instant now, MemberId host);
+
+/// Nothing unless the entry is an instance. Its signature is not checked.
+[[nodiscard]] std::optional<std::string> service_in(std::string_view key, std::string_view value);
+
+/// Whether the catalogue must take the entry as absent. It stays in the map, so that the maps of
+/// all members stay equal.
+[[nodiscard]] bool is_hidden(const admission::Ledger& ledger, std::string_view key,
+                             std::string_view value);
+
+}  // namespace grapevine::overlay
