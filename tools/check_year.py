@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs one simulated year, and fails if one of its scores is bad.
 
-usage: check_year.py PROGRAM
+usage: check_year.py PROGRAM [--admission]
 """
 
 import json
@@ -10,7 +10,7 @@ import sys
 
 
 def main() -> int:
-    command = [sys.argv[1], "sim", "year", "--seed", "1"]
+    command = [sys.argv[1], "sim", "year", "--seed", "1", *sys.argv[2:]]
     done = subprocess.run([*command, "--json"], capture_output=True, text=True, check=False)
     if not done.stdout:
         sys.exit(f"error: the year has no result\n{done.stderr}")

@@ -350,6 +350,7 @@ step_seeds() {
     SOAK_SEED=$(first_soak_seed)
     say "GRAPEVINE_SOAK_SEED=$SOAK_SEED"
     step_soak_round -E '^system/test_(mixture|upgrade)$'
+    run_logged python3 -B tools/check_year.py build/dev/grapevine --admission
 }
 
 step_packages() {

@@ -1,17 +1,18 @@
-"""Five daemons under events are upgraded one by one, and taken back. Runs in `./dev soak`.
+"""Five daemons under events are upgraded one by one, enforce admission, and are taken back.
 
 It starts from each release in turn; test_mixture.py says how to select one.
 """
 
 import concurrent.futures
 import contextlib
-import itertools
+import socket
 import tempfile
 import threading
 from pathlib import Path
 
+from daemons import run
 from harness import BINARY, KEY, Follower, all_see, check, end, free_port, main, wait_until
-from test_mixture import Member, Release, with_each_release
+from test_mixture import RELEASE_WITHOUT_SERVICES, Member, Release, with_each_release
 
 
 class Host:
@@ -27,13 +28,21 @@ class Host:
         self.member.start()
         self.followers.append(Follower(self.member, "from=oldest&members=1"))
 
-    def publish_until(self, is_over: threading.Event) -> None:
+    def publish_until(self, is_over: threading.Event, instances: int) -> None:
         while not is_over.wait(0.03):
             payload = f"{self.member.name} {len(self.accepted)}"
             with self.is_up:
                 answer = self.member.publish("load", payload)
+                assert not instances or self.count_instances() == instances, "a list has a gap"
             assert answer.status == 202, answer.text
             self.accepted.append(payload)
+
+    def count_instances(self) -> int:
+        return len(self.member.ask_overlay("GET", "/services/web").json.get("instances", []))
+
+    def await_traffic(self) -> None:
+        enough = len(self.accepted) + 40
+        wait_until(lambda: len(self.accepted) > enough, 30, "it publishes again")
 
     def change_to(self, program: str) -> None:
         with self.is_up:
@@ -45,9 +54,9 @@ class Host:
         return {payload for follower in self.followers for payload in follower.payloads()}
 
 
-def change_each(hosts: list[Host], programs: list[str]) -> None:
+def change_each(hosts: list[Host], program: str, first_step: int) -> None:
     members = {host.member.name: host.member for host in hosts}
-    for step, (program, host) in enumerate(itertools.product(programs, hosts)):
+    for step, host in enumerate(hosts, first_step):
         member, identity = host.member, host.member.view()["id"]
         member.ok("state", "put", f"step-{step}", "kept")
         member.ok("state", "count", "steps", "1")
@@ -57,8 +66,19 @@ def change_each(hosts: list[Host], programs: list[str]) -> None:
               member.ok("record", "get", "step").strip() == str(step),
               f"{member.name} runs {program}, with its identity, map and record")
         all_see(members)
-        enough = len(host.accepted) + 40
-        wait_until(lambda: len(host.accepted) > enough, 30, "it publishes again")
+        host.await_traffic()
+
+
+def switch_admission(hosts: list[Host], key: Path) -> None:
+    first = hosts[0].member
+    first.ok("admission", "role", "web", "--service", "web", "--operator-key", key)
+    first.ok("admit", "*", "--role", "web", "--operator-key", key)
+    for mode, host in zip(("report", "enforce", "off"), hosts[1:]):
+        first.ok("admission", mode, "--operator-key", key)
+        wait_until(lambda: all(f"mode: {mode}" in each.member.ok("admission") for each in hosts),
+                   30, f"all have the mode {mode}")
+        host.change_to(BINARY)
+        host.await_traffic()
 
 
 @with_each_release
@@ -67,20 +87,30 @@ def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> 
     addresses = [f"127.0.0.1:{free_port()}" for _ in range(5)]
     with contextlib.ExitStack() as stack:
         hosts = []
+        web = stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=4096))
+        key = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-"))) / "key"
+        operator = run("operator", "new", "--out", key)[1].strip()
         for number, address in enumerate(addresses):
             folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-")))
             member = Member(released, f"d{number}", folder)
             member.arguments = ["--name", member.name, "--overlay", "demo", "--key", KEY,
-                                "--bind", address, "--seed", addresses[0], "--seed", addresses[1]]
+                                "--bind", address, "--seed", addresses[0], "--seed", addresses[1],
+                                f"--operator={operator}"]
             stack.callback(end, member)
             hosts.append(Host(member))
             hosts[-1].start()
         all_see({host.member.name: host.member for host in hosts})
+        serving = [] if release.commit == RELEASE_WITHOUT_SERVICES else hosts
+        for host in serving:
+            host.member.ask_overlay("PUT", "/services/web", {"port": web.getsockname()[1]})
+        wait_until(lambda: all(host.count_instances() == 5 for host in serving), 30, "all list web")
         is_over = threading.Event()
         with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
-            publishers = [pool.submit(host.publish_until, is_over) for host in hosts]
+            publishers = [pool.submit(host.publish_until, is_over, len(serving)) for host in hosts]
             try:
-                change_each(hosts, [BINARY, released])
+                change_each(hosts, BINARY, 0)
+                switch_admission(hosts, key)
+                change_each(hosts, released, len(hosts))
             finally:
                 is_over.set()
                 for publisher in publishers:

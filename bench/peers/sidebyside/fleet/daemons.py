@@ -70,6 +70,9 @@ class Daemons:
             self.running[host] = processes.Process(
                 [self.program, "agent", *self.arguments(host, folder)], folder)
 
+    def prepare(self) -> None:
+        """All are members, and nothing is measured yet."""
+
     def send(self, hosts: Iterable[int], number: int) -> None:
         for host in hosts:
             self.running[host].signal(number)
@@ -125,6 +128,26 @@ class GrapevineDaemons(Daemons):
                 "--key", self._key, *(f"--seed={address(seed)}:9471" for seed in range(SEEDS))]
 
 
+class AdmittedDaemons(GrapevineDaemons):
+    """Grapevine with admission, and a role that every reader checks."""
+
+    def __init__(self, folder: Path) -> None:
+        super().__init__(folder)
+        self._operator = subprocess.check_output(
+            [self.program, "operator", "new", "--out", folder / "ops.key"], text=True).strip()
+
+    def arguments(self, host: int, folder: Path) -> list[str]:
+        return [*super().arguments(host, folder), f"--operator={self._operator}"]
+
+    def prepare(self) -> None:
+        for order in ("admission role app --service web --service app*", "admit * --role app",
+                      "admission enforce"):
+            subprocess.run([self.program, *order.split(), "--timeout", "2m",
+                            "--operator-key", self.folder / "ops.key"], check=True,
+                           env={"GRAPEVINE_STATE": str(self.folder / "h0/state")},
+                           stdout=subprocess.DEVNULL)
+
+
 class ConsulDaemons(Daemons):
     program = Consul.program
     death = re.compile(rb"EventMemberFailed: h(\d+) ")
@@ -138,4 +161,5 @@ class ConsulDaemons(Daemons):
                 *(["-server", "-bootstrap-expect", str(SEEDS)] if host < SEEDS else [])]
 
 
-SYSTEMS: dict[str, type[Daemons]] = {"grapevine": GrapevineDaemons, "consul": ConsulDaemons}
+SYSTEMS: dict[str, type[Daemons]] = {"grapevine": GrapevineDaemons, "admission": AdmittedDaemons,
+                                     "consul": ConsulDaemons}

@@ -139,6 +139,7 @@ def measure(daemons: Daemons, hosts: int) -> Iterator[Result]:
     try:
         daemons.start(range(hosts))
         await_members(hosts, range(hosts))
+        daemons.prepare()
         time.sleep(SETTLE_SECONDS)
         for row in rows_of(daemons, watchers, hosts):
             yield measure_row(row, daemons, watchers, hosts)

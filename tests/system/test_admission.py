@@ -1,0 +1,113 @@
+"""Invitations that expire, roles and evictions, with real daemons."""
+
+import json
+import shutil
+import time
+import unittest
+
+from discovery import Case, Request
+from harness import Agent, Follower
+
+
+class Admission(Case):
+    def setUp(self) -> None:
+        self.one = Agent("--name", "one")
+        self.addCleanup(self.one.__exit__)
+        self.one.start()
+        self.key = self.one.folder / "ops.key"
+        self.rule("overlay", "create", "demo", "--admission", "--bind", "127.0.0.1:0",
+                  "--profile", "wan")
+        self.rule("admission", "role", "web", "--service", "web*", "--key-prefix", "web/")
+
+    def rule(self, *arguments: object) -> str:
+        return str(self.ok(self.one, *arguments, "--operator-key", self.key)).strip()
+
+    def arrive(self, name: str, token: str) -> Agent:
+        daemon = Agent("--name", name, "--bind", "127.0.0.1:0", "--join", token,
+                       "--consul-bind", "127.0.0.1:0")
+        self.addCleanup(daemon.__exit__)
+        daemon.start()
+        return daemon
+
+    def member(self, name: str) -> Agent:
+        daemon = self.arrive(name, self.rule("invite", "--role", "web"))
+        self.becomes(lambda: daemon.ask_overlay("GET", "/services").status, 200)
+        self.assertEqual(self.register(daemon, "web"), 200)
+        return daemon
+
+    def register(self, daemon: Agent, name: str) -> int:
+        return int(daemon.ask_overlay("PUT", f"/services/{name}", {"port": 80}).status)
+
+    def hosts(self, daemon: Agent) -> list[str]:
+        listed = daemon.ask_overlay("GET", "/services/web").json
+        return sorted(each["host"] for each in listed.get("instances", []))
+
+    def is_refused(self, daemon: Agent, reason: str) -> None:
+        self.becomes(lambda: reason in self.ok(daemon, "admission"), True)
+        self.assertEqual(daemon.ask_overlay("GET", "/state/secret").status // 200, 2)
+
+    def test_an_evicted_host_gets_nothing_more(self) -> None:
+        two, stolen = self.member("two"), self.member("stolen")
+        self.becomes(lambda: self.hosts(two), ["stolen", "two"])
+        heard, overheard = Follower(two, "from=oldest"), Follower(stolen, "from=oldest")
+        began = time.monotonic()
+        self.assertIn("is evicted", self.rule("evict", "stolen"))
+        for daemon in (self.one, two):
+            self.becomes(lambda: (self.hosts(daemon), daemon.status_of("stolen")), (["two"], None))
+        print(f"out of all lists after {time.monotonic() - began:.2f} s")
+        self.ok(self.one, "state", "put", "secret", "1")
+        self.one.publish("news", "secret")
+        self.becomes(heard.payloads, ["secret"])
+        self.is_refused(stolen, "it was evicted")
+        self.assertEqual(overheard.payloads(), [])
+        self.assertIn("was evicted", stolen.run("state", "put", "web/a", "lost")[2])
+        self.becomes(lambda: stolen.ask("GET", "/v1/ready").status, 503)
+        self.assertIn("stolen was evicted", self.ok(two, "history"))
+        self.assertRegex(two.log(), r"stolen \(\w+\) is evicted, by operator")
+
+        stolen.stop()
+        shutil.rmtree(stolen.state)
+        stolen.start()
+        self.is_refused(stolen, "its invitation was withdrawn")
+        self.assertEqual(two.ask_overlay("GET", "/status").json["problems"], [])
+        self.rule("keys", "rotate", "--wait")
+        self.assertEqual((two.view()["key_ids"], stolen.view()["key_ids"]), ([2], [1]))
+
+    def test_a_used_or_expired_invitation_is_refused_with_the_reason(self) -> None:
+        short = json.loads(self.rule("invite", "--expires", "1s", "--json"))
+        token = self.rule("invite")
+        two = self.arrive("two", token)
+        self.becomes(lambda: two.sees("one", "two"), True)
+        three = self.arrive("three", token)
+        self.is_refused(three, "is used up")
+        self.assertIn("is used up", three.run("join", token, "--timeout", "1ms")[2])
+        self.becomes(lambda: self.one.ask_overlay("GET", "/admission").json["now_ms"]
+                     > short["expires_at_ms"], True)
+        self.is_refused(self.arrive("four", short["token"]), "has expired")
+        self.ok(three, "join", self.rule("invite"), "--timeout", "1m")
+        self.becomes(lambda: two.sees("one", "two", "three"), True)
+
+    def test_a_role_limits_services_and_keys(self) -> None:
+        two = self.member("two")
+        self.assertEqual(self.register(two, "db"), 403)
+        by_consul = Request(two, "agent/service/register", "PUT", {"Name": "db"}, two.token)
+        self.assertEqual(by_consul.answer().status, 403)
+        self.assertIn("only keys that begin with web/", two.run("state", "put", "db/url", "x")[2])
+        self.ok(two, "state", "put", "web/color", "red")
+        self.becomes(lambda: self.hosts(self.one), ["two"])
+        self.rule("admission", "role", "web", "--service", "other", "--force")
+        self.becomes(lambda: self.hosts(self.one) + self.hosts(two), [])
+        self.becomes(lambda: "service_forbidden" in self.one.ask_overlay("GET", "/status").text,
+                     True)
+        self.rule("admit", "two", "--role", "any")
+        self.becomes(lambda: self.hosts(self.one), ["two"])
+
+    def test_a_new_member_copies_a_large_map(self) -> None:
+        entries = [{"key": f"k{number}", "type": "value", "value": "v"} for number in range(6000)]
+        self.ok(self.one, "state", "load", "-", stdin="\n".join(map(json.dumps, entries)))
+        two = self.member("two")
+        self.becomes(lambda: "took a full copy" in two.log(), True)
+
+
+if __name__ == "__main__":
+    unittest.main()
