@@ -89,6 +89,7 @@ _FOUR = (("alpha", 'region = "eu", dc = "fra"'), ("beta", 'region = "eu", dc = "
 _WEB = (("web-1", 'dc = "ams"'), ("web-2", 'dc = "ams"'), ("db-1", 'dc = "fra"'))
 # What the reader of a page has set up before its first example.
 BEFORE = {
+    "docs/guide/admission.md": Before("prod", _WEB, has_operator=True),
     "docs/guide/alerts.md": Before(),
     "docs/guide/configuration-management.md": Before(),
     "docs/guide/configuration-rollout.md": Before(has_operator=True),
