@@ -240,6 +240,7 @@ Outcome<control::Rulings> AdminRequests::draft_rulings(const control::AdmissionO
 
 Outcome<void> AdminRequests::take_rulings(const control::Rulings& signed_rulings) {
     std::vector<admission::Ruling> rulings;
+    rulings.reserve(signed_rulings.rulings.size());
     for (const std::string& text : signed_rulings.rulings)
         rulings.push_back(GV_TRY(admission::parse_ruling(text)));
     auto taken = overlay_.take_rulings(pump_.loop.now(), rulings);
