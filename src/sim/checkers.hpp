@@ -109,6 +109,7 @@ private:
         std::uint64_t received_count = 0;
         std::uint64_t sent_bytes = 0;
         bool is_theirs = false;  ///< The other side sent the first datagram.
+        bool is_told_of_eviction = false;
     };
     struct HostView {
         Incarnation incarnation;  ///< Of its identity, at the last check.

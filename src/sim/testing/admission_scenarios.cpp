@@ -250,6 +250,22 @@ std::string vote_with_record(std::uint64_t /*seed*/) {
     return net.at(1).counters().unknown_voters == 1 ? "" : "the vote has reached the node";
 }
 
+/// The sender has the overlay's key, and proves its address.
+std::string data_of_a_stranger(std::uint64_t /*seed*/) {
+    using namespace overlay::testing;
+    const auto chief = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{7});
+    Wire net;
+    net.operators = {chief.public_key()};
+    const admission::Ruling enforce{.mode = admission::Mode::enforce};
+    net.add(1, {}).take_rulings(net.now(), {signed_by(chief, "web", enforce)}).value();
+    net.run_for(0s);
+    Insider stranger(net, MemberId(9), Boot(9), address_of(9));
+    stranger.say(1, 2, wire::native::encode({wire::Ping{}}), stranger.shake_hands(1, 1));
+    return std::as_const(net.at(1)).node().counters().sections_received == 0
+               ? ""
+               : "it has reached the node";
+}
+
 class Chaos : public AdmissionWorld {
 public:
     using AdmissionWorld::AdmissionWorld;
@@ -360,8 +376,8 @@ constexpr std::array kAll{
     ServiceScenario{"theft", theft, Mutant::send_unpaired},
     ServiceScenario{"restart_of_all", restart_of_all, Mutant::forget_rulings},
     ServiceScenario{"old_invitations", old_invitations, Mutant::forget_uses},
-    ServiceScenario{"old_daemon_writes", old_daemon, Mutant::hear_any_sender},
-    ServiceScenario{"old_daemon_copies", old_daemon, Mutant::copy_for_anybody},
+    ServiceScenario{"data_of_a_stranger", data_of_a_stranger, Mutant::hear_any_sender},
+    ServiceScenario{"old_daemon", old_daemon, Mutant::copy_for_anybody},
     ServiceScenario{"relayed_record", careless_member, Mutant::believe_any_record},
     ServiceScenario{"forbidden_service", careless_member, Mutant::list_any_service},
     ServiceScenario{"vote_with_record", vote_with_record, Mutant::count_any_voter},
