@@ -118,6 +118,10 @@ void Introductions::note_refused(Instant now, const wire::MemberRecord& record) 
 
 void Introductions::remember(Knocking host) {
     const MemberId id = crypto::member_id_of(host.key);
+    // A renamed host sends both its record and a claim, and only the record proves its new name.
+    const auto held = knocking_.find(id);
+    if (held != knocking_.end() && held->second.is_signed && held->second.name == host.name)
+        host.is_signed = true;
     knocking_[id] = std::move(host);
     if (knocking_.size() > kKnockingHostsMax)
         knocking_.erase(std::ranges::min_element(knocking_, {},

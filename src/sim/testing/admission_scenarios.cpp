@@ -214,8 +214,14 @@ std::string new_name(std::uint64_t seed) {
         overlay.change_self(now, "m8", {}, overlay.settings().addresses);
         return true;
     });
+    // No member passes a refused record on, so only those that m5 has told know the new name.
+    const MemberId renamed = group.world.member_of(5);
     group.run(10s);
-    group.order(1, {Action::admit, {control::id_text(group.world.member_of(5))}});
+    const auto told = std::ranges::find_if(group.all, [&](HostIndex host) {
+        return group.world.overlay(host).introductions().knocking().contains(renamed);
+    });
+    if (told == group.all.end()) return "no member lists the new name";
+    group.order(*told, {Action::admit, {control::id_text(renamed)}});
     group.run(5s);
     const std::string wrong = group.why_not(group.all, {0, 1, 2, 3, 4, 8});
     group.expect(wrong.empty(), wrong);
