@@ -19,7 +19,7 @@ namespace grapevine::admission {
 ///     mode, papers, record  ---->    the ledger gives its verdict
 ///                           <----    mode, papers, record       (or a reason)
 ///
-/// Nothing is kept of a refused host but its entry in `knocking`.
+/// Of a refused host, only its genuine documents and its entry in `knocking` are kept.
 class Introductions {
 public:
     struct Knocking {

@@ -170,7 +170,7 @@ void Checkers::check_amplification(HostIndex host, const Datagram& datagram) {
     if (header && header->kind == wire::native::DatagramKind::hello) return;
     const bool has_spoken_once = contact.is_theirs && contact.received_count == 1;
     if (!is_outsider && (!has_spoken_once || is_vouched(host, datagram.to))) return;
-    // An evicted member is told so once, in the input that removes its record.
+    // One notice goes to the signed address of an evicted member, whose record is already removed.
     if (!is_outsider && header && header->kind == wire::native::DatagramKind::data &&
         world_.overlay(host).ledger().is_evicted(
             world_.member_of(world_.network().host_of(datagram.to))) &&

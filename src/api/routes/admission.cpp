@@ -65,7 +65,7 @@ void add_fields(AnswerFields& to, const control::AdmissionView::Host& host) {
 void add_fields(AnswerFields& to, const control::AdmissionView& view) {
     to.name("Admission");
     to.add("mode", view.mode, {.one_of = control::kAdmissionModeNames});
-    to.add("epoch", view.epoch, {"The number of the ruling about the mode; 0: there is none."});
+    to.add("epoch", view.epoch, {"Rises with each ruling about the mode; 0 before the first."});
     to.add("now_ms", view.now_ms, {"The time of the overlay, since 1970."});
     to.add("self", view.self, {"The id of this host."});
     to.add_optional("refusal", view.refusal, {"Why this host is not admitted."});
