@@ -70,6 +70,7 @@ void Node::apply_change(Instant now, const MemberChange& change) {
             case MemberChange::Kind::returned:
                 clocks_.members_changed(now, kNobody);
                 if (wall_zero_us_ != 0) clocks_.met(now);
+                detector_->note_arrival(now);
                 if (!zones_.is_on()) {
                     detector_->add(id);
                     link(now, id);

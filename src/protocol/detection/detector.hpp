@@ -89,6 +89,8 @@ public:
     /// We had to refute a suspicion about ourselves: evidence that we are slow (Lifeguard,
     /// LHA-Probe).
     virtual void self_refuted(Instant now) = 0;
+    /// A member has joined or returned (overload.hpp).
+    virtual void note_arrival(Instant /*now*/) {}
 
     /// Whether a member is between its first missed ping and the verdict of its observers. Until
     /// then, other deaths wait, to be reported together (telling.hpp).

@@ -6,6 +6,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "base/token_bucket.hpp"
 #include "protocol/membership/config.hpp"
 
 namespace grapevine::protocol {
@@ -19,6 +20,9 @@ namespace grapevine::protocol {
 /// is an answer that comes after its timeout, or a late timer of our own. One slow member or one
 /// pause of this host says nothing about the group. Therefore another member counts once, and the
 /// patience follows the third longest of the recent delays.
+///
+/// Daemons that start together lack processor time before any observer has such evidence. So a
+/// rush of arrivals in a large group is a reason to wait too, for a shorter time.
 ///
 /// The price: during an overload, a host that loses its power is found up to kPeriodsMax later.
 class Overload {
@@ -34,6 +38,12 @@ public:
     static constexpr int kMemoryPeriods = 5;
     /// A further delay replaces the shortest.
     static constexpr std::size_t kDelaysMax = 16;
+    /// More arrivals than these are a rush, from kRushMembersMin members on. A rolling deploy has
+    /// fewer, and a daemon of a smaller group has little to do at its start.
+    static constexpr double kArrivalsAtOnce = 8;
+    static constexpr double kArrivalsPerSecond = 2;
+    static constexpr std::size_t kRushMembersMin = 64;
+    static constexpr int kRushPeriods = 2;
 
     void configure(const ProtocolConfig& config) {
         period_ = config.ring_period;
@@ -50,7 +60,15 @@ public:
         woke_at_ = now;
         add(now, kNobody, now - due);
     }
+    void arrived(Instant now, std::size_t members) {
+        if (!arrivals_.take(now) && members >= kRushMembersMin)
+            rush_until_ = now + kRushPeriods * period_;
+    }
 
+    /// Until when a rush excuses a member that has been silent since `began`.
+    [[nodiscard]] Instant excused_until(Instant began) const {
+        return std::min(rush_until_, began + kRushPeriods * period_);
+    }
     [[nodiscard]] Duration patience(Instant now, std::size_t members) const {
         const auto factor = static_cast<int>(std::clamp(members, kFactorMin, kFactorMax));
         std::size_t count = 0;
@@ -80,6 +98,8 @@ private:
     Duration jitter_{};          ///< Timers of a calm host can be this late.
     std::vector<Delay> delays_;  ///< Longest first.
     Instant woke_at_{};
+    TokenBucket arrivals_{kArrivalsPerSecond, kArrivalsAtOnce};
+    Instant rush_until_{};
 };
 
 }  // namespace grapevine::protocol

@@ -60,5 +60,19 @@ TEST(Overload, an_observer_whose_timers_are_late_declares_a_death_later) {
     EXPECT_FALSE(stage.times_of<Detector::Declared>().empty());
 }
 
+TEST(Overload, only_a_rush_of_arrivals_in_a_large_group_delays_a_death_and_not_for_ever) {
+    const auto declared_at = [](std::uint64_t members, Duration gap) {
+        testing::Stage stage(members);
+        while (stage.now < Instant(10s)) {
+            if (stage.now == Instant(2s)) stage.silent = {stage.subject(0)};
+            stage.rings.note_arrival(stage.now);
+            stage.run_for(gap);
+        }
+        return stage.times_of<Detector::Declared>().at(0);
+    };
+    EXPECT_EQ(declared_at(100, 100ms) - declared_at(100, 500ms), 1s);
+    EXPECT_EQ(declared_at(64, 100ms), declared_at(64, 500ms));
+}
+
 }  // namespace
 }  // namespace grapevine::protocol::overload_test
