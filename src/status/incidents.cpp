@@ -53,7 +53,7 @@ bool Incidents::has_come(std::int64_t at_ms) {
 }
 
 void Incidents::resume(std::int64_t now_ms, const std::string& id, const std::string& service,
-                       std::int64_t since_ms) {
+                       std::int64_t since_ms, control::Severity severity) {
     const std::int64_t long_ago_ms = now_ms - kWarningMs;
     incidents_.push_front(
         {.shown = {.id = id, .since_ms = since_ms, .service = service, .is_due = true},
@@ -62,7 +62,8 @@ void Incidents::resume(std::int64_t now_ms, const std::string& id, const std::st
          .mild_ms = long_ago_ms,
          .severe_ms = long_ago_ms,
          .calm_ms = now_ms,
-         .is_resumed = true});
+         .is_resumed = true,
+         .is_resumed_error = severity == control::Severity::error});
 }
 
 void Incidents::drop_calm() {
@@ -187,15 +188,15 @@ void Incidents::wait_for_end(Incident& incident, const Services& services) {
 
 // -- Alerts --
 
-/// A service that several incidents have left short pages once: for the one that does already, or
-/// else for the newest.
+/// A service that several incidents have left short pages once: for the one that does already or
+/// did before a restart, or else for the newest.
 void Incidents::page(const Services& services) {
     std::vector<Incident*> order;
     for (Incident& incident : std::views::reverse(incidents_)) {
         if (incident.is_listed && !incident.calm_ms) order.push_back(&incident);
     }
-    std::ranges::stable_partition(order,
-                                  [](const Incident* each) { return each->critical.has_value(); });
+    std::ranges::stable_partition(
+        order, [](const Incident* each) { return each->critical || each->is_resumed_error; });
     std::set<std::string_view> claimed;
     for (Incident* incident : order) {
         std::optional<Alert> severe;
@@ -215,6 +216,7 @@ void Incidents::page(const Services& services) {
 }
 
 void Incidents::page(Incident& incident, const std::optional<Alert>& severe) {
+    incident.is_resumed_error = false;
     if (severe) {
         incident.last_severe_ms = now_ms_;
         const std::int64_t since_ms = *(incident.severe_ms = incident.severe_ms.value_or(now_ms_));

@@ -36,7 +36,7 @@ public:
 
     /// An incident that had paged when the last daemon ended. It pages at once if it still holds.
     void resume(std::int64_t now_ms, const std::string& id, const std::string& service,
-                std::int64_t since_ms);
+                std::int64_t since_ms, control::Severity severity);
     /// Replaces the problems of `find_problems` by incidents, errors first and then the oldest.
     void follow(std::int64_t now_ms, control::StatusView& view);
     /// A person has dealt with those that have just lost their symptoms.
@@ -59,6 +59,7 @@ private:
         bool is_listed = false;
         bool has_relapsed = false;
         bool is_resumed = false;
+        bool is_resumed_error = false;  ///< Until its first alert in this daemon.
         /// This host reached at most half of the members. When it reaches all again, its view
         /// counts for the pager, so what it saw must end at once.
         bool is_of_minority = false;

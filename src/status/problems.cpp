@@ -159,21 +159,25 @@ void add_member_problems(const Overview& overview, const Tallies& tallies,
     Hosts others;
     std::map<std::string, Hosts> zones;
     std::string own_name = "this host";
+    std::string own_cure = "look at the network of this host first, then at the others";
     for (const HostView& host : overview.hosts) {
         if (!host.is_present() && !host.has_failed()) continue;
         zones[host.zone].push_back(&host);
         if (host.id == overview.self) own_name = host.name;
         if (host.id != overview.self) others.push_back(&host);
+        for (const control::Condition& each : host.bulletin.conditions) {
+            if (host.id == overview.self && each.kind == control::ConditionKind::not_admitted)
+                own_cure = each.cure;
+        }
     }
     if (is_cut_off(others)) {
-        problems.push_back(
-            with_silent({.id = "isolated",
-                         .kind = ProblemKind::isolated,
-                         .severity = Severity::error,
-                         .text = own_name + " reaches no other member",
-                         .reason = names_of(others) + " do not answer",
-                         .cure = "look at the network of this host first, then at the others"},
-                        others, tallies));
+        problems.push_back(with_silent({.id = "isolated",
+                                        .kind = ProblemKind::isolated,
+                                        .severity = Severity::error,
+                                        .text = own_name + " reaches no other member",
+                                        .reason = names_of(others) + " do not answer",
+                                        .cure = own_cure},
+                                       others, tallies));
         return;
     }
     Hosts failed;
@@ -556,9 +560,11 @@ Outcome<Dismissed> dismiss(const Overview& overview, const control::StatusView& 
     }
     if (!dismissed.dismissals.empty()) return dismissed;
     if (is_listed) {
-        return refuse(Refusal::Code::conflict,
-                      fmt::format("'{}' goes on, and ends when its cause does", listed->id),
-                      listed->cure, "problem");
+        return refuse(
+            Refusal::Code::conflict,
+            fmt::format("'{}' cannot be dismissed, and ends by itself after its cause does",
+                        listed->id),
+            listed->cure, "problem");
     }
     std::vector<std::string_view> ids;
     for (const ProblemView& problem : view.problems) {

@@ -323,10 +323,22 @@ TEST_F(IncidentsTest, a_crash_loop_is_one_page) {
 TEST_F(IncidentsTest, after_a_restart_of_the_daemon_the_alerts_go_on_at_once) {
     add(2, "db", Status::starting);
     kill(4);
-    incidents.resume(now_ms, "crashed:db", "db", 5);
-    incidents.resume(now_ms, "member:h3", "", now_ms);
+    incidents.resume(now_ms, "crashed:db", "db", 5, Severity::error);
+    incidents.resume(now_ms, "member:h3", "", now_ms, Severity::warning);
     pass(1);
     EXPECT_EQ(pages, (Texts{"+member_dead member:h3", "+service_down crashed:db"}));
+}
+
+TEST_F(IncidentsTest, a_host_that_returns_later_does_not_take_over_a_resumed_outage) {
+    add(2, "db", NoteKind::crashed);
+    add(4, "db");
+    kill(4);
+    incidents.resume(now_ms, "crashed:db", "db", 5, Severity::error);
+    pass(4);
+    set(4, Presence::alive);
+    host(4).instances.clear();
+    pass(90);
+    EXPECT_EQ(pages, Texts{"+service_down crashed:db"});
 }
 
 TEST_F(IncidentsTest, short_outages_in_a_row_are_one_page) {

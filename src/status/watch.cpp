@@ -78,7 +78,7 @@ const control::StatusView& Watch::view(Instant now) {
     if (is_settled_ && !std::exchange(has_first_view_, true)) {
         date_shortages(now, next);
         for (const auto& [id, entry] : incident_log_.open_incidents())
-            incidents_.resume(all.now_ms, id, entry.service, entry.at_ms);
+            incidents_.resume(all.now_ms, id, entry.service, entry.at_ms, entry.severity);
     }
     if (is_settled_ && !registry_.follower().is_partial()) {
         if (auto entries = clerk_.follow(all, next, reads_); !entries.empty())
