@@ -33,6 +33,7 @@ Group::Group(Context& context, const GroupSpec& spec, Feed& feed, const json::va
       reads_(all_reads(spec)),
       pace_(spec.timing, context.options.show ? Selections() : reads_),
       installer_(context, spec, value_at(saved, std::string(kJournalPrefix) + spec.name)),
+      listed_(context, spec, saved),
       slots_(table_at(saved, fmt::format("slots.{}", spec.name))) {
     feed.want(reads_);
     if (context.options.show) return;
@@ -53,6 +54,7 @@ bool Group::lacks_a_file() const {
 
 void Group::note_view() {
     if (turn_) turn_->resume();
+    listed_.note_removal();
     const Instant now = context_.moment.now;
     if (outcome_ || GV_NAIVE(wait_at_first_start)) return pace_.note_change(now);
     // A new template reaches many hosts at once, so the splay holds unless somebody waits for it.
@@ -68,6 +70,7 @@ void Group::note(const Change& change) {
     const bool is_isolated = context_.view.lost_count() > 0 && context_.view.is_isolated();
     if (std::exchange(was_isolated_, is_isolated) != is_isolated)
         pace_.note_change(context_.moment.now);
+    if (change.kind != Kind::keys && change.after.is_null()) listed_.note_removal();
     if (!is_self && !concerns(change, reads_)) return;
     pace_.note_change(context_.moment.now);
     if (change.is_write()) pace_.note_write(context_.moment.now);
@@ -77,19 +80,20 @@ void Group::note(const Change& change) {
 
 Outcome<std::string> Group::text_of(const TemplateSpec& spec, const Frame& frame) {
     const View& view = context_.view;
+    const Selections reads = listed_.reads_of(spec);
     Faults left_out = omissions_.refused(view);
     // Each round leaves out at least one more instance.
     for (;;) {
         json::object slots = table_at(slots_, spec.target.path);
-        auto lists = lists_of(context_, spec.reads, slots, left_out, Losses::hidden);
+        auto lists = lists_of(context_, reads, slots, left_out, Losses::hidden);
         if (!lists && lists.error().code == Refusal::Code::conflict) {
             // If the list is too short only without these, their fault is the cause to name.
             const auto first = std::ranges::find_if(left_out, [&](const auto& fault) {
                 return selects_instance(spec.reads, view.find(Kind::service, fault.first));
             });
             is_short_ = true;
-            is_held_ = first == left_out.end() ||
-                       !lists_of(context_, spec.reads, slots, {}, Losses::hidden);
+            is_held_ =
+                first == left_out.end() || !lists_of(context_, reads, slots, {}, Losses::hidden);
             if (!is_held_) {
                 return refuse(Refusal::Code::invalid,
                               fmt::format("{} cannot be written, and without such instances {}: {}",
@@ -98,6 +102,7 @@ Outcome<std::string> Group::text_of(const TemplateSpec& spec, const Frame& frame
                               first->second.cure);
             }
         }
+        if (lists) listed_.plan(spec, *lists);
         Findings found;
         auto text = spec.text.render(model_of(spec, GV_TRY(std::move(lists)), view), spec.format,
                                      frame, found);
@@ -158,7 +163,7 @@ void Group::attempt() {
     pace_.clear();
     is_repeated_ = false;
     auto planned = plan();
-    if (!planned && planned.error().code == Refusal::Code::busy) {
+    if (!planned && (planned.error().code == Refusal::Code::busy || (is_short_ && listed_.ask()))) {
         return pace_.look_at(now + kModelRetry);
     }
     cause_ = causes_.take();
@@ -213,6 +218,7 @@ void Group::finish(Outcome<void> outcome) {
         outcome = context_.system.save(fmt::format("slots.{}", spec_.name), planned_slots_);
         if (outcome) slots_ = planned_slots_;
     }
+    if (outcome && !context_.options.show) outcome = listed_.commit();
     Reports& reports = context_.reports;
     if (outcome || is_held_) reports.clear(control::ConditionKind::template_failing, spec_.name);
     if (!is_held_) reports.clear(control::ConditionKind::template_held, spec_.name);
@@ -236,6 +242,7 @@ void Group::finish(Outcome<void> outcome) {
 void Group::advance() {
     Moment& moment = context_.moment;
     if (!is_busy() && omissions_.is_retry_due(moment)) pace_.look_at(moment.now);
+    if (is_short_ && listed_.is_question_due()) pace_.look_at(moment.now);
     const auto is_due = [&] {
         const bool is_over = context_.options.is_once && outcome_;
         return !is_busy() && !is_over && context_.may_begin &&

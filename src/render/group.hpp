@@ -3,6 +3,7 @@
 #include "render/causes.hpp"
 #include "render/feed.hpp"
 #include "render/installer.hpp"
+#include "render/listed_hosts.hpp"
 #include "render/omissions.hpp"
 #include "render/turn.hpp"
 
@@ -46,6 +47,7 @@ private:
     Selections reads_;  ///< Of all templates.
     Pace pace_;
     Installer installer_;
+    ListedHosts listed_;
     std::optional<Turn> turn_;
     json::value slots_;  ///< By target, as in the files.
     json::object planned_slots_;

@@ -7,6 +7,7 @@ import unittest
 
 from discovery import Case, Request
 from harness import Agent, Follower
+from renderers import QUICK, Renderer
 
 
 class Admission(Case):
@@ -73,6 +74,22 @@ class Admission(Case):
         self.rule("keys", "rotate", "--wait")
         self.assertEqual((two.view()["key_ids"], stolen.view()["key_ids"]), ([2], [1]))
 
+    def test_a_template_keeps_the_last_instance_unless_its_host_is_evicted(self) -> None:
+        stolen = self.member("stolen")
+        config = ('[template.web]\ntarget = "out"\nformat = "words"\nread.web.service = "web"\n'
+                  'text = "{{self.admitted_as}}:{{#web}}{{host}}{{/web}}"\n' + QUICK)
+        running, away = (Renderer(self, self.one, config).start() for _ in range(2))
+        for each in (running, away):
+            each.expect_in("log", "wrote")
+        away.stop()
+        stolen.ask_overlay("DELETE", "/services/web")
+        self.becomes(lambda: "template_held" in self.one.ask("GET", "/v1/info").text, True)
+        self.assertEqual(running.read("out"), "any:stolen")
+        self.rule("evict", "stolen")
+        running.expect("out", "any:")
+        away.run("--once")
+        self.assertEqual(away.read("out"), "any:")
+
     def test_a_used_or_expired_invitation_is_refused_with_the_reason(self) -> None:
         short = json.loads(self.rule("invite", "--expires", "1s", "--json"))
         token = self.rule("invite")
@@ -80,7 +97,7 @@ class Admission(Case):
         self.becomes(lambda: two.sees("one", "two"), True)
         three = self.arrive("three", token)
         self.is_refused(three, "is used up")
-        self.assertIn("is used up", three.run("join", token, "--timeout", "1ms")[2])
+        self.assertIn("is used up", three.run("join", token)[2])
         self.becomes(lambda: self.one.ask_overlay("GET", "/admission").json["now_ms"]
                      > short["expires_at_ms"], True)
         self.is_refused(self.arrive("four", short["token"]), "has expired")
