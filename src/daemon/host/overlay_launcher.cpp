@@ -182,11 +182,8 @@ void OverlayLauncher::open_native(const std::string& name, Stored stored, const 
     const auto groups = parse_groups(*entry.spec.multicast, location.bind);
     if (!groups) return reply(std::unexpected(groups.error()));
     settings.groups = *groups;
-    if ((settings.is_admission_required || settings.ticket) && settings.operators.empty()) {
-        return reply(refuse(
-            Refusal::Code::invalid, "admission needs an operator, and the overlay names none",
-            "make one with 'grapevine operator new', and set 'operators'", "operators"));
-    }
+    if (const auto named = check_has_operator(entry.spec); !named)
+        return reply(std::unexpected(named.error()));
     overlay::Start start = start_of(std::move(stored.image), std::move(stored.state));
     start.admission = std::move(stored.admission);
     std::optional<OldClients> clients;

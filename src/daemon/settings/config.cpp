@@ -401,6 +401,9 @@ private:
         }
         check_seeds_command(spec, prefix + ".seeds_command");
         check_replaces(spec, prefix + ".replaces");
+        if (const auto named = check_has_operator(spec); !named && !is_gossiperl(spec))
+            refuse(place_of(prefix + (spec.ticket ? ".ticket" : ".admission")), prefix,
+                   named.error());
         const bool has_seeds = !is_gossiperl(spec) &&
                                (!spec.seeds->empty() || config_.seeds_commands.contains(spec.name));
         if (has_seeds && !spec.keys) {

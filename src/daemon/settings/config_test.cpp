@@ -298,6 +298,9 @@ INSTANTIATE_TEST_SUITE_P(
         BadValue{"[overlay.a]\nkeys = []",
                  "/etc/g.toml:2:8: overlay.a.keys: there is no key | make one with: grapevine keys "
                  "generate"},
+        BadValue{"[overlay.a]\nadmission = 'required'",
+                 "/etc/g.toml:2:13: overlay.a: admission needs an operator, and the overlay names "
+                 "none | make one with 'grapevine operator new', and set 'operators'"},
         BadValue{"[overlay.a]\nseeds = ['a:1']",
                  "/etc/g.toml:2:9: overlay.a: has seeds but no keys: the members would not accept "
                  "this host | copy the keys of a member, or use an invitation: grapevine agent "

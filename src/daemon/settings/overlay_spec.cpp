@@ -441,4 +441,11 @@ std::vector<Refusal> check_overlay_spec(control::OverlaySpec spec) {
     return refusals;
 }
 
+Outcome<void> check_has_operator(const control::OverlaySpec& spec) {
+    const bool needs_one = spec.admission == "required" || spec.ticket;
+    if (!needs_one || (spec.operators && !spec.operators->empty())) return {};
+    return refuse(Refusal::Code::invalid, "admission needs an operator, and the overlay names none",
+                  "make one with 'grapevine operator new', and set 'operators'", "operators");
+}
+
 }  // namespace grapevine::daemon

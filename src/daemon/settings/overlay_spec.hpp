@@ -88,6 +88,9 @@ using control::kCipherNames;
 using control::kProfileNames;
 using control::kProtocolNames;
 
+/// For a whole definition, because a change can name `admission` alone.
+Outcome<void> check_has_operator(const control::OverlaySpec& spec);
+
 /// A-Z, a-z and 0-9.
 constexpr bool is_alphanumeric(char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
