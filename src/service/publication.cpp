@@ -51,15 +51,19 @@ struct InstanceEntry {
     std::vector<std::uint8_t> tag_order{};
 };
 
+void fields_up_to_name(auto& coder, Of<PublishedInstance> auto& instance) {
+    coder.constant("service.format", kFormat);
+    coder.varint("service.number", instance.number);
+    coder.sized("service.name", instance.name, kServiceNameBytesMax);
+}
+
 void fields(auto& coder, Of<InstanceEntry> auto& entry) {
     auto& instance = entry.first;
     const auto label = [&](auto& pair) {
         coder.sized("service.key", pair.first, kServiceTextBytesMax);
         coder.sized("service.value", pair.second, kServiceValueBytesMax);
     };
-    coder.constant("service.format", kFormat);
-    coder.varint("service.number", instance.number);
-    coder.sized("service.name", instance.name, kServiceNameBytesMax);
+    fields_up_to_name(coder, instance);
     coder.sized("service.address", instance.address, kServiceTextBytesMax);
     coder.varint("service.port", instance.port);
     coder.varint("service.weight", instance.weight);
@@ -239,6 +243,15 @@ Result<PublishedInstance> decode_instance(ByteView bytes) {
         instance.consul->given.tags.push_back(place == 0 ? "" : instance.tags[place - 1U]);
     return std::move(instance);
 }
+
+Result<std::string> decode_service_name(ByteView instance) {
+    FieldReader reader(instance);
+    PublishedInstance begun;
+    fields_up_to_name(reader, begun);
+    if (const auto& error = reader.error()) return std::unexpected(*error);
+    return std::move(begun.name);
+}
+
 Result<PublishedStatuses> decode_statuses(ByteView bytes) {
     return decode_beginning<PublishedStatuses>(bytes);
 }

@@ -109,6 +109,8 @@ using AnsweredAddresses = std::map<MemberId, std::vector<Endpoint>>;
                                    const std::optional<crypto::Digest>& manifest = {});
 /// Fields that later releases add at the end are ignored.
 Result<PublishedInstance> decode_instance(ByteView bytes);
+/// Decodes an instance only up to the name of its service.
+Result<std::string> decode_service_name(ByteView instance);
 Result<PublishedStatuses> decode_statuses(ByteView bytes);
 Result<HostDescription> decode_host(ByteView bytes);
 [[nodiscard]] std::optional<crypto::Digest> manifest_in(ByteView description);

@@ -1,6 +1,8 @@
 #include "overlay/admission/entries.hpp"
 
+#include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "base/mutant.hpp"
 #include "crypto/signed_bytes.hpp"
@@ -11,6 +13,11 @@ namespace {
 /// All keys of a host begin with that of its statuses.
 std::string prefix_of_host(MemberId host) {
     return service::key_of({host, service::EntryKind::statuses});
+}
+
+std::optional<std::string> service_of_instance(std::string_view value) {
+    auto name = service::decode_service_name(crypto::unverified_content(as_bytes(value)));
+    return name ? std::optional(*std::move(name)) : std::nullopt;
 }
 
 }  // namespace
@@ -34,6 +41,19 @@ std::vector<protocol::StateEntry> entries_of(const protocol::Node& node, Instant
         .entries;
 }
 
+bool is_awaited_since(const protocol::Node& node, Instant now, MemberId host,
+                      std::int64_t unix_ms) {
+    return std::ranges::none_of(
+        entries_of(node, now, host), [&](const protocol::StateEntry& entry) {
+            if (std::cmp_greater(protocol::milliseconds_of(entry.version), unix_ms) ||
+                entry.key == service::key_of({host, service::EntryKind::retirement}))
+                return true;
+            if (entry.key != prefix_of_host(host)) return false;
+            const auto statuses = service::decode_statuses(as_bytes(entry.value));
+            return statuses && (statuses->has_left || statuses->is_ephemeral);
+        });
+}
+
 void erase_entries_of(protocol::Node& node, Instant now, MemberId host) {
     const std::vector<protocol::StateEntry> entries = entries_of(node, now, host);
     const auto map = node.state(now);
@@ -45,9 +65,7 @@ void erase_entries_of(protocol::Node& node, Instant now, MemberId host) {
 std::optional<std::string> service_in(std::string_view key, std::string_view value) {
     const auto name = service::parse_key(key);
     if (!name || name->kind != service::EntryKind::instance) return std::nullopt;
-    auto instance = service::decode_instance(crypto::unverified_content(as_bytes(value)));
-    if (!instance) return std::nullopt;
-    return std::move(instance->name);
+    return service_of_instance(value);
 }
 
 bool is_hidden(const admission::Ledger& ledger, std::string_view key, std::string_view value) {
@@ -55,12 +73,12 @@ bool is_hidden(const admission::Ledger& ledger, std::string_view key, std::strin
     const auto name = service::parse_key(key);
     // The publisher must see its own entries, and withholds the forbidden ones itself.
     if (!name || name->host == kNobody || name->host == ledger.setup().self) return false;
-    if (!ledger.lets_in(name->host)) return true;
-    if (!ledger.is_enforced() || name->kind != service::EntryKind::instance) return false;
+    if (!ledger.is_enforced() || name->kind != service::EntryKind::instance)
+        return !ledger.lets_in(name->host);
     const control::Role* const role = ledger.role_of(name->host);
     if (role == nullptr) return true;
     return role->name != control::kAnyRole &&
-           !role->permits_service(service_in(key, value).value_or(""));
+           !role->permits_service(service_of_instance(value).value_or(""));
 }
 
 }  // namespace grapevine::overlay

@@ -15,6 +15,9 @@ namespace grapevine::overlay {
 [[nodiscard]] std::set<MemberId> hosts_in_map(const protocol::Node& node, Instant now);
 [[nodiscard]] std::vector<protocol::StateEntry> entries_of(const protocol::Node& node, Instant now,
                                                            MemberId host);
+/// Whether the host has written nothing after `unix_ms`, and is not known to be gone for good.
+[[nodiscard]] bool is_awaited_since(const protocol::Node& node, Instant now, MemberId host,
+                                    std::int64_t unix_ms);
 /// One input to the node.
 void erase_entries_of(protocol::Node& node, Instant now, MemberId host);
 

@@ -113,8 +113,10 @@ void Overlay::want_papers(Instant now, MemberId host, MemberId from) {
 
 void Overlay::want_papers_of_entries(Instant now, const std::vector<std::string>& keys) {
     if (ledger_.mode() == admission::Mode::off) return;
+    MemberId last = kNobody;
     for (const std::string& key : keys) {
-        if (const auto name = service::parse_key(key)) want_papers(now, name->host, kNobody);
+        const auto name = service::parse_key(key);
+        if (name && std::exchange(last, name->host) != name->host) want_papers(now, last, kNobody);
     }
 }
 
@@ -143,8 +145,8 @@ Outcome<void> Overlay::take_rulings(Instant now, const std::vector<admission::Ru
     return outcome;
 }
 
-/// A rotation skips members that have left. With the old key, they could meet only the evicted
-/// host.
+/// A rotation skips members that have left, and hosts that only the map knows. With the old key,
+/// they could meet only the evicted host.
 Outcome<void> Overlay::check_all_know_evictions(Instant now,
                                                 const std::vector<MemberId>& without) const {
     std::int64_t evicted_ms = 0;
@@ -152,18 +154,26 @@ Outcome<void> Overlay::check_all_know_evictions(Instant now,
         evicted_ms = std::max(evicted_ms, held.ruling.at_ms);
     if (evicted_ms == 0) return {};
     const std::int64_t age_ms = static_cast<std::int64_t>(node_.moment(now).unix_ms) - evicted_ms;
+    const auto refuse_for = [](const std::string& name, std::string_view how) {
+        return refuse(
+            Refusal::Code::conflict,
+            fmt::format("'{}' has been away since before the last eviction, and with the "
+                        "old key it would trust the evicted host",
+                        name),
+            fmt::format(
+                "start it first; or {}, and give it an empty state folder before it returns", how));
+    };
     for (const MemberId id : node_.membership().ids()) {
         const protocol::Member& member = *node_.membership().find(id);
-        if (member.status != wire::Status::left || contains(without, id) ||
-            (now - member.since) / std::chrono::milliseconds(1) < age_ms)
-            continue;
-        return refuse(Refusal::Code::conflict,
-                      fmt::format("'{}' has been away since before the last eviction, and with the "
-                                  "old key it would trust the evicted host",
-                                  member.record->name),
-                      "start it first; or name it with --without, and give it an empty state "
-                      "folder before it returns",
-                      "without");
+        if (member.status == wire::Status::left && !contains(without, id) &&
+            (now - member.since) / std::chrono::milliseconds(1) >= age_ms)
+            return refuse_for(member.record->name, "name it with --without");
+    }
+    for (const MemberId id : hosts_in_map(node_, now)) {
+        const auto granted = ledger_.verdict(id);
+        if (granted && node_.membership().find(id) == nullptr &&
+            is_awaited_since(node_, now, id, evicted_ms))
+            return refuse_for(std::string(granted->name), "evict it too");
     }
     return {};
 }

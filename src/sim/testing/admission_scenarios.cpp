@@ -201,6 +201,10 @@ std::string away_during_an_eviction(std::uint64_t seed) {
     group.run(500ms);
     const std::uint64_t sent = world.overlay(0).counters().datagrams_sent;
     group.expect(!rotate(), "the rotation leaves m4 with the evicted host");
+    group.run(2s);
+    for (const HostIndex host : Hosts{1, 2, 3, 5}) group.restart(host, Crash::process);
+    group.run(40s);
+    group.expect(!rotate(), "after a restart, the rotation forgets m4");
     group.restart(4, Crash::process);
     group.expect_group({1, 2, 3, 4, 5}, 10s);
     group.expect(rotate(), "no rotation");
