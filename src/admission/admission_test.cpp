@@ -270,6 +270,35 @@ TEST_F(Admitting, a_comparison_brings_all_rulings_and_then_only_what_differs) {
     EXPECT_TRUE(other.is_evicted(id(7)));
 }
 
+TEST_F(Admitting, a_damaged_mode_is_enforced_until_a_member_supplies_it) {
+    ledger.take(sign({.mode = Mode::report}));
+    std::vector<storage::Entry> rows = rows_of(ledger.take_changes().batch);
+    rows.at(0).value.pop_back();
+    Ledger restarted(setup, rows);
+    EXPECT_EQ(restarted.mode(), Mode::enforce);
+    restarted.take(sign({.mode = Mode::report}));
+    EXPECT_EQ(restarted.mode(), Mode::report);
+}
+
+TEST_F(Admitting, silence_is_not_taken_for_a_host_without_papers) {
+    ledger.take(sign({.mode = Mode::enforce}));
+    const auto gives_up_at = [&](Instant answers_from) {
+        const auto pick = [](std::size_t) { return std::vector{id(1)}; };
+        Exchange asking(ledger, pick);
+        Exchange asked(ledger, pick);
+        Instant now{};
+        for (asking.want(now, id(7), kNobody, {}); asking.wanted_count() > 0; asking.advance(now)) {
+            asked.receive(now, id(2), asking.take_sends().at(id(1)));
+            const Messages answer = asked.take_sends().at(id(2));
+            if (now >= answers_from) asking.receive(now, id(1), answer);
+            now = asking.deadline();
+        }
+        return now;
+    };
+    EXPECT_EQ(gives_up_at(Instant(10s)), Instant(12'250ms));
+    EXPECT_EQ(gives_up_at(kNever), Instant(60'250ms));
+}
+
 TEST_F(Admitting, orders_that_would_do_harm_by_accident_are_refused) {
     EXPECT_FALSE(draft({Action::evict, {"a"}}));
     for (const Ruling& each : {member(1), Ruling{.kind = Kind::role, .role = {"web", {"web"}}},
@@ -282,6 +311,8 @@ TEST_F(Admitting, orders_that_would_do_harm_by_accident_are_refused) {
     EXPECT_TRUE(draft({Action::evict, {"a"}})->warnings.at(0).starts_with("no other host runs db"));
     EXPECT_TRUE(draft({Action::withdraw, {invitation_id(key(1))}}));
     EXPECT_FALSE(draft({Action::withdraw, {invitation_id(key(1)).replace(0, 1, "f")}}));
+    EXPECT_TRUE(draft({Action::admit, {"a"}}).error().message.contains(control::id_text(id(2))));
+    hosts.erase(id(2));
     EXPECT_FALSE(draft({Action::admit, {"a"}, {"wbe"}}));
     EXPECT_FALSE(draft({Action::admit, {"a"}, {"web"}}));
     EXPECT_TRUE(draft({Action::admit, {"a"}, {"web"}, true}));

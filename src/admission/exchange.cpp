@@ -13,7 +13,10 @@ namespace {
 constexpr std::size_t kFanout = 3;
 /// A part with so few rulings is sent whole: they fill one datagram.
 constexpr std::size_t kWholePartRulings = 6;
-constexpr int kWantTries = 8;
+/// A host has no papers when members have said so this often. Silence does not count, until it has
+/// lasted for a minute.
+constexpr int kWantDenials = 8;
+constexpr int kWantTries = 240;
 
 template <typename Visit>
 void visit_range(const Ledger& ledger, Range range, Visit visit) {
@@ -47,7 +50,9 @@ void Exchange::receive(Instant now, MemberId from, const Messages& messages) {
                 for (Message& paper : ledger_.papers_of(host))
                     sends_[from].push_back(std::move(paper));
             }
+            sends_[from].emplace_back(Refused{Reason::unknown});
         },
+        [&](const Refused& /*it has no further papers*/) { is_answered_ = true; },
         [](const auto& /*of introductions only*/) {},
     };
     for (const Message& message : messages) std::visit(handle, message);
@@ -154,9 +159,12 @@ void Exchange::advance(Instant now) {
     if (now < deadline()) return;
     next_want_ = now + kPause;
     const std::vector<MemberId> asked = pick_(1);
+    // Without `enforce`, older daemons may be members, which never answer.
+    const bool is_denied = std::exchange(is_answered_, false) || !ledger_.is_enforced();
     for (auto next = wanted_.begin(); next != wanted_.end();) {
         const auto each = next++;
-        if (release(each->first, each->second) || ++each->second.tries > kWantTries) {
+        if (release(each->first, each->second) || ++each->second.tries > kWantTries ||
+            (is_denied && ++each->second.denials > kWantDenials)) {
             wanted_.erase(each);
         } else if (!asked.empty()) {
             ask(asked.front(), each->first);

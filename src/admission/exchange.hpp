@@ -55,6 +55,7 @@ private:
     struct Wanted {
         Waiting waiting;
         int tries = 0;
+        int denials = 0;
     };
     /// Below what the receiver verifies (kSignaturesPerSecond), and what its socket holds.
     static constexpr double kRepairsPerSecond = 400;
@@ -72,6 +73,7 @@ private:
     Pick pick_;
     std::map<MemberId, Wanted> wanted_;
     Instant next_want_{};
+    bool is_answered_ = false;  ///< Since the last round of requests.
     Instant next_comparison_{};
     TokenBucket repairs_{kRepairsPerSecond, kRepairsPerSecond};
     std::optional<Ruling> refused_;

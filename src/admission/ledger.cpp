@@ -40,6 +40,10 @@ Ledger::HeldPass held_pass(const Pass& pass) {
             crypto::member_id_of(pass.sponsor_key())};
 }
 
+std::string ruling_row(Kind kind, MemberId slot) {
+    return fmt::format("{}{}/{:016x}", kRulingRow, to_bits(kind), slot.value());
+}
+
 std::string pass_row(MemberId host) {
     return fmt::format("{}{:016x}", kPassRow, host.value());
 }
@@ -62,7 +66,11 @@ Ledger::Ledger(Setup setup, const std::vector<storage::Entry>& stored)
     for (const storage::Entry& entry : stored) {
         const ByteView value = storage::checked_value(entry).value_or(ByteView());
         if (entry.key.starts_with(kRulingRow) && !GV_MUTANT(forget_rulings)) {
-            if (const auto ruling = decode_fields<Ruling>(value, "ruling")) hold(*ruling);
+            if (const auto ruling = decode_fields<Ruling>(value, "ruling")) {
+                hold(*ruling);
+            } else if (entry.key == ruling_row(Kind::mode, kNobody)) {
+                mode_ = Mode::enforce;
+            }
         } else if (entry.key.starts_with(kPassRow)) {
             if (const auto pass = decode_fields<Pass>(value, "pass"))
                 passes_.emplace(crypto::member_id_of(pass->claim.key), held_pass(*pass));
@@ -99,9 +107,7 @@ Ledger::Taken Ledger::take(const Ruling& ruling) {
     const MemberId slot = slot_of(ruling);
     changes_.batch.durability = storage::Durability::flush;
     changes_.batch.writes.push_back(storage::checked_write(
-        bucket_of(setup_.overlay),
-        fmt::format("{}{}/{:016x}", kRulingRow, to_bits(ruling.kind), slot.value()),
-        encode_fields(ruling)));
+        bucket_of(setup_.overlay), ruling_row(ruling.kind, slot), encode_fields(ruling)));
     changes_.rulings.push_back(ruling);
     if (ruling.kind == Kind::member || ruling.kind == Kind::evicted) changes_.hosts.insert(slot);
     if (thresholds_.erase(grant_count_) > 0 || ruling.kind != Kind::member)

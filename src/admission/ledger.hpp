@@ -64,7 +64,8 @@ public:
         bool is_general = false;   ///< Those of all hosts may have.
     };
 
-    /// Damaged entries are left out, and other members supply them again.
+    /// Damaged entries are left out, and other members supply them again. Until then, a damaged
+    /// mode counts as `enforce`.
     Ledger(Setup setup, const std::vector<storage::Entry>& stored);
 
     /// What `take` would say. It checks the signature.

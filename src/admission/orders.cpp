@@ -199,8 +199,8 @@ private:
         }
         if (lost.empty()) return;
         draft_.warnings.push_back(
-            fmt::format("no other host runs {}; templates keep their last list, with the evicted "
-                        "host, until you start another instance or set minimum = 0",
+            fmt::format("no other host runs {}; a rendered file keeps the evicted host while its "
+                        "renderer is stopped, or if its check refuses an empty list",
                         fmt::join(lost, ", ")));
     }
 
@@ -222,6 +222,14 @@ private:
             if (is_exact && ledger_.is_evicted(id))
                 return refuse(Code::conflict, "an eviction is final",
                               std::string(explain(Reason::evicted).cure), "targets");
+            // Anybody with the overlay's key can knock with any name.
+            if (host.source == Source::knocking && host.name == target)
+                return refuse(Code::conflict,
+                              fmt::format("a host that is not admitted ({}) calls itself '{}'",
+                                          control::id_text(id), target),
+                              "give the id of the host that you mean, as 'grapevine admission' "
+                              "shows it on that host",
+                              "targets");
             const bool has_own_name = host.source != Source::knocking && ledger_.lets_in(id);
             if (is_exact || (has_own_name && control::fits_pattern(host.name, target)))
                 found.insert(id);

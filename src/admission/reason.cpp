@@ -30,10 +30,12 @@ Explanation explain(Reason reason) {
             return {"no present operator has signed its invitation", kInvite};
         case Reason::wrong_name:
             return {"its invitation is for another name",
-                    "rename the host, or invite it with another --name"};
+                    "run 'grapevine overlay change OVERLAY --member-name NAME' on it, or invite it "
+                    "with another --name"};
         case Reason::name_taken:
             return {"a living member has its name",
-                    "rename the host, or stop or evict that member"};
+                    "run 'grapevine overlay change OVERLAY --member-name NAME' on it; or, if it "
+                    "replaces that member, stop the member"};
         case Reason::early:
             return {"its invitation is not valid yet by the clock of the sponsor",
                     "set that clock right"};

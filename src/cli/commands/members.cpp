@@ -102,9 +102,10 @@ private:
         const auto overlay = remote.get("");  // The list is right even if this fails.
         if (!overlay || number_at(*overlay, "members_alive") > 1) return;
         for (const json::value& report : items_at(*overlay, "seed_reports")) {
+            const std::string cure = safe_text(text_at(report, "cure"));
             console.err << fmt::format("warning: the seed {}\n  cure: {}\n",
                                        safe_text(text_at(report, "text")),
-                                       safe_text(text_at(report, "cure")));
+                                       cure.empty() ? "see 'grapevine status'" : cure);
         }
     }
 
