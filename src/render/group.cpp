@@ -74,26 +74,24 @@ void Group::note(const Change& change) {
     if (!is_self && !concerns(change, reads_)) return;
     pace_.note_change(context_.moment.now);
     if (change.is_write()) pace_.note_write(context_.moment.now);
-    if (change.is_shift()) pace_.hurry();
+    if (change.is_shift() || listed_.is_below_minimum()) pace_.hurry();
     causes_.note(change);
 }
 
 Outcome<std::string> Group::text_of(const TemplateSpec& spec, const Frame& frame) {
     const View& view = context_.view;
-    const Selections reads = listed_.reads_of(spec);
     Faults left_out = omissions_.refused(view);
     // Each round leaves out at least one more instance.
     for (;;) {
         json::object slots = table_at(slots_, spec.target.path);
-        auto lists = lists_of(context_, reads, slots, left_out, Losses::hidden);
+        auto lists = listed_.plan(spec, slots, left_out);
         if (!lists && lists.error().code == Refusal::Code::conflict) {
             // If the list is too short only without these, their fault is the cause to name.
             const auto first = std::ranges::find_if(left_out, [&](const auto& fault) {
                 return selects_instance(spec.reads, view.find(Kind::service, fault.first));
             });
             is_short_ = true;
-            is_held_ =
-                first == left_out.end() || !lists_of(context_, reads, slots, {}, Losses::hidden);
+            is_held_ = first == left_out.end() || !listed_.plan(spec, slots, {});
             if (!is_held_) {
                 return refuse(Refusal::Code::invalid,
                               fmt::format("{} cannot be written, and without such instances {}: {}",
@@ -102,13 +100,14 @@ Outcome<std::string> Group::text_of(const TemplateSpec& spec, const Frame& frame
                               first->second.cure);
             }
         }
-        if (lists) listed_.plan(spec, *lists);
         Findings found;
         auto text = spec.text.render(model_of(spec, GV_TRY(std::move(lists)), view), spec.format,
                                      frame, found);
         if (text && !slots.empty()) planned_slots_[spec.target.path] = std::move(slots);
         if (text) omissions_.add_file(view, spec, left_out, std::move(found.lines));
-        if (found.faults.empty()) return in_file(spec.source, std::move(text));
+        const auto is_known = [&](const auto& fault) { return left_out.contains(fault.first); };
+        if (std::ranges::all_of(found.faults, is_known))
+            return in_file(spec.source, std::move(text));
         for (auto& [id, why] : found.faults)
             why.message = fmt::format("{}: {}", spec.source, why.message);
         left_out.merge(found.faults);
@@ -139,6 +138,7 @@ Outcome<std::vector<Replacement>> Group::plan() {
     is_held_ = is_short_ = false;
     planned_slots_.clear();
     omissions_.begin_plan();
+    listed_.begin_plan();
     if (!context_.options.show) GV_TRY_VOID(installer_.restore());
     std::vector<Replacement> replacements;
     for (const TemplateSpec& each : spec_.templates) {
@@ -213,12 +213,28 @@ void Group::report_omissions() {
     context_.reports.raise(control::ConditionKind::template_incomplete, spec_.name, *summary);
 }
 
+Outcome<void> Group::note_listed_hosts(Outcome<void> outcome) {
+    if (const auto kept = outcome ? listed_.commit() : std::nullopt) {
+        is_held_ = is_short_ = true;
+        outcome = std::unexpected(*kept);
+    }
+    if (!outcome && listed_.names_evicted_host()) {
+        is_held_ = false;
+        outcome.error().message.insert(0, "the old file still names an evicted host: ");
+    }
+    if (auto saved = listed_.save(); !saved && (outcome || is_held_)) {
+        is_held_ = is_short_ = false;
+        return saved;
+    }
+    return outcome;
+}
+
 void Group::finish(Outcome<void> outcome) {
     if (outcome && slots_.get_object() != planned_slots_ && !context_.options.show) {
         outcome = context_.system.save(fmt::format("slots.{}", spec_.name), planned_slots_);
         if (outcome) slots_ = planned_slots_;
     }
-    if (outcome && !context_.options.show) outcome = listed_.commit();
+    if (!context_.options.show) outcome = note_listed_hosts(std::move(outcome));
     Reports& reports = context_.reports;
     if (outcome || is_held_) reports.clear(control::ConditionKind::template_failing, spec_.name);
     if (!is_held_) reports.clear(control::ConditionKind::template_held, spec_.name);

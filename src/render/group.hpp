@@ -39,6 +39,7 @@ private:
     void end_installation(const Outcome<void>& installed);
     void report_success();
     void report_omissions();
+    Outcome<void> note_listed_hosts(Outcome<void> outcome);
     void finish(Outcome<void> outcome);
     [[nodiscard]] bool lacks_a_file() const;
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fmt/core.h>
+#include <utility>
 
 namespace grapevine::render {
 namespace {
@@ -15,42 +16,73 @@ std::string key_of_list(const TemplateSpec& spec, const Selection& read) {
     return fmt::format("{} {} {}", read.name, spec.target.block, spec.target.path);
 }
 
+json::object hosts_in(Kind kind, const json::array& entries) {
+    json::object hosts;
+    const auto add = [&](const json::value& row) {
+        const std::string id = string_at(row, kind == Kind::members ? "id" : "host_id");
+        if (!id.empty() && value_at(row, "is_external") != true) hosts[id] = true;
+    };
+    for (const json::value& row : entries) {
+        add(row);
+        std::ranges::for_each(items_at(row, "instances"), add);
+    }
+    return hosts;
+}
+
 }  // namespace
 
 ListedHosts::ListedHosts(Context& context, const GroupSpec& group, const json::value& saved)
     : context_(context),
       name_(fmt::format("hosts.{}", group.name)),
-      listed_(table_at(saved, name_)) {}
+      saved_(table_at(saved, name_)),
+      written_{.hosts = saved_} {}
 
-Selections ListedHosts::reads_of(const TemplateSpec& spec) const {
-    Selections reads = spec.reads;
-    for (Selection& read : reads) {
-        for (const auto& host : table_at(listed_, key_of_list(spec, read))) {
-            if (evicted_.contains(host.key())) read.minimum = 0;
-        }
-    }
-    return reads;
+bool ListedHosts::is_in_use() const {
+    return !saved_.get_object().empty() || !value_at(context_.view.self(), "admitted_as").is_null();
 }
 
-void ListedHosts::plan(const TemplateSpec& spec, const json::object& lists) {
-    if (value_at(context_.view.self(), "admitted_as").is_null()) return;
-    for (const Selection& read : spec.reads) {
-        json::object& hosts = planned_[key_of_list(spec, read)].emplace_object();
-        const auto add = [&](const json::value& row) {
-            const std::string id = string_at(row, read.kind == Kind::members ? "id" : "host_id");
-            if (!id.empty() && value_at(row, "is_external") != true) hosts[id] = true;
-        };
-        for (const json::value& row : lists.at(read.name).get_array()) {
-            add(row);
-            std::ranges::for_each(items_at(row, "instances"), add);
-        }
-    }
+bool ListedHosts::names_evicted_host(std::string_view list) const {
+    return std::ranges::any_of(table_at(written_.hosts, list),
+                               [&](const auto& host) { return evicted_.contains(host.key()); });
 }
 
-Outcome<void> ListedHosts::commit() {
-    if (listed_.get_object() == planned_) return {};
-    GV_TRY_VOID(context_.system.save(name_, planned_));
-    listed_ = planned_;
+bool ListedHosts::names_evicted_host() const {
+    return std::ranges::any_of(written_.hosts.get_object(),
+                               [&](const auto& list) { return names_evicted_host(list.key()); });
+}
+
+Outcome<json::object> ListedHosts::plan(const TemplateSpec& spec, json::object& slots,
+                                        const Faults& left_out) {
+    json::object lists;
+    for (Selection read : spec.reads) {
+        const std::string key = key_of_list(spec, read);
+        auto made = lists_of(context_, {read}, slots, left_out, Losses::hidden);
+        const bool is_out_of_bounds = !made && made.error().code == Refusal::Code::conflict;
+        if (is_out_of_bounds && names_evicted_host(key)) {
+            read.minimum = 0;
+            planned_.is_below_minimum = true;
+            made = lists_of(context_, {read}, slots, left_out, Losses::hidden);
+        } else if (is_out_of_bounds && names_evicted_host() && written_.entries.contains(key)) {
+            planned_.kept = made.error();
+            made = json::object{{read.name, written_.entries.at(key)}};
+        }
+        if (!made) return made;
+        const json::value& entries = lists[read.name] = std::move(made->at(read.name));
+        planned_.hosts.get_object()[key] = hosts_in(read.kind, entries.get_array());
+        if (is_in_use()) planned_.entries[key] = entries;
+    }
+    return lists;
+}
+
+std::optional<Refusal> ListedHosts::commit() {
+    written_ = std::exchange(planned_, {});
+    return written_.kept;
+}
+
+Outcome<void> ListedHosts::save() {
+    if (!is_in_use() || saved_ == written_.hosts) return {};
+    GV_TRY_VOID(context_.system.save(name_, written_.hosts));
+    saved_ = written_.hosts;
     return {};
 }
 
@@ -60,11 +92,12 @@ bool ListedHosts::is_question_due() const {
                !evicted_.contains(host.key());
     };
     const auto has_such_host = [&](const auto& list) {
-        return std::ranges::any_of(table_at(listed_, list.key()), may_be_evicted);
+        return std::ranges::any_of(table_at(written_.hosts, list.key()), may_be_evicted);
     };
-    return !asking_ && std::ranges::any_of(listed_.get_object(), has_such_host) &&
-           context_.moment.has_come(answered_at_ +
-                                    (has_news_ ? kEvictionsPause : kEvictionsInterval));
+    const Duration pause = has_news_ ? kEvictionsPause : kEvictionsInterval;
+    return !asking_ && is_in_use() &&
+           std::ranges::any_of(written_.hosts.get_object(), has_such_host) &&
+           context_.moment.has_come(answered_at_ + (failures_ > 0 ? back_off(failures_) : pause));
 }
 
 bool ListedHosts::ask() {
@@ -76,6 +109,7 @@ bool ListedHosts::ask() {
     if (!result) return asking_ != nullptr;
     asking_.reset();
     answered_at_ = context_.moment.now;
+    failures_ = *result ? 0 : failures_ + 1;
     if (!*result) {
         context_.system.inform(
             fmt::format("the evictions cannot be read: {}", result->error().message));

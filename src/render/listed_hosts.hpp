@@ -1,10 +1,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
 #include "render/context.hpp"
+#include "render/model.hpp"
 
 namespace grapevine::render {
 
@@ -17,12 +19,17 @@ public:
     /// `saved`: from `System::load`.
     ListedHosts(Context& context, const GroupSpec& group, const json::value& saved);
 
-    /// Those of `spec`, without a minimum where the old file names an evicted host.
-    [[nodiscard]] Selections reads_of(const TemplateSpec& spec) const;
-    /// `lists`: from `lists_of`.
-    void plan(const TemplateSpec& spec, const json::object& lists);
-    /// The planned files are in place.
-    Outcome<void> commit();
+    void begin_plan() { planned_ = {}; }
+    /// Like `lists_of`, unless the old files name an evicted host. Then its lists have no minimum,
+    /// and another list that is out of its bounds keeps its entries.
+    Outcome<json::object> plan(const TemplateSpec& spec, json::object& slots,
+                               const Faults& left_out);
+    /// The planned files are in place. Returns why a list has kept its entries, if one has.
+    [[nodiscard]] std::optional<Refusal> commit();
+    Outcome<void> save();
+
+    [[nodiscard]] bool names_evicted_host() const;
+    [[nodiscard]] bool is_below_minimum() const { return written_.is_below_minimum; }
 
     /// A member or an instance has gone, or may have.
     void note_removal() { has_news_ = true; }
@@ -32,13 +39,25 @@ public:
     bool ask();
 
 private:
+    struct Files {
+        json::value hosts = json::object();  ///< By list, a table whose keys are the ids.
+        json::object entries{};  ///< By list. They can be secret, so they are not saved.
+        std::optional<Refusal> kept{};
+        bool is_below_minimum = false;
+    };
+
+    [[nodiscard]] bool is_in_use() const;
+    [[nodiscard]] bool names_evicted_host(std::string_view list) const;
+
     Context& context_;
-    std::string name_;    ///< For `System::save`.
-    json::value listed_;  ///< By list, a table whose keys are the ids.
-    json::object planned_;
+    std::string name_;  ///< For `System::save`.
+    json::value saved_;
+    Files written_;
+    Files planned_;
     std::set<std::string> evicted_;
     std::unique_ptr<Job> asking_;
     Instant answered_at_ = Instant::min();
+    unsigned failures_ = 0;
     bool has_news_ = false;
 };
 

@@ -28,6 +28,7 @@ struct Overlay {
     std::int64_t index = 1;  ///< Of the instances.
     std::map<std::string, json::value> keys;
     json::object problems;
+    json::array evicted;
     std::vector<Item> events;
     std::size_t events_dropped = 0;
     std::list<std::weak_ptr<Stream>> streams;
@@ -205,6 +206,7 @@ struct Host : System {
             }
             return {{"index", 1}, {"problems", list}};
         }
+        if (request.path == "/admission") return {{"hosts", overlay.evicted}};
         if (request.path == "/applied") confirmed.push_back(request.body);
         if (request.path == "/conditions") conditions = to_json(request.body);
         if (request.path == "/events") announced.push_back(string_at(request.body, "payload"));

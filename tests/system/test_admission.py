@@ -90,6 +90,26 @@ class Admission(Case):
         away.run("--once")
         self.assertEqual(away.read("out"), "any:")
 
+    def test_a_short_list_keeps_its_entries_and_no_evicted_host_of_another(self) -> None:
+        self.member("stolen")
+        self.member("two")
+        self.register(self.one, "db")
+        self.becomes(lambda: self.hosts(self.one), ["stolen", "two"])
+        config = ('[template.web]\ntarget = "out"\nformat = "words"\nread.web.service = "web"\n'
+                  'read.db.service = "db"\n'
+                  'text = "{{#web}}{{host}} {{/web}}and {{#db}}{{host}}{{/db}}"\n' + QUICK)
+        running, away = (Renderer(self, self.one, config).start() for _ in range(2))
+        for each in (running, away):
+            each.expect("out", "stolen two and one")
+            each.expect_in("log", "wrote")
+        away.stop()
+        self.one.ask_overlay("DELETE", "/services/db")
+        self.rule("evict", "stolen")
+        running.expect("out", "two and one")
+        self.becomes(lambda: "template_held" in self.one.ask("GET", "/v1/info").text, True)
+        away.start()
+        self.becomes(lambda: "names an evicted host" in self.one.ask("GET", "/v1/info").text, True)
+
     def test_a_used_or_expired_invitation_is_refused_with_the_reason(self) -> None:
         short = json.loads(self.rule("invite", "--expires", "1s", "--json"))
         token = self.rule("invite")

@@ -1,0 +1,63 @@
+#include <gtest/gtest.h>
+
+#include "render/testing.hpp"
+
+namespace grapevine::render::listed_hosts_test {
+namespace {
+
+using namespace testing;
+
+/// The file names the host b, whose instance was the last one, and failed before admission began.
+struct HeldFile : ::testing::Test, World {
+    void SetUp() override {
+        set_web("a", false);
+        set_member("b");
+        set_web("b");
+        start();
+        set_web("b", false);
+        run(1min);
+        ASSERT_FALSE(host.saved.contains("hosts.g"));
+        members["a"].as_object()["role"] = "any";
+        host.stop_daemon();
+        run(1s);
+        host.start_daemon();
+        run(1min);
+        ASSERT_EQ(host.text(), "b");
+    }
+
+    void evict_b() {
+        evicted.push_back({{"id", "b"}, {"status", "evicted"}});
+        tell({"member", "", {{"kind", "forgotten"}, {"member", members["b"]}}});
+        members.erase("b");
+        instances.erase("b");
+    }
+};
+
+TEST_F(HeldFile, loses_a_host_that_is_evicted_while_the_renderer_is_away) {
+    host.renderer.reset();
+    evict_b();
+    start();
+    EXPECT_EQ(host.text(), "");
+}
+
+TEST_F(HeldFile, does_not_wait_long_after_a_failed_request) {
+    host.failing_path = "/admission";
+    evict_b();
+    run(2s);
+    ASSERT_TRUE(host.log.contains("the evictions cannot be read"));
+    host.failing_path = "none";
+    run(3s);
+    EXPECT_EQ(host.text(), "");
+}
+
+TEST_F(HeldFile, gets_the_next_instance_without_the_usual_interval) {
+    evict_b();
+    run(1500ms);
+    ASSERT_EQ(host.text(), "");
+    set_web("a");
+    run(1s);
+    EXPECT_EQ(host.text(), "a");
+}
+
+}  // namespace
+}  // namespace grapevine::render::listed_hosts_test
