@@ -94,8 +94,8 @@ TEST_F(Admitting, the_order_of_arrival_changes_no_verdict) {
             if (const auto* const its_pass = std::get_if<Pass>(&paper)) each.take(*its_pass);
             EXPECT_TRUE(each.lets_in(id(2)));
         }
-        for (const Ledger& held :
-             {each, Ledger({"prod", {}}, rows_of(each.take_changes().batch))}) {
+        const Ledger restored({"prod", {}}, rows_of(each.take_changes().batch));
+        for (const Ledger& held : {std::cref(each), std::cref(restored)}) {
             EXPECT_TRUE(held.is_enforced());
             EXPECT_EQ(held.verdict(id(1)).error(), Reason::voided);
             EXPECT_EQ(held.verdict(id(3)).error(), Reason::evicted);
@@ -317,6 +317,12 @@ TEST_F(Admitting, orders_that_would_do_harm_by_accident_are_refused) {
     EXPECT_FALSE(draft({Action::admit, {"a"}, {"web"}}));
     EXPECT_TRUE(draft({Action::admit, {"a"}, {"web"}, true}));
     EXPECT_EQ(draft({Action::role, {}, {"other", {"W*"}}})->warnings.size(), 1U);
+}
+
+TEST_F(Admitting, enforcing_names_the_hosts_that_it_leaves_out) {
+    hosts[id(2)] = {.key = key(2), .name = "old", .obstacle = Reason::unfit};
+    EXPECT_FALSE(draft({Action::enforce}));
+    EXPECT_TRUE(draft({Action::enforce, {"old"}})->warnings.at(0).contains("refuses old"));
 }
 
 TEST_F(Admitting, an_operator_signs_no_other_decision) {

@@ -4,6 +4,7 @@
 
 #include "admission/limits.hpp"
 #include "base/overloaded.hpp"
+#include "wire/native/extensions.hpp"
 
 namespace grapevine::admission {
 
@@ -114,6 +115,19 @@ Messages Introductions::turn_away(Knocking host) {
 
 void Introductions::note_refused(Instant now, const wire::MemberRecord& record) {
     remember({record.public_key, record.name, ledger_.verdict(record).error(), now, true});
+}
+
+void Introductions::note_unfit(Instant now, MemberId sender, const wire::Packet& packet) {
+    for (const wire::Section& section : packet) {
+        const auto* const push = std::get_if<wire::RumorPush>(&section);
+        if (push == nullptr) continue;
+        for (const wire::RumorItem& item : push->items) {
+            const auto* const record = std::get_if<wire::SharedRecord>(&item);
+            if (record != nullptr && (*record)->member == sender &&
+                !wire::native::operators_mark_of(**record))
+                remember({(*record)->public_key, (*record)->name, Reason::unfit, now, true});
+        }
+    }
 }
 
 void Introductions::remember(Knocking host) {

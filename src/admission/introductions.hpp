@@ -54,6 +54,9 @@ public:
     [[nodiscard]] Messages notice_for(MemberId host) const;
     /// Lists the host of a record that the ledger does not let in.
     void note_refused(Instant now, const wire::MemberRecord& record);
+    /// Lists the sender of a refused packet if its record there shows that it cannot introduce
+    /// itself.
+    void note_unfit(Instant now, MemberId sender, const wire::Packet& packet);
     /// A member has accepted us.
     void accepted() { refusal_.reset(); }
 

@@ -123,6 +123,7 @@ void Ledger::hold(const Ruling& ruling) {
     fingerprint_ -= found->second.mark;
     found->second = {ruling, mix64(fnv1a(ruling.signature))};
     fingerprint_ += found->second.mark;
+    index_[MemberId(found->first.first)].at(to_bits(ruling.kind)) = &found->second.ruling;
 }
 
 void Ledger::derive_mode() {
@@ -170,8 +171,8 @@ void Ledger::forget_passes(const std::function<bool(MemberId)>& is_known) {
 // -- Verdicts --
 
 const Ruling* Ledger::find(Kind kind, MemberId key) const {
-    const auto found = rulings_.find({key.value(), kind});
-    return found == rulings_.end() ? nullptr : &found->second.ruling;
+    const auto found = index_.find(key);
+    return found == index_.end() ? nullptr : found->second.at(to_bits(kind));
 }
 
 const Ruling* Ledger::find_like(const Ruling& ruling) const {

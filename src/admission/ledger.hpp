@@ -1,11 +1,13 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <expected>
 #include <functional>
 #include <map>
 #include <set>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -67,6 +69,8 @@ public:
     /// Damaged entries are left out, and other members supply them again. Until then, a damaged
     /// mode counts as `enforce`.
     Ledger(Setup setup, const std::vector<storage::Entry>& stored);
+    Ledger(const Ledger&) = delete;
+    Ledger& operator=(const Ledger&) = delete;
 
     /// What `take` would say. It checks the signature.
     [[nodiscard]] Taken judge(const Ruling& ruling) const;
@@ -124,6 +128,10 @@ private:
 
     Setup setup_;
     std::map<Subject, HeldRuling> rulings_;
+    /// The same by slot and kind, because each datagram and each entry asks for a verdict.
+    std::unordered_map<MemberId,
+                       std::array<const Ruling*, std::to_underlying(Ruling::Kind::voided) + 1>>
+        index_;
     std::map<MemberId, HeldPass> passes_;
     std::set<std::uint32_t> thresholds_;  ///< Values of `after` that were not reached on arrival.
     std::uint32_t grant_count_ = 0;

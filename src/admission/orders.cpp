@@ -273,14 +273,18 @@ private:
         return {};
     }
 
-    [[nodiscard]] Outcome<void> check_nobody_is_refused() const {
+    [[nodiscard]] Outcome<void> check_nobody_is_refused() {
         constexpr std::size_t kShown = 5;
         std::vector<std::string> refused;
         std::size_t count = 0;
         for (const auto& [id, host] : hosts_) {
             if (host.source > Source::map || ledger_.is_evicted(id) || host.problem().empty())
                 continue;
-            if (id != ledger_.setup().self && is_named(order_.targets, id, host.name)) continue;
+            if (id != ledger_.setup().self && is_named(order_.targets, id, host.name)) {
+                draft_.warnings.push_back(
+                    fmt::format("enforcing refuses {} ({})", host.name, host.problem()));
+                continue;
+            }
             if (count++ < kShown)
                 refused.push_back(fmt::format("{} ({})", host.name, host.problem()));
         }

@@ -169,8 +169,11 @@ void Overlay::receive_data(Instant now, const Endpoint& from, ByteView datagram,
     // Only an admitted host has the key of a pair.
     if (speaker != Speaker::itself && (ledger_.is_enforced() || !ledger_.lets_in(header.sender)) &&
         !GV_MUTANT(hear_any_sender)) {
-        if (is_proven && introduction_gate_.admit(now, from, false))
+        if (is_proven && introduction_gate_.admit(now, from, false)) {
             send_introduction(from, header, {}, introductions_.notice_for(header.sender));
+            if (const auto decoded = native::decode(body->sections, *records_))
+                introductions_.note_unfit(now, header.sender, decoded->packet);
+        }
         return drop_input(counters_.dropped_unadmitted);
     }
     if (speaker == Speaker::another && !(is_proven && begins_life(header, body->sections))) {

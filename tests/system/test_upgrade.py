@@ -126,5 +126,27 @@ def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> 
                   f"{name} has all {len(accepted)} events, and reported no death and no gap", kinds)
 
 
+@with_each_release
+def test_a_seed_lists_the_old_daemon_that_it_refuses(release: Release) -> None:
+    address = f"127.0.0.1:{free_port()}"
+    with contextlib.ExitStack() as stack:
+        seed, old = (
+            Member(program, name,
+                   Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-"))))
+            for program, name in ((BINARY, "seed"), (release.program, "old")))
+        key = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gv-system-"))) / "key"
+        operator = run("operator", "new", "--out", key)[1].strip()
+        for member, bind in ((seed, address), (old, "127.0.0.1:0")):
+            member.arguments = ["--name", member.name, "--overlay", "demo", "--key", KEY,
+                                "--bind", bind, "--seed", address, f"--operator={operator}"]
+            stack.callback(end, member)
+        seed.start()
+        seed.ok("admit", "*", "--operator-key", key)
+        seed.ok("admission", "enforce", "--operator-key", key)
+        old.start()
+        wait_until(lambda: "older than 0.4.0" in seed.ok("admission"), 30, "the seed says why")
+        check(seed.status_of("old") is None, "the old daemon is no member")
+
+
 if __name__ == "__main__":
     main(globals())

@@ -90,7 +90,7 @@ std::string keys_page(const json::value& answer, const Paint& paint) {
     page += paint(Style::warning, hindrances_of(answer)) + locked_out_of(answer);
     const std::string overruled = text_at(answer, "overruled");
     if (!overruled.empty()) {
-        page += fmt::format("the configuration still names key {}, which is not used any more\n",
+        page += fmt::format("this host was set up with key {}, which is not used any more\n",
                             overruled);
     }
     return page;

@@ -34,6 +34,18 @@ std::set<MemberId> hosts_in_map(const protocol::Node& node, Instant now) {
     }
 }
 
+std::vector<MemberId> hosts_of_keys(const std::vector<std::string>& keys) {
+    static const std::size_t prefix_bytes = prefix_of_host(kNobody).size();
+    std::vector<MemberId> hosts;
+    std::string_view last;
+    for (const std::string_view key : keys) {
+        if (std::exchange(last, key.substr(0, prefix_bytes)) == key.substr(0, prefix_bytes))
+            continue;
+        if (const auto name = service::parse_key(last)) hosts.push_back(name->host);
+    }
+    return hosts;
+}
+
 std::vector<protocol::StateEntry> entries_of(const protocol::Node& node, Instant now,
                                              MemberId host) {
     return node.state()

@@ -29,4 +29,7 @@ void erase_entries_of(protocol::Node& node, Instant now, MemberId host);
 [[nodiscard]] bool is_hidden(const admission::Ledger& ledger, std::string_view key,
                              std::string_view value);
 
+/// The hosts to whose entries these keys of the map belong. A host can appear more than once.
+[[nodiscard]] std::vector<MemberId> hosts_of_keys(const std::vector<std::string>& keys);
+
 }  // namespace grapevine::overlay

@@ -113,11 +113,7 @@ void Overlay::want_papers(Instant now, MemberId host, MemberId from) {
 
 void Overlay::want_papers_of_entries(Instant now, const std::vector<std::string>& keys) {
     if (ledger_.mode() == admission::Mode::off) return;
-    MemberId last = kNobody;
-    for (const std::string& key : keys) {
-        const auto name = service::parse_key(key);
-        if (name && std::exchange(last, name->host) != name->host) want_papers(now, last, kNobody);
-    }
+    for (const MemberId host : hosts_of_keys(keys)) want_papers(now, host, kNobody);
 }
 
 Outcome<void> Overlay::take_rulings(Instant now, const std::vector<admission::Ruling>& rulings) {

@@ -91,7 +91,7 @@ admission::KnownHosts known_hosts(const Overlay& overlay, Instant now) {
             hosts.contains(id) && hosts[id].status == control::MemberStatus::alive;
         if (now - knock.at > kKnockLife || ledger.is_evicted(id) ||
             (is_present && !(knock.is_signed && knock.reason == admission::Reason::renamed)) ||
-            (granted && granted->name == knock.name))
+            (granted && granted->name == knock.name && knock.reason != admission::Reason::unfit))
             continue;
         hosts[id] = {.source = KnownHost::Source::knocking,
                      .key = knock.key,
