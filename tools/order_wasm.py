@@ -37,7 +37,8 @@ def by_similarity(functions: list[str]) -> Iterator[str]:
             holders[sequence].add(number)
     scores: dict[int, float] = {}
     while remaining:
-        number = max(scores, key=lambda other: (scores[other], other)) if scores else next(iter(remaining))
+        number = max(scores, key=lambda other: (scores[other], other),
+                     default=next(iter(remaining)))
         yield functions[number]
         sequences = remaining.pop(number)
         shared: Counter[int] = Counter()
