@@ -22,6 +22,7 @@ std::map<std::string, Clerk::Evidence> Clerk::collect(const Overview& overview,
                                                       const control::StatusView& view) {
     const std::int64_t now_ms = overview.now_ms;
     std::map<std::string, Evidence> all;
+    for (const std::string& name : std::exchange(recalled_, {})) known_[name].listed_ms = now_ms;
     for (const control::ServiceTally& tally : view.services) {
         all[tally.name].tally = tally;
         Known& known = known_[tally.name];

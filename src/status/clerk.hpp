@@ -33,6 +33,9 @@ public:
     /// When each service was last read on this host.
     using Reads = std::map<std::string, std::int64_t>;
 
+    /// These had an instance before this daemon restarted. If one has lost it since, its readers
+    /// here would otherwise look like those of a mistyped name.
+    void recall(std::vector<std::string> services) { recalled_ = std::move(services); }
     /// Returns what this host writes now. It is written again while it does not show.
     [[nodiscard]] service::EntryWrites follow(const Overview& overview,
                                               const control::StatusView& view, const Reads& reads);
@@ -74,6 +77,7 @@ private:
 
     std::map<std::string, Known> known_;
     std::vector<std::string> expired_;
+    std::vector<std::string> recalled_;
     std::map<service::EntryName, std::int64_t> waiting_;  ///< Since when.
 };
 

@@ -17,6 +17,7 @@ namespace {
 
 constexpr std::uint8_t kHistoryFormat = 1;
 constexpr const char* kRunKey = "run";
+constexpr const char* kServedKey = "served";
 constexpr std::size_t kShareBytes = kHistoryBytesMax / History::kShares;
 
 }  // namespace
@@ -45,6 +46,12 @@ void fields(auto& coder, Of<History::Run> auto& run) {
     coder.flag("history.is_closed", run.is_closed);
 }
 
+void fields(auto& coder, Of<History::Served> auto& served) {
+    coder.constant("history.format", kHistoryFormat);
+    coder.long_list("history.served", served.names, kVanishedServicesMax,
+                    [&](auto& name) { coder.sized("history.service", name, kNoCountMax); });
+}
+
 History::History(const std::string& overlay, const std::vector<storage::Entry>& stored)
     : bucket_(bucket_of(overlay)) {
     for (const storage::Entry& entry : stored) {
@@ -53,6 +60,7 @@ History::History(const std::string& overlay, const std::vector<storage::Entry>& 
             if (const auto run = decode_beginning<Run>(value)) run_ = *run;
             continue;
         }
+        if (entry.key == kServedKey) served_ = decode_beginning<Served>(value).value_or(Served());
         const auto number = parse_number<Number>(entry.key, 16);
         if (!number || *number < next_) continue;
         next_ = never_saved_ = *number + 1;
@@ -93,6 +101,14 @@ void History::replace(Number number, const HistoryRecord& record) {
     bytes_ += cost_of(row);
     unsaved_.insert(number);
     make_room();
+}
+
+bool History::set_served(std::vector<std::string> services) {
+    services.resize(std::min(services.size(), kVanishedServicesMax));
+    if (services == served_.names) return false;
+    served_.names = std::move(services);
+    is_served_unsaved_ = true;
+    return true;
 }
 
 void History::make_room() {
@@ -149,6 +165,9 @@ storage::Batch History::save(std::int64_t now_ms, bool is_closed) {
                                    : storage::Write{bucket_, std::move(key), std::nullopt});
     }
     batch.writes.push_back(storage::checked_write(bucket_, kRunKey, encode_fields(*run_)));
+    is_served_saving_ = std::exchange(is_served_unsaved_, false) || is_served_saving_;
+    if (is_served_saving_)
+        batch.writes.push_back(storage::checked_write(bucket_, kServedKey, encode_fields(served_)));
     saving_.merge(std::exchange(unsaved_, {}));
     never_saved_ = next_;
     return batch;
@@ -156,6 +175,7 @@ storage::Batch History::save(std::int64_t now_ms, bool is_closed) {
 
 void History::saved(bool is_written) {
     if (!is_written) unsaved_.merge(saving_);
+    if (is_written) is_served_saving_ = false;
     saving_.clear();
     // While the disk fails, the erasures of rows that never reached it would grow without an end.
     constexpr std::size_t kUnsavedMax = 2 * kHistoryBytesMax / kRowBytes;

@@ -30,6 +30,7 @@ struct HistoryRecord {
 ///
 ///     NUMBER   an entry; 16 hexadecimal digits
 ///     run      since when it is complete, and when it was last written or closed
+///     served   the services that had an available instance
 ///
 /// Values have a checksum and begin with the number of their format. Later releases may add fields
 /// at the end. Damaged entries are left out and erased.
@@ -55,6 +56,9 @@ public:
         std::int64_t written_ms = 0;
         bool is_closed = false;  ///< It has recorded everything up to `written_ms`, and no more.
     };
+    struct Served {
+        std::vector<std::string> names;
+    };
 
     [[nodiscard]] static std::string bucket_of(const std::string& overlay) {
         return "history/" + overlay;
@@ -69,6 +73,10 @@ public:
     void replace(Number number, const HistoryRecord& record);
     /// Removes what is older than kAgeMax, without a write of its own.
     void expire(std::int64_t now_ms);
+
+    /// For Clerk::recall after a restart. Returns whether they have changed.
+    bool set_served(std::vector<std::string> services);
+    [[nodiscard]] const std::vector<std::string>& served() const { return served_.names; }
 
     /// The writes that make the disk equal to this, once they have `saved`. One at a time.
     [[nodiscard]] storage::Batch save(std::int64_t now_ms, bool is_closed);
@@ -117,6 +125,9 @@ private:
     /// Sources that have lost entries, and still have more than their share.
     std::set<Source> noisy_;
     std::optional<Run> run_;
+    Served served_;
+    bool is_served_unsaved_ = false;
+    bool is_served_saving_ = false;
     /// Rows that the disk lacks or still has. Those from `never_saved_` on were never written.
     std::set<Number> unsaved_;
     std::set<Number> saving_;

@@ -269,5 +269,18 @@ TEST_F(HistoryTest, a_write_that_failed_is_repeated_and_a_damaged_entry_costs_on
     EXPECT_EQ(texts(), Texts{"web on a is available"});
 }
 
+TEST(ServedServices, outlive_a_failed_write_and_a_restart_up_to_their_limit) {
+    History history("prod", {});
+    const std::vector<std::string> names(kVanishedServicesMax + 1, "web");
+    EXPECT_TRUE(history.set_served(names));
+    EXPECT_FALSE(history.set_served(names));
+    (void)history.save(1, false);
+    history.saved(false);
+    std::vector<storage::Entry> rows;
+    for (const storage::Write& write : history.save(2, false).writes)
+        rows.push_back({write.key, write.value.value()});
+    EXPECT_EQ(History("prod", rows).served().size(), kVanishedServicesMax);
+}
+
 }  // namespace
 }  // namespace grapevine::status::history_test

@@ -10,6 +10,17 @@
 #include "control/limits.hpp"
 
 namespace grapevine::status {
+namespace {
+
+std::vector<std::string> served_in(const control::StatusView& view) {
+    std::vector<std::string> names;
+    for (const control::ServiceTally& tally : view.services) {
+        if (tally.available > 0) names.push_back(tally.name);
+    }
+    return names;
+}
+
+}  // namespace
 
 Watch::Watch(service::Moment moment, std::string overlay, service::Registry& registry,
              const std::vector<storage::Entry>& stored)
@@ -18,6 +29,7 @@ Watch::Watch(service::Moment moment, std::string overlay, service::Registry& reg
       history_(overlay_, stored),
       ticked_at_(moment.now),
       sweep_at_(moment.now + kSweepPause) {
+    clerk_.recall(history_.served());
     // As the indexes of the catalogue, it also rises over a restart.
     view_.index = static_cast<std::uint64_t>(std::max<std::int64_t>(moment.wall.unix_ms, 1)) * 1000;
 }
@@ -83,6 +95,7 @@ const control::StatusView& Watch::view(Instant now) {
     if (is_settled_ && !registry_.follower().is_partial()) {
         if (auto entries = clerk_.follow(all, next, reads_); !entries.empty())
             outbox_.push(Expect{std::move(entries)});
+        if (history_.set_served(served_in(next))) save_at_ = std::min(save_at_, now + kSavePause);
     }
     incidents_.follow(all.now_ms, next);
     if (is_settled_) {
