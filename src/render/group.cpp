@@ -74,7 +74,7 @@ void Group::note(const Change& change) {
     if (!is_self && !concerns(change, reads_)) return;
     pace_.note_change(context_.moment.now);
     if (change.is_write()) pace_.note_write(context_.moment.now);
-    if (change.is_shift() || listed_.is_below_minimum()) pace_.hurry();
+    if (change.is_shift() || listed_.is_urgent(change)) pace_.hurry();
     causes_.note(change);
 }
 

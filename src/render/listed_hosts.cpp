@@ -11,6 +11,8 @@ namespace {
 constexpr Duration kEvictionsPause = std::chrono::seconds(2);
 /// The eviction of a host that the daemon has forgotten causes no news.
 constexpr Duration kEvictionsInterval = std::chrono::minutes(1);
+/// Unlike the key of a list, it has no space.
+constexpr std::string_view kBelowMinimum = "below_minimum";
 
 std::string key_of_list(const TemplateSpec& spec, const Selection& read) {
     return fmt::format("{} {} {}", read.name, spec.target.block, spec.target.path);
@@ -33,6 +35,7 @@ json::object hosts_in(Kind kind, const json::array& entries) {
 
 ListedHosts::ListedHosts(Context& context, const GroupSpec& group, const json::value& saved)
     : context_(context),
+      group_(group),
       name_(fmt::format("hosts.{}", group.name)),
       saved_(table_at(saved, name_)),
       written_{.hosts = saved_} {}
@@ -51,18 +54,48 @@ bool ListedHosts::names_evicted_host() const {
                                [&](const auto& list) { return names_evicted_host(list.key()); });
 }
 
+bool ListedHosts::is_below_minimum(const std::string& list) const {
+    return std::ranges::count(items_at(written_.hosts, kBelowMinimum), json::value(list)) > 0;
+}
+
+bool ListedHosts::is_urgent(const Change& change) const {
+    if (items_at(written_.hosts, kBelowMinimum).empty()) return false;
+    for (const TemplateSpec& spec : group_.templates) {
+        for (const Selection& read : spec.reads) {
+            if (is_below_minimum(key_of_list(spec, read)) && concerns(change, {read})) return true;
+        }
+    }
+    return false;
+}
+
+std::size_t ListedHosts::lowest_minimum(const std::string& list, const Selection& read) const {
+    // After a restart its old entries are unknown, and a stolen host is worse than their loss.
+    const bool must_yield =
+        read.kind != Kind::keys && !written_.entries.contains(list) && names_evicted_host();
+    if (must_yield || names_evicted_host(list)) return 0;
+    if (!is_below_minimum(list)) return read.minimum;
+    return std::min(read.minimum, table_at(written_.hosts, list).size());
+}
+
 Outcome<json::object> ListedHosts::plan(const TemplateSpec& spec, json::object& slots,
                                         const Faults& left_out) {
     json::object lists;
     for (Selection read : spec.reads) {
         const std::string key = key_of_list(spec, read);
         auto made = lists_of(context_, {read}, slots, left_out, Losses::hidden);
-        const bool is_out_of_bounds = !made && made.error().code == Refusal::Code::conflict;
-        if (is_out_of_bounds && names_evicted_host(key)) {
-            read.minimum = 0;
-            planned_.is_below_minimum = true;
+        const auto is_out_of_bounds = [&] {
+            return !made && made.error().code == Refusal::Code::conflict;
+        };
+        if (is_out_of_bounds() && lowest_minimum(key, read) < read.minimum) {
+            read.minimum = lowest_minimum(key, read);
+            auto& below =
+                planned_.hosts.get_object().emplace(kBelowMinimum, json::array()).first->value();
+            below.get_array().emplace_back(key);
             made = lists_of(context_, {read}, slots, left_out, Losses::hidden);
-        } else if (is_out_of_bounds && names_evicted_host() && written_.entries.contains(key)) {
+        }
+        if (is_out_of_bounds() && written_.entries.contains(key) &&
+            (names_evicted_host() || !items_at(written_.hosts, kBelowMinimum).empty() ||
+             written_.kept)) {
             planned_.kept = made.error();
             made = json::object{{read.name, written_.entries.at(key)}};
         }

@@ -20,8 +20,8 @@ public:
     ListedHosts(Context& context, const GroupSpec& group, const json::value& saved);
 
     void begin_plan() { planned_ = {}; }
-    /// Like `lists_of`, unless the old files name an evicted host. Then its lists have no minimum,
-    /// and another list that is out of its bounds keeps its entries.
+    /// Like `lists_of`, but from an eviction until all lists are within their bounds again, no list
+    /// holds the group: it goes below its minimum, or keeps its entries.
     Outcome<json::object> plan(const TemplateSpec& spec, json::object& slots,
                                const Faults& left_out);
     /// The planned files are in place. Returns why a list has kept its entries, if one has.
@@ -29,7 +29,8 @@ public:
     Outcome<void> save();
 
     [[nodiscard]] bool names_evicted_host() const;
-    [[nodiscard]] bool is_below_minimum() const { return written_.is_below_minimum; }
+    /// Whether it concerns a list that an eviction has left too short.
+    [[nodiscard]] bool is_urgent(const Change& change) const;
 
     /// A member or an instance has gone, or may have.
     void note_removal() { has_news_ = true; }
@@ -40,16 +41,20 @@ public:
 
 private:
     struct Files {
-        json::value hosts = json::object();  ///< By list, a table whose keys are the ids.
+        /// By list, a table whose keys are the ids; and the lists below their minimum.
+        json::value hosts = json::object();
         json::object entries{};  ///< By list. They can be secret, so they are not saved.
         std::optional<Refusal> kept{};
-        bool is_below_minimum = false;
     };
 
+    /// For a list that is too short.
+    [[nodiscard]] std::size_t lowest_minimum(const std::string& list, const Selection& read) const;
+    [[nodiscard]] bool is_below_minimum(const std::string& list) const;
     [[nodiscard]] bool is_in_use() const;
     [[nodiscard]] bool names_evicted_host(std::string_view list) const;
 
     Context& context_;
+    const GroupSpec& group_;
     std::string name_;  ///< For `System::save`.
     json::value saved_;
     Files written_;

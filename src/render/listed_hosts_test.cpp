@@ -50,6 +50,16 @@ TEST_F(HeldFile, does_not_wait_long_after_a_failed_request) {
     EXPECT_EQ(host.text(), "");
 }
 
+TEST_F(HeldFile, follows_other_lists_while_that_one_is_empty_also_after_a_restart) {
+    evict_b();
+    run(1min);
+    host.renderer.reset();
+    file().text = Template::parse("{{#web}}{{host}}{{/web}}:{{#all}}{{name}}{{/all}}").value();
+    file().reads.push_back({.name = "all", .kind = Kind::members});
+    start();
+    EXPECT_EQ(host.text(), ":a");
+}
+
 TEST_F(HeldFile, gets_the_next_instance_without_the_usual_interval) {
     evict_b();
     run(1500ms);
@@ -57,6 +67,9 @@ TEST_F(HeldFile, gets_the_next_instance_without_the_usual_interval) {
     set_web("a");
     run(1s);
     EXPECT_EQ(host.text(), "a");
+    set_web("a", false);
+    run(1min);
+    EXPECT_EQ(host.text(), "a") << "the minimum holds again";
 }
 
 }  // namespace

@@ -107,8 +107,24 @@ class Admission(Case):
         self.rule("evict", "stolen")
         running.expect("out", "two and one")
         self.becomes(lambda: "template_held" in self.one.ask("GET", "/v1/info").text, True)
-        away.start()
-        self.becomes(lambda: "names an evicted host" in self.one.ask("GET", "/v1/info").text, True)
+        away.start().expect("out", "two and ")
+        self.register(self.one, "web")
+        running.expect("out", "one two and one")
+
+    def test_a_reader_misses_a_service_that_was_evicted_while_its_daemon_was_away(self) -> None:
+        reader = self.arrive("reader", self.rule("invite"))
+        self.becomes(lambda: reader.ask_overlay("GET", "/services").status, 200)
+        self.member("stolen")
+        self.becomes(lambda: '"web"' in reader.ask_overlay("GET", "/status").text, True)
+        reader.stop()
+        self.rule("evict", "stolen")
+        reader.start()
+
+        def problems() -> list[str]:
+            for name in ("web", "wbe"):
+                Request(reader, f"health/service/{name}").answer()
+            return [each["id"] for each in self.one.ask_overlay("GET", "/status").json["problems"]]
+        self.becomes(problems, ["short:web"])
 
     def test_a_used_or_expired_invitation_is_refused_with_the_reason(self) -> None:
         short = json.loads(self.rule("invite", "--expires", "1s", "--json"))
