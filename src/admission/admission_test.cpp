@@ -323,6 +323,8 @@ TEST_F(Admitting, enforcing_names_the_hosts_that_it_leaves_out) {
     hosts[id(2)] = {.key = key(2), .name = "old", .obstacle = Reason::unfit};
     EXPECT_FALSE(draft({Action::enforce}));
     EXPECT_TRUE(draft({Action::enforce, {"old"}})->warnings.at(0).contains("refuses old"));
+    hosts[id(2)].obstacle.reset();
+    EXPECT_TRUE(draft({Action::enforce, {"old"}})->warnings.at(0).contains("until you evict it"));
 }
 
 TEST_F(Admitting, an_operator_signs_no_other_decision) {

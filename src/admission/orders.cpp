@@ -98,8 +98,8 @@ public:
         if (!ledger_.is_enforced()) {
             return refuse(Code::conflict,
                           "admission is not enforced, so the host could return with a new identity",
-                          "run 'grapevine admit' for the other hosts, and 'grapevine admission "
-                          "enforce --without HOST'");
+                          "run 'grapevine admit' for the other hosts, 'grapevine admission "
+                          "enforce --without HOST', and then this command again");
         }
         std::set<PublicKey> tickets;
         for (const std::string& target : order_.targets) {
@@ -278,13 +278,15 @@ private:
         std::vector<std::string> refused;
         std::size_t count = 0;
         for (const auto& [id, host] : hosts_) {
-            if (host.source > Source::map || ledger_.is_evicted(id) || host.problem().empty())
-                continue;
+            if (host.source > Source::map || ledger_.is_evicted(id)) continue;
             if (id != ledger_.setup().self && is_named(order_.targets, id, host.name)) {
                 draft_.warnings.push_back(
-                    fmt::format("enforcing refuses {} ({})", host.name, host.problem()));
+                    host.problem().empty()
+                        ? fmt::format("{} is admitted, and stays until you evict it", host.name)
+                        : fmt::format("enforcing refuses {} ({})", host.name, host.problem()));
                 continue;
             }
+            if (host.problem().empty()) continue;
             if (count++ < kShown)
                 refused.push_back(fmt::format("{} ({})", host.name, host.problem()));
         }

@@ -9,9 +9,9 @@ Explanation explain(Reason reason) {
         case Reason::unknown:
             break;
         case Reason::no_sponsor:
-            return {
-                "no sponsor of its invitation has answered",
-                "start the host that made the invitation, or make a new one on a running member"};
+            return {"no sponsor of its invitation has answered",
+                    "start the host that made the invitation; if it runs or the key was rotated, "
+                    "make a new invitation on a running member"};
         case Reason::unfit:
             return {"its daemon is older than 0.4.0, or names no operator",
                     "upgrade it, and set 'operators' there"};
