@@ -82,8 +82,13 @@ TEST(GossiperlWorld, ours_join_originals_and_originals_join_ours) {
             ASSERT_TRUE(start_with_listeners(world, 3, 2));
             for (HostIndex ours = 0; ours < 3; ++ours) {
                 for (HostIndex original = 3; original < 5; ++original) {
-                    EXPECT_TRUE(
-                        world.original(original).is_reachable(GossiperlWorld::name_of(ours)));
+                    // The wait above is only for what our daemons know.
+                    EXPECT_TRUE(world.run_until(
+                        [&] {
+                            return world.original(original).is_reachable(
+                                GossiperlWorld::name_of(ours));
+                        },
+                        Moment(61s) - world.now()));
                 }
             }
             EXPECT_EQ(world.report(), "");
