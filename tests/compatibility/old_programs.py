@@ -42,6 +42,8 @@ def unpack(release: str, tree: Path) -> None:
     for folder in ("clients", "examples"):
         if (tree / folder).exists():
             shutil.rmtree(tree / folder)
+    # This build has links to the packages of npm, which were in one of those folders.
+    (tree / "build/libraries/typescript/sources").unlink(missing_ok=True)
     tree.mkdir(parents=True, exist_ok=True)
     archive = git("archive", release, "clients", "examples/chat")
     subprocess.run(["tar", "--extract", "--touch", "-C", tree], input=archive, check=True)
