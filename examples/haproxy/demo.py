@@ -35,18 +35,20 @@ def copy_example(folder: pathlib.Path, bind: str) -> None:
         (folder / name).chmod(0o755)
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return int(probe.getsockname()[1])
-
-
 class Demo(contextlib.ExitStack):
     def __init__(self) -> None:
         super().__init__()
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
         self.log = self.enter_context(open(self.folder / "log", "ab"))
-        self.port = free_port()
+        self.port = self.reserve_port()
         self.answers: collections.Counter[str] = collections.Counter()
+
+    def reserve_port(self) -> int:
+        """A server can still listen on it, but the kernel picks it for no other program."""
+        holder = self.enter_context(socket.socket())
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        return int(holder.getsockname()[1])
 
     def start(self, *command: object) -> Process:
         process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *map(str, command)],
@@ -73,7 +75,7 @@ class Demo(contextlib.ExitStack):
         return f"--url=unix:{self.folder / name}/api.sock"
 
     def web_server(self, name: str) -> Process:
-        pages, port = self.folder / f"{name}-pages", free_port()
+        pages, port = self.folder / f"{name}-pages", self.reserve_port()
         pages.mkdir()
         (pages / "index.html").write_text(name)
         return self.start(GRAPEVINE, "service", "run", "web", self.url(name), "--port", port,
