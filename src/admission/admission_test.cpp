@@ -324,6 +324,7 @@ TEST_F(Admitting, enforcing_names_the_hosts_that_it_leaves_out) {
     EXPECT_FALSE(draft({Action::enforce}));
     EXPECT_TRUE(draft({Action::enforce, {"old"}})->warnings.at(0).contains("refuses old"));
     hosts[id(2)].obstacle.reset();
+    hosts[id(2)].forbidden = {"db"};
     EXPECT_TRUE(draft({Action::enforce, {"old"}})->warnings.at(0).contains("until you evict it"));
 }
 

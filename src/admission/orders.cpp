@@ -280,10 +280,10 @@ private:
         for (const auto& [id, host] : hosts_) {
             if (host.source > Source::map || ledger_.is_evicted(id)) continue;
             if (id != ledger_.setup().self && is_named(order_.targets, id, host.name)) {
+                const bool stays = !host.obstacle || host.obstacle == Reason::other_operators;
                 draft_.warnings.push_back(
-                    host.problem().empty()
-                        ? fmt::format("{} is admitted, and stays until you evict it", host.name)
-                        : fmt::format("enforcing refuses {} ({})", host.name, host.problem()));
+                    stays ? fmt::format("{} is admitted, and stays until you evict it", host.name)
+                          : fmt::format("enforcing refuses {} ({})", host.name, host.problem()));
                 continue;
             }
             if (host.problem().empty()) continue;
