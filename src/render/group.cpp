@@ -163,9 +163,10 @@ void Group::attempt() {
     pace_.clear();
     is_repeated_ = false;
     auto planned = plan();
-    if (!planned && (planned.error().code == Refusal::Code::busy || (is_short_ && listed_.ask()))) {
+    if (!planned && planned.error().code == Refusal::Code::busy)
         return pace_.look_at(now + kModelRetry);
-    }
+    const bool keeps_old_entries = planned ? listed_.plans_to_keep() : is_short_;
+    if (keeps_old_entries && listed_.ask()) return pace_.look_at(now + kModelRetry);
     cause_ = causes_.take();
     if (!planned) return finish(std::unexpected(planned.error()));
     if (context_.options.show) show(*planned);
@@ -234,6 +235,7 @@ void Group::finish(Outcome<void> outcome) {
         outcome = context_.system.save(fmt::format("slots.{}", spec_.name), planned_slots_);
         if (outcome) slots_ = planned_slots_;
     }
+    const bool is_written = outcome.has_value();
     if (!context_.options.show) outcome = note_listed_hosts(std::move(outcome));
     Reports& reports = context_.reports;
     if (outcome || is_held_) reports.clear(control::ConditionKind::template_failing, spec_.name);
@@ -247,8 +249,12 @@ void Group::finish(Outcome<void> outcome) {
         reports.raise(is_held_ ? control::ConditionKind::template_held
                                : control::ConditionKind::template_failing,
                       spec_.name, outcome.error());
-        if (is_short_) pace_.note_done(fmt::format("{}: {}", spec_.name, outcome.error().message));
-        if (!is_short_) pace_.note_failure(context_.moment.now);
+        if (is_short_) {
+            pace_.note_done(fmt::format("{}: {}", spec_.name, outcome.error().message),
+                            is_written ? listed_.kept_lists() : Selections());
+        } else {
+            pace_.note_failure(context_.moment.now);
+        }
     }
     if (turn_) turn_->give_back();
     has_files_ = outcome || !lacks_a_file();

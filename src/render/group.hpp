@@ -18,6 +18,7 @@ public:
     /// The view has become settled.
     void note_view();
     void note(const Change& change);
+    void note_urgent_demand() { listed_.end_pause(); }
     void advance();
 
     /// Null unless it reads this service.

@@ -97,6 +97,7 @@ Outcome<json::object> ListedHosts::plan(const TemplateSpec& spec, json::object& 
             (names_evicted_host() || !items_at(written_.hosts, kBelowMinimum).empty() ||
              written_.kept)) {
             planned_.kept = made.error();
+            planned_.kept_lists.push_back(read);
             made = json::object{{read.name, written_.entries.at(key)}};
         }
         if (!made) return made;

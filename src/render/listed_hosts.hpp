@@ -24,8 +24,10 @@ public:
     /// holds the group: it goes below its minimum, or keeps its entries.
     Outcome<json::object> plan(const TemplateSpec& spec, json::object& slots,
                                const Faults& left_out);
+    [[nodiscard]] bool plans_to_keep() const { return planned_.kept.has_value(); }
     /// The planned files are in place. Returns why a list has kept its entries, if one has.
     [[nodiscard]] std::optional<Refusal> commit();
+    [[nodiscard]] const Selections& kept_lists() const { return written_.kept_lists; }
     Outcome<void> save();
 
     [[nodiscard]] bool names_evicted_host() const;
@@ -34,6 +36,10 @@ public:
 
     /// A member or an instance has gone, or may have.
     void note_removal() { has_news_ = true; }
+    /// Somebody waits for the files, perhaps because of an eviction.
+    void end_pause() {
+        if (has_news_ && failures_ == 0) answered_at_ = Instant::min();
+    }
     /// These two are for a group with a list that is too short.
     [[nodiscard]] bool is_question_due() const;
     /// Asks the daemon for the evictions if that is due. True: the plan may be outdated.
@@ -45,6 +51,7 @@ private:
         json::value hosts = json::object();
         json::object entries{};  ///< By list. They can be secret, so they are not saved.
         std::optional<Refusal> kept{};
+        Selections kept_lists{};
     };
 
     /// For a list that is too short.

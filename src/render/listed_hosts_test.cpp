@@ -72,5 +72,55 @@ TEST_F(HeldFile, gets_the_next_instance_without_the_usual_interval) {
     EXPECT_EQ(host.text(), "a") << "the minimum holds again";
 }
 
+/// The file has lost the evicted host b, and keeps the last instance of "db", which was on c.
+struct KeptList : ::testing::Test, World {
+    void SetUp() override {
+        members["a"].as_object()["role"] = "any";
+        set_member("b");
+        set_member("c");
+        set_web("b");
+        file().text = Template::parse("{{#web}}{{host}}{{/web}}:{{#db}}{{host}}{{/db}}").value();
+        file().reads.push_back({.name = "db", .subject = "db", .minimum = 1});
+        start();
+        for (const bool is_available : {true, false}) {
+            const json::object db{{"id", "db"},
+                                  {"name", "db"},
+                                  {"host", "c"},
+                                  {"host_id", "c"},
+                                  {"is_available", is_available}};
+            tell({"service", "", json::object{{"instance", db}}});
+            run(1min);
+        }
+        evict("b");
+        demand(true);
+        run(1s);
+        ASSERT_EQ(host.text(), "a:c");
+    }
+
+    void evict(const std::string& name) {
+        evicted.push_back({{"id", name}, {"status", "evicted"}});
+        tell({"member", "", {{"kind", "forgotten"}, {"member", members[name]}}});
+        members.erase(name);
+        set_web(name, false);
+    }
+};
+
+TEST_F(KeptList, is_no_refusal_for_the_other_list) {
+    demand(true, "db");
+    run(1s);
+    ASSERT_EQ(host.confirmed.size(), 2U);
+    EXPECT_EQ(string_at(host.confirmed[0], "refusal"), "");
+    EXPECT_TRUE(string_at(host.confirmed[1], "refusal").contains("'db' has 0 entries"));
+}
+
+TEST_F(KeptList, loses_a_host_that_is_evicted_right_after_the_first) {
+    evict("c");
+    demand(true, "db");
+    run(1500ms);
+    EXPECT_EQ(host.text(), "a:");
+    ASSERT_EQ(host.confirmed.size(), 2U);
+    EXPECT_EQ(string_at(host.confirmed[1], "refusal"), "");
+}
+
 }  // namespace
 }  // namespace grapevine::render::listed_hosts_test

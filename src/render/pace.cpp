@@ -68,9 +68,14 @@ void Pace::clear() {
     taken_ = changes_;
 }
 
-void Pace::note_done(std::string refusal) {
+void Pace::note_done(std::string refusal, Selections lists) {
     done_ = taken_;
     refusal_ = std::move(refusal);
+    refused_lists_ = std::move(lists);
+}
+
+std::string Pace::refusal_of(const std::string& service) const {
+    return refused_lists_.empty() || reads_service(refused_lists_, service) ? refusal_ : "";
 }
 
 std::uint64_t Pace::await(bool is_urgent) {

@@ -48,12 +48,13 @@ public:
     void note_failure(Instant now);
     void note_success() { failures_ = 0; }
     /// The changes up to the last `clear` have had their effect; with a `refusal`, they will not.
-    void note_done(std::string refusal = {});
+    /// With `lists`, the refusal concerns only the services of those.
+    void note_done(std::string refusal = {}, Selections lists = {});
 
     /// Somebody waits for the changes so far. Returns the argument for `has_done`.
     [[nodiscard]] std::uint64_t await(bool is_urgent);
     [[nodiscard]] bool has_done(std::uint64_t changes) const { return done_ >= changes; }
-    [[nodiscard]] const std::string& refusal() const { return refusal_; }
+    [[nodiscard]] std::string refusal_of(const std::string& service) const;
 
     /// Until when it probably causes its own changes: it is slowed down, and the writes that it
     /// reads still come only with its runs. Those of other programs would go on in the pauses.
@@ -82,6 +83,7 @@ private:
     std::uint64_t done_ = 0;
     std::uint64_t urgent_ = 0;
     std::string refusal_;
+    Selections refused_lists_;
 };
 
 }  // namespace grapevine::render

@@ -86,7 +86,10 @@ void Renderer::await(json::value demand) {
     const auto add = [&](Pace* pace) {
         if (pace != nullptr) awaited.paces.emplace_back(pace, pace->await(is_urgent));
     };
-    for (Group& group : groups_) add(group.pace_for(service));
+    for (Group& group : groups_) {
+        if (is_urgent) group.note_urgent_demand();
+        add(group.pace_for(service));
+    }
     for (const auto& handler : handlers_) add(handler->pace_for(service));
 }
 
@@ -95,7 +98,7 @@ void Renderer::confirm() {
         std::string refusal;
         for (const auto& [pace, changes] : awaited.paces) {
             if (!pace->has_done(changes)) return false;
-            if (refusal.empty()) refusal = pace->refusal();
+            if (refusal.empty()) refusal = pace->refusal_of(string_at(awaited.demand, "service"));
         }
         context_.reports.confirm(awaited.demand, refusal);
         return true;
