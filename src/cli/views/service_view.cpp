@@ -48,6 +48,7 @@ std::string state_note(const json::value& instance) {
 std::string show_instance_status(const json::value& status, const Paint& paint) {
     return in_colours({{"passing", Style::good},
                        {"warning", Style::warning},
+                       {"unchecked", Style::warning},
                        {"starting", Style::dim},
                        {"maintenance", Style::dim}},
                       Style::bad)(status, paint);
@@ -104,6 +105,9 @@ json::array instance_rows(const json::value& answer, const json::value& state) {
         } else if (truth_at(row, "is_external")) {
             row.as_object()["use"] = "external: its host is one of those that check it";
         }
+        // Its last result can be a day old.
+        if (truth_at(row, "is_unwatched") && text_at(row, "status") == "passing")
+            row.as_object()["status"] = "unchecked";
         const auto known = states.extract({text_at(row, "host_id"), text_at(row, "id")});
         const std::string note = known ? state_note(*known.mapped()) : "";
         set_note(row, note.empty() ? safe_lines(text_at(row, "reason")) : note);
