@@ -110,6 +110,9 @@ public:
                  .key = hosts_.at(id).key,
                  .name = std::string(granted ? granted->name : hosts_.at(id).name),
                  .at_ms = std::max<std::int64_t>(now_ms, 0)});
+            const std::set<std::string>& services = hosts_.at(id).services;
+            draft_.evicted.push_back(
+                {id, ledger_.is_evicted(id), {services.begin(), services.end()}});
             // The host has the secret of its invitation.
             if (const auto ticket = ledger_.ticket_of(id)) tickets.insert(*ticket);
         }
@@ -198,10 +201,7 @@ private:
                 host.name));
         }
         if (lost.empty()) return;
-        draft_.warnings.push_back(
-            fmt::format("no other host runs {}; a rendered file keeps the evicted host while its "
-                        "renderer is stopped, or if its check refuses an empty list",
-                        fmt::join(lost, ", ")));
+        draft_.warnings.push_back(fmt::format("no other host runs {}", fmt::join(lost, ", ")));
     }
 
     void void_tickets(const std::set<PublicKey>& tickets) {

@@ -37,6 +37,7 @@ using KnownHosts = std::map<MemberId, KnownHost>;
 struct Draft {
     std::vector<Ruling> rulings;  ///< Not signed. The most urgent one is first.
     std::vector<std::string> warnings;
+    std::vector<control::EvictedHost> evicted;
 };
 
 /// Refuses an order that names something unknown, or that would shut out hosts by accident.

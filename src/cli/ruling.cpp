@@ -17,9 +17,8 @@ Attempt<daemon::OperatorKey> find_operator_key(Remote& remote, const std::string
                 "give it with --operator-key FILE");
 }
 
-Attempt<json::array> rule(Remote& remote, const daemon::OperatorKey& key,
-                          const control::AdmissionOrder& order, const Console& console,
-                          Ruling what) {
+Attempt<Ruled> rule(Remote& remote, const daemon::OperatorKey& key,
+                    const control::AdmissionOrder& order, const Console& console, Ruling what) {
     const auto list = [](const Texts& texts) { return json::array(texts.begin(), texts.end()); };
     const json::object wanted{
         {"action",
@@ -54,7 +53,7 @@ Attempt<json::array> rule(Remote& remote, const daemon::OperatorKey& key,
     }
     for (const json::value& warning : items_at(draft, "warnings"))
         console.err << fmt::format("warning: {}\n", safe_text(text_of(warning)));
-    return sentences;
+    return Ruled{std::move(sentences), items_at(draft, "evicted")};
 }
 
 }  // namespace grapevine::cli

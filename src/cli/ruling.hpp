@@ -14,10 +14,15 @@ Attempt<daemon::OperatorKey> find_operator_key(Remote& remote, const std::string
 
 enum class Ruling : std::uint8_t { submit, only_show };
 
+struct Ruled {
+    json::array sentences;  ///< One for each ruling.
+    json::array evicted;    ///< As in the draft.
+};
+
 /// Lets the daemon draft the order, and signs and submits the rulings. Prints the warnings of the
-/// draft. Returns a sentence for each ruling.
-Attempt<json::array> rule(Remote& remote, const daemon::OperatorKey& key,
-                          const control::AdmissionOrder& order, const Console& console,
-                          Ruling what = Ruling::submit);
+/// draft.
+Attempt<Ruled> rule(Remote& remote, const daemon::OperatorKey& key,
+                    const control::AdmissionOrder& order, const Console& console,
+                    Ruling what = Ruling::submit);
 
 }  // namespace grapevine::cli

@@ -72,10 +72,18 @@ struct AdmissionOrder {
     std::string signer{};    ///< The operator's public key.
 };
 
+/// A host that an order evicts. Its readers may need longer than the daemons to drop it.
+struct EvictedHost {
+    MemberId id;
+    bool is_repeated = false;  ///< It was evicted before, so its services are no longer known.
+    std::vector<std::string> services{};
+};
+
 /// Rulings as base64url (FORMAT.md, section 12), in the order in which to submit them.
 struct Rulings {
     std::vector<std::string> rulings;
     std::vector<std::string> warnings{};
+    std::vector<EvictedHost> evicted{};
 };
 
 }  // namespace grapevine::control

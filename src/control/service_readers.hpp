@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/error.hpp"
+#include "base/ids.hpp"
 #include "base/time.hpp"
 
 // Who uses a service, and whether they have its present list.
@@ -71,6 +72,8 @@ struct ReaderQuestion {
     std::string name;
     Purpose purpose = Purpose::list;
     Duration patience{};
+    /// For a drain: wait until they have no instance of that host, whatever this host has.
+    MemberId without_host = kNobody;
 };
 
 /// Somebody waits until a reader has this list.

@@ -114,7 +114,7 @@ void Readers::survey(control::ReaderQuestion question,
     const Instant until = now + question.patience;
     const service::Registry& registry = registry_;
     surveys_.push_back(
-        {{now, registry.catalogue(), registry.self(), std::move(question), driver_.reader_delay()},
+        {{now, registry.catalogue(), registry.self(), question, driver_.reader_delay()},
          std::move(reply),
          registry.local().version(),
          until});

@@ -227,11 +227,15 @@ void ReaderBook::compare(Instant now, Open& open) const {
 void ReaderBook::demand(Open& open) {
     const Inquiry& inquiry = open.inquiry;
     const bool is_urgent = inquiry.purpose == control::ReaderQuestion::Purpose::drain;
-    for (const auto& [number, attached] : attached_) {
-        if (!can_confirm(attached.reader.kind) || !is_reading(attached.reader, inquiry.name))
+    for (auto& [number, attached] : attached_) {
+        if (!can_confirm(attached.reader.kind) || !is_reading(attached.reader, inquiry.name) ||
+            !open.demanded.insert(number).second)
             continue;
-        if (open.demanded.insert(number).second)
-            outbox_.push(Demand{number, {inquiry.name, open.index, is_urgent}});
+        // What it has refused before, it may have taken since.
+        const auto list = attached.lists.find(inquiry.name);
+        if (list != attached.lists.end() && !list->second.refusal.empty())
+            attached.lists.erase(list);
+        outbox_.push(Demand{number, {inquiry.name, open.index, is_urgent}});
     }
 }
 

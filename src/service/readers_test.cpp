@@ -124,6 +124,12 @@ TEST_F(ReaderBookTest, a_refusal_is_not_waited_for) {
     EXPECT_EQ(run_until_answered(), 0s);
     EXPECT_EQ(worst(), ReaderState::refused);
     EXPECT_EQ(rows().at(0).reason, "too few");
+
+    inquire();
+    EXPECT_FALSE(answer) << "the old refusal is no answer to a new inquiry";
+    book.has_list(renderer, "web", demands.at(1).list.index, "");
+    step();
+    EXPECT_EQ(worst(), ReaderState::confirmed);
 }
 
 TEST_F(ReaderBookTest, the_delay_of_dns_begins_when_its_host_has_the_list) {
@@ -284,6 +290,14 @@ TEST_F(SurveyTest, begins_again_only_when_the_instances_of_this_host_change) {
     const Survey::Ask again = asked();
     EXPECT_EQ(again.hosts, std::vector{kSelf});
     EXPECT_NE(again.inquiry.fingerprint, first);
+}
+
+TEST_F(SurveyTest, asks_for_a_list_without_an_evicted_host_that_is_still_listed_here) {
+    Survey eviction{now, catalogue, kSelf, {"web", Purpose::drain, 30s, kOther}, 2s};
+    eviction.advance(now);
+    ASSERT_NE(fingerprint_of(*catalogue.find("web"), kOther), 0U);
+    EXPECT_EQ(eviction.poll().value_or(Survey::Ask()).inquiry,
+              (Inquiry{"web", Purpose::drain, kOther, 0, 0}));
 }
 
 TEST_F(SurveyTest, after_a_query_has_ended_only_the_missing_are_asked_again) {

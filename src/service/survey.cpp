@@ -4,13 +4,21 @@
 #include <tuple>
 
 namespace grapevine::service {
+namespace {
+
+MemberId host_in_question(const control::ReaderQuestion& question, MemberId self) {
+    if (question.purpose != control::ReaderQuestion::Purpose::drain) return kNobody;
+    return question.without_host == kNobody ? self : question.without_host;
+}
+
+}  // namespace
 
 Survey::Survey(Instant now, const Catalogue& catalogue, MemberId self,
-               control::ReaderQuestion question, Duration delay)
+               const control::ReaderQuestion& question, Duration delay)
     : catalogue_(catalogue),
       self_(self),
-      inquiry_{std::move(question.name), question.purpose,
-               question.purpose == control::ReaderQuestion::Purpose::drain ? self : kNobody},
+      inquiry_{question.name, question.purpose, host_in_question(question, self)},
+      wants_no_instance_(question.without_host != kNobody),
       until_(now + question.patience),
       delay_(delay) {}
 
@@ -84,7 +92,8 @@ void Survey::advance(Instant now) {
     if (const std::uint64_t index = catalogue_.index_of(inquiry_.name); index != index_) {
         const bool is_first = std::exchange(index_, index) == 0;
         const Inquiry before = inquiry_;
-        if (!is_listing()) {
+        // Our own list may not have lost an evicted host yet.
+        if (!is_listing() && !wants_no_instance_) {
             const auto list = catalogue_.find(inquiry_.name);
             inquiry_.fingerprint = fingerprint_of(*list, inquiry_.host);
             inquiry_.failing = fingerprint_of_failing(*list, inquiry_.host);

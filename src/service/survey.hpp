@@ -38,8 +38,8 @@ public:
     };
 
     /// `catalogue` outlives it. `delay`: the time that the readers of older daemons get.
-    Survey(Instant now, const Catalogue& catalogue, MemberId self, control::ReaderQuestion question,
-           Duration delay);
+    Survey(Instant now, const Catalogue& catalogue, MemberId self,
+           const control::ReaderQuestion& question, Duration delay);
 
     // -- About the last `Ask` --
     void answered(Instant now, MemberId host, std::vector<control::ReaderView> readers);
@@ -80,6 +80,7 @@ private:
     const Catalogue& catalogue_;
     MemberId self_;
     Inquiry inquiry_;
+    bool wants_no_instance_;
     Instant until_;
     Duration delay_;
     std::uint64_t index_ = 0;  ///< Of the list that has the fingerprint; 0: it has not begun.

@@ -4,6 +4,7 @@ import json
 import shutil
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from discovery import Case, Request
 from harness import Agent, Follower
@@ -52,10 +53,14 @@ class Admission(Case):
         self.becomes(lambda: self.hosts(two), ["stolen", "two"])
         heard, overheard = Follower(two, "from=oldest"), Follower(stolen, "from=oldest")
         began = time.monotonic()
-        self.assertIn("is evicted", self.rule("evict", "stolen"))
-        for daemon in (self.one, two):
-            self.becomes(lambda: (self.hosts(daemon), daemon.status_of("stolen")), (["two"], None))
-        print(f"out of all lists after {time.monotonic() - began:.2f} s")
+        # The command goes on to wait for the readers, of which this test is one.
+        with ThreadPoolExecutor() as pool:
+            evicting = pool.submit(self.rule, "evict", "stolen")
+            for daemon in (self.one, two):
+                self.becomes(lambda: (self.hosts(daemon), daemon.status_of("stolen")),
+                             (["two"], None))
+            print(f"out of all lists after {time.monotonic() - began:.2f} s")
+        self.assertIn("is evicted", evicting.result())
         self.ok(self.one, "state", "put", "secret", "1")
         self.one.publish("news", "secret")
         self.becomes(heard.payloads, ["secret"])
@@ -110,6 +115,26 @@ class Admission(Case):
         away.start().expect("out", "two and ")
         self.register(self.one, "web")
         running.expect("out", "one two and one")
+
+    def test_evict_waits_for_a_renderer_and_names_one_that_is_stopped(self) -> None:
+        self.member("stolen")
+        two = self.member("two")
+        config = ('[template.web]\ntarget = "out"\nformat = "words"\nread.web.service = "web"\n'
+                  'text = "{{#web}}{{host}} {{/web}}"\n' + QUICK)
+        renderer = Renderer(self, two, config).start()
+        renderer.expect("out", "stolen two ")
+        self.becomes(lambda: "renderer" in self.ok(self.one, "service", "readers", "web"), True)
+        renderer.stop()
+        for _ in range(2):
+            code, out, err = self.one.run("evict", "stolen", "--operator-key", self.key,
+                                          "--timeout", "2s")
+            self.assertEqual((code, "is evicted" in out), (5, True), err)
+            self.assertRegex(err, r"the eviction holds, but .* of 'web': .* on two")
+        renderer.start()
+        self.rule("evict", "stolen")
+        self.assertEqual(renderer.read("out"), "two ")
+        wrong = self.one.ask_overlay("POST", "/services/web/confirm", {"without_host": "stolen"})
+        self.assertEqual(wrong.status, 400)
 
     def test_a_reader_misses_a_service_that_was_evicted_while_its_daemon_was_away(self) -> None:
         reader = self.arrive("reader", self.rule("invite"))

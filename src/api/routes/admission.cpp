@@ -37,10 +37,18 @@ void add_fields(BodyFields& from, control::Rulings& body) {
              {.about = "As base64url.", .max = kRulingsPerRequestMax, .example = "[]"});
 }
 
+void add_fields(AnswerFields& to, const control::EvictedHost& host) {
+    to.add("id", host.id);
+    to.add("is_repeated", host.is_repeated,
+           {"It was evicted before, so its services are no longer known."});
+    to.add("services", host.services, {"Their readers have to drop it."});
+}
+
 void add_fields(AnswerFields& to, const control::Rulings& draft) {
     to.name("DraftedRulings");
     to.add("rulings", draft.rulings, {"As base64url, with zeros for author and signature."});
     to.add("warnings", draft.warnings);
+    to.add("evicted", draft.evicted, {"The hosts that these rulings evict."});
 }
 
 void add_fields(AnswerFields& to, const control::Role& role) {

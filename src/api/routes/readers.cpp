@@ -1,5 +1,6 @@
 #include "api/asking.hpp"
 #include "api/routes.hpp"
+#include "base/text.hpp"
 #include "control/service_readers.hpp"
 
 // Who uses a service, and waiting until they have its list.
@@ -35,6 +36,7 @@ constexpr Duration kListPatience = std::chrono::seconds(3);
 
 struct ConfirmBody {
     bool is_drain = false;
+    std::string without_host;
     std::uint64_t wait_ms = 30'000;
 };
 void add_fields(BodyFields& from, ConfirmBody& body) {
@@ -42,6 +44,9 @@ void add_fields(BodyFields& from, ConfirmBody& body) {
     from.add_optional("drain", body.is_drain,
                       {"Only the instances of this host count, and renderers skip their default "
                        "quiet time and interval. Needs the scope publish."});
+    from.add_optional("without_host", body.without_host,
+                      {"The id of an evicted host. Like a drain, but it waits until no reader has "
+                       "an instance of that host."});
     from.add_optional("wait_ms", body.wait_ms,
                       {.min = 1, .max = kReaderWaitMsMax, .default_json = "30000"});
 }
@@ -62,15 +67,16 @@ void add_fields(BodyFields& from, AppliedBody& body) {
 }
 
 void survey(Service& service, const CallPointer& call, ReaderQuestion::Purpose purpose,
-            Duration patience) {
+            Duration patience, MemberId without_host = kNobody) {
     std::string name = call->path_value("service");
     const auto services = services_of(service, *call);
     if (!services) return;
     const auto own = services->find_own(services->ids_of(name).front());
-    if (own && purpose == ReaderQuestion::Purpose::drain) name = own->spec.name;
+    if (own && purpose == ReaderQuestion::Purpose::drain && without_host == kNobody)
+        name = own->spec.name;
     if (const auto fits = check_size("service", name.size(), kServiceNameBytesMax); !fits)
         return call->refuse(fits.error());
-    services->readers().survey({name, purpose, patience}, answer(call));
+    services->readers().survey({name, purpose, patience, without_host}, answer(call));
 }
 
 void handle_list_readers(Service& service, const CallPointer& call) {
@@ -81,13 +87,20 @@ void handle_confirm(Service& service, const CallPointer& call) {
     const std::string& text = call->request.body;
     const auto body = text.empty() ? ConfirmBody() : decode<ConfirmBody>(text);
     if (!body) return call->refuse(body.error());
-    if (body->is_drain) {
+    const MemberId without_host(parse_number<std::uint64_t>(body->without_host, 16).value_or(0));
+    if (!body->without_host.empty() && without_host == kNobody) {
+        return call->refuse(refuse(Refusal::Code::invalid, "this is not the id of a host",
+                                   "'grapevine admission' lists the ids", "without_host")
+                                .error());
+    }
+    const bool is_drain = body->is_drain || without_host != kNobody;
+    if (is_drain) {
         const auto may = authorize(call->caller, Scope::publish, call->path_value("overlay"));
         if (!may) return call->refuse(may.error());
     }
     survey(service, call,
-           body->is_drain ? ReaderQuestion::Purpose::drain : ReaderQuestion::Purpose::confirm,
-           std::chrono::milliseconds(body->wait_ms));
+           is_drain ? ReaderQuestion::Purpose::drain : ReaderQuestion::Purpose::confirm,
+           std::chrono::milliseconds(body->wait_ms), without_host);
 }
 
 void handle_applied(Service& service, const CallPointer& call) {

@@ -1,5 +1,9 @@
+#include <fmt/ranges.h>
+#include <set>
+
 #include "admission/documents.hpp"
 #include "cli/daemon_command.hpp"
+#include "cli/reader_wait.hpp"
 #include "cli/ruling.hpp"
 #include "daemon/settings/invitation.hpp"
 
@@ -40,15 +44,21 @@ struct RulingCommand : OverlayCommand {
         "File with the key of an operator. Default: the one that `overlay create` made."};
     Flag is_dry_run{this, "--dry-run", "Only say what would be decided."};
 
-    Attempt<void> order(const control::AdmissionOrder& wanted) {
+    Attempt<Ruled> submit(const control::AdmissionOrder& wanted) {
         const auto key = GV_TRY(find_operator_key(remote, *key_file, console));
-        const json::array sentences = GV_TRY(
-            rule(remote, key, wanted, console, *is_dry_run ? Ruling::only_show : Ruling::submit));
+        return rule(remote, key, wanted, console, *is_dry_run ? Ruling::only_show : Ruling::submit);
+    }
+
+    Attempt<void> show(const json::array& sentences) {
         return print(json::object{{"rulings", sentences}}, [&](const json::value&, const Paint&) {
             std::string page = *is_dry_run ? "nothing has changed; this would be decided:\n" : "";
             for (const json::value& each : sentences) page += safe_text(text_of(each)) + "\n";
             return page;
         });
+    }
+
+    Attempt<void> order(const control::AdmissionOrder& wanted) {
+        return show(GV_TRY(submit(wanted)).sentences);
     }
 };
 
@@ -69,20 +79,66 @@ struct Evict : RulingCommand {
     using RulingCommand::RulingCommand;
 
     ListOption hosts{this, "host HOST", "Names or ids.", kRequired, NotEmpty{}};
+    Deadline timeout{
+        this, "--for", "How long to wait for the readers of its services.", {.preset = "30s"}};
 
     Attempt<void> run() override {
-        GV_TRY_VOID(order({OrderAction::evict, *hosts}));
+        const Ruled ruled = GV_TRY(submit({OrderAction::evict, *hosts}));
+        GV_TRY_VOID(show(ruled.sentences));
+        if (*is_dry_run) return {};
+        console.out.flush();
+        auto followed = warn_of_absent_members();
+        if (followed) followed = await_readers_of(ruled.evicted);
+        if (!followed) followed.error().message.insert(0, "the eviction holds, but ");
+        return followed;
+    }
+
+private:
+    Attempt<void> warn_of_absent_members() {
         const json::value overlay =
             GV_TRY(remote.get("/v1/overlays/" + percent_encoded(GV_TRY(remote.overlay()))));
         if (const auto dead =
                 number_at(overlay, "members_dead") + number_at(overlay, "members_left");
-            dead > 0 && !*is_dry_run) {
+            dead > 0) {
             console.err << fmt::format(
                 "warning: {} of the other members cannot be reached; they serve an evicted "
                 "host until they have met a member that knows of the eviction\n",
                 dead);
         }
         return {};
+    }
+
+    Attempt<Texts> services_of(const json::value& host) {
+        Texts names;
+        for (const json::value& name : items_at(host, "services")) names.push_back(text_of(name));
+        if (!truth_at(host, "is_repeated")) return names;
+        // Unlike the lists, the status also has the services that are read and have no instance.
+        const json::value status = GV_TRY(remote.get("/status"));
+        for (const json::value& each : items_at(status, "services"))
+            names.push_back(text_at(each, "name"));
+        return names;
+    }
+
+    Attempt<void> await_readers_of(const json::array& evicted) {
+        std::vector<AwaitedList> lists;
+        for (const json::value& host : evicted) {
+            const Texts names = GV_TRY(services_of(host));
+            for (const std::string& name : names)
+                lists.push_back({connection, name, {.without_host = text_at(host, "id")}});
+        }
+        await_all_readers(lists, console, timeout.ms(),
+                          *is_json ? Progress::hidden : Progress::shown);
+        std::set<std::string> behind;
+        for (const AwaitedList& one : lists) {
+            const std::string readers = unconfirmed_readers(GV_TRY(one.answer));
+            if (!readers.empty()) behind.insert(fmt::format("of '{}': {}", one.name, readers));
+        }
+        if (behind.empty()) return {};
+        return fail(ExitCode::timed_out,
+                    fmt::format("these readers may still send requests to an evicted host: {}",
+                                fmt::join(behind, "; ")),
+                    "start or repair them, and run this command again; if such a host is off, run "
+                    "'grapevine retire HOST'");
     }
 };
 
@@ -150,7 +206,8 @@ void add_admission(Commands& commands) {
   grapevine evict web-7
 
 The host leaves all lists and reads nothing more. Its invitation is withdrawn.
-This needs `grapevine admission enforce`, and cannot be undone.)");
+This needs `grapevine admission enforce`, and cannot be undone. The command waits until the readers
+of its services have dropped it. If one has not, it names that reader, and the exit code is 5.)");
     Commands family = commands.add<ShowCommand>(
         "admission", "Show or decide which hosts belong to the overlay.", R"(Examples:
   grapevine admission)",

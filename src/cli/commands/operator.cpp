@@ -83,7 +83,8 @@ struct OperatorAdopt : OverlayCommand {
         // Daemons before 0.4.0 have no admission.
         if (!rulings && rulings.error().code != ExitCode::not_found)
             return std::unexpected(rulings.error());
-        for (const json::value& each : rulings.value_or(json::array()))
+        const Ruled adopted = rulings.value_or(Ruled());
+        for (const json::value& each : adopted.sentences)
             console.err << fmt::format("adopted: {}\n", safe_text(text_of(each)));
         for (const json::value& decision : items_at(answer, "decisions")) {
             if (text_at(decision, "signer") == key.public_key) continue;

@@ -4,6 +4,7 @@
 
 #include "base/text.hpp"
 #include "cli/daemon_command.hpp"
+#include "cli/reader_wait.hpp"
 #include "cli/views/service_view.hpp"
 #include "control/choice/wishes.hpp"
 #include "control/limits.hpp"
@@ -256,7 +257,7 @@ struct ServiceWait : OverlayCommand {
         const std::size_t found = items_at(answer, "instances").size();
         if (found >= *count && *has_readers) {
             GV_TRY_VOID(
-                check_confirmed(await_readers(connection, console, *name, ReaderWait::whole_list,
+                check_confirmed(await_readers(connection, console, *name, {},
                                               (end - clock.now()) / std::chrono::milliseconds(1))));
         }
         if (found >= *count) {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <stop_token>
 #include <string>
 
 #include "cli/command.hpp"
@@ -62,15 +61,6 @@ Attempt<json::value> register_program(Remote& remote, const std::string& id, jso
 /// The check of that process is the last in `body`. `unit`: ours in systemd, or empty.
 Attempt<void> keep_registered(const Connection& connection, const Console& console,
                               json::object body, std::int64_t pid, const std::string& unit);
-
-enum class ReaderWait : std::uint8_t { whole_list, drain };
-/// Waits until the readers of a service have its list, and returns them. For a drain, `name` can
-/// be the id of an instance.
-Attempt<json::value> await_readers(Connection connection, const Console& console,
-                                   const std::string& name, ReaderWait purpose,
-                                   std::int64_t wait_ms, const std::stop_token& stop = {});
-/// Names the readers of such an answer that do not have the list.
-Attempt<void> check_confirmed(const Attempt<json::value>& tried);
 
 /// `grapevine service list` and `show`.
 void add_service_lists(Commands& family);

@@ -1,94 +1,17 @@
 #include <algorithm>
-#include <atomic>
-#include <condition_variable>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <map>
-#include <mutex>
 #include <set>
-#include <thread>
 
 #include "cli/commands/service.hpp"
 #include "cli/daemon_command.hpp"
-#include "control/limits.hpp"
+#include "cli/reader_wait.hpp"
 #include "control/services.hpp"
 #include "daemon/settings/config_values.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/http/http_client.hpp"
 
 // Taking instances out of the lists, and waiting for their readers.
 namespace grapevine::cli {
-namespace {
-
-/// Repeats a request while its daemon is away, until `end` at the latest.
-Attempt<json::value> over_a_restart(Instant end, const std::stop_token& stop,
-                                    const std::function<Attempt<json::value>()>& request) {
-    // A daemon that is restarted is back within seconds.
-    constexpr Duration kRestartMax = std::chrono::seconds(10);
-    const runtime::SteadyClock clock;
-    for (;;) {
-        auto answer = request();
-        const bool is_away = !answer && (answer.error().code == ExitCode::unreachable ||
-                                         answer.error().problem.ends_with(":unavailable"));
-        end = std::min(end, clock.now() + kRestartMax);
-        if (!is_away || stop.stop_requested() || clock.now() >= end) return answer;
-        std::this_thread::sleep_for(std::chrono::milliseconds(200));
-    }
-}
-
-/// The readers in an answer that have not confirmed, with their reasons.
-std::string unconfirmed_readers(const json::value& answer) {
-    std::vector<std::string> names;
-    for (const json::value& reader : items_at(answer, "readers")) {
-        const std::string state = text_at(reader, "state");
-        if (state != "behind" && state != "refused") continue;
-        const std::string who = text_at(reader, "who");
-        names.push_back(fmt::format("{}{} on {} ({})", text_at(reader, "kind"),
-                                    who.empty() ? "" : " " + who, text_at(reader, "host"),
-                                    text_at(reader, "reason")));
-    }
-    return fmt::format("{}", fmt::join(names, "; "));
-}
-
-}  // namespace
-
-Attempt<json::value> await_readers(Connection connection, const Console& console,
-                                   const std::string& name, ReaderWait purpose,
-                                   std::int64_t wait_ms, const std::stop_token& stop) {
-    constexpr auto kRoundMs = static_cast<std::int64_t>(kReaderWaitMsMax);
-    connection.timeout_seconds += static_cast<double>(std::min(wait_ms, kRoundMs)) / 1000;
-    Remote remote(connection, console);
-    const auto is_behind = [](const json::value& each) {
-        return text_at(each, "state") == "behind";
-    };
-    const runtime::SteadyClock clock;
-    const Instant end = clock.now() + std::chrono::milliseconds(wait_ms);
-    for (;;) {
-        std::int64_t left_ms = 0;
-        auto answer = over_a_restart(end, stop, [&] {
-            left_ms = (end - clock.now()) / std::chrono::milliseconds(1);
-            return remote.send(
-                "POST", service_path(name) + "/confirm",
-                json::object{{"drain", purpose == ReaderWait::drain},
-                             {"wait_ms", std::clamp<std::int64_t>(left_ms, 1, kRoundMs)}});
-        });
-        if (!answer || left_ms <= kRoundMs ||
-            std::ranges::none_of(items_at(*answer, "readers"), is_behind))
-            return answer;
-    }
-}
-
-Attempt<void> check_confirmed(const Attempt<json::value>& tried) {
-    if (!tried) return std::unexpected(tried.error());
-    const json::value& answer = *tried;
-    if (value_at(answer, "is_confirmed") == true) return {};
-    return fail(ExitCode::timed_out,
-                fmt::format("not all readers of '{}' have its present list: {}",
-                            text_at(answer, "name"), unconfirmed_readers(answer)),
-                "see 'grapevine info' on their hosts, or wait longer with --timeout; "
-                "if such a host is off, run 'grapevine retire HOST'");
-}
-
 namespace {
 
 std::string readers_table(const json::value& answer, const Paint& paint) {
@@ -130,7 +53,7 @@ struct ServiceStop : OverlayCommand {
         if (*if_awake) GV_TRY_VOID(check_awake(connection, console));
         GV_TRY(remote.send_bytes("PUT", service_path(*id) + "/stopping"));
         const json::value answer =
-            GV_TRY(await_readers(connection, console, *id, ReaderWait::drain, wait_ms));
+            GV_TRY(await_readers(connection, console, *id, {.is_drain = true}, wait_ms));
         GV_TRY_VOID(print(answer, readers_table));
         return check_confirmed(answer);
     }
@@ -236,12 +159,6 @@ struct ServiceDrain : ServiceMaintenance {
     }
 
 private:
-    struct Drained {
-        Connection connection;
-        std::string name;
-        Attempt<json::value> answer{};
-    };
-
     /// Only a courtesy, so a daemon that cannot tell does not stop the drain.
     void warn_of_shortages(const Connection& named) const {
         std::map<std::string, std::int64_t> going;
@@ -272,7 +189,7 @@ private:
 
     Attempt<void> note_services(Remote& asked, const Connection& named, Instant end) {
         if (!id->empty()) {
-            drained_.push_back({named, *id});
+            drained_.push_back({named, *id, {.is_drain = true}});
             return {};
         }
         const json::value own =
@@ -280,55 +197,15 @@ private:
         std::set<std::string> names;
         for (const json::value& each : own_instances(own))
             names.insert(text_at(value_at(each, "service"), "name"));
-        for (const std::string& name : names) drained_.push_back({named, name});
+        for (const std::string& name : names) drained_.push_back({named, name, {.is_drain = true}});
         return {};
     }
 
-    /// Names the readers that take longer than a drain usually does.
-    void explain_wait(const std::stop_token& stop) const {
-        constexpr std::chrono::milliseconds kUsual(3000);
-        runtime::interrupt_requests_at(stop);
-        std::mutex mutex;
-        std::unique_lock lock(mutex);
-        std::condition_variable_any().wait_for(lock, stop, kUsual, [] { return false; });
-        for (const Drained& one : drained_) {
-            if (stop.stop_requested()) return;
-            // If this fails, so does the request that decides.
-            const auto answer = await_readers(one.connection, console, one.name, ReaderWait::drain,
-                                              kUsual.count(), stop);
-            if (!answer || value_at(*answer, "is_confirmed") == true) continue;
-            console.err << fmt::format("waiting for {}\n", safe_text(unconfirmed_readers(*answer)))
-                        << std::flush;
-            return;
-        }
-    }
-
-    /// Several at once, because each may wait for readers that cannot confirm.
     Attempt<void> await_all(std::int64_t wait_ms) {
-        constexpr std::size_t kAtOnce = 16;  // Half of the queries that a daemon has open.
-        const runtime::SteadyClock clock;
-        const Instant end = clock.now() + std::chrono::milliseconds(wait_ms);
-        std::atomic<std::size_t> next = 0;
-        const auto work = [&] {
-            for (std::size_t at = next++; at < drained_.size(); at = next++) {
-                Drained& one = drained_[at];
-                // The last ones get the time that is needed to ask at all.
-                const auto left = std::max<Duration>(
-                    end - clock.now(), std::min<Duration>(std::chrono::seconds(5),
-                                                          std::chrono::milliseconds(wait_ms)));
-                one.answer = await_readers(one.connection, console, one.name, ReaderWait::drain,
-                                           left / std::chrono::milliseconds(1));
-            }
-        };
-        {
-            const std::jthread explaining([this](const std::stop_token& stop) {
-                if (!*is_json) explain_wait(stop);
-            });
-            std::vector<std::jthread> threads(std::min(drained_.size(), kAtOnce));
-            for (std::jthread& thread : threads) thread = std::jthread(work);
-        }
+        await_all_readers(drained_, console, wait_ms,
+                          *is_json ? Progress::hidden : Progress::shown);
         Attempt<void> first;
-        for (const Drained& one : drained_) {
+        for (const AwaitedList& one : drained_) {
             // An older daemon cannot ask; it has taken the instance out, as it always did.
             if (!one.answer && one.answer.error().is_unknown_route()) continue;
             if (one.answer && id->empty() && !*is_json)
@@ -341,7 +218,7 @@ private:
         return first;
     }
 
-    std::vector<Drained> drained_;
+    std::vector<AwaitedList> drained_;
 };
 
 struct ServiceRestore : ServiceMaintenance {

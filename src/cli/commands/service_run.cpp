@@ -9,6 +9,7 @@
 #include "cli/commands/service.hpp"
 #include "cli/commands/xds.hpp"
 #include "cli/daemon_command.hpp"
+#include "cli/reader_wait.hpp"
 #include "control/services.hpp"
 #include "daemon/settings/config.hpp"
 #include "runtime/clock.hpp"
@@ -349,7 +350,7 @@ private:
         if (done) done = registration.stop(asked);
         if (done && !drain.is_given()) {
             done = check_confirmed(
-                await_readers(named, console, *name, ReaderWait::drain, kDrainMaxMs, stop));
+                await_readers(named, console, *name, {.is_drain = true}, kDrainMaxMs, stop));
         }
         if (!done && !done.error().is_unknown_route() && !stop.stop_requested())
             console.err << fmt::format("stopping anyway: {}\n", safe_text(done.error().message));

@@ -706,6 +706,7 @@ export interface components {
         };
         ConfirmBody: {
             drain?: boolean;
+            without_host?: string;
             wait_ms?: number;
         };
         AppliedBody: {
@@ -1093,6 +1094,11 @@ export interface components {
         DraftedRulings: {
             rulings: string[];
             warnings: string[];
+            evicted: {
+                id: string;
+                is_repeated: boolean;
+                services: string[];
+            }[];
         };
         SignedRulings: {
             rulings: string[];

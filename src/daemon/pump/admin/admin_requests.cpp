@@ -233,7 +233,7 @@ control::AdmissionView AdminRequests::admission() const {
 
 Outcome<control::Rulings> AdminRequests::draft_rulings(const control::AdmissionOrder& order) const {
     admission::Draft draft = GV_TRY(overlay::draft_rulings(overlay_, pump_.loop.now(), order));
-    control::Rulings texts{{}, std::move(draft.warnings)};
+    control::Rulings texts{{}, std::move(draft.warnings), std::move(draft.evicted)};
     for (const admission::Ruling& ruling : draft.rulings) texts.rulings.push_back(to_text(ruling));
     return texts;
 }
