@@ -78,6 +78,16 @@ void Group::note(const Change& change) {
     causes_.note(change);
 }
 
+void Group::look_for_evictions() {
+    if (is_short_ && listed_.is_question_due()) pace_.look_at(context_.moment.now);
+}
+
+void Group::note_urgent_demand() {
+    // An eviction can end the last refusal without changing any list.
+    listed_.end_pause();
+    look_for_evictions();
+}
+
 Outcome<std::string> Group::text_of(const TemplateSpec& spec, const Frame& frame) {
     const View& view = context_.view;
     Faults left_out = omissions_.refused(view);
@@ -264,7 +274,7 @@ void Group::finish(Outcome<void> outcome) {
 void Group::advance() {
     Moment& moment = context_.moment;
     if (!is_busy() && omissions_.is_retry_due(moment)) pace_.look_at(moment.now);
-    if (is_short_ && listed_.is_question_due()) pace_.look_at(moment.now);
+    look_for_evictions();
     const auto is_due = [&] {
         const bool is_over = context_.options.is_once && outcome_;
         return !is_busy() && !is_over && context_.may_begin &&

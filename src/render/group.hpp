@@ -18,7 +18,8 @@ public:
     /// The view has become settled.
     void note_view();
     void note(const Change& change);
-    void note_urgent_demand() { listed_.end_pause(); }
+    /// Call it before `Pace::await`.
+    void note_urgent_demand();
     void advance();
 
     /// Null unless it reads this service.
@@ -32,6 +33,7 @@ public:
     [[nodiscard]] bool has_files() const { return has_files_; }
 
 private:
+    void look_for_evictions();
     void attempt();
     Outcome<std::vector<Replacement>> plan();
     Outcome<std::string> text_of(const TemplateSpec& spec, const Frame& frame);
