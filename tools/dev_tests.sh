@@ -6,9 +6,9 @@ DEFAULT_STEPS=(layers build unit web system clients simulated heavy)
 CHECK_STEPS=(format workflows lint sanitizers fuzz asan tsan mono libraries
     year asan-simulated mutations determinism)
 NAMED_STEPS=(platforms install upgrades old-programs calls site consul-clients grpc-clients
-    containers pipeline deploys alerts provisioning arm seeds)
-WAITING_STEPS='unit web system clients asan tsan mono libraries'
-COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism'
+    containers pipeline deploys alerts provisioning arm endurance year-admission seeds)
+WAITING_STEPS='unit web system clients asan tsan mono libraries platforms'
+COMPUTING_STEPS='simulated heavy year asan-simulated mutations determinism year-admission seeds'
 
 # In `./dev test release`: the program from the package.
 PACKAGED=''
@@ -199,11 +199,13 @@ step_mutations() {
 }
 
 # A simulated year has no bad score but those of known faults.
-step_year() {
+check_year() {
     build dev grapevine
     skip_if_same_programs build/dev/grapevine tools/check_year.py
-    run_logged python3 -B tools/check_year.py build/dev/grapevine
+    run_logged python3 -B tools/check_year.py build/dev/grapevine "$@"
 }
+step_year-admission() { check_year --admission; }
+step_year() { check_year; }
 
 step_determinism() {
     build dev grapevine
@@ -344,13 +346,22 @@ step_upgrades() {
     GRAPEVINE_SOAK=1 run_logged python3 -B tests/system/test_upgrade.py
 }
 
-# One round of ./dev soak, without what the step upgrades runs.
-step_seeds() {
-    build dev
+# The steps upgrades, endurance and seeds together are one round of ./dev soak.
+fresh_soak_round() {
     SOAK_SEED=$(first_soak_seed)
     say "GRAPEVINE_SOAK_SEED=$SOAK_SEED"
-    step_soak_round -E '^system/test_(mixture|upgrade)$'
-    run_logged python3 -B tools/check_year.py build/dev/grapevine --admission
+    step_soak_round "$@"
+}
+
+step_endurance() {
+    build dev
+    fresh_soak_round -LE simulated -E '^system/test_(mixture|upgrade)$'
+}
+
+step_seeds() {
+    build dev gv_tests
+    skip_if_same_tests build/dev simulated
+    fresh_soak_round -L simulated
 }
 
 step_packages() {
@@ -418,6 +429,7 @@ hash_of_sources() {
     } | sha1sum | cut -c1-12
 }
 
+# test_release [STEP...]: without steps, all.
 test_release() {
     if ((EUID != 0)); then
         say_error "the tests of a release start containers, which takes root: run them with sudo"
@@ -429,26 +441,36 @@ test_release() {
     say "steps that have passed with these sources are not repeated; to repeat: rm -r build/passed"
     run_steps packages
     ((STEPS_FAILED == 0)) || return 0
+    if (($# > 0)); then
+        run_steps "$@"
+        return
+    fi
+    SKIP_UNCHANGED=1
     run_steps "${DEFAULT_STEPS[@]}"
     run_steps "${CHECK_STEPS[@]}"
     run_steps "${NAMED_STEPS[@]}"
 }
 
-command_test() {
+check_steps() {
     local step known="${DEFAULT_STEPS[*]} ${CHECK_STEPS[*]} ${NAMED_STEPS[*]}"
+    for step in "$@"; do
+        [[ " $known " == *" $step "* ]] ||
+            usage_error "no test step '$step'; give only checks, release first, or some of: $known"
+    done
+}
+
+command_test() {
     case $* in
         '') SKIP_UNCHANGED=1 && set -- "${DEFAULT_STEPS[@]}" ;;
         checks) SKIP_UNCHANGED=1 && set -- "${CHECK_STEPS[@]}" ;;
-        release)
-            test_release
+        release | 'release '*)
+            check_steps "${@:2}"
+            test_release "${@:2}"
             print_summary
             return
             ;;
     esac
-    for step in "$@"; do
-        [[ " $known " == *" $step "* ]] ||
-            usage_error "no test step '$step'; give only checks, only release, or some of: $known"
-    done
+    check_steps "$@"
     need_for_steps "$@"
     run_steps "$@"
     [[ " $* " != *" grpc-clients "* ]] || sed -n 's/^ *TIME  //p' build/log/grpc-clients.txt
