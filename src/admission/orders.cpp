@@ -111,8 +111,7 @@ public:
                  .name = std::string(granted ? granted->name : hosts_.at(id).name),
                  .at_ms = std::max<std::int64_t>(now_ms, 0)});
             const std::set<std::string>& services = hosts_.at(id).services;
-            draft_.evicted.push_back(
-                {id, ledger_.is_evicted(id), {services.begin(), services.end()}});
+            draft_.evicted.push_back({id, {services.begin(), services.end()}});
             // The host has the secret of its invitation.
             if (const auto ticket = ledger_.ticket_of(id)) tickets.insert(*ticket);
         }

@@ -85,7 +85,7 @@ Attempt<json::value> await_readers(Connection connection, const Console& console
             left_ms = (end - clock.now()) / std::chrono::milliseconds(1);
             json::object body{{"drain", purpose.is_drain},
                               {"wait_ms", std::clamp<std::int64_t>(left_ms, 1, kRoundMs)}};
-            if (!purpose.without_host.empty()) body["without_host"] = purpose.without_host;
+            if (!purpose.evicted.empty()) body["evicted"] = purpose.evicted;
             return remote.send("POST", service_path(name) + "/confirm", body);
         });
         if (!answer || left_ms <= kRoundMs ||

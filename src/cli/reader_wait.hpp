@@ -18,8 +18,8 @@ Attempt<json::value> over_a_restart(Instant end, const std::stop_token& stop,
 
 /// Which instances count. By default all do.
 struct ReaderWait {
-    bool is_drain = false;       ///< Those of the daemon's own host.
-    std::string without_host{};  ///< An id: no reader may have an instance of that host.
+    bool is_drain = false;  ///< Those of the daemon's own host.
+    std::string evicted{};  ///< An id: the readers must have dropped that host.
 };
 
 /// Waits until the readers of a service have its list, and returns them. For a drain, `name` can

@@ -75,8 +75,7 @@ struct AdmissionOrder {
 /// A host that an order evicts. Its readers may need longer than the daemons to drop it.
 struct EvictedHost {
     MemberId id;
-    bool is_repeated = false;  ///< It was evicted before, so its services are no longer known.
-    std::vector<std::string> services{};
+    std::vector<std::string> services{};  ///< That it still publishes.
 };
 
 /// Rulings as base64url (FORMAT.md, section 12), in the order in which to submit them.

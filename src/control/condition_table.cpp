@@ -45,6 +45,10 @@ constexpr ConditionRule kConditionRules[] = {
      "the events of the named member fill the retention, and are removed within 30 "
      "seconds; it ends 30 seconds after the last such removal",
      "publish less on that host, or raise `retention_bytes`"},
+    {ConditionKind::eviction_unconfirmed, "eviction_unconfirmed", Severity::error,
+     ConditionScope::overlay,
+     "a renderer has not confirmed that its files have dropped an evicted host",
+     "start or repair the renderer; if it is no longer used, this ends after a day"},
     {ConditionKind::history_crowded, "history_crowded", Severity::warning, ConditionScope::overlay,
      "this host, or the service in the subject, loses entries of the full history, and has"
      " added ten here in the last two minutes",

@@ -22,6 +22,7 @@ enum class ConditionKind : std::uint8_t {
     decisions_unadopted,
     disk_failing,
     events_flooding,
+    eviction_unconfirmed,
     history_crowded,
     host_check_failing,
     host_in_maintenance,

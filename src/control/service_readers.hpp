@@ -68,12 +68,12 @@ struct ReaderQuestion {
         list,     ///< Only name them.
         confirm,  ///< Wait until they have the available instances that this daemon knows.
         drain,    ///< The same for the instances of this host, and renderers do not wait.
+        evict,    ///< Wait until they have dropped the host `evicted`.
     };
     std::string name;
     Purpose purpose = Purpose::list;
     Duration patience{};
-    /// For a drain: wait until they have no instance of that host, whatever this host has.
-    MemberId without_host = kNobody;
+    MemberId evicted = kNobody;
 };
 
 /// Somebody waits until a reader has this list.
@@ -81,6 +81,8 @@ struct ListDemand {
     std::string name;
     std::uint64_t index = 0;
     bool is_urgent = false;
+    /// A renderer answers this with `has_dropped`: its files can be older than any list.
+    MemberId evicted = kNobody;
 };
 
 /// A reader with a connection.
@@ -119,6 +121,8 @@ public:
     /// With a `refusal`, the reader keeps an older list for that reason.
     virtual void has_list(Number reader, const std::string& name, std::uint64_t index,
                           const std::string& refusal) = 0;
+    virtual void has_dropped(Number reader, const std::string& name, MemberId evicted,
+                             const std::string& refusal) = 0;
     virtual void note(const PassingReader& reader) = 0;
     /// Asks the hosts that have readers. Replies when all have confirmed, or the time is over.
     virtual void survey(ReaderQuestion question,

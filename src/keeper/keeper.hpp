@@ -108,6 +108,7 @@ public:
     void add_conditions(std::vector<control::Condition>& found) const {
         registry_.add_conditions(driver_.now(), found);
         status_.add_conditions(found);
+        readers_.add_conditions(overlay_, found);
     }
     void add_counters(std::vector<std::pair<std::string, std::uint64_t>>& counters) const;
     /// For reports, and for the checkers of the simulator.

@@ -42,6 +42,23 @@ void Readers::has_list(Number reader, const std::string& name, std::uint64_t ind
     advance_soon();
 }
 
+void Readers::has_dropped(Number reader, const std::string& name, MemberId evicted,
+                          const std::string& refusal) {
+    book_.has_dropped(reader, name, evicted, refusal);
+    advance_soon();
+}
+
+void Readers::add_conditions(const std::string& overlay,
+                             std::vector<control::Condition>& found) const {
+    for (const std::string& who : book_.overdue_renderers(driver_.now())) {
+        found.push_back(
+            {control::ConditionKind::eviction_unconfirmed,
+             {overlay, who},
+             fmt::format("the files of the renderer '{}' may still name an evicted host", who),
+             "start or repair the renderer; if it is no longer used, this ends after a day"});
+    }
+}
+
 void Readers::set_absent(const std::vector<std::string>& names) {
     absent_.clear();
     for (const std::string& name : names) absent_.emplace(control::dns_label(name), name);

@@ -39,6 +39,7 @@ public:
     [[nodiscard]] const service::ReaderBook& book() const { return book_; }
     /// The services without an available instance. See control::PassingReader::is_unknown.
     void set_absent(const std::vector<std::string>& names);
+    void add_conditions(const std::string& overlay, std::vector<control::Condition>& found) const;
     /// Has the readers stored, if they have changed.
     void save();
     /// The daemon ends. Its readers lose their connections, and keep their lists.
@@ -53,6 +54,8 @@ public:
         std::function<void(const control::ListDemand&)> demand) override;
     void has_list(Number reader, const std::string& name, std::uint64_t index,
                   const std::string& refusal) override;
+    void has_dropped(Number reader, const std::string& name, MemberId evicted,
+                     const std::string& refusal) override;
     void note(const control::PassingReader& reader) override;
     void survey(control::ReaderQuestion question,
                 std::function<void(Outcome<control::ReadersView>)> reply) override;

@@ -78,14 +78,16 @@ void Group::note(const Change& change) {
     causes_.note(change);
 }
 
-void Group::look_for_evictions() {
-    if (is_short_ && listed_.is_question_due()) pace_.look_at(context_.moment.now);
+void Group::note_eviction() {
+    listed_.note_eviction();
+    if (is_short_) pace_.look_at(context_.moment.now);
+    pace_.hurry();
 }
 
-void Group::note_urgent_demand() {
-    // An eviction can end the last refusal without changing any list.
-    listed_.end_pause();
-    look_for_evictions();
+bool Group::may_name(std::string_view host) const {
+    if (is_busy() || !outcome_) return true;
+    // A file that has been held since the start can name anybody.
+    return listed_.knows_hosts() ? listed_.names(host) : !*outcome_ && has_files_;
 }
 
 Outcome<std::string> Group::text_of(const TemplateSpec& spec, const Frame& frame) {
@@ -274,7 +276,7 @@ void Group::finish(Outcome<void> outcome) {
 void Group::advance() {
     Moment& moment = context_.moment;
     if (!is_busy() && omissions_.is_retry_due(moment)) pace_.look_at(moment.now);
-    look_for_evictions();
+    if (is_short_ && listed_.is_question_due()) pace_.look_at(moment.now);
     const auto is_due = [&] {
         const bool is_over = context_.options.is_once && outcome_;
         return !is_busy() && !is_over && context_.may_begin &&

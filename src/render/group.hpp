@@ -18,8 +18,8 @@ public:
     /// The view has become settled.
     void note_view();
     void note(const Change& change);
-    /// Call it before `Pace::await`.
-    void note_urgent_demand();
+    /// Somebody waits until an evicted host is out of the files.
+    void note_eviction();
     void advance();
 
     /// Null unless it reads this service.
@@ -27,13 +27,14 @@ public:
         return reads_service(reads_, service) ? &pace_ : nullptr;
     }
     [[nodiscard]] bool is_busy() const { return installer_.is_busy(); }
+    /// False only if it is known that no file names the host with this id.
+    [[nodiscard]] bool may_name(std::string_view host) const;
     /// Of the last attempt; empty before the first.
     [[nodiscard]] const std::optional<Outcome<void>>& outcome() const { return outcome_; }
     /// All files exist after an attempt, though perhaps old ones.
     [[nodiscard]] bool has_files() const { return has_files_; }
 
 private:
-    void look_for_evictions();
     void attempt();
     Outcome<std::vector<Replacement>> plan();
     Outcome<std::string> text_of(const TemplateSpec& spec, const Frame& frame);

@@ -54,6 +54,12 @@ bool ListedHosts::names_evicted_host() const {
                                [&](const auto& list) { return names_evicted_host(list.key()); });
 }
 
+bool ListedHosts::names(std::string_view host) const {
+    return std::ranges::any_of(written_.hosts.get_object(), [&](const auto& list) {
+        return table_at(written_.hosts, list.key()).contains(host);
+    });
+}
+
 bool ListedHosts::is_below_minimum(const std::string& list) const {
     return std::ranges::count(items_at(written_.hosts, kBelowMinimum), json::value(list)) > 0;
 }

@@ -30,15 +30,18 @@ public:
     [[nodiscard]] const Selections& kept_lists() const { return written_.kept_lists; }
     Outcome<void> save();
 
+    [[nodiscard]] bool knows_hosts() const { return !written_.hosts.get_object().empty(); }
+    [[nodiscard]] bool names(std::string_view host) const;
     [[nodiscard]] bool names_evicted_host() const;
     /// Whether it concerns a list that an eviction has left too short.
     [[nodiscard]] bool is_urgent(const Change& change) const;
 
     /// A member or an instance has gone, or may have.
     void note_removal() { has_news_ = true; }
-    /// Somebody waits for the files, perhaps because of an eviction.
-    void end_pause() {
-        if (has_news_ && failures_ == 0) answered_at_ = Instant::min();
+    /// The next question is due at once.
+    void note_eviction() {
+        note_removal();
+        answered_at_ = Instant::min();
     }
     /// These two are for a group with a list that is too short.
     [[nodiscard]] bool is_question_due() const;

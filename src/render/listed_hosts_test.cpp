@@ -97,6 +97,9 @@ struct KeptList : ::testing::Test, World {
         ASSERT_EQ(host.text(), "a:c");
     }
 
+    void demand_without(const char* id) {
+        tell({"confirm", "", {{"service", "web"}, {"index", index}, {"evicted", id}}});
+    }
     void evict(const std::string& name) {
         evicted.push_back({{"id", name}, {"status", "evicted"}});
         tell({"member", "", {{"kind", "forgotten"}, {"member", members[name]}}});
@@ -115,11 +118,25 @@ TEST_F(KeptList, is_no_refusal_for_the_other_list) {
 
 TEST_F(KeptList, loses_a_host_that_is_evicted_right_after_the_first) {
     evict("c");
-    demand(true, "db");
+    demand_without("c");
     run(1500ms);
     EXPECT_EQ(host.text(), "a:");
     ASSERT_EQ(host.confirmed.size(), 2U);
+    EXPECT_EQ(string_at(host.confirmed[1], "evicted"), "c");
+}
+
+TEST_F(KeptList, confirms_an_eviction_only_if_no_list_of_the_file_names_that_host) {
+    host.succeeds = [](const Command&) { return false; };
+    evict("c");
+    demand_without("c");
+    demand_without("d");
+    run(1min);
+    ASSERT_EQ(host.confirmed.size(), 2U);
+    EXPECT_EQ(string_at(host.confirmed[1], "evicted"), "d");
     EXPECT_EQ(string_at(host.confirmed[1], "refusal"), "");
+    host.succeeds = [](const Command&) { return true; };
+    run(2min);
+    EXPECT_EQ(host.confirmed.size(), 3U);
 }
 
 }  // namespace

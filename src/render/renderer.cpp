@@ -87,14 +87,20 @@ void Renderer::await(json::value demand) {
         if (pace != nullptr) awaited.paces.emplace_back(pace, pace->await(is_urgent));
     };
     for (Group& group : groups_) {
-        if (is_urgent) group.note_urgent_demand();
-        add(group.pace_for(service));
+        if (value_at(awaited.demand, "evicted").is_null()) {
+            add(group.pace_for(service));
+        } else {
+            group.note_eviction();
+        }
     }
     for (const auto& handler : handlers_) add(handler->pace_for(service));
 }
 
 void Renderer::confirm() {
     std::erase_if(awaited_, [&](const Awaited& awaited) {
+        const std::string evicted = string_at(awaited.demand, "evicted");
+        const auto may_name_it = [&](const Group& group) { return group.may_name(evicted); };
+        if (!evicted.empty() && std::ranges::any_of(groups_, may_name_it)) return false;
         std::string refusal;
         for (const auto& [pace, changes] : awaited.paces) {
             if (!pace->has_done(changes)) return false;

@@ -22,7 +22,7 @@ std::string reportable(std::string_view text) {
 
 bool has_same_subject(const Request& one, const Request& other) {
     return one.name == other.name &&
-           std::ranges::all_of(std::array{"topic", "service"}, [&](const char* key) {
+           std::ranges::all_of(std::array{"topic", "service", "evicted"}, [&](const char* key) {
                return value_at(one.body, key) == value_at(other.body, key);
            });
 }
@@ -49,6 +49,8 @@ void Reports::erase(const std::string& key) {
 void Reports::confirm(const json::value& demand, std::string_view refusal) {
     json::object body;
     for (const char* key : {"service", "reader", "index"}) body[key] = value_at(demand, key);
+    if (const json::value& host = value_at(demand, "evicted"); !host.is_null())
+        body["evicted"] = host;
     if (!refusal.empty()) body["refusal"] = reportable(refusal.substr(0, kServiceValueBytesMax));
     send({"POST", "/applied", "", {}, std::move(body)});
 }

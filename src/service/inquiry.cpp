@@ -18,7 +18,7 @@ void inquiry_fields(auto& coder, Of<Inquiry> auto& inquiry) {
                                              (inquiry.onward.empty() ? 0 : kOnward));
     coder.fixed("inquiry.purpose", purpose);
     coder.store(inquiry.purpose, static_cast<control::ReaderQuestion::Purpose>(purpose & ~kOnward));
-    coder.require("inquiry.purpose", inquiry.purpose <= control::ReaderQuestion::Purpose::drain);
+    coder.require("inquiry.purpose", inquiry.purpose <= control::ReaderQuestion::Purpose::evict);
     coder.fixed("inquiry.host", inquiry.host);
     coder.fixed("inquiry.fingerprint", inquiry.fingerprint);
     if (!coder.has_rest(inquiry.failing != 0 || !inquiry.onward.empty())) return;

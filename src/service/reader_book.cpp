@@ -21,6 +21,10 @@ bool can_confirm(ReaderKind kind) {
     return kind <= ReaderKind::query;
 }
 
+bool is_eviction(const Inquiry& inquiry) {
+    return inquiry.purpose == control::ReaderQuestion::Purpose::evict;
+}
+
 /// Equal ones are counted. The worst are first, so that the limit leaves out only others.
 std::vector<ReaderView> merged(std::vector<ReaderView> all) {
     const auto key = [](const ReaderView& one) { return std::tie(one.state, one.kind, one.who); };
@@ -102,6 +106,8 @@ ReaderBook::Number ReaderBook::attach(Instant now, control::AttachedReader reade
         passing_.erase({name, reader.kind, reader.who});
         note_return({name, reader.kind, reader.who});
     }
+    // It reads the evictions when it starts, and has a condition of its own if it fails then.
+    if (reader.kind == ReaderKind::renderer) overdue_.erase(reader.who);
     attached_.emplace(++last_reader_, Attached{std::move(reader)});
     return last_reader_;
 }
@@ -128,6 +134,17 @@ void ReaderBook::has_list(Number reader, const std::string& name, std::uint64_t 
     if (lists.size() >= kReadNamesMax && !lists.contains(name)) lists.clear();
     Progress& progress = lists[name];
     if (index >= progress.index) progress = {index, refusal.substr(0, kServiceValueBytesMax)};
+}
+
+void ReaderBook::has_dropped(Number reader, const std::string& name, MemberId evicted,
+                             const std::string& refusal) {
+    const auto found = attached_.find(reader);
+    if (found == attached_.end()) return;
+    overdue_.erase(found->second.reader.who);
+    for (Open& open : open_) {
+        if (open.inquiry.name == name && open.inquiry.host == evicted)
+            open.dropped[reader] = {open.index, refusal.substr(0, kServiceValueBytesMax)};
+    }
 }
 
 void ReaderBook::note(Instant now, const control::PassingReader& reader) {
@@ -226,7 +243,8 @@ void ReaderBook::compare(Instant now, Open& open) const {
 
 void ReaderBook::demand(Open& open) {
     const Inquiry& inquiry = open.inquiry;
-    const bool is_urgent = inquiry.purpose == control::ReaderQuestion::Purpose::drain;
+    const bool is_urgent = inquiry.purpose >= control::ReaderQuestion::Purpose::drain;
+    const MemberId evicted = is_eviction(inquiry) ? inquiry.host : kNobody;
     for (auto& [number, attached] : attached_) {
         if (!can_confirm(attached.reader.kind) || !is_reading(attached.reader, inquiry.name) ||
             !open.demanded.insert(number).second)
@@ -235,7 +253,7 @@ void ReaderBook::demand(Open& open) {
         const auto list = attached.lists.find(inquiry.name);
         if (list != attached.lists.end() && !list->second.refusal.empty())
             attached.lists.erase(list);
-        outbox_.push(Demand{number, {inquiry.name, open.index, is_urgent}});
+        outbox_.push(Demand{number, {inquiry.name, open.index, is_urgent, evicted}});
     }
 }
 
@@ -243,6 +261,14 @@ bool ReaderBook::may_have_had(std::uint64_t index, const Inquiry& inquiry) const
     return !catalogue_.host_table().are_all_instances(
         inquiry.host, inquiry.name,
         [&](const InstanceRecord& instance) { return instance.first_index > index; });
+}
+
+ReaderBook::Progress ReaderBook::progress_of(const Open& open, Number number,
+                                             const Attached& attached) {
+    if (is_eviction(open.inquiry) && attached.reader.kind == ReaderKind::renderer)
+        return open.dropped.contains(number) ? open.dropped.at(number) : Progress();
+    const auto list = attached.lists.find(open.inquiry.name);
+    return list == attached.lists.end() ? Progress() : list->second;
 }
 
 std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) const {
@@ -277,9 +303,8 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
     };
     for (const auto& [number, attached] : attached_) {
         if (!is_reading(attached.reader, name)) continue;
-        const auto list = attached.lists.find(name);
-        add(attached.reader.kind, attached.reader.who,
-            list == attached.lists.end() ? Progress() : list->second, &attached.reader);
+        add(attached.reader.kind, attached.reader.who, progress_of(open, number, attached),
+            &attached.reader);
     }
     for (const auto& [key, passing] : passing_) {
         const auto& [read, kind, who] = key;
@@ -296,6 +321,26 @@ std::vector<ReaderView> ReaderBook::readers_of(Instant now, const Open& open) co
     return merged(std::move(all));
 }
 
+void ReaderBook::note_overdue(Instant now, const Open& open,
+                              const std::vector<ReaderView>& readers) {
+    // Without an index nobody was asked, so nobody would answer later.
+    if (!is_eviction(open.inquiry) || open.index == 0) return;
+    std::erase_if(overdue_, [&](const auto& entry) { return entry.second <= now; });
+    for (const ReaderView& reader : readers) {
+        if (reader.kind == ReaderKind::renderer && reader.state == ReaderState::behind &&
+            overdue_.size() < kReadersNamedMax)
+            overdue_[reader.who] = now + kOverdueLife;
+    }
+}
+
+std::vector<std::string> ReaderBook::overdue_renderers(Instant now) const {
+    std::vector<std::string> names;
+    for (const auto& [who, until] : overdue_) {
+        if (now < until) names.push_back(who);
+    }
+    return names;
+}
+
 void ReaderBook::advance(Instant now) {
     if (now >= expire_at_) expire(now);
     deadline_ = expire_at_;
@@ -307,6 +352,7 @@ void ReaderBook::advance(Instant now) {
         const bool is_behind =
             std::ranges::count(readers, ReaderState::behind, &ReaderView::state) > 0;
         if (!is_behind || now >= open->until) {
+            note_overdue(now, *open, readers);
             outbox_.push(Answer{open->from, open->number, std::move(readers)});
             open = open_.erase(open);
             continue;

@@ -38,6 +38,9 @@ public:
     /// not noticed, so its client may be long gone.
     static constexpr Duration kQueryReturnTime = std::chrono::seconds(70);
 
+    /// A renderer that is away for good cannot end its condition. As long as for a crash.
+    static constexpr Duration kOverdueLife = std::chrono::hours(24);
+
     /// Ask this reader to confirm a list.
     struct Demand {
         Number reader = 0;
@@ -63,6 +66,8 @@ public:
     /// See control::ServiceReaders.
     void has_list(Number reader, const std::string& name, std::uint64_t index,
                   const std::string& refusal);
+    void has_dropped(Number reader, const std::string& name, MemberId evicted,
+                     const std::string& refusal);
     void note(Instant now, const control::PassingReader& reader);
     /// It is answered when no reader is behind, at `until` at the latest.
     void inquire(MemberId from, std::uint64_t number, Inquiry inquiry, Instant until,
@@ -82,6 +87,8 @@ public:
     /// When each service was last read by its name. `is_awaited`: a request still waits for it.
     [[nodiscard]] std::map<std::string, Instant> last_reads(
         Instant now, const std::function<bool(const std::string&)>& is_awaited) const;
+    /// The renderers that have not confirmed an eviction in its time, nor since.
+    [[nodiscard]] std::vector<std::string> overdue_renderers(Instant now) const;
     /// Rises whenever `marks` may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 
@@ -114,6 +121,7 @@ private:
         std::uint64_t index = 0;     ///< Of the list that is wanted; 0: this host lacks it.
         Instant assumed_at = kNever;
         std::set<Number> demanded{};
+        std::map<Number, Progress> dropped{};  ///< The answers of renderers about an eviction.
     };
 
     void mark(Instant now, std::string_view name);
@@ -125,6 +133,10 @@ private:
     void expire(Instant now);
     void compare(Instant now, Open& open) const;
     void demand(Open& open);
+    [[nodiscard]] static Progress progress_of(const Open& open, Number number,
+                                              const Attached& attached);
+    void note_overdue(Instant now, const Open& open,
+                      const std::vector<control::ReaderView>& readers);
     [[nodiscard]] std::vector<control::ReaderView> readers_of(Instant now, const Open& open) const;
 
     const Catalogue& catalogue_;
@@ -133,6 +145,7 @@ private:
     std::map<Key, Passing, std::less<>> passing_;  ///< At most kPassingReadersMax.
     std::map<Key, Absent> absent_;                 ///< Since the last daemon ended.
     std::map<std::uint32_t, Instant> marks_;       ///< Until when; at most kReadNamesMax and "*".
+    std::map<std::string, Instant> overdue_;       ///< Until when; at most kReadersNamedMax.
     std::uint64_t version_ = 0;
     std::vector<std::uint32_t> earlier_marks_;
     Instant returned_at_ = kNever;  ///< When the readers of these have connected again.

@@ -1,4 +1,4 @@
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "service/reader_book.hpp"
@@ -130,6 +130,37 @@ TEST_F(ReaderBookTest, a_refusal_is_not_waited_for) {
     book.has_list(renderer, "web", demands.at(1).list.index, "");
     step();
     EXPECT_EQ(worst(), ReaderState::confirmed);
+}
+
+TEST_F(ReaderBookTest, a_renderer_is_overdue_until_it_has_dropped_an_evicted_host) {
+    const auto renderer = book.attach(now, {ReaderKind::renderer, "nginx", {"web"}});
+    publish(kOther, Status::maintenance);
+    inquire(Purpose::evict);
+    EXPECT_EQ(demands.at(0).list.evicted, kOther);
+    book.has_list(renderer, "web", demands.at(0).list.index, "");
+    book.has_dropped(renderer, "web", kThird, "");
+    EXPECT_TRUE(book.overdue_renderers(now).empty());
+    EXPECT_EQ(run_until_answered(), 30s);
+    EXPECT_EQ(book.overdue_renderers(now), std::vector<std::string>{"nginx"});
+
+    inquire(Purpose::evict);
+    book.has_dropped(renderer, "web", kOther, "");
+    EXPECT_EQ(run_until_answered(), 0s);
+    EXPECT_EQ(worst(), ReaderState::confirmed);
+    EXPECT_TRUE(book.overdue_renderers(now).empty());
+}
+
+TEST_F(ReaderBookTest, renderers_that_have_ended_are_overdue_for_a_day_or_until_they_return) {
+    for (std::size_t number = 0; number <= kReadersNamedMax; ++number)
+        book.detach(now, book.attach(now, {ReaderKind::renderer, fmt::to_string(number), {"web"}}));
+    publish(kOther, Status::maintenance);
+    inquire(Purpose::evict);
+    run_until_answered();
+    const std::vector<std::string> overdue = book.overdue_renderers(now);
+    ASSERT_EQ(overdue.size(), kReadersNamedMax);
+    book.attach(now, {ReaderKind::renderer, overdue.front(), {"web"}});
+    EXPECT_EQ(book.overdue_renderers(now + 23h).size(), kReadersNamedMax - 1);
+    EXPECT_TRUE(book.overdue_renderers(now + 24h).empty());
 }
 
 TEST_F(ReaderBookTest, the_delay_of_dns_begins_when_its_host_has_the_list) {
@@ -293,11 +324,11 @@ TEST_F(SurveyTest, begins_again_only_when_the_instances_of_this_host_change) {
 }
 
 TEST_F(SurveyTest, asks_for_a_list_without_an_evicted_host_that_is_still_listed_here) {
-    Survey eviction{now, catalogue, kSelf, {"web", Purpose::drain, 30s, kOther}, 2s};
+    Survey eviction{now, catalogue, kSelf, {"web", Purpose::evict, 30s, kOther}, 2s};
     eviction.advance(now);
     ASSERT_NE(fingerprint_of(*catalogue.find("web"), kOther), 0U);
     EXPECT_EQ(eviction.poll().value_or(Survey::Ask()).inquiry,
-              (Inquiry{"web", Purpose::drain, kOther, 0, 0}));
+              (Inquiry{"web", Purpose::evict, kOther, 0, 0}));
 }
 
 TEST_F(SurveyTest, after_a_query_has_ended_only_the_missing_are_asked_again) {

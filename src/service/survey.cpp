@@ -7,8 +7,7 @@ namespace grapevine::service {
 namespace {
 
 MemberId host_in_question(const control::ReaderQuestion& question, MemberId self) {
-    if (question.purpose != control::ReaderQuestion::Purpose::drain) return kNobody;
-    return question.without_host == kNobody ? self : question.without_host;
+    return question.purpose == control::ReaderQuestion::Purpose::drain ? self : question.evicted;
 }
 
 }  // namespace
@@ -18,7 +17,6 @@ Survey::Survey(Instant now, const Catalogue& catalogue, MemberId self,
     : catalogue_(catalogue),
       self_(self),
       inquiry_{question.name, question.purpose, host_in_question(question, self)},
-      wants_no_instance_(question.without_host != kNobody),
       until_(now + question.patience),
       delay_(delay) {}
 
@@ -93,7 +91,7 @@ void Survey::advance(Instant now) {
         const bool is_first = std::exchange(index_, index) == 0;
         const Inquiry before = inquiry_;
         // Our own list may not have lost an evicted host yet.
-        if (!is_listing() && !wants_no_instance_) {
+        if (!is_listing() && inquiry_.purpose != control::ReaderQuestion::Purpose::evict) {
             const auto list = catalogue_.find(inquiry_.name);
             inquiry_.fingerprint = fingerprint_of(*list, inquiry_.host);
             inquiry_.failing = fingerprint_of_failing(*list, inquiry_.host);

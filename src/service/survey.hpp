@@ -80,7 +80,6 @@ private:
     const Catalogue& catalogue_;
     MemberId self_;
     Inquiry inquiry_;
-    bool wants_no_instance_;
     Instant until_;
     Duration delay_;
     std::uint64_t index_ = 0;  ///< Of the list that has the fingerprint; 0: it has not begun.

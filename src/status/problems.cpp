@@ -354,6 +354,8 @@ bool follows_from(const control::Condition& condition, const ProblemView& proble
         case alone:
         case members_missing:
             return is_of_hosts;
+        case eviction_unconfirmed:
+            return problem.condition == rule_of(template_failing).name;
         case template_held:
         case handler_held:
         case xds_name_unresolved:

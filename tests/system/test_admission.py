@@ -117,23 +117,30 @@ class Admission(Case):
         running.expect("out", "one two and one")
 
     def test_evict_waits_for_a_renderer_and_names_one_that_is_stopped(self) -> None:
-        self.member("stolen")
-        two = self.member("two")
+        stolen, two = self.member("stolen"), self.member("two")
         config = ('[template.web]\ntarget = "out"\nformat = "words"\nread.web.service = "web"\n'
                   'text = "{{#web}}{{host}} {{/web}}"\n' + QUICK)
         renderer = Renderer(self, two, config).start()
         renderer.expect("out", "stolen two ")
         self.becomes(lambda: "renderer" in self.ok(self.one, "service", "readers", "web"), True)
         renderer.stop()
+        stolen.ask_overlay("DELETE", "/services/web")
+        self.becomes(lambda: self.hosts(self.one), ["two"])
+
+        def problems() -> list[str]:
+            return [each.get("condition")
+                    for each in self.one.ask_overlay("GET", "/status").json["problems"]]
         for _ in range(2):
             code, out, err = self.one.run("evict", "stolen", "--operator-key", self.key,
                                           "--timeout", "2s")
             self.assertEqual((code, "is evicted" in out), (5, True), err)
-            self.assertRegex(err, r"the eviction holds, but .* of 'web': .* on two")
+            self.assertRegex(err, r"the eviction holds, but .* renderer web on two")
+        self.becomes(problems, ["eviction_unconfirmed"])
         renderer.start()
         self.rule("evict", "stolen")
         self.assertEqual(renderer.read("out"), "two ")
-        wrong = self.one.ask_overlay("POST", "/services/web/confirm", {"without_host": "stolen"})
+        self.becomes(problems, [])
+        wrong = self.one.ask_overlay("POST", "/services/web/confirm", {"evicted": "stolen"})
         self.assertEqual(wrong.status, 400)
 
     def test_a_reader_misses_a_service_that_was_evicted_while_its_daemon_was_away(self) -> None:

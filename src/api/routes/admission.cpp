@@ -39,9 +39,7 @@ void add_fields(BodyFields& from, control::Rulings& body) {
 
 void add_fields(AnswerFields& to, const control::EvictedHost& host) {
     to.add("id", host.id);
-    to.add("is_repeated", host.is_repeated,
-           {"It was evicted before, so its services are no longer known."});
-    to.add("services", host.services, {"Their readers have to drop it."});
+    to.add("services", host.services, {"Those that it still publishes."});
 }
 
 void add_fields(AnswerFields& to, const control::Rulings& draft) {

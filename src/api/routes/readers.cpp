@@ -36,7 +36,7 @@ constexpr Duration kListPatience = std::chrono::seconds(3);
 
 struct ConfirmBody {
     bool is_drain = false;
-    std::string without_host;
+    std::string evicted;
     std::uint64_t wait_ms = 30'000;
 };
 void add_fields(BodyFields& from, ConfirmBody& body) {
@@ -44,9 +44,9 @@ void add_fields(BodyFields& from, ConfirmBody& body) {
     from.add_optional("drain", body.is_drain,
                       {"Only the instances of this host count, and renderers skip their default "
                        "quiet time and interval. Needs the scope publish."});
-    from.add_optional("without_host", body.without_host,
-                      {"The id of an evicted host. Like a drain, but it waits until no reader has "
-                       "an instance of that host."});
+    from.add_optional(
+        "evicted", body.evicted,
+        {"The id of a host: wait until they have dropped it. Needs the scope admin."});
     from.add_optional("wait_ms", body.wait_ms,
                       {.min = 1, .max = kReaderWaitMsMax, .default_json = "30000"});
 }
@@ -55,6 +55,7 @@ struct AppliedBody {
     std::string service;
     std::uint64_t reader = 0;
     std::uint64_t index = 0;
+    std::string evicted;
     std::string refusal;
 };
 void add_fields(BodyFields& from, AppliedBody& body) {
@@ -62,53 +63,62 @@ void add_fields(BodyFields& from, AppliedBody& body) {
     from.add("service", body.service, {.max = kServiceNameBytesMax, .example = R"("web")"});
     from.add("reader", body.reader, {.example = "1"});
     from.add("index", body.index, {.example = "1"});
+    from.add_optional("evicted", body.evicted, {"No file names the host with this id any more."});
     from.add_optional("refusal", body.refusal,
                       {.about = "Why it keeps an older list.", .max = kServiceValueBytesMax});
 }
 
-void survey(Service& service, const CallPointer& call, ReaderQuestion::Purpose purpose,
-            Duration patience, MemberId without_host = kNobody) {
-    std::string name = call->path_value("service");
+/// kNobody for an empty text.
+Outcome<MemberId> parse_evicted(const std::string& text) {
+    const MemberId id(parse_number<std::uint64_t>(text, 16).value_or(0));
+    if (text.empty() || id != kNobody) return id;
+    return refuse(Refusal::Code::invalid, "this is not the id of a host",
+                  "'grapevine admission' lists the ids", "evicted");
+}
+
+void survey(Service& service, const CallPointer& call, ReaderQuestion question) {
+    question.name = call->path_value("service");
     const auto services = services_of(service, *call);
     if (!services) return;
-    const auto own = services->find_own(services->ids_of(name).front());
-    if (own && purpose == ReaderQuestion::Purpose::drain && without_host == kNobody)
-        name = own->spec.name;
-    if (const auto fits = check_size("service", name.size(), kServiceNameBytesMax); !fits)
+    const auto own = services->find_own(services->ids_of(question.name).front());
+    if (own && question.purpose == ReaderQuestion::Purpose::drain) question.name = own->spec.name;
+    if (const auto fits = check_size("service", question.name.size(), kServiceNameBytesMax); !fits)
         return call->refuse(fits.error());
-    services->readers().survey({name, purpose, patience, without_host}, answer(call));
+    services->readers().survey(std::move(question), answer(call));
 }
 
 void handle_list_readers(Service& service, const CallPointer& call) {
-    survey(service, call, ReaderQuestion::Purpose::list, kListPatience);
+    survey(service, call, {"", ReaderQuestion::Purpose::list, kListPatience});
 }
 
 void handle_confirm(Service& service, const CallPointer& call) {
+    using enum ReaderQuestion::Purpose;
     const std::string& text = call->request.body;
     const auto body = text.empty() ? ConfirmBody() : decode<ConfirmBody>(text);
     if (!body) return call->refuse(body.error());
-    const MemberId without_host(parse_number<std::uint64_t>(body->without_host, 16).value_or(0));
-    if (!body->without_host.empty() && without_host == kNobody) {
-        return call->refuse(refuse(Refusal::Code::invalid, "this is not the id of a host",
-                                   "'grapevine admission' lists the ids", "without_host")
-                                .error());
-    }
-    const bool is_drain = body->is_drain || without_host != kNobody;
-    if (is_drain) {
-        const auto may = authorize(call->caller, Scope::publish, call->path_value("overlay"));
+    const auto evicted = parse_evicted(body->evicted);
+    if (!evicted) return call->refuse(evicted.error());
+    const auto purpose = *evicted != kNobody ? evict : body->is_drain ? drain : confirm;
+    if (purpose != confirm) {
+        const auto may = authorize(call->caller, purpose == evict ? Scope::admin : Scope::publish,
+                                   call->path_value("overlay"));
         if (!may) return call->refuse(may.error());
     }
-    survey(service, call,
-           is_drain ? ReaderQuestion::Purpose::drain : ReaderQuestion::Purpose::confirm,
-           std::chrono::milliseconds(body->wait_ms), without_host);
+    survey(service, call, {"", purpose, std::chrono::milliseconds(body->wait_ms), *evicted});
 }
 
 void handle_applied(Service& service, const CallPointer& call) {
     const auto body = decode<AppliedBody>(call->request.body);
     if (!body) return call->refuse(body.error());
+    const auto evicted = parse_evicted(body->evicted);
+    if (!evicted) return call->refuse(evicted.error());
     const auto services = services_of(service, *call);
     if (!services) return;
-    services->readers().has_list(body->reader, body->service, body->index, body->refusal);
+    if (*evicted == kNobody) {
+        services->readers().has_list(body->reader, body->service, body->index, body->refusal);
+    } else {
+        services->readers().has_dropped(body->reader, body->service, *evicted, body->refusal);
+    }
     call->reply({});
 }
 

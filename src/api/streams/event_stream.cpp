@@ -37,8 +37,9 @@ void EventStream::attach(control::ServiceReaders& readers, control::AttachedRead
         readers.attach(std::move(reader), [weak = weak_from_this(), this](const auto& demand) {
             const auto self = weak.lock();
             if (!self) return;
-            control::ListDemand& waiting = demands_[demand.name];
-            waiting = {demand.name, demand.index, demand.is_urgent || waiting.is_urgent};
+            control::ListDemand& waiting = demands_[{demand.name, demand.evicted}];
+            waiting = {demand.name, demand.index, demand.is_urgent || waiting.is_urgent,
+                       demand.evicted};
             pump();
         });
 }
@@ -67,11 +68,12 @@ bool EventStream::read_next_source(std::size_t room_bytes) {
     if (has_items) write(text_);
     release_if_large(text_);
     if (!demands_.empty() && feed_.is_at_end()) {
-        for (const auto& [name, demand] : std::exchange(demands_, {})) {
-            const boost::json::object data{{"service", name},
-                                           {"reader", attachment_.number},
-                                           {"index", demand.index},
-                                           {"is_urgent", demand.is_urgent}};
+        for (const auto& [key, demand] : std::exchange(demands_, {})) {
+            boost::json::object data{{"service", demand.name},
+                                     {"reader", attachment_.number},
+                                     {"index", demand.index},
+                                     {"is_urgent", demand.is_urgent}};
+            if (demand.evicted != kNobody) data["evicted"] = control::id_text(demand.evicted);
             write(fmt::format("event: confirm\ndata: {}\n\n", boost::json::serialize(data)));
         }
     }

@@ -50,7 +50,7 @@ private:
     std::shared_ptr<void> append_handle_;
     control::ServiceReaders::Attachment attachment_;
     /// By name. Sent when the reader has all that the log had before.
-    std::map<std::string, control::ListDemand> demands_;
+    std::map<std::pair<std::string, MemberId>, control::ListDemand> demands_;
 };
 
 }  // namespace grapevine::api

@@ -79,63 +79,78 @@ struct Evict : RulingCommand {
     using RulingCommand::RulingCommand;
 
     ListOption hosts{this, "host HOST", "Names or ids.", kRequired, NotEmpty{}};
-    Deadline timeout{
-        this, "--for", "How long to wait for the readers of its services.", {.preset = "30s"}};
+    /// Instead of the timeout of the request.
+    DurationOption timeout{
+        this, "--timeout", "How long to wait for the readers.", {.preset = "30s"}};
 
     Attempt<void> run() override {
         const Ruled ruled = GV_TRY(submit({OrderAction::evict, *hosts}));
-        GV_TRY_VOID(show(ruled.sentences));
-        if (*is_dry_run) return {};
+        if (*is_dry_run) return show(ruled.sentences);
+        if (!*is_json) GV_TRY_VOID(show(ruled.sentences));
         console.out.flush();
+        json::array readers;
         auto followed = warn_of_absent_members();
-        if (followed) followed = await_readers_of(ruled.evicted);
+        if (followed) followed = await_readers_of(ruled.evicted, readers);
         if (!followed) followed.error().message.insert(0, "the eviction holds, but ");
+        if (*is_json)
+            GV_TRY_VOID(print(json::object{{"rulings", ruled.sentences}, {"services", readers}}));
         return followed;
     }
 
 private:
     Attempt<void> warn_of_absent_members() {
-        const json::value overlay =
-            GV_TRY(remote.get("/v1/overlays/" + percent_encoded(GV_TRY(remote.overlay()))));
-        if (const auto dead =
-                number_at(overlay, "members_dead") + number_at(overlay, "members_left");
-            dead > 0) {
-            console.err << fmt::format(
-                "warning: {} of the other members cannot be reached; they serve an evicted "
-                "host until they have met a member that knows of the eviction\n",
-                dead);
+        constexpr std::size_t kShown = 8;
+        const json::value view = GV_TRY(remote.get("/admission"));
+        Texts names;
+        for (const json::value& host : items_at(view, "hosts")) {
+            const std::string status = text_at(host, "status");
+            if (status == "dead" || status == "left") names.push_back(text_at(host, "name"));
         }
+        if (names.empty()) return {};
+        if (const std::size_t count = names.size(); count > kShown) {
+            names.resize(kShown);
+            names.push_back(fmt::format("and {} more", count - kShown));
+        }
+        console.err << safe_text(fmt::format(
+                           "warning: these members cannot be reached, and serve an evicted host "
+                           "until they have met one that knows of the eviction: {}",
+                           fmt::join(names, ", ")))
+                    << '\n';
         return {};
     }
 
-    Attempt<Texts> services_of(const json::value& host) {
-        Texts names;
-        for (const json::value& name : items_at(host, "services")) names.push_back(text_of(name));
-        if (!truth_at(host, "is_repeated")) return names;
+    /// Of all services, because a reader can have a host that has deregistered since.
+    Attempt<std::vector<AwaitedList>> lists_to_await(const json::array& evicted) {
         // Unlike the lists, the status also has the services that are read and have no instance.
         const json::value status = GV_TRY(remote.get("/status"));
-        for (const json::value& each : items_at(status, "services"))
-            names.push_back(text_at(each, "name"));
-        return names;
-    }
-
-    Attempt<void> await_readers_of(const json::array& evicted) {
         std::vector<AwaitedList> lists;
         for (const json::value& host : evicted) {
-            const Texts names = GV_TRY(services_of(host));
+            std::set<std::string> names;
+            for (const json::value& name : items_at(host, "services")) names.insert(text_of(name));
+            for (const json::value& each : items_at(status, "services"))
+                names.insert(text_at(each, "name"));
             for (const std::string& name : names)
-                lists.push_back({connection, name, {.without_host = text_at(host, "id")}});
+                lists.push_back({connection, name, {.evicted = text_at(host, "id")}});
         }
+        return lists;
+    }
+
+    /// Adds the daemon's answers to `answers`.
+    Attempt<void> await_readers_of(const json::array& evicted, json::array& answers) {
+        std::vector<AwaitedList> lists = GV_TRY(lists_to_await(evicted));
         await_all_readers(lists, console, timeout.ms(),
                           *is_json ? Progress::hidden : Progress::shown);
         std::set<std::string> behind;
         for (const AwaitedList& one : lists) {
-            const std::string readers = unconfirmed_readers(GV_TRY(one.answer));
-            if (!readers.empty()) behind.insert(fmt::format("of '{}': {}", one.name, readers));
+            json::value& answer = answers.emplace_back(GV_TRY(one.answer));
+            answer.as_object()["evicted"] = one.purpose.evicted;
+            if (value_at(answer, "is_confirmed") != true)
+                behind.insert(unconfirmed_readers(answer));
         }
         if (behind.empty()) return {};
         return fail(ExitCode::timed_out,
-                    fmt::format("these readers may still send requests to an evicted host: {}",
+                    fmt::format("these readers have not confirmed it, and may still use what is "
+                                "evicted: {}",
                                 fmt::join(behind, "; ")),
                     "start or repair them, and run this command again; if such a host is off, run "
                     "'grapevine retire HOST'");
@@ -207,7 +222,7 @@ void add_admission(Commands& commands) {
 
 The host leaves all lists and reads nothing more. Its invitation is withdrawn.
 This needs `grapevine admission enforce`, and cannot be undone. The command waits until the readers
-of its services have dropped it. If one has not, it names that reader, and the exit code is 5.)");
+of services have dropped it. If one cannot confirm that, it is named, and the exit code is 5.)");
     Commands family = commands.add<ShowCommand>(
         "admission", "Show or decide which hosts belong to the overlay.", R"(Examples:
   grapevine admission)",

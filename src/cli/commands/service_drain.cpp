@@ -214,7 +214,15 @@ private:
             if (one.answer) GV_TRY_VOID(print(*one.answer, readers_table));
             if (first) first = check_confirmed(one.answer);
         }
-        if (!first) first.error().message += "; the drain holds until 'grapevine service restore'";
+        if (first) return first;
+        // Then no other host answers, and none of them is at fault.
+        const json::value admission = remote.get("/admission").value_or(json::value());
+        if (const std::string why = text_at(admission, "refusal"); !why.empty()) {
+            first.error().message =
+                "the readers cannot be asked, since this host is not admitted: " + why;
+            first.error().cure = text_at(admission, "cure");
+        }
+        first.error().message += "; the drain holds until 'grapevine service restore'";
         return first;
     }
 

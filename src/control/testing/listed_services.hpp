@@ -147,6 +147,7 @@ public:
         return {7};
     }
     void has_list(Number, const std::string&, std::uint64_t, const std::string&) override {}
+    void has_dropped(Number, const std::string&, MemberId, const std::string&) override {}
     void note(const PassingReader&) override {}
     void survey(ReaderQuestion question, Reply<ReadersView> reply) override {
         reply(ReadersView{question.name, {{.who = "curl", .host = "host-1"}}});

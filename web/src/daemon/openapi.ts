@@ -706,13 +706,14 @@ export interface components {
         };
         ConfirmBody: {
             drain?: boolean;
-            without_host?: string;
+            evicted?: string;
             wait_ms?: number;
         };
         AppliedBody: {
             service: string;
             reader: number;
             index: number;
+            evicted?: string;
             refusal?: string;
         };
         ProblemDetail: {
@@ -1096,7 +1097,6 @@ export interface components {
             warnings: string[];
             evicted: {
                 id: string;
-                is_repeated: boolean;
                 services: string[];
             }[];
         };
