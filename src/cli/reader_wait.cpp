@@ -32,8 +32,8 @@ void explain_wait(const std::vector<AwaitedList>& lists, const Console& console,
         const auto answer =
             await_readers(one.connection, console, one.name, one.purpose, kUsual.count(), stop);
         if (!answer || value_at(*answer, "is_confirmed") == true) continue;
-        console.err << fmt::format("waiting for {}\n", safe_text(unconfirmed_readers(*answer)))
-                    << std::flush;
+        const std::string readers = fmt::to_string(fmt::join(unconfirmed_readers(*answer), "; "));
+        console.err << fmt::format("waiting for {}\n", safe_text(readers)) << std::flush;
         return;
     }
 }
@@ -55,7 +55,7 @@ Attempt<json::value> over_a_restart(Instant end, const std::stop_token& stop,
     }
 }
 
-std::string unconfirmed_readers(const json::value& answer) {
+std::vector<std::string> unconfirmed_readers(const json::value& answer) {
     std::vector<std::string> names;
     for (const json::value& reader : items_at(answer, "readers")) {
         const std::string state = text_at(reader, "state");
@@ -65,7 +65,7 @@ std::string unconfirmed_readers(const json::value& answer) {
                                     who.empty() ? "" : " " + who, text_at(reader, "host"),
                                     text_at(reader, "reason")));
     }
-    return fmt::format("{}", fmt::join(names, "; "));
+    return names;
 }
 
 Attempt<json::value> await_readers(Connection connection, const Console& console,
@@ -100,7 +100,7 @@ Attempt<void> check_confirmed(const Attempt<json::value>& tried) {
     if (value_at(answer, "is_confirmed") == true) return {};
     return fail(ExitCode::timed_out,
                 fmt::format("not all readers of '{}' have its present list: {}",
-                            text_at(answer, "name"), unconfirmed_readers(answer)),
+                            text_at(answer, "name"), fmt::join(unconfirmed_readers(answer), "; ")),
                 "see 'grapevine info' on their hosts, or wait longer with --timeout; "
                 "if such a host is off, run 'grapevine retire HOST'");
 }
@@ -110,16 +110,20 @@ void await_all_readers(std::vector<AwaitedList>& lists, const Console& console,
     constexpr std::size_t kAtOnce = 16;  // Half of the queries that a daemon has open.
     const runtime::SteadyClock clock;
     const Instant end = clock.now() + std::chrono::milliseconds(wait_ms);
+    // The last ones get the time that is needed to ask at all.
+    const Duration least =
+        std::min<Duration>(std::chrono::seconds(5), std::chrono::milliseconds(wait_ms));
     std::atomic<std::size_t> next = 0;
+    std::atomic<bool> has_failed = false;
     const auto work = [&] {
         for (std::size_t at = next++; at < lists.size(); at = next++) {
             AwaitedList& one = lists[at];
-            // The last ones get the time that is needed to ask at all.
-            const auto left = std::max<Duration>(
-                end - clock.now(),
-                std::min<Duration>(std::chrono::seconds(5), std::chrono::milliseconds(wait_ms)));
+            const Duration left = end - clock.now();
+            // One reader of all services that hangs would cost that time for each of them.
+            if (left < least && has_failed && !one.purpose.evicted.empty()) continue;
             one.answer = await_readers(one.connection, console, one.name, one.purpose,
-                                       left / std::chrono::milliseconds(1));
+                                       std::max(left, least) / std::chrono::milliseconds(1));
+            if (!check_confirmed(one.answer)) has_failed = true;
         }
     };
     const std::jthread explaining([&](const std::stop_token& stop) {

@@ -28,7 +28,7 @@ Attempt<json::value> await_readers(Connection connection, const Console& console
                                    const std::string& name, const ReaderWait& purpose,
                                    std::int64_t wait_ms, const std::stop_token& stop = {});
 /// The readers in such an answer that have not confirmed, with their reasons.
-[[nodiscard]] std::string unconfirmed_readers(const json::value& answer);
+[[nodiscard]] std::vector<std::string> unconfirmed_readers(const json::value& answer);
 /// Names the readers of such an answer that do not have the list.
 Attempt<void> check_confirmed(const Attempt<json::value>& tried);
 
@@ -41,7 +41,8 @@ struct AwaitedList {
 enum class Progress : std::uint8_t { shown, hidden };
 
 /// Fills in each answer. It asks several at once, because each may wait for readers that cannot
-/// confirm.
+/// confirm. Late lists of an eviction that has already failed are not asked for; their answer is
+/// null.
 void await_all_readers(std::vector<AwaitedList>& lists, const Console& console,
                        std::int64_t wait_ms, Progress progress);
 

@@ -142,10 +142,11 @@ private:
                           *is_json ? Progress::hidden : Progress::shown);
         std::set<std::string> behind;
         for (const AwaitedList& one : lists) {
-            json::value& answer = answers.emplace_back(GV_TRY(one.answer));
-            answer.as_object()["evicted"] = one.purpose.evicted;
-            if (value_at(answer, "is_confirmed") != true)
-                behind.insert(unconfirmed_readers(answer));
+            const json::value answer = GV_TRY(one.answer);
+            if (answer.is_null()) continue;
+            answers.emplace_back(answer).as_object()["evicted"] = one.purpose.evicted;
+            for (std::string& reader : unconfirmed_readers(answer))
+                behind.insert(std::move(reader));
         }
         if (behind.empty()) return {};
         return fail(ExitCode::timed_out,
