@@ -44,4 +44,8 @@ std::optional<std::string> renderer_of(const Request& request) {
     return templates.empty() ? std::nullopt : std::optional(printable(std::string(templates)));
 }
 
+std::string renderer_id_of(const Request& request) {
+    return printable(std::string(header_of(request, control::kRendererIdHeader)));
+}
+
 }  // namespace grapevine::api

@@ -15,5 +15,6 @@ namespace grapevine::api {
 
 /// The templates of the renderer that sent this request, if it is one.
 [[nodiscard]] std::optional<std::string> renderer_of(const Request& request);
+[[nodiscard]] std::string renderer_id_of(const Request& request);
 
 }  // namespace grapevine::api

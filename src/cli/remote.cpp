@@ -308,8 +308,10 @@ runtime::HttpHeaders Remote::headers(std::string_view accept, std::string_view c
     runtime::HttpHeaders headers;
     headers.push_back({"accept", std::string(accept)});
     headers.push_back({"user-agent", fmt::format("grapevine/{}", GRAPEVINE_VERSION)});
-    if (!connection_.renderer.empty())
+    if (!connection_.renderer.empty()) {
         headers.push_back({std::string(control::kRendererHeader), connection_.renderer});
+        headers.push_back({std::string(control::kRendererIdHeader), connection_.renderer_id});
+    }
     if (!token_.empty() && is_token_sent_) headers.push_back({"authorization", "Bearer " + token_});
     if (!content_type.empty()) headers.push_back({"content-type", std::string(content_type)});
     return headers;

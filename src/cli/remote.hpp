@@ -26,6 +26,7 @@ struct Connection {
     double timeout_seconds = 10;
     double retry_seconds = 0;  ///< How long to wait for a daemon that is starting.
     std::string renderer{};    ///< See control::kRendererHeader.
+    std::string renderer_id{};
 };
 
 /// The daemon's HTTP API, with addresses, tokens and errors taken care of.

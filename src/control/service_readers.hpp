@@ -17,6 +17,8 @@ namespace grapevine::control {
 
 /// With this header, an event stream is that of a renderer. Its value names the templates.
 inline constexpr std::string_view kRendererHeader = "grapevine-renderer";
+/// Stays the same when a renderer gets other templates. Those before 0.4.0 do not send it.
+inline constexpr std::string_view kRendererIdHeader = "grapevine-renderer-id";
 
 /// The numbers of this and of `ReaderState` are sent to other daemons.
 enum class ReaderKind : std::uint8_t {
@@ -91,6 +93,7 @@ struct AttachedReader {
     std::string who{};
     std::vector<std::string> names{};  ///< "*": all.
     std::string_view why_behind{};     ///< Static text, in the place of the usual one of its kind.
+    std::string id{};                  ///< See kRendererIdHeader.
 };
 
 /// A reader that has asked once.

@@ -56,6 +56,7 @@ void Feed::open() {
     // Only a stream that follows some keys gets `state_reload`.
     if (prefixes_.empty()) request.query.push_back({"state", "render/none"});
     request.renderer = renderer_;
+    request.renderer_id = context_.options.reporter;
     // The daemon sends them again on the new stream.
     demands_.clear();
     stream_ = context_.system.follow(request);

@@ -26,6 +26,7 @@ struct Request {
     json::value body;
     /// Names the renderer among the readers of the services that this stream follows.
     std::string renderer{};
+    std::string renderer_id{};
     /// How long the daemon may delay its answer on purpose. It is added to the timeout.
     Duration wait{};
 };

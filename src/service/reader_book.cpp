@@ -106,10 +106,30 @@ ReaderBook::Number ReaderBook::attach(Instant now, control::AttachedReader reade
         passing_.erase({name, reader.kind, reader.who});
         note_return({name, reader.kind, reader.who});
     }
-    // It reads the evictions when it starts, and has a condition of its own if it fails then.
-    if (reader.kind == ReaderKind::renderer) overdue_.erase(reader.who);
-    attached_.emplace(++last_reader_, Attached{std::move(reader)});
+    ++last_reader_;
+    if (reader.kind == ReaderKind::renderer) note_renderer(last_reader_, reader);
+    attached_.emplace(last_reader_, Attached{std::move(reader)});
     return last_reader_;
+}
+
+void ReaderBook::note_renderer(Number number, const control::AttachedReader& reader) {
+    // With another configuration it has another name, and nobody returns under the old one.
+    if (const auto known = renderers_.extract(reader.id)) {
+        std::erase_if(passing_, [&](const auto& entry) {
+            const auto& [name, kind, who] = entry.first;
+            return kind == ReaderKind::renderer && who == known.mapped();
+        });
+        if (auto renamed = overdue_.extract(known.mapped())) {
+            renamed.key() = reader.who;
+            overdue_.insert(std::move(renamed));
+        }
+    }
+    if (renderers_.size() >= kReadersNamedMax) renderers_.erase(renderers_.begin());
+    if (!reader.id.empty()) renderers_.emplace(reader.id, reader.who);
+    const auto overdue = overdue_.find(reader.who);
+    if (overdue == overdue_.end()) return;
+    for (const auto& [host, name] : overdue->second.hosts)
+        outbox_.push(Demand{number, {name, 0, true, host}});
 }
 
 void ReaderBook::detach(Instant now, Number reader) {
@@ -118,7 +138,9 @@ void ReaderBook::detach(Instant now, Number reader) {
     const control::AttachedReader& gone = ended.mapped().reader;
     // A renderer may open its next connection before the end of the last one is noticed.
     const bool has_returned = std::ranges::any_of(attached_, [&](const auto& other) {
-        return other.second.reader.kind == gone.kind && other.second.reader.who == gone.who;
+        const control::AttachedReader& next = other.second.reader;
+        return next.kind == gone.kind &&
+               (next.who == gone.who || (!gone.id.empty() && next.id == gone.id));
     });
     if (has_returned) return;
     for (const std::string& name : gone.names)
@@ -140,7 +162,10 @@ void ReaderBook::has_dropped(Number reader, const std::string& name, MemberId ev
                              const std::string& refusal) {
     const auto found = attached_.find(reader);
     if (found == attached_.end()) return;
-    overdue_.erase(found->second.reader.who);
+    if (const auto overdue = overdue_.find(found->second.reader.who); overdue != overdue_.end()) {
+        overdue->second.hosts.erase(evicted);
+        if (overdue->second.hosts.empty()) overdue_.erase(overdue);
+    }
     for (Open& open : open_) {
         if (open.inquiry.name == name && open.inquiry.host == evicted)
             open.dropped[reader] = {open.index, refusal.substr(0, kServiceValueBytesMax)};
@@ -180,6 +205,7 @@ void ReaderBook::keep_mark(Instant now, std::uint32_t mark) {
 void ReaderBook::expire(Instant now) {
     std::erase_if(passing_, [&](const auto& entry) { return entry.second.until <= now; });
     std::erase_if(absent_, [&](const auto& entry) { return entry.second.until <= now; });
+    std::erase_if(overdue_, [&](const auto& entry) { return entry.second.until <= now; });
     const auto keep = [&](std::string_view name) {
         const auto found = marks_.find(read_mark(name));
         if (found == marks_.end()) return mark(now, name);
@@ -325,18 +351,21 @@ void ReaderBook::note_overdue(Instant now, const Open& open,
                               const std::vector<ReaderView>& readers) {
     // Without an index nobody was asked, so nobody would answer later.
     if (!is_eviction(open.inquiry) || open.index == 0) return;
-    std::erase_if(overdue_, [&](const auto& entry) { return entry.second <= now; });
     for (const ReaderView& reader : readers) {
-        if (reader.kind == ReaderKind::renderer && reader.state == ReaderState::behind &&
-            overdue_.size() < kReadersNamedMax)
-            overdue_[reader.who] = now + kOverdueLife;
+        const bool has_room = overdue_.size() < kReadersNamedMax || overdue_.contains(reader.who);
+        if (reader.kind != ReaderKind::renderer || reader.state != ReaderState::behind || !has_room)
+            continue;
+        Overdue& overdue = overdue_[reader.who];
+        overdue.until = now + kOverdueLife;
+        if (overdue.hosts.size() < kInquiriesMax)
+            overdue.hosts.emplace(open.inquiry.host, open.inquiry.name);
     }
 }
 
 std::vector<std::string> ReaderBook::overdue_renderers(Instant now) const {
     std::vector<std::string> names;
-    for (const auto& [who, until] : overdue_) {
-        if (now < until) names.push_back(who);
+    for (const auto& [who, overdue] : overdue_) {
+        if (now < overdue.until) names.push_back(who);
     }
     return names;
 }

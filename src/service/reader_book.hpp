@@ -78,7 +78,7 @@ public:
     [[nodiscard]] Instant deadline() const { return deadline_; }
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
 
-    [[nodiscard]] bool has_inquiries() const { return !open_.empty(); }
+    [[nodiscard]] bool has_inquiries() const { return !open_.empty() || !overdue_.empty(); }
     /// The marks (see `read_mark`) of the names that were read within kPassingLife, sorted. They
     /// outlive their readers, so that programs that come and go cause no writes to the map.
     [[nodiscard]] std::vector<std::uint32_t> marks() const;
@@ -111,6 +111,11 @@ private:
         std::uint64_t count = 0;
         Instant until{};
     };
+    struct Overdue {
+        Instant until{};
+        /// The evicted hosts, each with a service to name in the demand; at most kInquiriesMax.
+        std::map<MemberId, std::string> hosts{};
+    };
     struct Open {
         MemberId from;
         std::uint64_t number = 0;
@@ -128,6 +133,7 @@ private:
     void keep_mark(Instant now, std::uint32_t mark);
     [[nodiscard]] bool awaits_readers(Instant now, const std::string& name) const;
     void note_return(const Key& key);
+    void note_renderer(Number number, const control::AttachedReader& reader);
     /// Whether a list with this index can have had an instance that the inquiry is about.
     [[nodiscard]] bool may_have_had(std::uint64_t index, const Inquiry& inquiry) const;
     void expire(Instant now);
@@ -142,10 +148,11 @@ private:
     const Catalogue& catalogue_;
     std::map<Number, Attached> attached_;
     Number last_reader_ = 0;
-    std::map<Key, Passing, std::less<>> passing_;  ///< At most kPassingReadersMax.
-    std::map<Key, Absent> absent_;                 ///< Since the last daemon ended.
-    std::map<std::uint32_t, Instant> marks_;       ///< Until when; at most kReadNamesMax and "*".
-    std::map<std::string, Instant> overdue_;       ///< Until when; at most kReadersNamedMax.
+    std::map<Key, Passing, std::less<>> passing_;   ///< At most kPassingReadersMax.
+    std::map<Key, Absent> absent_;                  ///< Since the last daemon ended.
+    std::map<std::uint32_t, Instant> marks_;        ///< Until when; at most kReadNamesMax and "*".
+    std::map<std::string, Overdue> overdue_;        ///< By renderer; at most kReadersNamedMax.
+    std::map<std::string, std::string> renderers_;  ///< The last name of each id; as many.
     std::uint64_t version_ = 0;
     std::vector<std::uint32_t> earlier_marks_;
     Instant returned_at_ = kNever;  ///< When the readers of these have connected again.

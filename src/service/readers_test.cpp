@@ -150,7 +150,7 @@ TEST_F(ReaderBookTest, a_renderer_is_overdue_until_it_has_dropped_an_evicted_hos
     EXPECT_TRUE(book.overdue_renderers(now).empty());
 }
 
-TEST_F(ReaderBookTest, renderers_that_have_ended_are_overdue_for_a_day_or_until_they_return) {
+TEST_F(ReaderBookTest, renderers_that_have_ended_are_overdue_for_a_day_or_until_they_confirm) {
     for (std::size_t number = 0; number <= kReadersNamedMax; ++number)
         book.detach(now, book.attach(now, {ReaderKind::renderer, fmt::to_string(number), {"web"}}));
     publish(kOther, Status::maintenance);
@@ -158,9 +158,28 @@ TEST_F(ReaderBookTest, renderers_that_have_ended_are_overdue_for_a_day_or_until_
     run_until_answered();
     const std::vector<std::string> overdue = book.overdue_renderers(now);
     ASSERT_EQ(overdue.size(), kReadersNamedMax);
-    book.attach(now, {ReaderKind::renderer, overdue.front(), {"web"}});
+    const auto returned = book.attach(now, {ReaderKind::renderer, overdue.front(), {"web"}});
+    step();
+    EXPECT_EQ(book.overdue_renderers(now), overdue);
+    book.has_dropped(returned, "web", demands.at(0).list.evicted, "");
     EXPECT_EQ(book.overdue_renderers(now + 23h).size(), kReadersNamedMax - 1);
     EXPECT_TRUE(book.overdue_renderers(now + 24h).empty());
+}
+
+TEST_F(ReaderBookTest, a_renderer_that_gets_other_templates_is_not_missed_under_its_old_name) {
+    const auto attach = [&](const char* who) {
+        return book.attach(now, {ReaderKind::renderer, who, {"web"}, {}, "one"});
+    };
+    book.detach(now, attach("a"));
+    publish(kOther, Status::maintenance);
+    inquire(Purpose::evict);
+    run_until_answered();
+    const auto second = attach("a b");
+    attach("a b c");
+    book.detach(now, second);
+    inquire(Purpose::list);
+    EXPECT_EQ(rows(), (std::vector<ReaderView>{{ReaderKind::renderer, "a b c"}}));
+    EXPECT_EQ(book.overdue_renderers(now), std::vector<std::string>{"a b c"});
 }
 
 TEST_F(ReaderBookTest, the_delay_of_dns_begins_when_its_host_has_the_list) {

@@ -136,10 +136,11 @@ class Admission(Case):
             self.assertEqual((code, "is evicted" in out), (5, True), err)
             self.assertRegex(err, r"the eviction holds, but .* renderer web on two")
         self.becomes(problems, ["eviction_unconfirmed"])
+        renderer.write("render.toml", config.replace("template.web", "template.renamed"))
         renderer.start()
-        self.rule("evict", "stolen")
-        self.assertEqual(renderer.read("out"), "two ")
         self.becomes(problems, [])
+        self.assertEqual(renderer.read("out"), "two ")
+        self.rule("evict", "stolen")
         wrong = self.one.ask_overlay("POST", "/services/web/confirm", {"evicted": "stolen"})
         self.assertEqual(wrong.status, 400)
 

@@ -281,8 +281,10 @@ void handle_events(Service& service, const CallPointer& call) {
     if (who && !names.empty()) {
         const auto kind = renderer ? control::ReaderKind::renderer : control::ReaderKind::stream;
         // A gossiperl overlay has no services.
-        if (const auto services = service.control().services(overlay))
-            stream->attach((*services)->readers(), {kind, *who, std::move(names)});
+        if (const auto services = service.control().services(overlay)) {
+            stream->attach((*services)->readers(),
+                           {kind, *who, std::move(names), {}, renderer_id_of(call->request)});
+        }
     }
     stream->start();
 }

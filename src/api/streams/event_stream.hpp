@@ -49,7 +49,7 @@ private:
     std::string text_;  ///< Of the items of one read.
     std::shared_ptr<void> append_handle_;
     control::ServiceReaders::Attachment attachment_;
-    /// By name. Sent when the reader has all that the log had before.
+    /// By name and evicted host. Sent when the reader has all that the log had before.
     std::map<std::pair<std::string, MemberId>, control::ListDemand> demands_;
 };
 

@@ -298,6 +298,7 @@ std::unique_ptr<Job> LocalSystem::follow(const render::Request& request) {
     return std::make_unique<ThreadJob>(on_news_, [this, request](ThreadJob& job) -> JobResult {
         Connection named = GV_TRY(as_outcome(connection()));
         named.renderer = request.renderer;
+        named.renderer_id = request.renderer_id;
         EventLines lines;
         const auto take = [&](std::string_view line) {
             const auto event = lines.take(line);
