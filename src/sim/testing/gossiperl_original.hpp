@@ -74,6 +74,9 @@ public:
     [[nodiscard]] std::uint64_t forwarded() const { return forwarded_; }
     [[nodiscard]] bool knows(const std::string& name) const { return members_.contains(name); }
     [[nodiscard]] bool is_reachable(const std::string& name) const;
+    [[nodiscard]] bool knows_subscriber(const std::string& name, const std::string& type) const {
+        return knows(name) && subscriptions_.contains({type, name, name});
+    }
 
 private:
     enum class State : std::uint8_t { reachable, quarantine, unreachable };

@@ -174,6 +174,18 @@ void expect_bounded_in_a_storm(bool is_multicast, std::uint64_t seed) {
     config.network.link_capacity = 10;
     GossiperlWorld world(config);
     ASSERT_TRUE(start_with_listeners(world, kOurs, 3));
+    // A storm needs originals that forward to each other, and they can learn that later than ours.
+    const auto can_storm = [&] {
+        for (HostIndex from = 2; from < 5; ++from) {
+            for (HostIndex to = 2; to < 5; ++to) {
+                const std::string name = GossiperlWorld::name_of(to);
+                if (from != to && !world.original(from).knows_subscriber(name, "order"))
+                    return false;
+            }
+        }
+        return true;
+    };
+    ASSERT_TRUE(world.run_until(can_storm, 60s));
     const Moment begin = world.now();
     const std::string id = world.publish(0, "order");
     world.run_for(10s);
