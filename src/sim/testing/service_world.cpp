@@ -53,6 +53,16 @@ control::ServiceSpec spec_of(const std::string& id, std::uint16_t port, ServiceW
     return control::completed(spec).value();
 }
 
+/// A full disk does not refuse a program with a connection, because a real one registers again with
+/// the next daemon. These programs do not, so such a success does not say that it will last.
+auto unless_disk_is_full(auto answer, const Computer& computer) {
+    answer.acknowledged = [stored = answer.acknowledged, &computer,
+                           was_full = computer.is_disk_full] {
+        if (!was_full && !computer.is_disk_full) stored();
+    };
+    return answer;
+}
+
 }  // namespace
 
 ServiceWorld::ServiceWorld(std::uint64_t seed, const std::vector<std::size_t>& zones,
@@ -191,7 +201,9 @@ void ServiceWorld::hold(HostIndex host, const std::string& id, control::ServiceO
 
 void ServiceWorld::put(HostIndex host, const std::string& id, std::uint16_t port, Check check) {
     command(host, id, [&](control::Services& services, const Answer& answer) {
-        services.put(spec_of(id, port, check), {}, answer);
+        services.put(
+            spec_of(id, port, check), {},
+            check == Check::connection ? unless_disk_is_full(answer, computer(host)) : answer);
         if (*answer.is_refused) return;
         Instance& instance = machines_[host].truth.instances[id];
         instance.port = port;
@@ -281,7 +293,8 @@ void ServiceWorld::move_program(HostIndex host, const std::string& id) {
 void ServiceWorld::start_beside(HostIndex host, const std::string& id, std::uint16_t port) {
     command(host, id, [&](control::Services& services, const Answer& answer) {
         const std::string given = services.id_for_program(spec_of(id, port, Check::connection));
-        services.put(spec_of(given, port, Check::connection), {}, answer);
+        services.put(spec_of(given, port, Check::connection), {},
+                     unless_disk_is_full(answer, computer(host)));
         if (*answer.is_refused) return;
         Instance& instance = machines_[host].truth.instances[given];
         if (!instance.processes.empty() && instance.port != port &&
