@@ -339,6 +339,12 @@ void Overlay::receive_challenge(Instant now, const Endpoint& from, ByteView data
     // nonce, which is now proven, or to an address in the member's record.
     const bool is_home = is_at_home(header.sender, from);
     const Endpoint at = is_home ? from : sent->at;
+    // This was its highest counter after our hello, so higher ones from before were not its own.
+    // Those from later can be: they may have overtaken the challenge.
+    if (Session* const known = sessions_.find_session(header.sender, header.boot);
+        known != nullptr && is_hello && known->last_heard <= sent->sent &&
+        known->window.is_behind(header.counter))
+        known->window.start_at(header.counter);
     unanswered_.erase(sent);
 
     const auto nonce = is_hello ? Nonce::random : Nonce::guessable;
@@ -401,10 +407,6 @@ Session& Overlay::session_of_challenger(Instant now, const Endpoint& from,
         // vouches for.
         const bool is_vouched = is_known && sessions_.may_be_vouched(header.sender, header.boot);
         if (nonce == Nonce::random || !is_vouched) session->window.start_at(header.counter);
-    } else if (nonce == Nonce::random && session->window.is_behind(header.counter)) {
-        // This was its highest counter a moment ago, so the higher ones in the window were not its
-        // own.
-        session->window.start_at(header.counter);
     }
     session->last_heard = now;
     return *session;

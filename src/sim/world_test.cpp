@@ -209,5 +209,10 @@ TEST(World, every_property_survives_chaos) {
     for_each_seed(60, survive_chaos);
 }
 
+// In this run, more datagrams than the replay window holds overtake the answer to a hello.
+TEST(World, a_late_challenge_does_not_move_the_replay_window_back) {
+    survive_chaos(982'895'190);
+}
+
 }  // namespace
 }  // namespace grapevine::sim::world_test
