@@ -237,6 +237,10 @@ void ServiceWorld::read_files(HostIndex host) {
     std::vector<control::ServiceSpec> specs;
     for (const auto& [id, port] : machine.files) {
         specs.push_back(spec_of(id, port, Check::none));
+        // At a start too, the instance that a file replaces may stay on the disk.
+        if (instances.contains(id) &&
+            (computer(host).disk_delay > 0s || computer(host).is_disk_full))
+            machine.truth.open.insert(service_of(id));
         for (const Process& process : instances[id].processes) machine.holds.erase(process.owner);
         instances[id] = {.port = port, .is_file = true};
     }
