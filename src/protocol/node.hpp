@@ -131,6 +131,8 @@ public:
     void introduce(Instant now, MemberId peer);
     /// A signed record of ourselves from a sender that is not authenticated.
     void hear_own_record(Instant now, const wire::SharedRecord& record);
+    /// Such a sender has forgotten us at this incarnation. We refute, and believe nothing else.
+    void hear_own_removal(Instant now, MemberId from, Incarnation incarnation);
     /// Decides whether a record in a packet counts. Without it, all do.
     using RecordGate = std::function<bool(Instant now, MemberId from,
                                           const wire::SharedRecord& record, bool is_repair)>;

@@ -23,6 +23,13 @@ void Node::hear_own_record(Instant now, const wire::SharedRecord& record) {
     finish(now);
 }
 
+void Node::hear_own_removal(Instant now, MemberId from, Incarnation incarnation) {
+    membership_.handle_accusation(now, from,
+                                  {membership_.self(), incarnation, wire::Status::dead, from});
+    settle(now);
+    finish(now);
+}
+
 void Node::follow_own_record(const wire::MemberRecord& record) {
     const wire::MemberRecord& own = *membership_.self_record();
     if (record.member != own.member || record.boot == own.boot) return;

@@ -8,6 +8,25 @@
 #include "wire/native/extensions.hpp"
 
 namespace grapevine::overlay {
+namespace {
+
+/// The incarnation at which `sender` says that it has forgotten `member`.
+std::optional<Incarnation> removal_in(const wire::Packet& packet, MemberId sender,
+                                      MemberId member) {
+    for (const wire::Section& section : packet) {
+        const auto* const push = std::get_if<wire::RumorPush>(&section);
+        if (push == nullptr) continue;
+        for (const wire::RumorItem& item : push->items) {
+            const auto* const said = std::get_if<wire::Accusation>(&item);
+            if (said != nullptr && said->member == member && said->accuser == sender &&
+                said->status == wire::Status::dead)
+                return said->incarnation;
+        }
+    }
+    return std::nullopt;
+}
+
+}  // namespace
 
 /// From the view, or else from an introduction.
 const wire::MemberRecord* Overlay::record_of_life(MemberId member, Boot boot) {
@@ -111,12 +130,20 @@ bool Overlay::begins_life(const native::DatagramHeader& header, ByteView section
 /// If we run from an old copy of our disk, members hold the record of another life of ours. They
 /// cannot derive the key of the pair, so they send that record unauthenticated (`tell_record`), and
 /// we find them all dead. The record has our own signature, so its sender does not matter.
+///
+/// A member that has forgotten us cannot derive that key either, and refuses our record until we
+/// raise our incarnation. Every holder of the overlay's key could cause that as a member, too.
 void Overlay::look_for_own_record(Instant now, const Endpoint& from, MemberId sender,
                                   ByteView sections) {
-    if (node_.membership().find(sender)->is_present() || !strangers_.admit(now, from, false))
-        return;
+    if (!strangers_.admit(now, from, false)) return;
     const auto decoded = native::decode(sections, *records_);
-    if (!decoded || decoded->packet.size() != 1) return;
+    if (!decoded) return;
+    if (node_.membership().find(sender)->is_present()) {
+        if (const auto removal = removal_in(decoded->packet, sender, identity_.member()))
+            node(now)->hear_own_removal(now, sender, *removal);
+        return;
+    }
+    if (decoded->packet.size() != 1) return;
     const auto* push = std::get_if<wire::RumorPush>(&decoded->packet.front());
     if (push == nullptr || push->items.size() != 1) return;
     const auto* record = std::get_if<wire::SharedRecord>(&push->items.front());

@@ -16,6 +16,11 @@ TEST(Lists, are_true_after_each_single_fault) {
     });
 }
 
+// In this run, a host starts from an old disk, below the incarnation at which another forgot it.
+TEST(Lists, get_a_host_back_that_only_one_member_has_forgotten) {
+    EXPECT_EQ(service_chaos(1'965'790'998), "");
+}
+
 // Two tests, so that they run side by side. A soak has ten times these seeds: 5,000 together.
 TEST(Lists, are_true_after_chaos_without_zones) {
     for_each_seed(is_soak() ? 250 : 25,
