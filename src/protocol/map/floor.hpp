@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -50,6 +51,9 @@ public:
 
     /// We hold the same as another member.
     void note_synced(Stamp now);
+    /// We have got what another member had, although we may never have held the same. The earliest
+    /// date says so, and makes no absence seem shorter.
+    void note_caught_up() { view_.synced = std::max(view_.synced, Stamp(1)); }
     /// A member has gone. It may be the last that had the deletions which we lack.
     void note_departure();
     /// We have taken a cell with this stamp from another member.

@@ -235,6 +235,12 @@ void SharedMap::settle() {
         floor_.note_birth(wire::kUnborn);
         is_meta_changed_ = true;
     }
+    // Otherwise a restart without other members would make it a newcomer again.
+    if (stored_synced_ == Stamp() && has_caught_up() && cells_.count() > 0) {
+        floor_.note_caught_up();
+        stored_synced_ = floor_.view().synced;
+        is_meta_changed_ = true;
+    }
     const bool is_horizon_changed =
         !floor_.view().raises.empty() && stored_horizon_ != floor_.horizon();
     if (is_horizon_changed) stored_horizon_ = floor_.horizon();

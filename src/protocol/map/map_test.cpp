@@ -243,6 +243,24 @@ TEST(SharedMap, a_restart_forgets_nothing) {
     EXPECT_EQ(net.value(0, "k"), "nothing");
 }
 
+TEST(SharedMap, a_newcomer_stores_that_it_has_caught_up_as_soon_as_it_says_so) {
+    MapNetwork network(2, 1);
+    network.stop(1);
+    network.put(0, "old", "1");
+    network.run(std::chrono::seconds(2));
+    network.replace(1);
+    network.lose_spreads(true);
+    // The maps are never equal, because each has a write that comparisons still leave out.
+    for (int step = 0; step < 1000 && !network.map(1).has_caught_up(); ++step) {
+        network.put(0, "new", std::to_string(step));
+        network.put(1, "own", std::to_string(step));
+        EXPECT_EQ(network.at(1).meta.floor.synced, Stamp());
+        network.run(MapNetwork::kStep);
+    }
+    ASSERT_TRUE(network.map(1).has_caught_up());
+    EXPECT_NE(network.at(1).meta.floor.synced, Stamp());
+}
+
 TEST(SharedMap, a_write_with_a_version_is_refused_if_the_key_has_another) {
     MapNetwork net(1, 12);
     SharedMap& map = net.map(0);
