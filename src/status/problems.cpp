@@ -340,11 +340,16 @@ bool concerns(const ProblemView& problem, const std::string& service) {
 }
 
 /// Whether this condition is only a result of that problem.
-bool follows_from(const control::Condition& condition, const ProblemView& problem) {
+bool follows_from(const control::Condition& condition, const ProblemView& problem,
+                  const LastChange& last_change) {
     using enum control::ConditionKind;
     const bool is_of_hosts = problem.kind <= ProblemKind::isolated;
     const bool is_outage =
         problem.severity == Severity::error && problem.kind != ProblemKind::condition;
+    const auto began_ms = [&] {
+        return problem.since_ms == 0 && last_change ? last_change(problem.service)
+                                                    : problem.since_ms;
+    };
     switch (condition.kind) {
         case reserve_in_use:
             return concerns(problem, condition.subject) && (is_of_hosts || is_outage);
@@ -360,14 +365,14 @@ bool follows_from(const control::Condition& condition, const ProblemView& proble
         case handler_held:
         case xds_name_unresolved:
             // They do not name the service whose list is too short.
-            return is_outage &&
-                   (problem.since_ms == 0 || condition.since_ms >= problem.since_ms - kTogetherMs);
+            return is_outage && condition.since_ms >= began_ms() - kTogetherMs;
         default:
             return false;
     }
 }
 
-void absorb_results(const Overview& overview, std::vector<ProblemView>& problems) {
+void absorb_results(const Overview& overview, const LastChange& last_change,
+                    std::vector<ProblemView>& problems) {
     std::map<std::string, const control::Condition*> conditions;
     for (const HostView& host : overview.hosts) {
         if (!host.is_present()) continue;
@@ -376,8 +381,9 @@ void absorb_results(const Overview& overview, std::vector<ProblemView>& problems
     }
     for (const auto& [id, condition] : conditions) {
         const auto result = std::ranges::find(problems, id, &ProblemView::id);
-        const auto cause = std::ranges::find_if(
-            problems, [&](const ProblemView& each) { return follows_from(*condition, each); });
+        const auto cause = std::ranges::find_if(problems, [&](const ProblemView& each) {
+            return follows_from(*condition, each, last_change);
+        });
         if (result == problems.end() || cause == problems.end()) continue;
         if (condition->kind == control::ConditionKind::reserve_in_use) {
             result->text = fmt::format("{} is still used on {}, although nobody checks it",
@@ -516,7 +522,7 @@ std::string headline_of(const control::Condition& condition, std::string_view wh
                        condition.subject);
 }
 
-control::StatusView find_problems(const Overview& overview) {
+control::StatusView find_problems(const Overview& overview, const LastChange& last_change) {
     control::StatusView view;
     std::set<std::string_view> zones;
     for (const HostView& host : overview.hosts) {
@@ -530,7 +536,7 @@ control::StatusView find_problems(const Overview& overview) {
     add_conditions(overview, view.problems);
     add_service_problems(overview, tallies, view.problems);
     for (ProblemView& problem : view.problems) complete(problem);
-    absorb_results(overview, view.problems);
+    absorb_results(overview, last_change, view.problems);
     for (ProblemView& problem : view.problems) allow_for_reserves(tallies, problem);
     view.drains = drains_of(overview.hosts);
     for (const auto& [name, tally] : tallies) {

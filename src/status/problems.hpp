@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -18,9 +19,13 @@ namespace grapevine::status {
 /// Faults that begin within this time of each other can have one cause.
 inline constexpr std::int64_t kTogetherMs = 30'000;
 
+/// When a service that is short of instances had its last change before that; 0 if not known.
+using LastChange = std::function<std::int64_t(const std::string& service)>;
+
 /// Without the names of overlay and host, and without an index. Its problems are in the order
 /// in which they explain each other, and do not know their past (Incidents).
-[[nodiscard]] control::StatusView find_problems(const Overview& overview);
+[[nodiscard]] control::StatusView find_problems(const Overview& overview,
+                                                const LastChange& last_change = {});
 
 /// Makes `other` a part of `cause`.
 void absorb(control::ProblemView& cause, control::ProblemView other);

@@ -166,6 +166,18 @@ TEST_F(ProblemsTest, the_conditions_of_a_dead_host_are_not_listed_and_a_wrong_cl
     EXPECT_EQ(texts(), (Texts{"clock_wrong on h2", "- clock_differs on h1", "h3 is dead"}));
 }
 
+TEST_F(ProblemsTest, a_template_that_was_held_long_before_a_shortage_is_a_problem_of_its_own) {
+    constexpr std::int64_t kHeldMs = 500;
+    add(2, "db").needs = 2;
+    host(1).bulletin.conditions = {{control::ConditionKind::template_held, {}, "", "", kHeldMs}};
+    const auto problems_if_changed_at = [&](std::int64_t at_ms) {
+        return find_problems(overview(), [&](const std::string&) { return at_ms; }).problems.size();
+    };
+    EXPECT_EQ(problems_if_changed_at(0), 1U);
+    EXPECT_EQ(problems_if_changed_at(kHeldMs + kTogetherMs), 1U);
+    EXPECT_EQ(problems_if_changed_at(kHeldMs + kTogetherMs + 1), 2U);
+}
+
 TEST_F(ProblemsTest, a_dismissal_ends_a_death_but_not_the_next_one) {
     add(2, "db");
     set(2, Presence::dead);

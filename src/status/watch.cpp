@@ -70,14 +70,10 @@ Overview Watch::overview(Instant now) const {
     return made;
 }
 
-/// Those that began before this daemon did, began with the last change of their service.
-void Watch::date_shortages(Instant now, control::StatusView& view) const {
-    for (control::ProblemView& problem : view.problems) {
-        if (problem.kind != control::ProblemKind::service_short) continue;
-        const auto last = history_.read(
-            ms_of(now), {.name = problem.service, .kinds = {"instance", "drain"}, .limit = 1});
-        if (!last.entries.empty()) problem.since_ms = last.entries.front().last_at_ms;
-    }
+std::int64_t Watch::last_change_ms(Instant now, const std::string& service) const {
+    const auto last =
+        history_.read(ms_of(now), {.name = service, .kinds = {"instance", "drain"}, .limit = 1});
+    return last.entries.empty() ? 0 : last.entries.front().last_at_ms;
 }
 
 const control::StatusView& Watch::view(Instant now) {
@@ -86,9 +82,21 @@ const control::StatusView& Watch::view(Instant now) {
     // A view takes some microseconds for each instance, and a large group changes every second.
     rest_until_ = now + std::min<Duration>(std::chrono::seconds(registry_.catalogue().size() / 500),
                                            kReviewPause / 2);
-    control::StatusView next = find_problems(all);
+    const auto known_dates = std::exchange(shortage_dates_, {});
+    control::StatusView next = find_problems(all, [&](const std::string& service) {
+        const auto [date, is_new] = shortage_dates_.try_emplace(service);
+        if (is_new) {
+            date->second = known_dates.contains(service) ? known_dates.at(service)
+                                                         : last_change_ms(now, service);
+        }
+        return date->second;
+    });
     if (is_settled_ && !std::exchange(has_first_view_, true)) {
-        date_shortages(now, next);
+        // Shortages that began before this daemon did, began with the last change of their service.
+        for (control::ProblemView& problem : next.problems) {
+            if (problem.kind == control::ProblemKind::service_short)
+                problem.since_ms = last_change_ms(now, problem.service);
+        }
         for (const auto& [id, entry] : incident_log_.open_incidents())
             incidents_.resume(all.now_ms, id, entry.service, entry.at_ms, entry.severity);
     }

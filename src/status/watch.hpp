@@ -106,7 +106,7 @@ private:
     [[nodiscard]] std::vector<HostView> hosts() const;
     [[nodiscard]] Overview overview(Instant now) const;
     void add_dismissals(const std::vector<service::Dismissal>& more);
-    void date_shortages(Instant now, control::StatusView& view) const;
+    [[nodiscard]] std::int64_t last_change_ms(Instant now, const std::string& service) const;
     void follow_dismissals(service::Moment moment);
     void begin(Instant now);
     void settle(Instant now);
@@ -138,6 +138,8 @@ private:
     std::vector<std::pair<MemberId, Chronicle::Reconfiguration>> early_;
 
     control::StatusView view_;
+    /// Those that the last view has asked for, by service. A search of the history is slow.
+    std::map<std::string, std::int64_t> shortage_dates_;
     bool is_view_old_ = true;
     bool are_dismissals_old_ = false;
     std::vector<control::Condition> conditions_;
