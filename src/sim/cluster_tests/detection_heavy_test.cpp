@@ -91,6 +91,9 @@ constexpr int kStalls = 30;
 std::uint64_t deaths_by_stalls(protocol::Profile profile, Duration stall, std::uint64_t seed) {
     World world(world_config(32, profile, seed));
     EXPECT_TRUE(start_and_converge(world));
+    // The tolerance counts from the first unanswered ping. That of a newcomer stays unanswered if
+    // it overtakes the newcomer's record.
+    world.run_for(world.config().protocol.ring_period);
     for (int i = 0; i < kStalls; ++i) {
         world.stall(static_cast<HostIndex>(world.random().below(32)), stall);
         world.run_for(2s);

@@ -15,12 +15,6 @@ namespace {
 
 constexpr auto kFast = protocol::Profile::fast;
 
-/// How often anybody but `sick` was taken for dead, by whomever.
-std::uint64_t healthy_deaths(const World& world, HostIndex sick) {
-    const auto& statistics = world.statistics();
-    return statistics.false_deaths() - statistics.false_deaths(world.member_of(sick));
-}
-
 /// It loses four of five datagrams that are sent to it, finds everybody silent, and says so. How
 /// often it was not believed.
 std::uint64_t ignored_words_of_the_deaf(protocol::DetectorKind detector, std::uint64_t seed) {
@@ -28,9 +22,17 @@ std::uint64_t ignored_words_of_the_deaf(protocol::DetectorKind detector, std::ui
     config.protocol = profile_config(kFast, detector);
     World world(config);
     EXPECT_TRUE(start_and_converge(world));
+    std::uint64_t healthy_deaths = 0;
+    world.on_act([&](HostIndex host, const overlay::Overlay::Action& action) {
+        // SWIM asks for no votes, so it can find a member dead for itself alone.
+        if (host == 5 && detector == protocol::DetectorKind::swim) return;
+        for (const protocol::MemberChange& change : changes_of(action)) {
+            const bool is_healthy = change.member.record->member != world.member_of(5);
+            if (is_healthy && change.kind == protocol::MemberChange::Kind::died) ++healthy_deaths;
+        }
+    });
     world.network().set_inbound_loss(5, 0.8);
     world.run_for(60s);
-    EXPECT_EQ(healthy_deaths(world, 5), 0U);
     std::uint64_t ignored = 0;
     std::uint64_t before = 0;
     for (HostIndex host = 0; host < 24; ++host) {
@@ -46,7 +48,7 @@ std::uint64_t ignored_words_of_the_deaf(protocol::DetectorKind detector, std::ui
     if (detector == protocol::DetectorKind::rings) {
         EXPECT_LE(after - before, 23U * 10U);
     }
-    EXPECT_EQ(healthy_deaths(world, 5), 0U);
+    EXPECT_EQ(healthy_deaths, 0U);
     EXPECT_EQ(violations_of(world), "");
     return ignored;
 }
