@@ -76,7 +76,7 @@ void Readers::note(const control::PassingReader& reader) {
 
 void Readers::save() {
     if (is_closed_) return;
-    service::StoredReaders present = book_.holders(driver_.now());
+    service::StoredReaders present = book_.stored(driver_.now());
     if (present == stored_) return;
     stored_ = std::move(present);
     registry_.remember(driver_.moment(), stored_);
@@ -134,7 +134,8 @@ void Readers::survey(control::ReaderQuestion question,
         {{now, registry.catalogue(), registry.self(), question, driver_.reader_delay()},
          std::move(reply),
          registry.local().version(),
-         until});
+         until,
+         question.evicted});
     advance_all_();
 }
 
@@ -174,6 +175,11 @@ std::optional<Outcome<control::ReadersView>> Readers::step(Running& running) {
         return refuse(Refusal::Code::unavailable, "the overlay has not started yet",
                       "ask again, or see 'grapevine info'", "overlay");
     }
+    if (running.evicted != kNobody && !registry_.follower().is_evicted(running.evicted)) {
+        if (now < running.until) return std::nullopt;
+        return refuse(Refusal::Code::conflict, "this host has not seen an eviction of that host",
+                      "'grapevine admission' lists the evicted hosts", "evicted");
+    }
     running.survey.advance(now);
     if (auto ask = running.survey.poll()) {
         auto inquiry = service::encode(ask->inquiry);
@@ -206,7 +212,7 @@ std::optional<Outcome<control::ReadersView>> Readers::step(Running& running) {
 
 void Readers::advance_soon() {
     const bool has_news = has_started_ && book_.version() != published_version_;
-    const bool is_needed = book_.has_inquiries() || !surveys_.empty() || has_news;
+    const bool is_needed = book_.has_work() || !surveys_.empty() || has_news;
     if (!is_needed || std::exchange(is_posted_, true)) return;
     driver_.defer(lifetime_.guard([this] {
         is_posted_ = false;

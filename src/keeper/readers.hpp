@@ -67,6 +67,7 @@ private:
         /// Of the instances of this host: the survey begins when they are published.
         std::uint64_t version = 0;
         Instant until{};
+        MemberId evicted = kNobody;  ///< The survey begins when its eviction is known here.
         std::shared_ptr<void> query{};
         std::shared_ptr<void> relayed_query{};
     };

@@ -92,6 +92,9 @@ public:
     [[nodiscard]] bool is_current() const {
         return is_loaded_ && !reading_ && !settling_ && !is_due_;
     }
+    [[nodiscard]] bool is_evicted(MemberId host) const {
+        return evicted_ && evicted_->contains(host);
+    }
     [[nodiscard]] const OwnRole& own_role() const { return own_role_; }
     /// Rises with each change of it.
     [[nodiscard]] std::uint64_t role_version() const { return role_version_; }

@@ -49,7 +49,9 @@ void ReaderBook::start(Instant now, std::vector<std::uint32_t> marks, Duration r
 }
 
 void ReaderBook::expect(Instant now, const StoredReaders& readers) {
-    for (const StoredReader& reader : readers) {
+    renderers_ = {readers.renderers.begin(), readers.renderers.end()};
+    overdue_ = OverdueRenderers(readers.overdue);
+    for (const StoredReader& reader : readers.holders) {
         const Duration time = reader.kind == ReaderKind::query ? kQueryReturnTime : kPassingLife;
         absent_[{reader.name, reader.kind, reader.who}] = {reader.count, now + time};
         mark(now, reader.name);
@@ -61,7 +63,7 @@ void ReaderBook::note_return(const Key& key) {
     if (found != absent_.end() && found->second.count-- <= 1) absent_.erase(found);
 }
 
-StoredReaders ReaderBook::holders(Instant now) const {
+StoredReaders ReaderBook::stored(Instant now) const {
     // A client asks again right after each answer.
     constexpr Duration kBetweenRequests = std::chrono::seconds(2);
     std::map<Key, std::uint64_t> counts;
@@ -79,14 +81,14 @@ StoredReaders ReaderBook::holders(Instant now) const {
         if (kind == ReaderKind::renderer || (kind == ReaderKind::query && is_waiting))
             counts[key] = 1;
     }
-    StoredReaders all;
+    std::vector<StoredReader> all;
     for (const auto& [key, count] : counts) {
         const auto& [name, kind, who] = key;
         // A renderer can have two connections for a moment.
         if (all.size() < kPassingReadersMax)
             all.push_back({name, kind, who, kind == ReaderKind::renderer ? 1 : count});
     }
-    return all;
+    return {std::move(all), {renderers_.begin(), renderers_.end()}, overdue_.all()};
 }
 
 bool ReaderBook::awaits_readers(Instant now, const std::string& name) const {
@@ -115,20 +117,17 @@ ReaderBook::Number ReaderBook::attach(Instant now, control::AttachedReader reade
 void ReaderBook::note_renderer(Number number, const control::AttachedReader& reader) {
     // With another configuration it has another name, and nobody returns under the old one.
     if (const auto known = renderers_.extract(reader.id)) {
-        std::erase_if(passing_, [&](const auto& entry) {
+        const auto has_old_name = [&](const auto& entry) {
             const auto& [name, kind, who] = entry.first;
             return kind == ReaderKind::renderer && who == known.mapped();
-        });
-        if (auto renamed = overdue_.extract(known.mapped())) {
-            renamed.key() = reader.who;
-            overdue_.insert(std::move(renamed));
-        }
+        };
+        std::erase_if(passing_, has_old_name);
+        std::erase_if(absent_, has_old_name);
+        overdue_.rename(known.mapped(), reader.who);
     }
     if (renderers_.size() >= kReadersNamedMax) renderers_.erase(renderers_.begin());
     if (!reader.id.empty()) renderers_.emplace(reader.id, reader.who);
-    const auto overdue = overdue_.find(reader.who);
-    if (overdue == overdue_.end()) return;
-    for (const auto& [host, name] : overdue->second.hosts)
+    for (const auto& [host, name] : overdue_.evictions_of(reader.who))
         outbox_.push(Demand{number, {name, 0, true, host}});
 }
 
@@ -162,10 +161,7 @@ void ReaderBook::has_dropped(Number reader, const std::string& name, MemberId ev
                              const std::string& refusal) {
     const auto found = attached_.find(reader);
     if (found == attached_.end()) return;
-    if (const auto overdue = overdue_.find(found->second.reader.who); overdue != overdue_.end()) {
-        overdue->second.hosts.erase(evicted);
-        if (overdue->second.hosts.empty()) overdue_.erase(overdue);
-    }
+    overdue_.has_dropped(found->second.reader.who, evicted);
     for (Open& open : open_) {
         if (open.inquiry.name == name && open.inquiry.host == evicted)
             open.dropped[reader] = {open.index, refusal.substr(0, kServiceValueBytesMax)};
@@ -205,7 +201,7 @@ void ReaderBook::keep_mark(Instant now, std::uint32_t mark) {
 void ReaderBook::expire(Instant now) {
     std::erase_if(passing_, [&](const auto& entry) { return entry.second.until <= now; });
     std::erase_if(absent_, [&](const auto& entry) { return entry.second.until <= now; });
-    std::erase_if(overdue_, [&](const auto& entry) { return entry.second.until <= now; });
+    overdue_.expire(now);
     const auto keep = [&](std::string_view name) {
         const auto found = marks_.find(read_mark(name));
         if (found == marks_.end()) return mark(now, name);
@@ -352,22 +348,9 @@ void ReaderBook::note_overdue(Instant now, const Open& open,
     // Without an index nobody was asked, so nobody would answer later.
     if (!is_eviction(open.inquiry) || open.index == 0) return;
     for (const ReaderView& reader : readers) {
-        const bool has_room = overdue_.size() < kReadersNamedMax || overdue_.contains(reader.who);
-        if (reader.kind != ReaderKind::renderer || reader.state != ReaderState::behind || !has_room)
-            continue;
-        Overdue& overdue = overdue_[reader.who];
-        overdue.until = now + kOverdueLife;
-        if (overdue.hosts.size() < kInquiriesMax)
-            overdue.hosts.emplace(open.inquiry.host, open.inquiry.name);
+        if (reader.kind == ReaderKind::renderer && reader.state == ReaderState::behind)
+            overdue_.add(now, reader.who, {open.inquiry.host, open.inquiry.name});
     }
-}
-
-std::vector<std::string> ReaderBook::overdue_renderers(Instant now) const {
-    std::vector<std::string> names;
-    for (const auto& [who, overdue] : overdue_) {
-        if (now < overdue.until) names.push_back(who);
-    }
-    return names;
 }
 
 void ReaderBook::advance(Instant now) {

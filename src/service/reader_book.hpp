@@ -13,6 +13,7 @@
 #include "base/outbox.hpp"
 #include "service/catalogue.hpp"
 #include "service/inquiry.hpp"
+#include "service/overdue_renderers.hpp"
 
 namespace grapevine::service {
 
@@ -38,9 +39,6 @@ public:
     /// not noticed, so its client may be long gone.
     static constexpr Duration kQueryReturnTime = std::chrono::seconds(70);
 
-    /// A renderer that is away for good cannot end its condition. As long as for a crash.
-    static constexpr Duration kOverdueLife = std::chrono::hours(24);
-
     /// Ask this reader to confirm a list.
     struct Demand {
         Number reader = 0;
@@ -59,7 +57,7 @@ public:
     /// `marks`: those of before the daemon started. Until this call nobody can be confirmed, and
     /// for `return_time` after it nobody who reads one of these.
     void start(Instant now, std::vector<std::uint32_t> marks, Duration return_time = kReturnTime);
-    /// What `holders` gave before the daemon started.
+    /// What `stored` gave before the daemon started.
     void expect(Instant now, const StoredReaders& readers);
     Number attach(Instant now, control::AttachedReader reader);
     void detach(Instant now, Number reader);
@@ -78,17 +76,20 @@ public:
     [[nodiscard]] Instant deadline() const { return deadline_; }
     [[nodiscard]] std::optional<Action> poll() { return outbox_.pop(); }
 
-    [[nodiscard]] bool has_inquiries() const { return !open_.empty() || !overdue_.empty(); }
+    /// Without work, an input needs no `advance`.
+    [[nodiscard]] bool has_work() const { return !open_.empty() || !outbox_.is_empty(); }
     /// The marks (see `read_mark`) of the names that were read within kPassingLife, sorted. They
     /// outlive their readers, so that programs that come and go cause no writes to the map.
     [[nodiscard]] std::vector<std::uint32_t> marks() const;
-    /// The readers that would keep their lists if the daemon ended now; kPassingReadersMax at most.
-    [[nodiscard]] StoredReaders holders(Instant now) const;
+    /// The readers that would keep their lists if the daemon ended now, kPassingReadersMax at most,
+    /// and what is known of renderers.
+    [[nodiscard]] StoredReaders stored(Instant now) const;
     /// When each service was last read by its name. `is_awaited`: a request still waits for it.
     [[nodiscard]] std::map<std::string, Instant> last_reads(
         Instant now, const std::function<bool(const std::string&)>& is_awaited) const;
-    /// The renderers that have not confirmed an eviction in its time, nor since.
-    [[nodiscard]] std::vector<std::string> overdue_renderers(Instant now) const;
+    [[nodiscard]] std::vector<std::string> overdue_renderers(Instant now) const {
+        return overdue_.names(now);
+    }
     /// Rises whenever `marks` may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 
@@ -110,11 +111,6 @@ private:
     struct Absent {
         std::uint64_t count = 0;
         Instant until{};
-    };
-    struct Overdue {
-        Instant until{};
-        /// The evicted hosts, each with a service to name in the demand; at most kInquiriesMax.
-        std::map<MemberId, std::string> hosts{};
     };
     struct Open {
         MemberId from;
@@ -151,8 +147,8 @@ private:
     std::map<Key, Passing, std::less<>> passing_;   ///< At most kPassingReadersMax.
     std::map<Key, Absent> absent_;                  ///< Since the last daemon ended.
     std::map<std::uint32_t, Instant> marks_;        ///< Until when; at most kReadNamesMax and "*".
-    std::map<std::string, Overdue> overdue_;        ///< By renderer; at most kReadersNamedMax.
-    std::map<std::string, std::string> renderers_;  ///< The last name of each id; as many.
+    std::map<std::string, std::string> renderers_;  ///< The last name by id; kReadersNamedMax.
+    OverdueRenderers overdue_;
     std::uint64_t version_ = 0;
     std::vector<std::uint32_t> earlier_marks_;
     Instant returned_at_ = kNever;  ///< When the readers of these have connected again.

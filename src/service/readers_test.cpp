@@ -405,7 +405,7 @@ TEST_F(SurveyTest, hosts_that_do_not_answer_are_asked_through_others_a_few_at_a_
 }
 
 TEST_F(ReaderBookTest, readers_of_the_last_daemon_are_behind_until_each_has_returned) {
-    const StoredReaders before{{"web", ReaderKind::session, "app", 2}};
+    const StoredReaders before{.holders = {{"web", ReaderKind::session, "app", 2}}};
     book.expect(now, before);
     publish(kOther, Status::maintenance);
     inquire();
@@ -413,7 +413,7 @@ TEST_F(ReaderBookTest, readers_of_the_last_daemon_are_behind_until_each_has_retu
         EXPECT_FALSE(answer);
         const auto number = book.attach(now, {ReaderKind::session, "app", {"web"}});
         book.has_list(number, "web", catalogue.index_of("web"), "");
-        EXPECT_EQ(book.holders(now), before);
+        EXPECT_EQ(book.stored(now), before);
         step();
     }
     EXPECT_EQ(worst(), ReaderState::confirmed);

@@ -220,13 +220,23 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& h
     });
 }
 
-void stored_fields(auto& coder, const Instants& /*instants*/, Of<StoredReaders> auto& readers) {
-    coder.long_list("readers", readers, kPassingReadersMax, [&](auto& reader) {
+void stored_fields(auto& coder, const Instants& instants, Of<StoredReaders> auto& readers) {
+    coder.long_list("readers", readers.holders, kPassingReadersMax, [&](auto& reader) {
         text_field(coder, reader.name);
         coder.fixed("reader.kind", reader.kind);
         coder.require("reader.kind", reader.kind <= control::ReaderKind::daemon);
         coder.sized("reader.who", reader.who, kServiceTextBytesMax);
         coder.varint("reader.count", reader.count);
+    });
+    if (!coder.has_rest(true)) return;
+    labels_field(coder, readers.renderers);
+    coder.long_list("overdue", readers.overdue, kReadersNamedMax, [&](auto& renderer) {
+        text_field(coder, renderer.who);
+        instants.field(coder, renderer.until);
+        coder.long_list("overdue.evictions", renderer.evictions, kInquiriesMax, [&](auto& one) {
+            coder.fixed("overdue.host", one.host);
+            text_field(coder, one.service);
+        });
     });
 }
 
@@ -366,9 +376,9 @@ StoredServices ServiceStore::load(Moment moment, Buckets buckets) const {
     for (const storage::Entry& entry : buckets.readers) {
         // If the row is damaged, readers still get ReaderBook::kReturnTime.
         const auto is_same_boot = read_stored(base_, moment, entry, stored.readers);
-        std::erase_if(stored.readers, [&](const StoredReader& reader) {
-            return !is_same_boot ||
-                   (!*is_same_boot && reader.kind != control::ReaderKind::renderer);
+        if (!is_same_boot) stored.readers = {};
+        std::erase_if(stored.readers.holders, [&](const StoredReader& reader) {
+            return !*is_same_boot && reader.kind != control::ReaderKind::renderer;
         });
     }
     hold_to_limits(stored);

@@ -20,7 +20,7 @@
 //
 //     instances/OVERLAY      by id: an instance of this host, or an operator's decision about an id
 //     service-hosts/OVERLAY  by member: a host that has instances or is dead
-//     readers/OVERLAY        who on this host holds a list of which service
+//     readers/OVERLAY        who on this host holds a list of which service, or an evicted host
 //     maintenance/OVERLAY    why and since when all instances of this host are taken out
 //     services/OVERLAY       by id: an instance as 0.2.0 stored it; the daemon reads these
 //
@@ -111,7 +111,27 @@ struct StoredReader {
     std::uint64_t count = 1;
     friend bool operator==(const StoredReader&, const StoredReader&) = default;
 };
-using StoredReaders = std::vector<StoredReader>;
+
+/// A renderer whose files may still name evicted hosts.
+struct OverdueRenderer {
+    struct Eviction {
+        MemberId host;
+        std::string service;  ///< To name in the demand.
+        friend bool operator==(const Eviction&, const Eviction&) = default;
+    };
+    std::string who;
+    Instant until = kNever;
+    std::vector<Eviction> evictions{};  ///< At most kInquiriesMax.
+    friend bool operator==(const OverdueRenderer&, const OverdueRenderer&) = default;
+};
+
+struct StoredReaders {
+    /// After a reboot of the machine only renderers, whose files stay.
+    std::vector<StoredReader> holders{};
+    std::vector<std::pair<std::string, std::string>> renderers{};  ///< The last name of each id.
+    std::vector<OverdueRenderer> overdue{};
+    friend bool operator==(const StoredReaders&, const StoredReaders&) = default;
+};
 
 /// All instants are in the time of this run, and can be negative.
 struct StoredServices {
@@ -120,7 +140,7 @@ struct StoredServices {
     std::optional<Drain> host_drain;
     std::vector<std::string> damaged;    ///< Ids of instances that cannot be read.
     std::vector<std::string> surplus{};  ///< Ids of those above kServicesMax. Their rows stay.
-    StoredReaders readers{};  ///< After a reboot of the machine only renderers, whose files stay.
+    StoredReaders readers{};
 };
 
 /// Makes the writes for one overlay, and reads them.

@@ -136,6 +136,9 @@ class Admission(Case):
             self.assertEqual((code, "is evicted" in out), (5, True), err)
             self.assertRegex(err, r"the eviction holds, but .* renderer web on two")
         self.becomes(problems, ["eviction_unconfirmed"])
+        two.stop()
+        two.start()
+        self.becomes(lambda: "eviction_unconfirmed" in two.ask("GET", "/v1/info").text, True)
         renderer.write("render.toml", config.replace("template.web", "template.renamed"))
         renderer.start()
         self.becomes(problems, [])
@@ -143,6 +146,9 @@ class Admission(Case):
         self.rule("evict", "stolen")
         wrong = self.one.ask_overlay("POST", "/services/web/confirm", {"evicted": "stolen"})
         self.assertEqual(wrong.status, 400)
+        unknown = self.one.ask_overlay("POST", "/services/web/confirm",
+                                       {"evicted": "1234", "wait_ms": 1})
+        self.assertEqual(unknown.status, 409)
 
     def test_a_reader_misses_a_service_that_was_evicted_while_its_daemon_was_away(self) -> None:
         reader = self.arrive("reader", self.rule("invite"))

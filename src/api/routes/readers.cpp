@@ -138,7 +138,7 @@ Routes reader_routes() {
                    "have, or when the time is over.")
             .takes<ConfirmBody>(Body::optional_json)
             .answers<control::ReadersView>()
-            .fails_with({ProblemKind::busy}),
+            .fails_with({ProblemKind::busy, ProblemKind::conflict}),
         Route("POST /v1/overlays/{overlay}/applied", "reportApplied", Access::read, handle_applied)
             .about("Say that a renderer has applied a list",
                    "An event stream that is opened with the header Grapevine-Renderer gets the "
