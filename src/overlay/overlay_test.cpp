@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/random.hpp"
+#include "overlay/services.hpp"
 #include "overlay/testing.hpp"
 
 namespace grapevine::overlay::overlay_test {
@@ -95,6 +96,17 @@ TEST_F(Trio, members_that_heard_of_each_other_never_shake_hands) {
     // 2 and 3 know each other only through 1: their records vouch for them.
     EXPECT_EQ(wire_.at(2).counters().challenges_sent + wire_.at(3).counters().challenges_sent, 0U);
     EXPECT_EQ(wire_.at(1).counters().challenges_sent, 2U);
+}
+
+TEST_F(Trio, an_instance_is_not_signed_for_another_identity) {
+    const auto instance_of = [&](int host) {
+        const MemberId id = wire_.at(host).node().membership().self();
+        return std::pair(service::EntryName{id, service::EntryKind::instance, "web"}, Bytes{1});
+    };
+    ASSERT_TRUE(write_services(wire_.at(1), wire_.now(), {instance_of(1), instance_of(2)}));
+    const service::EntryPage page = read_services(wire_.at(1), wire_.now(), address_of(1), "");
+    ASSERT_EQ(page.entries.size(), 1U);
+    EXPECT_EQ(page.entries.front().key, service::key_of(instance_of(1).first));
 }
 
 TEST_F(Trio, an_event_reaches_everybody_once) {

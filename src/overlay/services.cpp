@@ -87,7 +87,10 @@ Outcome<void> write_entries(protocol::SharedMap& map, protocol::Moment moment,
     GV_TRY_VOID(erase(/*are_troubles=*/false));
     std::vector<std::pair<std::string, std::string>> values;
     for (const auto& [name, content] : entries) {
-        if (!content) continue;
+        // It can have waited while the overlay left its identity to a twin. With our signature it
+        // would replace the twin's entry by an invalid one.
+        if (!content || (name.is_signed() && name.host != overlay.node().membership().self()))
+            continue;
         std::string key = service::key_of(name);
         const std::string place = service::signed_place(overlay.settings().name, key);
         const Bytes value =
