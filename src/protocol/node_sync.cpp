@@ -67,7 +67,10 @@ void Node::handle_entries(Instant now, MemberId from, const wire::SyncEntries& t
         const wire::SyncEntry* held = reconciler_.find(entry.member);
         wire::SyncPull::Item item{entry.member, false, {}, {}};
         const auto floor = membership_.forgotten_at(entry.member);
-        if (floor && entry.incarnation <= *floor) continue;
+        if (floor && entry.incarnation <= *floor) {
+            vote_on_forgotten(from, entry.member, *floor);
+            continue;
+        }
         if (mine == nullptr || mine->record->incarnation < entry.incarnation) {
             item.wants_record = true;
         } else if (held == nullptr || mine->record->incarnation > entry.incarnation) {

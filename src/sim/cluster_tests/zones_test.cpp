@@ -105,6 +105,23 @@ TEST(Zones, what_crosses_in_the_quiet_is_bounded_and_independent_of_the_size) {
     EXPECT_NEAR(large, small, 0.15 * small);
 }
 
+TEST(Zones, a_death_that_its_zone_has_forgotten_still_reaches_another) {
+    for_each_seed(2, [](std::uint64_t seed) {
+        Continent continent(2, 5, seed);
+        ASSERT_TRUE(continent.start());
+        World& world = continent.world;
+        world.partition(continent.hosts_of(0));
+        world.kill(4, Crash::power);
+        ASSERT_TRUE(
+            world.run_until([&] { return continent.all_see(0, 4, wire::Status::dead); }, 5s));
+        for (HostIndex host = 0; host < 4; ++host)
+            ASSERT_TRUE(world.forget(host, world.member_of(4)));
+        world.heal();
+        EXPECT_TRUE(
+            world.run_until([&] { return continent.all_see(1, 4, wire::Status::dead); }, 60s));
+    });
+}
+
 TEST(Zones, everybody_knows_everybody_and_news_cross) {
     for_each_seed(2, [](std::uint64_t seed) {
         Continent continent(3, 8, seed);
