@@ -88,9 +88,13 @@ void Rings::advance_duties(Instant now) {
         Duty& duty = duties_[ring];
         if (duty.subject == kNobody) continue;
         if (duty.next_at == Instant{}) {
-            // Soon, because its former observer may have failed with it. At a random time, so that
-            // the new observers of a failed rack do not all ping at once.
-            duty.next_at = now + random_below(random_, shift_max(config_.ring_period));
+            // Soon, because its former observer may have failed with it; and if several have just
+            // gone, in time to be reported with them. At a random time, so that the new observers
+            // of a failed rack do not all ping at once.
+            const bool are_several_gone = swim_.members().size() + 2 <= members_at_probe_[ring];
+            const Duration within =
+                are_several_gone ? config_.ring_timeout : shift_max(config_.ring_period);
+            duty.next_at = now + random_below(random_, within);
         }
         if (duty.answer_by <= now) {
             duty.answer_by = kNever;
@@ -108,6 +112,7 @@ void Rings::probe(Instant now, std::uint8_t ring) {
     if (confirmation_of(duty.subject) != nullptr) return;
     duty.sequence = next_sequence(ring);
     duty.sent_at = now;
+    members_at_probe_[ring] = swim_.members().size();
     duty.answer_by = now + swim_.health().stretch(config_.ring_timeout);
     duty.is_answered = false;
     send(duty.subject, wire::Ping{duty.sequence, {}});

@@ -231,6 +231,7 @@ private:
 
     std::array<Duty, kRingsMax> duties_{};
     std::array<MemberId, kRingsMax> observers_{};
+    std::array<std::size_t, kRingsMax> members_at_probe_{};  ///< At the last one on each ring.
     std::vector<Confirmation> confirmations_;  ///< Oldest first; at most kConfirmationsMax.
     std::vector<Burst> bursts_;                ///< Oldest first; at most kBurstsMax.
     /// Members that we checked only because of "unreachable", and when we may do so again.

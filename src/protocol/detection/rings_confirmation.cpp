@@ -115,7 +115,9 @@ void Rings::ask(Instant now, Confirmation& confirmation, std::vector<MemberId> w
     const MemberId subject = confirmation.subject;
     confirmation.is_bursting = true;
     confirmation.burst_sequence = next_sequence(kNoRing);
-    confirmation.next_at = now + swim_.health().stretch(config_.burst_patience);
+    // In an overload the bursts of the others take longer too, and a late vote is lost.
+    confirmation.next_at = now + swim_.health().stretch(config_.burst_patience) +
+                           std::min(patience(now), config_.ring_period);
     confirmation.votes.clear();
     for (const MemberId member : whom) {
         send(member, wire::BurstRequest{confirmation.burst_sequence, subject, {}});

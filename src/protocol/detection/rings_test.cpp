@@ -94,6 +94,18 @@ TEST(Rings, a_new_subject_is_probed_within_a_quarter_of_the_period) {
     }
 }
 
+TEST(Rings, a_new_subject_is_probed_within_a_timeout_if_several_members_have_gone) {
+    Stage stage(50);
+    for (int round = 0; round < 20; ++round) {
+        stage.run_for(1s);
+        stage.rings.remove(stage.subject(0));
+        stage.rings.remove(stage.subject(0));
+        stage.log.clear();
+        stage.run_for(stage.config.ring_timeout);
+        EXPECT_FALSE(stage.pings(stage.subject(0), true).empty());
+    }
+}
+
 // -- Confirmations --
 
 TEST(Rings, who_does_not_answer_and_whom_nobody_reaches_is_declared_dead_and_not_before) {

@@ -162,6 +162,7 @@ TEST(LargeFleet, only_a_registration_in_a_busy_group_waits) {
         world.run_for(5s);
         fleet.put(1, "calm");
         EXPECT_TRUE(spreads_at_once());
+        world.run_for(1s);  // Its answer can come later, and the end of the daemon would refuse it.
     });
 }
 
