@@ -143,9 +143,10 @@ void Gather::handle(Instant now, MemberId from, const wire::AnswerPart& part) {
     if (target.parts_here < part.count) {
         // The member is alive and sends. Request lost parts again after a pause of the first size,
         // and parts that were not requested yet in the next burst.
-        target.retry = target.round_trip
-                           ? std::clamp(3 * *target.round_trip, kRetryPartMin, kRetryFirst)
-                           : kRetryFirst;
+        if (!target.part_trip && target.attempts == target.attempts_to_answer + 1)
+            target.part_trip = now - target.asked_at;
+        const auto trip = target.round_trip ? target.round_trip : target.part_trip;
+        target.retry = trip ? std::clamp(3 * *trip, kRetryPartMin, kRetryFirst) : kRetryFirst;
         const bool is_round_over = target.next >= target.parts.size();
         set_due(part.number, from, target, is_round_over ? now + target.retry : now);
         advance(now);
@@ -167,6 +168,7 @@ bool Gather::take_part(Instant now, Target& target, const wire::AnswerPart& part
         target.parts.assign(part.count, {});
         target.next = 1;
         target.answered_at = now;
+        target.attempts_to_answer = target.attempts;
         if (target.attempts == 1) target.round_trip = now - target.asked_at;
     }
     Bytes& piece = target.parts[part.index];

@@ -178,6 +178,9 @@ private:
         std::size_t next = 0;  ///< Parts before it were requested in this round.
         std::size_t bytes = 0;
         std::optional<Duration> round_trip;
+        /// Of the first request for further parts. It stands in if the question was repeated.
+        std::optional<Duration> part_trip;
+        std::uint32_t attempts_to_answer = 0;
         Instant answered_at{};
     };
     /// A question that we asked.

@@ -406,6 +406,20 @@ TEST(Gather, what_is_lost_of_an_answer_is_asked_for_and_nothing_else) {
     EXPECT_EQ(question_in(gather).parts, 0b10100U);
 }
 
+TEST(Gather, lost_parts_are_asked_for_soon_also_if_the_question_was_repeated) {
+    Gather gather(kSelf, 1);
+    ASSERT_TRUE(gather.ask(Instant{}, {MemberId(2)}, QuestionKind::trace, {}, Instant{} + 60s));
+    const std::uint64_t number = question_in(gather).number;
+    const Instant again = gather.deadline();
+    gather.advance(again);
+    drain(gather);
+    const Bytes part(kAnswerPartBytes);
+    gather.handle(again + 10ms, MemberId(2), wire::AnswerPart{number, 0, 3, part});
+    EXPECT_EQ(question_in(gather).parts, 0b110U);
+    gather.handle(again + 40ms, MemberId(2), wire::AnswerPart{number, 1, 3, part});
+    EXPECT_EQ(gather.deadline(), again + 40ms + 3 * 30ms);
+}
+
 TEST(Gather, answers_are_told_as_they_come_and_not_held) {
     Net net(5);
     net.answer_bytes = 3000;
