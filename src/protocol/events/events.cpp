@@ -94,7 +94,7 @@ Events::Events(MemberId self, Epoch epoch, ProtocolConfig config, const Peers& p
       traces_(config_.retention_age),
       causal_(config_.causal_patience,
               [this](const EventKey& event) { return has_passed(event); }) {
-    flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), {}, kNever, {}, {}});
+    flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), Repair(self_), kNever, {}, {}});
     configure_window();
 }
 
@@ -103,7 +103,7 @@ void Events::begin_life(Epoch epoch) {
     own_.epoch = epoch;
     window_ = {};
     configure_window();
-    flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), {}, kNever, {}, {}});
+    flows_.emplace(own_, Flow{Stream(own_, 1, Stream::Start::told), Repair(self_), kNever, {}, {}});
 }
 
 Outcome<EventSequence> Events::publish(Instant now, WallTime wall, std::string topic, Bytes payload,
@@ -344,7 +344,9 @@ Events::Flow* Events::open(Instant now, wire::StreamId id, const Frontier* offer
         const Duration quiet = kCatchUpIntervals * config_.frontier_interval;
         catch_up_end_ = std::min(catch_up_limit_, now + quiet);
     }
-    const auto flow = flows_.emplace(id, Flow{Stream(id, first, start), {}, kNever, now, {}}).first;
+    const auto flow =
+        flows_.emplace(id, Flow{Stream(id, first, start), Repair(id.publisher), kNever, now, {}})
+            .first;
     return &flow->second;
 }
 

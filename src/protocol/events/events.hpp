@@ -76,7 +76,7 @@ namespace grapevine::protocol {
 /// Gaps. Lost events are always reported, once, as [first, last] in the place of the events. An
 /// event is given up in these cases:
 /// - No member that we know claims it, and kDenialsMin members (or the publisher, or all
-///   members) say that they no longer retain it.
+///   members) say that they no longer retain it. While we hear from the publisher, we ask it too.
 /// - It has been missing, without a new fragment, for `gap_patience`, while its publisher
 ///   answers or a later epoch shows that the old one has ended.
 /// - It has been missing for ten times as long, while the publisher cannot be reached: the

@@ -72,7 +72,13 @@ bool Events::is_gone(const Flow& flow) const {
     }
     const bool is_everybody = flow.repair.claims().size() >= peers_.peer_count();
     if (flow.stream.is_untold()) return denials > 0;
-    return denials > 0 && (denials >= kDenialsMin || publisher_denies || is_everybody);
+    // In a flood the publisher retains more of its events than others do. While we hear from it,
+    // it gets its turn as a source.
+    const bool is_publisher_near =
+        now_ - flow.repair.publisher_heard_at < 4 * config_.repair_retry &&
+        !is_superseded(flow.stream.id());
+    return publisher_denies || (denials > 0 && is_everybody) ||
+           (denials >= kDenialsMin && !is_publisher_near);
 }
 
 Duration Events::patience(Instant now, const Flow& flow) const {

@@ -9,7 +9,8 @@ namespace grapevine::protocol {
 Repair::Claim& Repair::claim_for(MemberId member) {
     auto found = std::ranges::find(claims_, member, &Claim::member);
     if (found == claims_.end()) {
-        if (claims_.size() == kSourcesMax) claims_.pop_back();
+        if (claims_.size() == kSourcesMax)
+            claims_.erase(claims_.end() - (claims_.back().member == publisher_ ? 2 : 1));
         found = claims_.insert(claims_.end(), Claim{member, 1, 0, 0});
     }
     std::rotate(claims_.begin(), found, found + 1);

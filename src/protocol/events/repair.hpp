@@ -31,6 +31,8 @@ public:
         [[nodiscard]] bool denies(std::uint64_t sequence) const { return lowest > sequence; }
     };
 
+    explicit Repair(MemberId publisher) : publisher_(publisher) {}
+
     // -- Sources --
 
     /// `member` sent its frontier, which replaces its earlier claim.
@@ -42,6 +44,7 @@ public:
     void note_silence(MemberId member, std::uint64_t sequence);
     static constexpr std::uint32_t kSilencesMax = 4;
     /// Latest first; at most kSourcesMax: the member that was silent for longest is removed.
+    /// The publisher stays, because it can be the only one that still has an event.
     [[nodiscard]] const std::vector<Claim>& claims() const { return claims_; }
     [[nodiscard]] const Claim* claim_of(MemberId member) const {
         return find_by(claims_, &Claim::member, member);
@@ -86,6 +89,7 @@ public:
 private:
     Claim& claim_for(MemberId member);
 
+    MemberId publisher_;
     std::vector<Claim> claims_;
     std::map<Part, Instant> in_flight_;
     Hole hole_;
