@@ -109,6 +109,22 @@ TEST_F(Trio, an_instance_is_not_signed_for_another_identity) {
     EXPECT_EQ(page.entries.front().key, service::key_of(instance_of(1).first));
 }
 
+TEST_F(Trio, a_request_for_a_vote_on_a_dead_member_is_answered_with_its_death) {
+    const auto id_of = [&](int host) { return wire_.at(host).node().membership().self(); };
+    const MemberId gone = id_of(3);
+    const auto items_told = [&] {
+        Overlay& asked = wire_.at(1);
+        const std::uint64_t before = asked.node().counters().records_pushed;
+        asked.node(wire_.now())
+            ->receive(wire_.now(), id_of(2), {wire::BurstRequest{ProbeSequence(1), gone, {}}});
+        return asked.node().counters().records_pushed - before;
+    };
+    EXPECT_EQ(items_told(), 0U);
+    wire_.remove(3);
+    wire_.run_for(3s);
+    EXPECT_EQ(items_told(), 1U);
+}
+
 TEST_F(Trio, an_event_reaches_everybody_once) {
     ASSERT_TRUE(wire_.node(2)->publish(wire_.now(), WallTime{7}, "deploy", Bytes{1, 2, 3}));
     wire_.run_for(2s);

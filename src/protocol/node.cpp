@@ -348,7 +348,12 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
             [&]<OneOf<wire::Ack, wire::Nack> T>(const T& answer) {
                 handle_answer(now, from, answer);
             },
-            [&]<OneOf<wire::PingReq, wire::BurstRequest> T>(const T& request) {
+            [&](const wire::PingReq& request) { detector_->handle(now, from, request); },
+            [&](const wire::BurstRequest& request) {
+                // We would not answer about a member that is gone, and the asker would take our
+                // silence for a fault of its own. Its rumor is easily lost if most are dead.
+                const Member* target = membership_.find(request.target);
+                if (target != nullptr && !target->is_present()) tell(from, request.target);
                 detector_->handle(now, from, request);
             },
             [&](const wire::BurstVerdict& verdict) {
