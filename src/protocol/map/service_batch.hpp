@@ -19,7 +19,8 @@ class ServiceBatch {
 public:
     static constexpr std::size_t kMembersMin = 24;
     static constexpr Duration kPausePerMember = std::chrono::milliseconds(4);
-    static constexpr Duration kPauseMax = std::chrono::seconds(1);
+    /// So that a single change is everywhere within a second.
+    static constexpr Duration kPauseMax = std::chrono::milliseconds(900);
     static constexpr int kPausesMax = 4;
     /// The group is calm up to this rate of writes, after a burst.
     static constexpr double kWritesPerSecond = 10;
