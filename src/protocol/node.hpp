@@ -289,7 +289,6 @@ private:
     /// Reports the zone and the status of a member to `zones_`.
     void seat(Instant now, const Member& member, MemberChange::Kind kind);
     void vote_outside(Instant now, MemberId member);
-    void vote_on_forgotten(MemberId to, MemberId member, Incarnation incarnation);
     /// The votes against a suspect that come from its own zone.
     [[nodiscard]] std::vector<wire::Vote> votes_of_its_zone(MemberId member) const;
     bool confirm_outside(Instant now, MemberId member);

@@ -82,15 +82,6 @@ void Node::vote_outside(Instant now, MemberId member) {
     for (const wire::Vote& vote : votes) tell(vote.voter, member);
 }
 
-/// `to` holds a member alive that we have forgotten. Another zone does not judge it without a vote
-/// from its own, and the evidence of its death went with its record.
-void Node::vote_on_forgotten(MemberId to, MemberId member, Incarnation incarnation) {
-    if (!zones_.is_on() || zones_.is_inside(to)) return;
-    const MemberId self = membership_.self();
-    waiting_for(to).items.emplace_back(
-        wire::Accusation{member, incarnation, wire::Status::suspect, self, {wire::Vote{self}}});
-}
-
 /// The detector watches our zone. For a member of another zone, a representative knows whether
 /// that zone is silent, or asks the member. Other members let the suspicion continue until a
 /// representative has decided.

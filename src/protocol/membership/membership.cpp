@@ -347,11 +347,13 @@ void Membership::forget_at(Instant now, Position position) {
     const Incarnation incarnation = members_[position].incarnation;
     members_.erase(position);
     reminders_.erase(member);
-    evidence_.erase(member);
+    auto evidence = evidence_.extract(member);
     flaps_.forget(member);
     newcomers_.forget(member);
     returns_.erase(member);
     add_floor(now, member, incarnation);
+    if (evidence && !config_.zone_label.empty() && floors_.contains(member))
+        floors_.at(member).votes = std::move(evidence.mapped());
 }
 
 void Membership::add_floor(Instant now, MemberId member, Incarnation incarnation) {
@@ -371,6 +373,13 @@ std::optional<Incarnation> Membership::forgotten_at(MemberId member) const {
     const auto floor = floors_.find(member);
     if (floor == floors_.end()) return std::nullopt;
     return floor->second.incarnation;
+}
+
+wire::Accusation Membership::death_of_forgotten(MemberId member) const {
+    const Floor& floor = floors_.at(member);
+    // Our vote must not displace the only one from the member's zone.
+    Votes votes = floor.votes.size() < kVotesMax ? with_own(floor.votes) : floor.votes;
+    return {member, floor.incarnation, Status::dead, self_, std::move(votes)};
 }
 
 // -- Timers --------------------------------------------------------------------------------------

@@ -122,6 +122,28 @@ TEST(Zones, a_death_that_its_zone_has_forgotten_still_reaches_another) {
     });
 }
 
+TEST(Zones, a_death_that_all_others_have_forgotten_reaches_a_host_that_is_no_representative) {
+    for_each_seed(2, [](std::uint64_t seed) {
+        Continent continent(2, 5, seed);
+        ASSERT_TRUE(continent.start());
+        World& world = continent.world;
+        HostIndex late = 5;
+        while (std::ranges::count(continent.representatives_of(1), late) > 0) ++late;
+        world.stall(late, 20s);
+        world.network().set_inbound_loss(late, 1);
+        world.kill(4, Crash::power);
+        world.run_for(10s);
+        for (const HostIndex host : world.members()) {
+            if (host == late) continue;
+            ASSERT_TRUE(world.forget(host, world.member_of(4)));
+        }
+        world.run_for(10s);
+        world.network().set_inbound_loss(late, 0);
+        EXPECT_TRUE(
+            world.run_until([&] { return continent.seen(late, 4) == wire::Status::dead; }, 15s));
+    });
+}
+
 TEST(Zones, everybody_knows_everybody_and_news_cross) {
     for_each_seed(2, [](std::uint64_t seed) {
         Continent continent(3, 8, seed);
