@@ -250,6 +250,7 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
         host.is_seen_going = host.is_present();
         host.is_refused = host.is_off = host.has_restarted = false;
         host.since = now;
+        if (is_here) host.came_at = now;
     }
     // A list of the members can show a death before its report says how it was found.
     host.is_refused = host.is_refused || (member.is_refused && !is_here);
@@ -368,10 +369,11 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
     HostRecord& host = found->second;
     touched_.insert(id);
     if (!host.is_member || id == table_.self()) host.open_description();
-    // A retirement ends with the return of its host, also before the entry is removed.
+    // A retirement ends with the return of its host, also before the entry is removed. A death of
+    // which we only hear late does not end it.
     const bool is_retired =
         host.retirement && !host.is_present() &&
-        (!host.is_seen_going || host.since <= host.retirement->written + kClockTolerance);
+        (!host.is_seen_going || host.came_at <= host.retirement->written + kClockTolerance);
     if (is_retired && host.is_member) outbox_.push(Retired{id});
     if (!host.is_member && host.status && (is_retired || now >= host.since + kRememberedMax)) {
         host.forgotten_as = std::exchange(host.status, std::nullopt);

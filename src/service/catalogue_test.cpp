@@ -95,6 +95,23 @@ struct CatalogueTest : testing::Test {
 
 using Texts = std::vector<std::string>;
 
+TEST_F(CatalogueTest, a_retirement_ends_with_a_return_and_not_with_late_news_of_the_death) {
+    using enum control::MemberStatus;
+    const auto is_retired = [&] {
+        return catalogue.host_table().records().at(kOther).face.is_retired;
+    };
+    member(kOther, alive);
+    pass(1min);
+    const Bytes retirement = encode(Retirement{1'000'000, false});
+    catalogue.take_entry(now, {{kOther, EntryKind::retirement}, retirement, version.next()});
+    pass(1min);
+    member(kOther, dead);
+    EXPECT_TRUE(is_retired());
+    member(kOther, alive);
+    member(kOther, dead);
+    EXPECT_FALSE(is_retired());
+}
+
 TEST_F(CatalogueTest, an_external_instance_is_listed_once_and_outlives_each_of_its_checkers) {
     using enum control::MemberStatus;
     const PublishedInstance db{

@@ -86,6 +86,7 @@ struct HostRecord {
     bool is_member = false;
     control::HostStatus status{};  ///< Of the member; without one, how it went.
     Instant since{};               ///< When it came, went, or became unknown.
+    Instant came_at{};             ///< When it last came.
     /// When this daemon first heard of it; the earliest instant if that was during its start.
     Instant known_since = Instant::min();
     /// When this daemon saw it cease to be alive. kNever: it is alive, or that was not seen.

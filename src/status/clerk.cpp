@@ -103,7 +103,7 @@ void Clerk::wish_for_hosts(const Overview& overview, bool has_company, Wishes& w
         if (host.is_retired) continue;
         if (!host.is_present() && (host.is_dismissed || (has_lapsed && has_company))) {
             wishes[name] = {encode(service::Retirement{overview.now_ms, !host.is_dismissed})};
-        } else if (host.has_retirement) {
+        } else if (host.has_retirement && host.presence != service::Presence::suspect) {
             wishes[name] = {std::nullopt, host.id == overview.self ? Haste::ours : Haste::doubtful};
         }
     }
