@@ -248,6 +248,12 @@ private:
         const auto is_out = [&](MemberId id) { return !ledger_.lets_in(id); };
         if (!std::ranges::all_of(found, is_out)) std::erase_if(found, is_out);
         if (found.empty()) return no_such_host(target);
+        // The command is repeated until the readers have confirmed the last eviction of that name.
+        if (std::ranges::all_of(found, [&](MemberId id) { return ledger_.is_evicted(id); })) {
+            found = {std::ranges::max(found, {}, [&](MemberId id) {
+                return ledger_.rulings().at({id.value(), Ruling::Kind::evicted}).ruling.at_ms;
+            })};
+        }
         if (found.size() > 1) {
             return refuse(Code::conflict,
                           fmt::format("{} hosts have the name '{}'", found.size(), target),

@@ -144,6 +144,13 @@ class Admission(Case):
         self.becomes(problems, [])
         self.assertEqual(renderer.read("out"), "two ")
         self.rule("evict", "stolen")
+        self.is_refused(stolen, "it was evicted")
+        self.register(stolen, "web")
+        said = stolen.run("service", "drain", "web", "--timeout", "1h")[2]
+        self.assertIn("is not admitted", said)
+        self.member("stolen")
+        for _ in range(2):
+            self.rule("evict", "stolen")
         wrong = self.one.ask_overlay("POST", "/services/web/confirm", {"evicted": "stolen"})
         self.assertEqual(wrong.status, 400)
         unknown = self.one.ask_overlay("POST", "/services/web/confirm",

@@ -202,6 +202,10 @@ private:
     }
 
     Attempt<void> await_all(std::int64_t wait_ms) {
+        const auto admission = [&] { return remote.get("/admission").value_or(json::value()); };
+        // No other host answers one that is not admitted, so only its own readers get some time.
+        if (!text_at(admission(), "refusal").empty())
+            wait_ms = std::min<std::int64_t>(wait_ms, 2000);
         await_all_readers(drained_, console, wait_ms,
                           *is_json ? Progress::hidden : Progress::shown);
         Attempt<void> first;
@@ -216,11 +220,11 @@ private:
         }
         if (first) return first;
         // Then no other host answers, and none of them is at fault.
-        const json::value admission = remote.get("/admission").value_or(json::value());
-        if (const std::string why = text_at(admission, "refusal"); !why.empty()) {
+        const json::value view = admission();
+        if (const std::string why = text_at(view, "refusal"); !why.empty()) {
             first.error().message =
                 "the readers cannot be asked, since this host is not admitted: " + why;
-            first.error().cure = text_at(admission, "cure");
+            first.error().cure = text_at(view, "cure");
         }
         first.error().message += "; the drain holds until 'grapevine service restore'";
         return first;
