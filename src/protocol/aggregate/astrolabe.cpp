@@ -364,7 +364,8 @@ void Astrolabe::compare(Instant now, MemberId from, const Digests& theirs) {
         if (digest.level < 1 || digest.level > shared) continue;
         if (is_ours(digest.level, digest.name) || is_gone(digest.level, digest.name)) continue;
         const SharedRow ours = row(digest.level, digest.name);
-        if (ours != nullptr &&
+        // A host that has moved away can have dated its row like the one that stays.
+        if (ours != nullptr && surplus(digest.level, *ours) == 0 &&
             (ours->issue.sum == digest.issue.sum || GV_MUTANT(renew_changed_rows))) {
             if (digest.issue <= ours->issue) continue;
             auto renewed = std::make_shared<ZoneRow>(*ours);
