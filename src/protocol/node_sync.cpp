@@ -68,9 +68,9 @@ void Node::handle_entries(Instant now, MemberId from, const wire::SyncEntries& t
         wire::SyncPull::Item item{entry.member, false, {}, {}};
         const auto floor = membership_.forgotten_at(entry.member);
         if (floor && entry.incarnation <= *floor) {
-            // If the member is of another zone than the peer, that cannot find its death itself.
+            // If the member is of another zone than the peer, that cannot find its end itself.
             if (zones_.is_on())
-                waiting_for(from).items.emplace_back(membership_.death_of_forgotten(entry.member));
+                waiting_for(from).items.push_back(membership_.end_of_forgotten(entry.member));
             continue;
         }
         if (mine == nullptr || mine->record->incarnation < entry.incarnation) {

@@ -345,6 +345,7 @@ void Membership::forget_at(Instant now, Position position) {
     emit(Kind::forgotten, position);
     unschedule(member);
     const Incarnation incarnation = members_[position].incarnation;
+    const wire::SharedRecord record = members_[position].record;
     members_.erase(position);
     reminders_.erase(member);
     auto evidence = evidence_.extract(member);
@@ -352,8 +353,10 @@ void Membership::forget_at(Instant now, Position position) {
     newcomers_.forget(member);
     returns_.erase(member);
     add_floor(now, member, incarnation);
-    if (evidence && !config_.zone_label.empty() && floors_.contains(member))
-        floors_.at(member).votes = std::move(evidence.mapped());
+    const auto floor = floors_.find(member);
+    if (config_.zone_label.empty() || floor == floors_.end()) return;
+    if (evidence) floor->second.votes = std::move(evidence.mapped());
+    if (record->leaving && record->incarnation == incarnation) floor->second.farewell = record;
 }
 
 void Membership::add_floor(Instant now, MemberId member, Incarnation incarnation) {
@@ -375,11 +378,12 @@ std::optional<Incarnation> Membership::forgotten_at(MemberId member) const {
     return floor->second.incarnation;
 }
 
-wire::Accusation Membership::death_of_forgotten(MemberId member) const {
+wire::RumorItem Membership::end_of_forgotten(MemberId member) const {
     const Floor& floor = floors_.at(member);
+    if (floor.farewell) return floor.farewell;
     // Our vote must not displace the only one from the member's zone.
     Votes votes = floor.votes.size() < kVotesMax ? with_own(floor.votes) : floor.votes;
-    return {member, floor.incarnation, Status::dead, self_, std::move(votes)};
+    return wire::Accusation{member, floor.incarnation, Status::dead, self_, std::move(votes)};
 }
 
 // -- Timers --------------------------------------------------------------------------------------

@@ -255,8 +255,9 @@ public:
     /// News of the forgotten `member` up to this incarnation is ignored. Code that compares views
     /// should treat such a member as known, or peers offer it again and again.
     [[nodiscard]] std::optional<Incarnation> forgotten_at(MemberId member) const;
-    /// For a peer that holds this forgotten member alive: its death, with our vote and the others.
-    [[nodiscard]] wire::Accusation death_of_forgotten(MemberId member) const;
+    /// For a peer that holds this forgotten member alive: its farewell, or else its death, with our
+    /// vote and the others.
+    [[nodiscard]] wire::RumorItem end_of_forgotten(MemberId member) const;
     /// Its accusations were refuted often, so they count only together with those of others.
     [[nodiscard]] bool is_unreliable(Instant now, MemberId accuser) const;
     /// Its vote counts for the quorum of a death: it is no new member, or too few others are here
@@ -308,7 +309,9 @@ private:
         Incarnation incarnation;
         Instant until{};
         Instant reminder{};  ///< When we may report its removal to it again.
-        Votes votes{};       ///< Of its death; kept only with zones.
+        // Kept only with zones.
+        Votes votes{};                  ///< Of its death.
+        wire::SharedRecord farewell{};  ///< If it has left.
     };
 
     bool admit(Instant now, const wire::SharedRecord& record);

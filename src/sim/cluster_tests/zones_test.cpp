@@ -122,8 +122,9 @@ TEST(Zones, a_death_that_its_zone_has_forgotten_still_reaches_another) {
     });
 }
 
-TEST(Zones, a_death_that_all_others_have_forgotten_reaches_a_host_that_is_no_representative) {
-    for_each_seed(2, [](std::uint64_t seed) {
+/// Host 4 ends as `end` says, and all forget it but a host of the other zone, which hears nothing.
+void expect_late_news_of(wire::Status end) {
+    for_each_seed(2, [end](std::uint64_t seed) {
         Continent continent(2, 5, seed);
         ASSERT_TRUE(continent.start());
         World& world = continent.world;
@@ -131,7 +132,7 @@ TEST(Zones, a_death_that_all_others_have_forgotten_reaches_a_host_that_is_no_rep
         while (std::ranges::count(continent.representatives_of(1), late) > 0) ++late;
         world.stall(late, 20s);
         world.network().set_inbound_loss(late, 1);
-        world.kill(4, Crash::power);
+        end == wire::Status::left ? world.leave(4) : world.kill(4, Crash::power);
         world.run_for(10s);
         for (const HostIndex host : world.members()) {
             if (host == late) continue;
@@ -139,9 +140,16 @@ TEST(Zones, a_death_that_all_others_have_forgotten_reaches_a_host_that_is_no_rep
         }
         world.run_for(10s);
         world.network().set_inbound_loss(late, 0);
-        EXPECT_TRUE(
-            world.run_until([&] { return continent.seen(late, 4) == wire::Status::dead; }, 15s));
+        EXPECT_TRUE(world.run_until([&] { return continent.seen(late, 4) == end; }, 15s));
     });
+}
+
+TEST(Zones, a_death_that_all_others_have_forgotten_reaches_a_host_that_is_no_representative) {
+    expect_late_news_of(wire::Status::dead);
+}
+
+TEST(Zones, a_farewell_that_all_others_have_forgotten_is_not_taken_for_a_death) {
+    expect_late_news_of(wire::Status::left);
 }
 
 TEST(Zones, everybody_knows_everybody_and_news_cross) {
