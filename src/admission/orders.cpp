@@ -105,6 +105,12 @@ public:
         for (const std::string& target : order_.targets) {
             const MemberId id = GV_TRY(to_evict(target));
             if (!evicted_.insert(id).second) continue;
+            if (ledger_.is_evicted(id) && target != control::id_text(id)) {
+                draft_.warnings.push_back(
+                    fmt::format("{} was evicted before; if you mean a newer host of that name, "
+                                "run the command on a member that lists it",
+                                target));
+            }
             const auto granted = ledger_.verdict(id);
             add({.kind = Ruling::Kind::evicted,
                  .key = hosts_.at(id).key,

@@ -67,6 +67,9 @@ class Admission(Case):
         self.is_refused(stolen, "it was evicted")
         self.assertEqual(overheard.payloads(), [])
         self.assertIn("was evicted", stolen.run("state", "put", "web/a", "lost")[2])
+        self.becomes(lambda: self.register(stolen, "web"), 403)
+        said = stolen.run("service", "drain", "web", "--timeout", "1h")[2]
+        self.assertIn("is not admitted", said)
         self.becomes(lambda: stolen.ask("GET", "/v1/ready").status, 503)
         self.assertIn("stolen was evicted", self.ok(two, "history"))
         self.assertRegex(two.log(), r"stolen \(\w+\) is evicted, by operator")
@@ -144,13 +147,10 @@ class Admission(Case):
         self.becomes(problems, [])
         self.assertEqual(renderer.read("out"), "two ")
         self.rule("evict", "stolen")
-        self.is_refused(stolen, "it was evicted")
-        self.register(stolen, "web")
-        said = stolen.run("service", "drain", "web", "--timeout", "1h")[2]
-        self.assertIn("is not admitted", said)
         self.member("stolen")
-        for _ in range(2):
-            self.rule("evict", "stolen")
+        for is_repeated in (False, True):
+            code, _, err = self.one.run("evict", "stolen", "--operator-key", self.key)
+            self.assertEqual((code, "stolen was evicted before" in err), (0, is_repeated), err)
         wrong = self.one.ask_overlay("POST", "/services/web/confirm", {"evicted": "stolen"})
         self.assertEqual(wrong.status, 400)
         unknown = self.one.ask_overlay("POST", "/services/web/confirm",
