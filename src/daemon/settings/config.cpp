@@ -211,6 +211,8 @@ private:
         }
         if (config_.overlays.size() == 1) return config_.overlays.front().name;
         if (config_.overlays.empty() && invitation_) return invitation_->overlay;
+        // The damaged invitation would have named it, and `check` reports that alone.
+        if (config_.overlays.empty() && !given("join").empty()) return std::nullopt;
         const std::string multicast = as_switch(given("overlay.multicast"));
         if (config_.overlays.empty() && !multicast.empty() && multicast != "off") {
             is_lan_implied_ = true;

@@ -347,7 +347,10 @@ TEST(Config, a_flag_is_named_in_its_refusal) {
 TEST(Config, a_damaged_invitation_is_refused_before_the_daemon_starts) {
     ConfigSources from = sources();
     from.flags = {{"join", "gv1.AAAA"}};
-    EXPECT_TRUE(bad("", from).starts_with("--join: join: the token")) << bad("", from);
+    const std::string alone = bad("", from);
+    EXPECT_TRUE(alone.starts_with("--join: join: the token")) << alone;
+    from.flags.emplace_back("overlay.bind", "127.0.0.1:0");
+    EXPECT_EQ(bad("", from), alone);
 }
 
 TEST(Config, flags_beside_an_invitation_are_about_its_overlay) {
