@@ -461,6 +461,26 @@ TEST_F(IncidentsTest, an_ephemeral_host_retires_by_itself_unless_we_are_alone) {
     EXPECT_TRUE(host(2).is_retired);
 }
 
+TEST_F(IncidentsTest, a_retirement_names_the_hosts_of_one_name_once) {
+    host(3).name = host(2).name;
+    kill(2);
+    kill(3);
+    EXPECT_EQ(retire({"h2"}).value().view.hosts, Texts{"h2"});
+    EXPECT_TRUE(host(2).is_retired && host(3).is_retired);
+}
+
+TEST_F(IncidentsTest, a_retirement_ends_when_its_host_is_alive_and_not_while_it_is_suspect) {
+    kill(2);
+    ASSERT_TRUE(retire({"h2"}));
+    host(2).is_retired = false;
+    set(2, Presence::suspect);
+    pass(400);
+    EXPECT_TRUE(host(2).has_retirement);
+    set(2, Presence::alive);
+    pass(400);
+    EXPECT_FALSE(host(2).has_retirement);
+}
+
 TEST_F(IncidentsTest, a_retirement_skips_what_runs_and_a_typo_retires_nothing) {
     add(1, "web");
     kill(2);

@@ -119,7 +119,9 @@ Outcome<RetirementPlan> plan_retirement(const Overview& overview,
                 plan.dismissals.push_back({host.id, each.id, each.since_ms});
         }
     }
+    // A host that was installed again has had several identities under one name.
     std::ranges::sort(plan.view.hosts);
+    plan.view.hosts.erase(std::ranges::unique(plan.view.hosts).begin(), plan.view.hosts.end());
     std::ranges::sort(plan.view.skipped);
     return plan;
 }
