@@ -172,10 +172,7 @@ TEST(Partitions, both_sides_see_the_tenth_split_as_quickly_as_the_first) {
                 if (round % 2 == 0) site.world.run_for(3s);
             }
             print(std::to_string(majority) + " of 8, out of use", out);
-            // In one split of a hundred, two hosts miss a vote and wait for a suspicion to end.
-            std::ranges::sort(out);
-            EXPECT_LE(out.at(8), 6s);
-            EXPECT_LE(out.at(9), 20s);
+            EXPECT_LE(std::ranges::max(out), 6s);
             EXPECT_EQ(violations_of(site.world), "");
         });
     }
