@@ -88,7 +88,10 @@ void Keeper::perform(service::Registry::Action action) {
                 driver_.watch_paths(std::move(wanted.hosts));
             },
             [&](const service::Selector::Shift& shift) { status_.note(shift); },
-            [&](const control::Eviction& eviction) { status_.note(eviction); },
+            [&](const control::Eviction& eviction) {
+                readers_.note_eviction(eviction.host);
+                status_.note(eviction);
+            },
             [&](const service::PortProbes::Connect& to) { connect(to); },
             [&](service::AddressFinder::Try& wanted) {
                 driver_.try_addresses(

@@ -39,6 +39,10 @@ public:
     [[nodiscard]] const service::ReaderBook& book() const { return book_; }
     /// The services without an available instance. See control::PassingReader::is_unknown.
     void set_absent(const std::vector<std::string>& names);
+    /// From within Keeper::advance.
+    void note_eviction(MemberId host) {
+        if (host != registry_.self()) book_.note_eviction(driver_.now(), host);
+    }
     void add_conditions(const std::string& overlay, std::vector<control::Condition>& found) const;
     /// Has the readers stored, if they have changed.
     void save();

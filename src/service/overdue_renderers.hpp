@@ -13,7 +13,7 @@
 
 namespace grapevine::service {
 
-/// The renderers that have not confirmed an eviction in its time, nor since.
+/// The renderers that have not confirmed an eviction yet. Those whose time is over are overdue.
 class OverdueRenderers {
 public:
     /// A renderer that is away for good cannot end its condition. As long as for a crash.
@@ -22,11 +22,13 @@ public:
     OverdueRenderers() = default;
     explicit OverdueRenderers(std::vector<OverdueRenderer> stored) : all_(std::move(stored)) {}
 
-    void add(Instant now, const std::string& who, OverdueRenderer::Eviction eviction) {
+    /// It is overdue after `patience`, or as soon as it is for another eviction.
+    void add(Instant now, const std::string& who, OverdueRenderer::Eviction eviction,
+             Duration patience = {}) {
         auto found = find(who);
         if (found == all_.end() && all_.size() >= kReadersNamedMax) return;
         if (found == all_.end()) found = all_.insert(found, {who});
-        found->until = now + kLife;
+        found->until = std::clamp(found->until, now + kLife, now + patience + kLife);
         auto& evictions = found->evictions;
         if (evictions.size() < kInquiriesMax &&
             std::ranges::count(evictions, eviction.host, &OverdueRenderer::Eviction::host) == 0)
@@ -58,7 +60,7 @@ public:
     [[nodiscard]] std::vector<std::string> names(Instant now) const {
         std::vector<std::string> found;
         for (const OverdueRenderer& each : all_) {
-            if (now < each.until) found.push_back(each.who);
+            if (now >= each.until - kLife && now < each.until) found.push_back(each.who);
         }
         return found;
     }

@@ -238,6 +238,24 @@ std::map<std::string, Instant> ReaderBook::last_reads(
     return reads;
 }
 
+void ReaderBook::note_eviction(Instant now, MemberId host) {
+    for (const auto& [number, attached] : attached_) {
+        const control::AttachedReader& reader = attached.reader;
+        if (reader.kind != ReaderKind::renderer || reader.names.empty()) continue;
+        overdue_.add(now, reader.who, {host, reader.names.front()}, kDropTime);
+        outbox_.push(Demand{number, {reader.names.front(), 0, true, host}});
+    }
+    const auto add_unconnected = [&](const auto& readers) {
+        for (const auto& [key, reader] : readers) {
+            const auto& [name, kind, who] = key;
+            if (kind == ReaderKind::renderer && now < reader.until)
+                overdue_.add(now, who, {host, name}, kDropTime);
+        }
+    };
+    add_unconnected(passing_);
+    add_unconnected(absent_);
+}
+
 // -- Inquiries --
 
 void ReaderBook::inquire(MemberId from, std::uint64_t number, Inquiry inquiry, Instant until,

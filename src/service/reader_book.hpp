@@ -38,6 +38,8 @@ public:
     /// consul-template waits up to a minute between two attempts. The end of a waiting request is
     /// not noticed, so its client may be long gone.
     static constexpr Duration kQueryReturnTime = std::chrono::seconds(70);
+    /// For a renderer to drop an evicted host: as long as `grapevine evict` waits by default.
+    static constexpr Duration kDropTime = std::chrono::seconds(30);
 
     /// Ask this reader to confirm a list.
     struct Demand {
@@ -67,6 +69,8 @@ public:
     void has_dropped(Number reader, const std::string& name, MemberId evicted,
                      const std::string& refusal);
     void note(Instant now, const control::PassingReader& reader);
+    /// Asks all renderers to drop the host, because the inquiry of `evict` may never arrive.
+    void note_eviction(Instant now, MemberId host);
     /// It is answered when no reader is behind, at `until` at the latest.
     void inquire(MemberId from, std::uint64_t number, Inquiry inquiry, Instant until,
                  Duration delay);

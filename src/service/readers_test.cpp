@@ -166,6 +166,23 @@ TEST_F(ReaderBookTest, renderers_that_have_ended_are_overdue_for_a_day_or_until_
     EXPECT_TRUE(book.overdue_renderers(now + 24h).empty());
 }
 
+TEST_F(ReaderBookTest, renderers_become_overdue_without_an_inquiry) {
+    book.expect(now, {{{"web", ReaderKind::renderer, "absent", 1}}});
+    book.detach(now, book.attach(now, {ReaderKind::renderer, "ended", {"web"}}));
+    book.attach(now, {ReaderKind::renderer, "hung", {"web"}});
+    const auto working = book.attach(now, {ReaderKind::renderer, "working", {"api", "web"}});
+    book.note_eviction(now, kOther);
+    step();
+    ASSERT_EQ(demands.size(), 2U);
+    book.has_dropped(working, demands.at(1).list.name, demands.at(1).list.evicted, "");
+    now += ReaderBook::kDropTime;
+    EXPECT_TRUE(book.overdue_renderers(now - 1ms).empty());
+    const std::vector<std::string> overdue = {"hung", "ended", "absent"};
+    EXPECT_EQ(book.overdue_renderers(now), overdue);
+    book.note_eviction(now, kThird);
+    EXPECT_EQ(book.overdue_renderers(now), overdue);
+}
+
 TEST_F(ReaderBookTest, a_renderer_that_gets_other_templates_is_not_missed_under_its_old_name) {
     const auto attach = [&](const char* who) {
         return book.attach(now, {ReaderKind::renderer, who, {"web"}, {}, "one"});

@@ -10,6 +10,9 @@ from discovery import Case, Request
 from harness import Agent, Follower
 from renderers import QUICK, Renderer
 
+HOSTS_OF_WEB = ('[template.web]\ntarget = "out"\nformat = "words"\nread.web.service = "web"\n'
+                'text = "{{#web}}{{host}} {{/web}}"\n' + QUICK)
+
 
 class Admission(Case):
     def setUp(self) -> None:
@@ -70,6 +73,7 @@ class Admission(Case):
         self.becomes(lambda: self.register(stolen, "web"), 403)
         said = stolen.run("service", "drain", "web", "--timeout", "1h")[2]
         self.assertIn("is not admitted", said)
+        self.assertIn("it was evicted", stolen.run("rejoin")[2])
         self.becomes(lambda: stolen.ask("GET", "/v1/ready").status, 503)
         self.assertIn("stolen was evicted", self.ok(two, "history"))
         self.assertRegex(two.log(), r"stolen \(\w+\) is evicted, by operator")
@@ -121,9 +125,7 @@ class Admission(Case):
 
     def test_evict_waits_for_a_renderer_and_names_one_that_is_stopped(self) -> None:
         stolen, two = self.member("stolen"), self.member("two")
-        config = ('[template.web]\ntarget = "out"\nformat = "words"\nread.web.service = "web"\n'
-                  'text = "{{#web}}{{host}} {{/web}}"\n' + QUICK)
-        renderer = Renderer(self, two, config).start()
+        renderer = Renderer(self, two, HOSTS_OF_WEB).start()
         renderer.expect("out", "stolen two ")
         self.becomes(lambda: "renderer" in self.ok(self.one, "service", "readers", "web"), True)
         renderer.stop()
@@ -142,7 +144,7 @@ class Admission(Case):
         two.stop()
         two.start()
         self.becomes(lambda: "eviction_unconfirmed" in two.ask("GET", "/v1/info").text, True)
-        renderer.write("render.toml", config.replace("template.web", "template.renamed"))
+        renderer.write("render.toml", HOSTS_OF_WEB.replace("template.web", "template.renamed"))
         renderer.start()
         self.becomes(problems, [])
         self.assertEqual(renderer.read("out"), "two ")
@@ -156,6 +158,24 @@ class Admission(Case):
         unknown = self.one.ask_overlay("POST", "/services/web/confirm",
                                        {"evicted": "1234", "wait_ms": 1})
         self.assertEqual(unknown.status, 409)
+
+    def test_a_stopped_renderer_is_reported_although_its_daemon_missed_the_eviction(self) -> None:
+        two = self.member("two")
+        self.member("stolen")
+        renderer = Renderer(self, two, HOSTS_OF_WEB).start()
+        renderer.expect("out", "stolen two ")
+        self.becomes(lambda: "renderer" in self.ok(self.one, "service", "readers", "web"), True)
+        renderer.stop()
+        two.stop()
+        self.one.run("evict", "stolen", "--operator-key", self.key, "--timeout", "1s")
+        two.start()
+
+        def is_reported() -> bool:
+            return "eviction_unconfirmed" in self.one.ask_overlay("GET", "/status").text
+        self.becomes(is_reported, True)
+        renderer.start()
+        self.becomes(is_reported, False)
+        self.assertEqual(renderer.read("out"), "two ")
 
     def test_a_reader_misses_a_service_that_was_evicted_while_its_daemon_was_away(self) -> None:
         reader = self.arrive("reader", self.rule("invite"))

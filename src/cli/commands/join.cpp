@@ -25,6 +25,16 @@ Attempt<json::array> checked_seeds(Texts pasted) {
 
 namespace {
 
+Attempt<void> check_admission(Remote& remote, const std::string& overlay) {
+    // Daemons before 0.4.0 have no such route.
+    const auto view = remote.get("/v1/overlays/" + percent_encoded(overlay) + "/admission");
+    if (!view || text_at(*view, "refusal").empty()) return {};
+    return fail(ExitCode::failed,
+                fmt::format("not joined: this host ({}) is not admitted, because {}",
+                            text_at(*view, "self"), text_at(*view, "refusal")),
+                text_at(*view, "cure"));
+}
+
 struct Join : OverlayCommand {
     using OverlayCommand::OverlayCommand;
 
@@ -77,16 +87,6 @@ private:
         });
     }
 
-    Attempt<void> check_admission(const std::string& name) {
-        // Daemons before 0.4.0 have no such route.
-        const auto view = remote.get("/v1/overlays/" + percent_encoded(name) + "/admission");
-        if (!view || text_at(*view, "refusal").empty()) return {};
-        return fail(ExitCode::failed,
-                    fmt::format("not joined: this host ({}) is not admitted, because {}",
-                                text_at(*view, "self"), text_at(*view, "refusal")),
-                    text_at(*view, "cure"));
-    }
-
     /// Until one of `seeds` has answered and the daemon knows another member.
     Attempt<void> await_answer(const std::string& name, const json::array& seeds) {
         if (timeout.ms() == 0) return {};
@@ -111,7 +111,7 @@ private:
             }
             if (texts.empty()) return {};  // A daemon of version 0.1.0 does not report on seeds.
             if (clock.now() >= end) {
-                if (has_answer) GV_TRY_VOID(check_admission(name));
+                if (has_answer) GV_TRY_VOID(check_admission(remote, name));
                 cures.emplace_back("the daemon keeps the seeds and continues to try them");
                 return fail(ExitCode::failed, fmt::format("not joined: {}", fmt::join(texts, "; ")),
                             fmt::format("{}", fmt::join(cures, "; ")));
@@ -138,7 +138,7 @@ struct Rejoin : OverlayCommand {
 
     Attempt<void> run() override {
         GV_TRY_VOID(remote.send_bytes("POST", "/rejoin"));
-        return {};
+        return check_admission(remote, GV_TRY(remote.overlay()));
     }
 };
 
