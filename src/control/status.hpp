@@ -168,6 +168,8 @@ struct ProblemView {
     std::vector<std::string> absorbed{};  ///< The ids of its other present symptoms, sorted.
     bool is_due = false;                  ///< It has had an alert.
     std::vector<Alert> alerts{};          ///< At most a warning and a critical one.
+    /// Those of `absorbed` that only follow from it, and could follow from another. Not in the API.
+    std::vector<std::string> results{};
     friend bool operator==(const ProblemView&, const ProblemView&) = default;
 };
 

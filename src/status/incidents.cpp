@@ -88,7 +88,12 @@ void Incidents::assign(std::vector<control::ProblemView> problems) {
     for (control::ProblemView& problem : problems) {
         std::set<std::size_t> places;
         for (const std::string& id : ids_in(problem)) {
-            if (const auto found = place_of.find(id); found != place_of.end())
+            const auto found = place_of.find(id);
+            if (found == place_of.end()) continue;
+            // A result that passes from one cause to another does not make them one incident.
+            const bool has_cause =
+                known[found->second]->shown.kind != control::ProblemKind::condition;
+            if (!has_cause || std::ranges::count(problem.results, id) == 0)
                 places.insert(found->second);
         }
         if (places.empty()) {

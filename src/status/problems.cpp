@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <iterator>
@@ -339,6 +340,10 @@ bool concerns(const ProblemView& problem, const std::string& service) {
            std::ranges::count(problem.consequences, service, &Consequence::service) > 0;
 }
 
+std::int64_t beginning_of(const ProblemView& problem, const LastChange& last_change) {
+    return problem.since_ms == 0 && last_change ? last_change(problem.service) : problem.since_ms;
+}
+
 /// Whether this condition is only a result of that problem.
 bool follows_from(const control::Condition& condition, const ProblemView& problem,
                   const LastChange& last_change) {
@@ -346,10 +351,6 @@ bool follows_from(const control::Condition& condition, const ProblemView& proble
     const bool is_of_hosts = problem.kind <= ProblemKind::isolated;
     const bool is_outage =
         problem.severity == Severity::error && problem.kind != ProblemKind::condition;
-    const auto began_ms = [&] {
-        return problem.since_ms == 0 && last_change ? last_change(problem.service)
-                                                    : problem.since_ms;
-    };
     switch (condition.kind) {
         case reserve_in_use:
             return concerns(problem, condition.subject) && (is_of_hosts || is_outage);
@@ -365,7 +366,8 @@ bool follows_from(const control::Condition& condition, const ProblemView& proble
         case handler_held:
         case xds_name_unresolved:
             // They do not name the service whose list is too short.
-            return is_outage && condition.since_ms >= began_ms() - kTogetherMs;
+            return is_outage &&
+                   condition.since_ms >= beginning_of(problem, last_change) - kTogetherMs;
         default:
             return false;
     }
@@ -381,14 +383,19 @@ void absorb_results(const Overview& overview, const LastChange& last_change,
     }
     for (const auto& [id, condition] : conditions) {
         const auto result = std::ranges::find(problems, id, &ProblemView::id);
-        const auto cause = std::ranges::find_if(problems, [&](const ProblemView& each) {
-            return follows_from(*condition, each, last_change);
+        if (result == problems.end()) continue;
+        // Of several causes, the one that began nearest to it is the most likely.
+        const auto cause = std::ranges::min_element(problems, {}, [&](const ProblemView& each) {
+            return follows_from(*condition, each, last_change)
+                       ? std::abs(condition->since_ms - beginning_of(each, last_change))
+                       : INT64_MAX;
         });
-        if (result == problems.end() || cause == problems.end()) continue;
+        if (!follows_from(*condition, *cause, last_change)) continue;
         if (condition->kind == control::ConditionKind::reserve_in_use) {
             result->text = fmt::format("{} is still used on {}, although nobody checks it",
                                        condition->subject, where_of(result->details));
         }
+        cause->results.push_back(id);
         absorb(*cause, std::move(*result));
         problems.erase(result);
     }

@@ -461,6 +461,23 @@ TEST_F(IncidentsTest, an_ephemeral_host_retires_by_itself_unless_we_are_alone) {
     EXPECT_TRUE(host(2).is_retired);
 }
 
+TEST_F(IncidentsTest, a_held_template_does_not_join_two_outages) {
+    add(2, "db").needs = 1;
+    add(3, "web").needs = 1;
+    pass(10);
+    host(2).instances.clear();
+    pass(200);
+    // The renderer is ahead of this host, so at first only db can be the cause.
+    host(9).bulletin.conditions = {{control::ConditionKind::template_held, {}, "", "", now_ms}};
+    pass(1);
+    kill(3);
+    pass(200);
+    EXPECT_EQ(pages, (Texts{"+service_down short:db", "+service_down member:h3"}));
+    ASSERT_EQ(shown.problems.size(), 2U);
+    EXPECT_EQ(shown.problems.at(0).absorbed, Texts());
+    EXPECT_EQ(shown.problems.at(1).absorbed, Texts{"condition:template_held"});
+}
+
 TEST_F(IncidentsTest, a_retirement_names_the_hosts_of_one_name_once) {
     host(3).name = host(2).name;
     kill(2);
