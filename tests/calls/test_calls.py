@@ -100,15 +100,15 @@ class Fleet:
         self.hosts = [Host(network, folder, key) for _ in range(4)]
         self.caller = self.hosts[0]
         self.paths: list[str] = []  # Of the present requests: one for each adapter.
-        self._all_servers: list[Server] = []
+        self.all_servers: list[Server] = []
         self.servers = [self.start_server(host) for host in self.hosts[1:]]
 
     def start_server(self, host: Host) -> Server:
-        self._all_servers.append(Server(host, self._folder / f"web{len(self._all_servers)}.log"))
-        return self._all_servers[-1]
+        self.all_servers.append(Server(host, self._folder / f"web{len(self.all_servers)}.log"))
+        return self.all_servers[-1]
 
     def arrivals(self, path: str) -> list[Arrival]:
-        return [each for server in self._all_servers for each in server.arrivals(path)]
+        return [each for server in self.all_servers for each in server.arrivals(path)]
 
     def wait_for_traffic(self, seconds: int) -> None:
         """Until each adapter has sent the requests of so many seconds, and some to each server."""
@@ -182,7 +182,8 @@ def judge(event: str, name: str, counts: dict[str, Any], arrivals: list[Arrival]
     faults = {
         f"GETs have failed: {counts['errors']}": counts["failed_gets"],
         "POSTs have arrived twice": twice,
-        "POSTs have failed although no server has": counts["failed_posts"] and not held,
+        f"POSTs have failed although no server has: {counts['errors']}":
+            counts["failed_posts"] and not held,
         "it reports more answers than the servers gave": succeeded > len(arrivals) - held,
         f"it has not kept the rate of {RATE}":
             os.environ.get("GRAPEVINE_TIMED") == "1" and sent < 0.9 * RATE * seconds,
@@ -227,6 +228,8 @@ def run(adapters: list[Path], events: list[str], folder: Path) -> list[str]:
     if faults:
         print(f"--- the caller's daemon\n{fleet.caller.daemon.log()[-4000:]}")
         print(*(f"--- {name}\n{program.errors()}" for name, program in programs.items()), sep="\n")
+        for server in fleet.all_servers:
+            print(f"--- a server on {server.host.name}\n{server.runner.errors()[-1000:]}")
     # The other processes end with the namespace, and write no new files into the folder.
     for host in fleet.hosts:
         host.daemon.stop(signal.SIGKILL)
