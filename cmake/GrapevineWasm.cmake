@@ -59,6 +59,6 @@ set(features --enable-bulk-memory --enable-nontrapping-float-to-int --enable-sig
 find_program(WASM_OPT wasm-opt REQUIRED)
 add_custom_command(TARGET lab POST_BUILD
   COMMAND ${WASM_OPT} --low-memory-unused --zero-filled-memory
-    --one-caller-inline-max-function-size=10 -Oz -Oz ${features}
+    --one-caller-inline-max-function-size=10 -Oz -Oz -Oz ${features}
     $<TARGET_FILE:lab> -o $<TARGET_FILE:lab>
   COMMAND ${CMAKE_SOURCE_DIR}/tools/order_wasm.py $<TARGET_FILE:lab> ${features})
