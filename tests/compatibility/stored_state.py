@@ -43,6 +43,7 @@ symmetric_key = "{SYMMETRIC_KEY}"
 
 MAIN = "/v1/overlays/main"
 KEPT = "/v1/overlays/kept"
+GUARDED = "/v1/overlays/guarded"
 
 # Checks outlive the recording, so they connect to a port where nothing can listen.
 NOWHERE = "127.0.0.1:0"
@@ -78,6 +79,8 @@ QUESTIONS: dict[str, tuple[str, ...]] = {
        for name in ("web", "plain", "drained", "paused", "outside", "large", "imported")},
     f"{KEPT}/services/plain": INSTANCES,
     f"{KEPT}/services/cache": INSTANCES,
+    f"{GUARDED}/admission": ("mode", "epoch", "self", "refusal", "roles", "name", "services",
+                             "key_prefixes", "hosts", "id", "public_key", "role", "invitation"),
 }
 
 
@@ -135,6 +138,7 @@ class Recorder:
             self.decide_for_all()
             self.end_company()
             self.lose_host()
+            self.admit_and_evict()
             self.attach_old_client()
         finally:
             for agent in (self.first, self.second):
@@ -320,6 +324,28 @@ class Recorder:
         wait_until(lambda: self.first.status_of("third") == "dead", 20, "the third is dead")
         self.expected["history"] = self.call("GET", f"{MAIN}/history?kind=member")["entries"]
 
+    def admit_and_evict(self) -> None:
+        """An overlay that enforces admission: a role, an invited host and an evicted one."""
+        def rule(*arguments: str) -> str:
+            code, out, err = self.first.run(*arguments, "--operator-key", self.operator)
+            if code != 0:
+                raise harness.Failed(f"grapevine {' '.join(arguments)}: {err}")
+            return str(out).strip()
+
+        rule("overlay", "create", "guarded", "--admission", "--bind", "127.0.0.1:0")
+        here = ("--overlay", "guarded")
+        rule("admission", "role", "web", "--service", "web*", "--key-prefix", "web/", *here)
+        for name in ("invited", "stolen"):
+            (self.folder / name).mkdir()
+            with Agent("--name", name, "--join", rule("invite", "--role", "web", *here), "--bind",
+                       "127.0.0.1:0", folder=self.folder / name, overlay="guarded") as host:
+                wait_until(lambda at=host: at.ask("GET", f"{GUARDED}/services").status == 200, 20,
+                           f"{name} is admitted")
+                self.call("PUT", f"{GUARDED}/services/web", {"port": 80}, host)
+                wait_until(lambda of=name: of in self.first.ask(
+                    "GET", f"{GUARDED}/services/web").text, 20, f"{name} is listed")
+        rule("evict", "stolen", *here)
+
     def attach_old_client(self) -> None:
         host, port = self.first.bound("old")
         with Client(Address(host, port), SYMMETRIC_KEY, "application") as client:
@@ -343,6 +369,8 @@ def keep_state(source: pathlib.Path, target: pathlib.Path) -> None:
         # Addresses of other members: a program on these ports when a test opens the folder must
         # not hear from it.
         store.execute("delete from entries where key = 'peers'")
+        # The history names the service files that were read before their overlay existed.
+        store.execute("delete from entries where instr(value, ?)", [bytes(source.parent)])
         store.execute("pragma wal_checkpoint(truncate)")
         store.execute("vacuum")
         store.execute("pragma wal_checkpoint(truncate)")
