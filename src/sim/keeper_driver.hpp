@@ -20,12 +20,13 @@ namespace grapevine::sim {
 
 /// What a simulated daemon finds on its machine. It outlives the daemon.
 struct Computer {
-    enum class Port : std::uint8_t { closed, silent, failing, working };
+    enum class Port : std::uint8_t { closed, silent, failing, unknown_path, working };
 
     std::uint32_t boots = 0;
     Moment booted{};
     control::Policy policy{};  ///< As configured for the overlay.
     bool is_ephemeral = false;
+    bool is_shutting_down = false;
     std::set<std::int64_t> processes{};
     /// What a check of this instance finds.
     std::function<Port(const control::ServiceSpec&)> port_of = [](const auto&) {
@@ -34,6 +35,9 @@ struct Computer {
     /// What a connection from this machine finds.
     std::function<service::PortAnswer(const std::string& address, std::uint64_t port)> connect =
         [](const std::string&, std::uint64_t) { return service::PortAnswer::refuses; };
+    /// What an HTTP request from this machine finds.
+    std::function<Port(const std::string& address, std::uint64_t port, const std::string& path)>
+        get = [](const auto&, std::uint64_t, const auto&) { return Port::closed; };
     /// These two concern the writes of the keeper; the overlay writes at once.
     Duration disk_delay{};
     bool is_disk_full = false;

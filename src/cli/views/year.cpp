@@ -30,7 +30,8 @@ std::string scores_table(const sim::year::Verdict& verdict, const Paint& paint) 
     add(Score::lost, fmt::format("of {} acknowledged changes were undone", verdict.acknowledged));
     add(Score::harmed,
         fmt::format("of {} requests failed although an instance worked", verdict.requests));
-    add(Score::missed, "seconds of outages, beyond 3 minutes, had no page");
+    add(Score::misrouted, "requests reached another service, or a drained instance");
+    add(Score::missed, "seconds of outages, beyond 3 minutes, had no page that named them");
     add(Score::needless,
         fmt::format("of {} pages needed nobody, or repeated another", verdict.pages));
     table.add({"growth", fmt::format("{:.2f}", worst_growth(verdict)),
@@ -58,35 +59,41 @@ json::object year_json(const sim::year::Verdict& verdict, std::uint64_t seed) {
                          {"episode", finding.episode},
                          {"story", json::array(finding.story.begin(), finding.story.end())}};
     }
-    return json::object{
+    json::object year{
         {"scenario", "year"},           {"seed", seed},
         {"ok", verdict.is_ok()},        {"trace_hash", fmt::format("{:016x}", verdict.trace_hash)},
         {"scores", std::move(scores)},  {"acknowledged", verdict.acknowledged},
-        {"requests", verdict.requests}, {"unanswered", verdict.unanswered},
-        {"untold", verdict.untold},     {"pages", verdict.pages},
+        {"requests", verdict.requests}, {"pages", verdict.pages},
         {"costs", std::move(costs)},    {"episodes", std::move(episodes)},
         {"first", std::move(first)}};
+    for (std::size_t index = 0; index < verdict.excused.size(); ++index)
+        year[sim::year::kExcuses.at(index).name] = verdict.excused.at(index);
+    return year;
 }
 
 std::string year_page(const sim::year::Verdict& verdict, std::uint64_t seed, const Paint& paint) {
     std::string page = paint(Style::strong, fmt::format("year, seed {}", seed)) + "\n" +
                        scores_table(verdict, paint);
-    page += fmt::format(
-        "{} more requests failed because their own daemon gave no answer,\n"
-        "and {} at an instance that broke in such a time.\n\n",
-        verdict.unanswered, verdict.untold);
+    Table excused({{"COUNTED APART"}, {"REQUESTS", kRight}, {"MEANING"}});
+    for (std::size_t index = 0; index < verdict.excused.size(); ++index) {
+        const auto& [name, meaning] = sim::year::kExcuses.at(index);
+        excused.add(
+            {std::string(name), std::to_string(verdict.excused.at(index)), std::string(meaning)});
+    }
+    page += "\n" + excused.render(paint) + "\n";
     Table costs({{"COST OF A HOST"}, {"AFTER A WEEK", kRight}, {"AFTER A YEAR", kRight}});
     for (const sim::year::Growth& cost : verdict.growth)
         costs.add({std::string(cost.name), std::to_string(cost.young), std::to_string(cost.old)});
     Table episodes({{"EPISODE"},
                     {"LOST", kRight},
                     {"HARMED", kRight},
+                    {"MISROUTED", kRight},
                     {"MISSED", kRight},
                     {"NEEDLESS", kRight}});
     for (const auto& [name, counts] : verdict.by_episode) {
-        const auto [lost, harmed, missed, needless] = counts.values;
-        episodes.add({name, std::to_string(lost), std::to_string(harmed), std::to_string(missed),
-                      std::to_string(needless)});
+        const auto [lost, harmed, misrouted, missed, needless] = counts.values;
+        episodes.add({name, std::to_string(lost), std::to_string(harmed), std::to_string(misrouted),
+                      std::to_string(missed), std::to_string(needless)});
     }
     page += costs.render(paint) + "\n" + episodes.render(paint);
     for (const auto& [score, finding] : verdict.first) {

@@ -9,7 +9,8 @@ using namespace std::chrono_literals;
 using State = Program::State;
 
 constexpr HostIndex kDatabaseHost = 0;
-constexpr HostIndex kProxyHost = 3;  ///< It has callers, and no programs.
+constexpr HostIndex kProxyHost = 3;      ///< It has callers, and no programs.
+constexpr HostIndex kSecondWebHost = 1;  ///< It also runs cache.
 constexpr HostIndex kTemporary = Fleet::kHostsMax;
 /// Until somebody notices an outage without a page: longer than Pager::kQuietAllowance.
 constexpr Duration kUnnoticed = 200s;
@@ -38,6 +39,10 @@ void wait_for_a_person(Fleet& fleet) {
     fleet.run(kUnnoticed);
     fleet.skip(10min);
     fleet.run(1s);
+}
+
+std::function<void(Judge&)> on(void (*play)(Fleet&)) {
+    return [play](Judge& judge) { play(judge.fleet); };
 }
 
 // -- Ordinary work --
@@ -244,6 +249,71 @@ void restart_behind_a_firewall(Fleet& fleet) {
     fleet.run(20s);
 }
 
+void freeze_most(Fleet& fleet) {
+    std::vector<HostIndex> hosts = fleet.hosts_of(Service::web);
+    std::erase(hosts, kDatabaseHost);
+    for (const HostIndex host : hosts) fleet.freeze(host, 30s);
+    fleet.run(30s);
+}
+
+void overload_all(Fleet& fleet) {
+    // web would fail open.
+    if (!fleet.plan(Service::cache).has_check(control::CheckType::http)) return;
+    for (const HostIndex host : fleet.hosts_of(Service::cache))
+        fleet.break_program(host, Service::cache, State::busy);
+    fleet.run(20s);
+}
+
+void reuse_address(Fleet& fleet) {
+    fleet.terminate(kDatabaseHost);
+    fleet.run(between(fleet.world().random(), 10s, 30s));
+    fleet.reuse_address(kDatabaseHost);
+    fleet.run(10s);
+    // What a caller's daemon has seen must outlast it.
+    fleet.kill_daemon(kProxyHost);
+    fleet.start_daemon(kProxyHost);
+    fleet.run(10s);
+}
+
+void reuse_port(Fleet& fleet) {
+    const Service service = any_redundant(fleet);
+    const HostIndex host = any_server(fleet, service);
+    fleet.stop_daemon(host);
+    fleet.run(1s);
+    fleet.break_program(host, service, State::stopped);
+    fleet.run(7s);
+    fleet.reuse_port(host, service);
+    run_a_while(fleet);
+}
+
+// -- Outages that must page under their own name --
+
+void lose_second_service(Fleet& fleet) {
+    fleet.cut_power(kDatabaseHost);
+    fleet.run(70s);
+    for (const HostIndex host : fleet.hosts_of(Service::web)) {
+        if (host != kDatabaseHost) fleet.break_program(host, Service::web, State::stopped);
+    }
+    fleet.run(kUnnoticed);
+}
+
+void break_one_link(Fleet& fleet) {
+    fleet.tell("the link between the proxy and the database breaks");
+    fleet.links().add({Links::Fault::Kind::cut, {kProxyHost}, {kDatabaseHost}});
+    fleet.run(kUnnoticed);
+}
+
+void freeze_database(Fleet& fleet) {
+    fleet.freeze(kDatabaseHost, kUnnoticed);
+    fleet.run(kUnnoticed);
+}
+
+void split_off_two(Fleet& fleet) {
+    fleet.tell("the proxy and a server are split from the others");
+    fleet.links().add({Links::Fault::Kind::cut, {kProxyHost, kSecondWebHost}});
+    fleet.run(kUnnoticed);
+}
+
 }  // namespace
 
 void deploy_one(Fleet& fleet) {
@@ -286,9 +356,6 @@ Episode replacement_of_all() {
 
 std::vector<Episode> episodes() {
     using enum Need;
-    const auto on = [](void (*play)(Fleet&)) {
-        return [play](Judge& judge) { play(judge.fleet); };
-    };
     return {
         {"a version is rolled out", nobody, on(roll_out)},
         {"the daemons are upgraded", nobody, on(upgrade)},
@@ -320,6 +387,20 @@ std::vector<Episode> episodes() {
         {"a server fails while daemons are silent", person, on(fail_twice)},
         {"a proxy's gossip is dropped during a deploy", person, on(deploy_past_a_firewall)},
         {"a proxy's daemon restarts without gossip", person, on(restart_behind_a_firewall)},
+        {"most servers freeze", person, on(freeze_most)},
+        {"all instances are busy", nobody, on(overload_all)},
+        {"another machine gets the database's address", person, on(reuse_address)},
+        {"another program takes a port", person, on(reuse_port)},
+    };
+}
+
+std::vector<Episode> long_episodes() {
+    using enum Need;
+    return {
+        {"a second service fails during an outage", person, on(lose_second_service)},
+        {"one link breaks", person, on(break_one_link)},
+        {"the database's machine freezes", person, on(freeze_database)},
+        {"two hosts are split from the others", person, on(split_off_two)},
     };
 }
 

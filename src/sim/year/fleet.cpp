@@ -4,7 +4,6 @@
 #include <fmt/core.h>
 #include <utility>
 
-#include "control/choice/wishes.hpp"
 #include "sim/operator.hpp"
 
 namespace grapevine::sim::year {
@@ -12,55 +11,27 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// An HTTP check with the defaults: three failures, 2 s apart, the last after its timeout of 1 s.
-constexpr Duration kHttpCheckAllowance = 7s;
-/// The end of a process or connection is noticed at once.
-constexpr Duration kEndAllowance = 1s;
-constexpr std::uint64_t kFirstPort = 8000;
-
-control::ServiceSpec spec_of(Service service) {
-    control::ServiceSpec spec{.id = name_of(service),
-                              .name = name_of(service),
-                              .port = kFirstPort + static_cast<std::uint64_t>(service)};
-    if (service == Service::web) {
-        spec.checks.push_back({.type = control::CheckType::http, .target = "/health"});
-        spec.metadata.emplace_back(control::kFailOpenKey, "true");
-    }
-    if (service == Service::api) spec.checks.push_back({.type = control::CheckType::connection});
-    if (service == Service::db) {
-        spec.checks.push_back({.type = control::CheckType::process});
-        spec.needs = 1;
-    }
-    return spec;
-}
-
-Computer::Port port_of(const Program& program) {
-    using enum Computer::Port;
-    constexpr std::array kByState = {closed, working, silent, failing};
-    return kByState.at(static_cast<std::size_t>(program.state));
-}
-
 }  // namespace
-
-std::string name_of(Service service) {
-    constexpr std::array kNames = {"web", "api", "db"};
-    return kNames.at(static_cast<std::size_t>(service));
-}
 
 Fleet::Fleet(std::uint64_t seed) : world_(config_of(seed)), hosts_(world_.size()) {
     world_.on_act([this](HostIndex index, const overlay::Overlay::Action& action) {
         if (host(index).daemon) host(index).daemon->take(action);
     });
+    for (const Service service : kServices) plans_.emplace_back(service, world_.random());
     for (HostIndex index = 0; index < hosts_.size(); ++index) {
         for (const Service service : kServices) {
-            if (index == 0 || index % 3 == static_cast<HostIndex>(service) + 1)
-                host(index).programs.push_back({service});
+            if (runs_on(service, index)) host(index).programs.push_back({service});
         }
         by_address_[ip_to_string(Network::endpoint_of(index))] = index;
-        host(index).computer.is_ephemeral = index >= kHostsMax;
-        host(index).computer.connect = std::bind_front(&Fleet::connect, this, index);
-        host(index).computer.port_of = [this, index](const control::ServiceSpec&) {
-            return port_of(*program(index, Service::web));
+        Computer& computer = host(index).computer;
+        computer.is_ephemeral = index >= kHostsMax;
+        computer.connect = std::bind_front(&Fleet::connect, this, index);
+        computer.get = [this, index](const std::string& address, std::uint64_t port,
+                                     const std::string& path) {
+            return get(index, host_at(address), port, path);
+        };
+        computer.port_of = [this, index](const control::ServiceSpec& spec) {
+            return get(index, index, spec.port, spec.checks.front().target);
         };
     }
 }
@@ -107,17 +78,50 @@ std::vector<HostIndex> Fleet::hosts_of(Service service) {
     return all;
 }
 
+bool Fleet::reaches(HostIndex from, HostIndex to) {
+    return (host(to).is_on || host(to).has_stranger) && links_.carries_requests(from, to);
+}
+
+bool Fleet::has_fault() {
+    // The first host rightly reports that its other seeds do not answer.
+    if (has_lost_host_ || !links_.is_sound() || size_ == 1) return true;
+    const auto is_broken = [](const Program& each) {
+        return each.state != Program::State::working || each.is_drained;
+    };
+    for (HostIndex index = 0; index < size_; ++index) {
+        const Host& machine = host(index);
+        if (api(index) == nullptr || machine.computer.is_disk_full || machine.has_wrong_clock ||
+            std::ranges::any_of(machine.programs, is_broken))
+            return true;
+    }
+    return false;
+}
+
+const Program* Fleet::listener(HostIndex index, std::uint64_t port) {
+    for (const Program& each : host(index).programs) {
+        const bool is_open = each.state != Program::State::stopped || each.has_stranger;
+        if (is_open && port_of(each.service) == port) return &each;
+    }
+    return nullptr;
+}
+
 /// The kernel accepts connections for a program that hangs, too.
 service::PortAnswer Fleet::connect(HostIndex from, const std::string& address, std::uint64_t port) {
     using enum service::PortAnswer;
     const HostIndex to = by_address_.contains(address) ? host_at(address) : from;
-    const bool is_cut = to != from && (host(from).is_unplugged || host(to).is_unplugged);
-    if (is_cut || !host(to).is_on) return silent;
-    const bool is_open = std::ranges::any_of(host(to).programs, [&](const Program& each) {
-        return port == kFirstPort + static_cast<std::uint64_t>(each.service) &&
-               each.state != Program::State::stopped;
-    });
-    return is_open ? accepts : refuses;
+    if (!reaches(from, to)) return silent;
+    return listener(to, port) != nullptr ? accepts : refuses;
+}
+
+Computer::Port Fleet::get(HostIndex from, HostIndex to, std::uint64_t port,
+                          const std::string& path) {
+    using enum Computer::Port;
+    if (!reaches(from, to)) return silent;
+    const Program* const found = listener(to, port);
+    if (found == nullptr) return closed;
+    if (found->has_stranger) return path == "/" ? working : unknown_path;
+    constexpr std::array kByState = {closed, working, silent, failing, failing, silent};
+    return kByState.at(static_cast<std::size_t>(found->state));
 }
 
 void Fleet::note(HostIndex index, const std::string& what) {
@@ -130,6 +134,13 @@ void Fleet::run(Duration duration) {
     for (const Moment end = world_.now() + duration; world_.now() < end;) {
         world_.run_for(kStep);
         on_step();
+        while (!tasks_.empty() && tasks_.begin()->first <= world_.now())
+            tasks_.extract(tasks_.begin()).mapped()();
+        for (HostIndex index = 0; index < hosts_.size(); ++index) {
+            for (Program& each : host(index).programs) {
+                if (each.must_register) enlist(index, each);
+            }
+        }
     }
 }
 
@@ -167,6 +178,8 @@ void Fleet::install(HostIndex index, const std::string& name) {
 
 void Fleet::boot(HostIndex index) {
     host(index).is_on = true;
+    host(index).is_scrapped = host(index).has_stranger = false;
+    host(index).computer.is_shutting_down = false;
     host(index).computer.boot(world_.now());
     start_daemon(index);
     for (const Program& each : host(index).programs) start_program(index, each.service);
@@ -176,15 +189,20 @@ void Fleet::switch_off(HostIndex index, Crash crash) {
     Host& machine = host(index);
     machine.daemon.reset();
     for (Program& each : machine.programs) end_process(index, each);
-    if (std::exchange(machine.is_on, false)) machine.excused_until = world_.now() + kFaultAllowance;
+    machine.is_on = false;
+    ++machine.memory_losses;
     world_.switch_off(index, crash);
 }
 
 void Fleet::shut_down(HostIndex index) {
     note(index, "the machine shuts down");
-    host(index).excused_until = world_.now() + kFaultAllowance;
     // Only a library deregisters by itself.
-    if (program(index, Service::api) != nullptr) stop_program(index, Service::api);
+    for (const Program& each : host(index).programs) {
+        if (plan(each.service).has_check(control::CheckType::connection))
+            stop_program(index, each.service);
+    }
+    for (Program& each : host(index).programs) each.excused_until = world_.now() + kFaultAllowance;
+    host(index).computer.is_shutting_down = true;
     stop_daemon(index);
     run(kStep);
     world_.disk(index).apply({{}, storage::Durability::flush});
@@ -210,20 +228,55 @@ void Fleet::retire(HostIndex index) {
 void Fleet::scrap(HostIndex index) {
     note(index, "the machine and its disk are gone");
     switch_off(index, Crash::disk_lost);
-    for (Program& each : host(index).programs) each.is_drained = false;
+    host(index).is_scrapped = true;
+    for (Program& each : host(index).programs) each.is_drained = each.is_drain_confirmed = false;
     on_scrap(index);
 }
 
-void Fleet::unplug(HostIndex index) {
-    note(index, "the network cable is pulled");
-    host(index).is_unplugged = true;
-    host(index).excused_until = world_.now() + kFaultAllowance;
-    world_.partition({index});
+void Fleet::terminate(HostIndex index) {
+    has_lost_host_ = true;
+    scrap(index);
 }
 
-void Fleet::block_gossip(HostIndex index) {
+void Fleet::reuse_address(HostIndex index) {
+    note(index, "a machine without a daemon gets its address");
+    host(index).has_stranger = true;
+    for (Program& each : host(index).programs) each.has_stranger = true;
+}
+
+void Fleet::freeze(HostIndex index, Duration duration) {
+    note(index, fmt::format("the machine freezes for {} ms", duration / 1ms));
+    host(index).is_frozen = true;
+    host(index).daemon->pause(duration);
+    std::vector<Program*> frozen;
+    for (Program& each : host(index).programs) {
+        if (each.state != Program::State::working) continue;
+        each.state = Program::State::hanging;
+        each.excused_until = world_.now() + kHttpCheckAllowance;
+        frozen.push_back(&each);
+    }
+    world_.at(world_.now() + duration, [this, index, frozen] {
+        host(index).is_frozen = false;
+        for (Program* each : frozen) {
+            if (each->state == Program::State::hanging) each->state = Program::State::working;
+        }
+    });
+}
+
+void Fleet::set_clock(HostIndex index, Duration error) {
+    note(index, fmt::format("the clock is wrong by {} s", error / 1s));
+    host(index).has_wrong_clock = error != 0s;
+    world_.set_wall_error(index, error);
+}
+
+Links::Number Fleet::unplug(HostIndex index) {
+    note(index, "the network cable is pulled");
+    return links_.add({Links::Fault::Kind::cut, {index}});
+}
+
+Links::Number Fleet::block_gossip(HostIndex index) {
     note(index, "a firewall drops its gossip");
-    world_.partition({index});
+    return links_.add({Links::Fault::Kind::firewall, {index}});
 }
 
 void Fleet::fill_disk(HostIndex index) {
@@ -233,23 +286,31 @@ void Fleet::fill_disk(HostIndex index) {
 
 void Fleet::repair() {
     tell("all faults end");
-    world_.heal();
+    tasks_.clear();
+    links_.clear();
     for (HostIndex index = 0; index < size_; ++index) {
-        Host& machine = host(index);
-        const bool was_full = std::exchange(machine.computer.is_disk_full, false);
-        if (std::exchange(machine.is_unplugged, false))
-            machine.excused_until = world_.now() + kFaultAllowance;
-        if (!machine.is_on) boot(index);
-        if (!machine.daemon) start_daemon(index);
-        while (api(index) == nullptr) run(kStep);
-        for (Program& each : machine.programs) {
-            if (each.state != Program::State::working) {
-                start_program(index, each.service);
-            } else if (was_full) {
-                enlist(index, each);
-            }
-            if (each.is_drained) restore(index, each.service);
+        if (!host(index).is_scrapped) repair(index);
+    }
+    // Last, because a new host needs an invitation from a running one.
+    for (HostIndex index = 0; index < size_; ++index) {
+        if (host(index).is_scrapped) install(index);
+    }
+}
+
+void Fleet::repair(HostIndex index) {
+    Host& machine = host(index);
+    const bool was_full = std::exchange(machine.computer.is_disk_full, false);
+    if (machine.has_wrong_clock) set_clock(index, 0s);
+    if (!machine.is_on) boot(index);
+    if (!machine.daemon) start_daemon(index);
+    while (api(index) == nullptr) run(kStep);
+    for (Program& each : machine.programs) {
+        if (each.state != Program::State::working) {
+            start_program(index, each.service);
+        } else if (was_full) {
+            enlist(index, each);
         }
+        if (each.is_drained) restore(index, each.service);
     }
 }
 
@@ -263,9 +324,10 @@ void Fleet::start_daemon(HostIndex index) {
     ++machine.daemon_starts;
     machine.daemon = std::make_unique<KeeperDriver>(world_, index, machine.computer);
     // A library connects again.
-    if (Program* const library = program(index, Service::api);
-        library != nullptr && library->serves())
-        enlist(index, *library);
+    for (Program& each : machine.programs) {
+        if (each.serves() && plan(each.service).has_check(control::CheckType::connection))
+            enlist(index, each);
+    }
 }
 
 void Fleet::stop_daemon(HostIndex index) {
@@ -285,16 +347,30 @@ void Fleet::pause_daemon(HostIndex index, Duration duration) {
     host(index).daemon->pause(duration);
 }
 
+void Fleet::restore_state(HostIndex index) {
+    kill_daemon(index);
+    note(index, "its state folder is restored from a backup");
+    on_scrap(index);
+    world_.restore(index);
+    ++host(index).memory_losses;
+    start_daemon(index);
+    for (Program& each : host(index).programs)
+        each.must_register = each.state != Program::State::stopped;
+}
+
 // -- Programs --
 
 /// A program goes on without its registration, and the callers show what that costs.
 void Fleet::enlist(HostIndex index, Program& program) {
     control::Services* const services = api(index);
+    program.must_register = services == nullptr;
     if (services == nullptr) return;
+    const Plan& wanted = plan(program.service);
+    const bool is_library = wanted.has_check(control::CheckType::connection);
     control::Registrar by;
-    if (program.service != Service::web) by.process = program.pid;
-    services->put(spec_of(program.service), by, [](const auto&) {});
-    if (program.service != Service::api) return;
+    if (is_library || wanted.has_check(control::CheckType::process)) by.process = program.pid;
+    services->put(wanted.spec_on(index), by, [](const auto&) {});
+    if (!is_library) return;
     const auto owner = static_cast<control::ServiceOwner>(program.pid);
     program.connection =
         services->hold(name_of(program.service), owner, [](control::HoldNews) {}).value_or(nullptr);
@@ -302,6 +378,7 @@ void Fleet::enlist(HostIndex index, Program& program) {
 
 void Fleet::end_process(HostIndex index, Program& program) {
     program.state = Program::State::stopped;
+    program.must_register = program.has_stranger = false;
     program.connection.reset();
     host(index).computer.processes.erase(program.pid);
     if (host(index).daemon) host(index).daemon->process_ended(program.pid);
@@ -327,13 +404,26 @@ void Fleet::stop_program(HostIndex index, Service service) {
 }
 
 void Fleet::break_program(HostIndex index, Service service, Program::State state) {
-    constexpr std::array kByState = {" crashes", " works", " hangs", " fails its check, and works"};
+    constexpr std::array kByState = {" crashes", " works",  " hangs", " fails its check, and works",
+                                     " fails",   " is busy"};
     note(index, name_of(service) + kByState.at(static_cast<std::size_t>(state)));
     Program& broken = *program(index, service);
-    broken.excused_until =
-        world_.now() + (service == Service::web ? kHttpCheckAllowance : kEndAllowance);
+    const bool is_end = state == Program::State::stopped;
+    const bool needs_check = plan(service).has_check(control::CheckType::http) &&
+                             !(is_end && plan(service).has_check(control::CheckType::process));
+    broken.excused_until = world_.now() + (needs_check ? kHttpCheckAllowance : kEndAllowance);
     broken.state = state;
-    if (state == Program::State::stopped) end_process(index, broken);
+    if (is_end) end_process(index, broken);
+}
+
+void Fleet::mend_program(HostIndex index, Service service) {
+    note(index, name_of(service) + " works again");
+    program(index, service)->state = Program::State::working;
+}
+
+void Fleet::reuse_port(HostIndex index, Service service) {
+    note(index, "another program takes the port of " + name_of(service));
+    program(index, service)->has_stranger = true;
 }
 
 bool Fleet::drain(HostIndex index, Service service) {
@@ -346,10 +436,18 @@ bool Fleet::drain(HostIndex index, Service service) {
     });
     const bool is_confirmed = taken_out && readers && readers->is_confirmed();
     note(index, fmt::format("the drain of {} {}", name, is_confirmed ? "is confirmed" : "fails"));
-    return is_confirmed;
+    Program& drained = *program(index, service);
+    drained.is_drain_confirmed = is_confirmed;
+    drained.warned_of.clear();
+    if (!is_confirmed) return false;
+    for (const control::ReaderView& reader : readers->readers) {
+        if (reader.kind == control::ReaderKind::daemon) drained.warned_of.push_back(reader.host);
+    }
+    return true;
 }
 
 void Fleet::restore(HostIndex index, Service service) {
+    program(index, service)->is_drain_confirmed = false;
     const auto restored = request<void>(
         [&](auto reply) { api(index)->maintain(name_of(service), std::nullopt, reply); });
     note(index, name_of(service) + (restored ? " is restored" : " cannot be restored"));

@@ -12,34 +12,18 @@
 #include "crypto/identity.hpp"
 #include "sim/keeper_driver.hpp"
 #include "sim/world.hpp"
+#include "sim/year/links.hpp"
+#include "sim/year/programs.hpp"
 
 namespace grapevine::sim::year {
-
-/// web has an HTTP check and fails open, api holds a connection as a library does, and the one db
-/// is watched as a process.
-enum class Service : std::uint8_t { web, api, db };
-inline constexpr std::array kServices = {Service::web, Service::api, Service::db};
-[[nodiscard]] std::string name_of(Service service);
 
 /// For this long after a real fault of a host or link, or after its end, requests may fail.
 inline constexpr Duration kFaultAllowance = std::chrono::seconds(3);
 
-/// It works or not, whatever its daemon does.
-struct Program {
-    /// misjudged: it serves requests, and fails its health check.
-    enum class State : std::uint8_t { stopped, working, hanging, misjudged };
-
-    Service service = Service::web;
-    State state = State::stopped;
-    std::int64_t pid = 0;
-    bool is_drained = false;
-    Moment excused_until{};  ///< The end of the time that its check needs for its last fault.
-    std::shared_ptr<void> connection{};
-
-    [[nodiscard]] bool serves() const {
-        return state == State::working || state == State::misjudged;
-    }
-};
+/// An HTTP check with the defaults: three failures, 2 s apart, the last after its timeout of 1 s.
+inline constexpr Duration kHttpCheckAllowance = std::chrono::seconds(7);
+/// The end of a process or connection is noticed at once.
+inline constexpr Duration kEndAllowance = std::chrono::seconds(1);
 
 struct Host {
     std::string name;
@@ -47,8 +31,12 @@ struct Host {
     std::optional<admission::SecretTicket> ticket;
     HostIndex sponsor = 0;
     bool is_on = false;
-    bool is_unplugged = false;  ///< From the network, for requests too.
-    Moment excused_until{};
+    bool is_scrapped = false;
+    bool has_stranger = false;  ///< It is scrapped, and a machine without a daemon has its address.
+    bool is_frozen = false;     ///< Only its kernel runs.
+    bool has_wrong_clock = false;
+    /// Rises whenever its daemon may have lost what it had stored without a flush.
+    std::uint32_t memory_losses = 0;
     std::uint32_t daemon_starts = 0;
     Computer computer;
     std::vector<Program> programs;
@@ -57,8 +45,6 @@ struct Host {
 
 /// The machines and programs of a company, and all that people and accidents do to them. It is the
 /// truth for the judge. Calls that take time run the world meanwhile.
-///
-/// Host 0 runs all three services. Of the others, a third runs web, a third api, and a third none.
 class Fleet {
 public:
     static constexpr HostIndex kHostsMax = 30;
@@ -70,7 +56,11 @@ public:
     Fleet& operator=(const Fleet&) = delete;
 
     [[nodiscard]] World& world() { return world_; }
+    [[nodiscard]] Links& links() { return links_; }
     [[nodiscard]] Host& host(HostIndex index) { return hosts_[index]; }
+    [[nodiscard]] const Plan& plan(Service service) const {
+        return plans_.at(static_cast<std::size_t>(service));
+    }
     /// The permanent hosts.
     [[nodiscard]] HostIndex size() const { return size_; }
     /// Null while the daemon gives no answer.
@@ -82,6 +72,11 @@ public:
         return by_address_.at(address);
     }
     [[nodiscard]] std::vector<HostIndex> hosts_of(Service service);
+    /// Some machine answers at the address of `to`.
+    [[nodiscard]] bool reaches(HostIndex from, HostIndex to);
+    /// Anything is not as it should be, or a host has gone for good and nobody has said so.
+    [[nodiscard]] bool has_fault();
+    void note_dismissals() { has_lost_host_ = false; }
     [[nodiscard]] const crypto::Identity& operator_key() const { return operator_; }
     /// Before the first host is installed.
     void require_admission() { has_admission_ = true; }
@@ -90,10 +85,14 @@ public:
     void run(Duration duration);
     /// All clocks jump. Nobody is judged for the seconds in which the daemons catch up.
     void skip(Duration duration);
+    /// Runs `task` after the first step that is so much later, unless the repair comes before.
+    void later(Duration delay, std::function<void()> task) {
+        tasks_.emplace(world_.now() + delay, std::move(task));
+    }
     std::function<void()> on_step = [] {};
     /// Called with each thing that happens, in words.
     std::function<void(std::string)> tell = [](const std::string&) {};
-    /// Called when the disk of a host has been destroyed.
+    /// Called when the disk of a host has been destroyed, or replaced by an old copy.
     std::function<void(HostIndex)> on_scrap = [](HostIndex) {};
 
     // -- Hosts --
@@ -107,11 +106,19 @@ public:
     /// Drains and stops the programs, leaves the overlay, and scraps the machine.
     void retire(HostIndex index);
     void scrap(HostIndex index);
-    void unplug(HostIndex index);
+    /// Scraps a permanent host without a word to anybody.
+    void terminate(HostIndex index);
+    /// A machine without a daemon gets the address of a scrapped one, and uses its ports.
+    void reuse_address(HostIndex index);
+    /// Daemon and programs hang, as under heavy swapping. The kernel still accepts connections.
+    void freeze(HostIndex index, Duration duration);
+    void set_clock(HostIndex index, Duration error);
+    Links::Number unplug(HostIndex index);
     /// A firewall drops its gossip, and lets requests pass.
-    void block_gossip(HostIndex index);
+    Links::Number block_gossip(HostIndex index);
     void fill_disk(HostIndex index);
-    /// Ends every fault: all permanent hosts, their daemons and their programs run again.
+    /// Ends every fault: all permanent hosts, their daemons and their programs run again. A new
+    /// machine takes the place of a scrapped one.
     void repair();
 
     // -- Daemons --
@@ -119,6 +126,8 @@ public:
     void stop_daemon(HostIndex index);
     void kill_daemon(HostIndex index);
     void pause_daemon(HostIndex index, Duration duration);
+    /// Restarts it with the state folder of the last World::snapshot.
+    void restore_state(HostIndex index);
 
     // -- Programs --
     void start_program(HostIndex index, Service service);
@@ -126,6 +135,10 @@ public:
     void stop_program(HostIndex index, Service service);
     /// A crash, or another fault.
     void break_program(HostIndex index, Service service, Program::State state);
+    /// It works again, without a restart.
+    void mend_program(HostIndex index, Service service);
+    /// A program of some other service takes the port of this stopped one.
+    void reuse_port(HostIndex index, Service service);
     /// True if the daemon confirms that no reader uses the instance any more.
     bool drain(HostIndex index, Service service);
     void restore(HostIndex index, Service service);
@@ -145,15 +158,24 @@ public:
 private:
     [[nodiscard]] WorldConfig config_of(std::uint64_t seed);
     void note(HostIndex index, const std::string& what);
+    /// Null if nothing listens there.
+    [[nodiscard]] const Program* listener(HostIndex index, std::uint64_t port);
     [[nodiscard]] service::PortAnswer connect(HostIndex from, const std::string& address,
                                               std::uint64_t port);
+    [[nodiscard]] Computer::Port get(HostIndex from, HostIndex to, std::uint64_t port,
+                                     const std::string& path);
+    void repair(HostIndex index);
     void enlist(HostIndex index, Program& program);
     void end_process(HostIndex index, Program& program);
     void switch_off(HostIndex index, Crash crash);
 
     crypto::Identity operator_ = crypto::Identity::from_seed(std::array<std::uint8_t, 32>{7});
     bool has_admission_ = false;
+    bool has_lost_host_ = false;
     World world_;
+    Links links_{world_};
+    std::vector<Plan> plans_;
+    std::multimap<Moment, std::function<void()>> tasks_;
     std::vector<Host> hosts_;
     std::map<std::string, HostIndex> by_address_;
     HostIndex size_ = 0;

@@ -32,6 +32,7 @@ void Judge::play(const Episode& episode) {
     fleet.run(1s);
     writers.audit();
     pager.clean_up();
+    fleet.note_dismissals();
     fleet.run(1s);
 }
 

@@ -12,7 +12,8 @@ namespace grapevine::sim::year {
 
 struct Judge;
 
-/// One fault or piece of work. It begins in a healthy fleet, which is repaired after it.
+/// One piece of work, one fault, or several. It begins in a healthy fleet, which is repaired after
+/// it.
 struct Episode {
     std::string_view name;
     Need need = Need::nobody;

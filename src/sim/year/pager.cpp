@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fmt/core.h>
+#include <iterator>
 #include <utility>
 
 namespace grapevine::sim::year {
@@ -9,56 +10,120 @@ namespace {
 
 using namespace std::chrono_literals;
 
-void add_alerts(const control::StatusView& status, std::map<std::string, Duration>& alerts) {
-    for (const control::ProblemView& problem : status.problems) {
-        for (const control::Alert& alert : problem.alerts)
-            alerts[fmt::format("{} {} {}", to_string(alert.kind), alert.service, problem.id)] = 0s;
-    }
+bool is_of_service(control::AlertKind kind) {
+    return kind == control::AlertKind::service_down || kind == control::AlertKind::service_short;
 }
 
 }  // namespace
 
-std::map<std::string, Duration> Pager::scrape() {
-    std::map<std::string, Duration> alerts{{"unwatched", 5min}};
+std::optional<std::set<Pager::Alert>> Pager::scrape() {
+    std::optional<std::set<Alert>> alerts;
     has_problems_ = false;
     std::uint64_t most = 0;
     // Only the daemons that reach the most members count.
     for (const HostIndex host : fleet_.answering()) {
         control::Services& services = *fleet_.api(host);
-        if (fleet_.host(host).is_unplugged || !services.lookup().is_settled()) continue;
+        if (fleet_.links().is_unplugged(host) || !services.lookup().is_settled()) continue;
         const control::StatusView& status = services.status().view();
         has_problems_ = has_problems_ || !status.problems.empty();
         if (status.members < most) continue;
-        if (status.members > std::exchange(most, status.members)) alerts.clear();
-        add_alerts(status, alerts);
+        if (status.members > std::exchange(most, status.members) || !alerts) alerts.emplace();
+        for (const control::ProblemView& problem : status.problems) {
+            for (const control::Alert& alert : problem.alerts) {
+                const bool is_critical =
+                    is_of_service(alert.kind) || alert.kind == control::AlertKind::partition;
+                alerts->insert(
+                    {{alert.kind, is_critical ? alert.service : problem.id}, problem.id});
+            }
+        }
     }
     return alerts;
+}
+
+std::uint64_t Pager::working_instances(Service service, bool must_be_heard) {
+    const auto works = [&](HostIndex host) {
+        const Program& program = *fleet_.program(host, service);
+        if (!must_be_heard) return program.serves() && !program.is_drained;
+        return program.state == Program::State::working && !program.is_drained &&
+               fleet_.api(host) != nullptr && !fleet_.links().concerns(host) &&
+               !fleet_.host(host).computer.is_disk_full;
+    };
+    return static_cast<std::uint64_t>(std::ranges::count_if(fleet_.hosts_of(service), works));
+}
+
+/// A working instance whose daemon may be silent proves nothing, so a page for it has a cause.
+bool Pager::has_cause(const Subject& subject) {
+    if (subject.kind == control::AlertKind::partition)
+        return !fleet_.links().is_sound() || fleet_.answering().size() + 2 <= fleet_.size();
+    if (!is_of_service(subject.kind)) return fleet_.has_fault();
+    return std::ranges::any_of(kServices, [&](Service service) {
+        if (name_of(service) != subject.name) return false;
+        const bool is_down = subject.kind == control::AlertKind::service_down;
+        return callers_.longest_outage(service).length > 0s ||
+               working_instances(service, /*must_be_heard=*/true) <
+                   (is_down ? 1 : fleet_.plan(service).needs());
+    });
+}
+
+void Pager::judge_page(const Subject& subject) {
+    const std::string page = fmt::format("page '{} {}'", to_string(subject.kind), subject.name);
+    ++card_.verdict.pages;
+    const bool is_repeated = !paged_.try_emplace(subject, kEndOfTime).second;
+    if (need_ == Need::nobody) {
+        card_.add(Score::needless, 1, page + ", although nobody is needed");
+    } else if (is_repeated) {
+        card_.add(Score::needless, 1, page + " for the second time");
+    }
+    card_.note(page);
+}
+
+void Pager::judge_silence(Service service) {
+    const Moment now = fleet_.world().now();
+    if (working_instances(service, /*must_be_heard=*/false) >= fleet_.plan(service).needs())
+        short_since_.erase(service);
+    else
+        short_since_.try_emplace(service, now);
+    const bool is_named = std::ranges::any_of(alerts_, [&](const Alert& alert) {
+        const auto& [kind, name] = alert.first;
+        return kind == control::AlertKind::partition ||
+               (is_of_service(kind) && name == name_of(service));
+    });
+    if (is_named) return;
+    const Callers::Outage outage = callers_.longest_outage(service);
+    if (outage.length > kQuietAllowance) {
+        card_.add(Score::missed, kScrapePause / 1s, outage.text + ", and no alert names that");
+    } else if (short_since_.contains(service) &&
+               now > short_since_.at(service) + kShortageAllowance) {
+        card_.add(Score::missed, kScrapePause / 1s,
+                  name_of(service) + " has too few instances, and no alert names that");
+    }
 }
 
 void Pager::step() {
     const Moment now = fleet_.world().now();
     if (now < scrape_at_) return;
     scrape_at_ = now + kScrapePause;
-    const auto present = scrape();
-    std::erase_if(alerts_, [&](const auto& alert) { return !present.contains(alert.first); });
-    bool is_quiet = true;
-    for (const auto& [name, patience] : present) {
-        Alert& alert = alerts_.try_emplace(name, Alert{now + patience}).first->second;
-        if (now < alert.due) continue;
-        is_quiet = false;
-        if (std::exchange(alert.is_firing, true)) continue;
-        ++card_.verdict.pages;
-        if (std::exchange(has_paged_, true) || need_ == Need::nobody) {
-            card_.add(Score::needless, 1,
-                      fmt::format("page '{}', {}", name,
-                                  need_ == Need::nobody ? "although nobody is needed"
-                                                        : "after another for this fault"));
-        }
-        card_.note(fmt::format("page '{}'", name));
+    auto present = scrape();
+    if (!present) return;
+    const std::set<Alert> before = std::exchange(alerts_, *std::move(present));
+    std::set<Subject> firing;
+    for (const Alert& alert : alerts_) {
+        firing.insert(alert.first);
+        if (!before.contains(alert)) judge_page(alert.first);
     }
-    const Callers::Outage outage = callers_.longest_outage();
-    if (is_quiet && outage.length > kQuietAllowance)
-        card_.add(Score::missed, kScrapePause / 1s, outage.text + ", and the pager is quiet");
+    for (auto each = paged_.begin(); each != paged_.end();) {
+        auto& [subject, since] = *each;
+        since = has_cause(subject) ? kEndOfTime : std::min(since, now);
+        const bool is_firing = firing.contains(subject);
+        const bool is_over = since <= now - (is_firing ? kOutlastAllowance : Duration());
+        if (is_over && is_firing) {
+            card_.add(Score::needless, 1,
+                      fmt::format("the alert '{} {}' has no cause", to_string(subject.kind),
+                                  subject.name));
+        }
+        each = is_over ? paged_.erase(each) : std::next(each);
+    }
+    for (const Service service : kServices) judge_silence(service);
 }
 
 void Pager::clean_up() {

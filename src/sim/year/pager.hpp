@@ -3,7 +3,10 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "sim/year/callers.hpp"
 
@@ -16,18 +19,19 @@ enum class Need : std::uint8_t { nobody, person };
 /// the scores `missed` and `needless`.
 class Pager {
 public:
-    /// An outage may last this long without a page.
+    /// An outage may last this long without a critical alert that names it.
     static constexpr Duration kQuietAllowance = std::chrono::minutes(3);
+    /// The same for a service that has fewer working instances than it needs.
+    static constexpr Duration kShortageAllowance = std::chrono::minutes(5);
+    /// An alert may outlast its cause by the minute after a relapse, and by the recovery.
+    static constexpr Duration kOutlastAllowance = std::chrono::seconds(90);
     static constexpr Duration kScrapePause = std::chrono::seconds(5);
 
     Pager(Fleet& fleet, const Callers& callers, Scorecard& card)
         : fleet_(fleet), callers_(callers), card_(card) {}
 
-    /// The next fault begins. One that needs a person may page once.
-    void begin(Need need) {
-        need_ = need;
-        has_paged_ = false;
-    }
+    /// The next episode begins.
+    void begin(Need need) { need_ = need; }
     void step();
     /// No alert fires or waits.
     [[nodiscard]] bool is_calm() const { return alerts_.empty() && !has_problems_; }
@@ -35,22 +39,34 @@ public:
     void clean_up();
 
 private:
-    struct Alert {
-        Moment due{};
-        bool is_firing = false;
+    /// What a page says. A critical alert is about a service or a partition, and a warning about
+    /// its incident.
+    struct Subject {
+        control::AlertKind kind = control::AlertKind::condition;
+        std::string name;
+        friend auto operator<=>(const Subject&, const Subject&) = default;
     };
+    /// A subject, and the id of its incident.
+    using Alert = std::pair<Subject, std::string>;
 
-    /// The alerts that apply now, each with the time for which it must apply before it pages.
-    [[nodiscard]] std::map<std::string, Duration> scrape();
+    /// Nothing if no daemon can be scraped.
+    [[nodiscard]] std::optional<std::set<Alert>> scrape();
+    [[nodiscard]] std::uint64_t working_instances(Service service, bool must_be_heard);
+    [[nodiscard]] bool has_cause(const Subject& subject);
+    void judge_page(const Subject& subject);
+    void judge_silence(Service service);
 
     Fleet& fleet_;
     const Callers& callers_;
     Scorecard& card_;
-    std::map<std::string, Alert> alerts_;
+    std::set<Alert> alerts_;
+    /// The subjects that have paged, and since when they have had no cause. kEndOfTime: they have
+    /// one.
+    std::map<Subject, Moment> paged_;
+    std::map<Service, Moment> short_since_;
     Moment scrape_at_{};
     Need need_ = Need::nobody;
     bool has_problems_ = false;
-    bool has_paged_ = false;
 };
 
 }  // namespace grapevine::sim::year

@@ -14,7 +14,7 @@ namespace grapevine::sim::year {
 /// Adds up the scores, and remembers what led to the first point of each.
 class Scorecard {
 public:
-    static constexpr std::size_t kStoryLinesMax = 12;
+    static constexpr std::size_t kStoryLinesMax = 40;
 
     explicit Scorecard(const World& world) : world_(world) {}
 
@@ -37,6 +37,9 @@ public:
                  episode_,
                  {story_.begin(), story_.end()}};
         first.story.push_back(dated(what));
+    }
+    void excuse(Excuse excuse, std::uint64_t count) {
+        verdict.excused.at(static_cast<std::size_t>(excuse)) += count;
     }
 
     Verdict verdict;

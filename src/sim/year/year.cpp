@@ -1,9 +1,11 @@
 #include "sim/year/year.hpp"
 
+#include <iterator>
 #include <span>
 #include <utility>
 
 #include "sim/year/episodes.hpp"
+#include "sim/year/overlaps.hpp"
 
 namespace grapevine::sim::year {
 namespace {
@@ -12,6 +14,8 @@ using namespace std::chrono_literals;
 
 /// Each kind of episode occurs once in each round, so in a small, a medium and a large fleet.
 constexpr std::size_t kRounds = 3;
+/// By round. In a small fleet, faults meet on the same hosts more often, and cost less time.
+constexpr std::array<std::size_t, kRounds> kOverlaps = {12, 6, 1};
 
 std::vector<Episode> plan_year(Random& random) {
     std::vector<Episode> plan{growth_to(1), growth_to(2), days_off(), growth_to(3), days_off()};
@@ -20,6 +24,8 @@ std::vector<Episode> plan_year(Random& random) {
     for (std::size_t round = 0; round < kRounds; ++round) {
         std::vector<Episode> all = episodes();
         if (round == 1) all.push_back(replacement_of_all());
+        if (round == 0) std::ranges::move(long_episodes(), std::back_inserter(all));
+        all.insert(all.end(), kOverlaps.at(round), overlapping_faults());
         random.shuffle(std::span(all));
         HostIndex size = 0;
         for (std::size_t index = 0; index < all.size(); ++index) {

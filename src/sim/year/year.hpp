@@ -12,11 +12,26 @@
 // docs/internals/judge.md defines the scores.
 namespace grapevine::sim::year {
 
-enum class Score : std::uint8_t { lost, harmed, missed, needless };
-inline constexpr std::array<std::string_view, 4> kScoreNames = {"lost", "harmed", "missed",
-                                                                "needless"};
+enum class Score : std::uint8_t { lost, harmed, misrouted, missed, needless };
+inline constexpr std::array<std::string_view, 5> kScoreNames = {"lost", "harmed", "misrouted",
+                                                                "missed", "needless"};
 
-/// By Score: acknowledged things, requests, seconds and pages.
+/// Why a request that has failed or gone astray is no fault of Grapevine.
+enum class Excuse : std::uint8_t { unanswered, untold, unchecked, rebooted, unknowable, warned };
+struct ExcuseText {
+    std::string_view name;
+    std::string_view meaning;
+};
+inline constexpr std::array<ExcuseText, 6> kExcuses{{
+    {"unanswered", "the caller's own daemon gave no answer"},
+    {"untold", "the instance broke in such a time"},
+    {"unchecked", "the program hung behind a silent daemon, and has no HTTP check"},
+    {"rebooted", "the working machine had been off, and its daemon was still silent"},
+    {"unknowable", "another program had the port, and the caller's host could not find that out"},
+    {"warned", "the drain had named the caller's host in its warning"},
+}};
+
+/// By Score: acknowledged things, requests, requests, seconds and pages.
 struct Counts {
     std::array<std::uint64_t, kScoreNames.size()> values{};
 
@@ -56,10 +71,7 @@ struct Verdict {
     std::vector<Growth> growth;
     std::uint64_t acknowledged = 0;
     std::uint64_t requests = 0;
-    /// Failed because the caller asks for each request, and its own daemon gave no answer.
-    std::uint64_t unanswered = 0;
-    /// Failed at an instance that really broke while the caller's own daemon gave no answer.
-    std::uint64_t untold = 0;
+    std::array<std::uint64_t, kExcuses.size()> excused{};  ///< Requests, by Excuse.
     std::uint64_t pages = 0;
     std::uint64_t trace_hash = 0;
 
