@@ -94,9 +94,16 @@ Attempt<json::value> await_readers(Connection connection, const Console& console
     }
 }
 
-Attempt<void> check_confirmed(const Attempt<json::value>& tried) {
+Attempt<void> check_confirmed(const Attempt<json::value>& tried, const Console& console) {
     if (!tried) return std::unexpected(tried.error());
     const json::value& answer = *tried;
+    for (const json::value& reader : items_at(answer, "readers")) {
+        if (text_at(reader, "kind") != "daemon" || text_at(reader, "state") != "assumed") continue;
+        console.err << fmt::format("warning: {} has not confirmed the list of '{}': {}\n",
+                                   safe_text(text_at(reader, "host")),
+                                   safe_text(text_at(answer, "name")),
+                                   safe_text(text_at(reader, "reason")));
+    }
     if (value_at(answer, "is_confirmed") == true) return {};
     return fail(ExitCode::timed_out,
                 fmt::format("not all readers of '{}' have its present list: {}",
@@ -123,7 +130,7 @@ void await_all_readers(std::vector<AwaitedList>& lists, const Console& console,
             if (left < least && has_failed && !one.purpose.evicted.empty()) continue;
             one.answer = await_readers(one.connection, console, one.name, one.purpose,
                                        std::max(left, least) / std::chrono::milliseconds(1));
-            if (!check_confirmed(one.answer)) has_failed = true;
+            if (!one.answer || value_at(*one.answer, "is_confirmed") != true) has_failed = true;
         }
     };
     const std::jthread explaining([&](const std::stop_token& stop) {

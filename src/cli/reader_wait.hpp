@@ -29,8 +29,9 @@ Attempt<json::value> await_readers(Connection connection, const Console& console
                                    std::int64_t wait_ms, const std::stop_token& stop = {});
 /// The readers in such an answer that have not confirmed, with their reasons.
 [[nodiscard]] std::vector<std::string> unconfirmed_readers(const json::value& answer);
-/// Names the readers of such an answer that do not have the list.
-Attempt<void> check_confirmed(const Attempt<json::value>& tried);
+/// Names the readers of such an answer that do not have the list. Warns of the hosts whose
+/// readers are not known, and for which the daemon has not waited.
+Attempt<void> check_confirmed(const Attempt<json::value>& tried, const Console& console);
 
 struct AwaitedList {
     Connection connection;

@@ -13,6 +13,7 @@ namespace grapevine::control {
 /// In the order of `condition_table`. Only the names are published and stored.
 enum class ConditionKind : std::uint8_t {
     address_missing,
+    address_unreachable,
     admission_pending,
     alone,
     bridge_missing,

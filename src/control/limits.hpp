@@ -84,6 +84,15 @@ inline constexpr std::size_t kPolicyBytesMax = 256;
 /// At the limit: further ones follow their policy and what is known of the hosts, and return
 /// without a calm time.
 inline constexpr std::size_t kChosenServicesMax = 512;
+/// The machines that are taken for off, and whose daemons one host greets in a second.
+/// At the limit: the others are greeted in the next seconds.
+inline constexpr std::size_t kHellosPerSecondMax = 10;
+/// The path of a health check that other hosts can run, and the name that it asks a server for.
+/// At the limit: the check is not published, and other hosts only probe the port.
+inline constexpr std::size_t kPublishedCheckBytesMax = 512;
+/// The interval and the timeout of a health check that a host runs for a silent daemon.
+/// At the limit: this time is used.
+inline constexpr std::uint64_t kPublishedCheckMsMax = 60'000;
 /// Connections that one host opens in a second to the instances of silent daemons.
 /// At the limit: the others are asked later.
 inline constexpr std::size_t kPortProbesPerSecondMax = 50;

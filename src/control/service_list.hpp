@@ -59,7 +59,7 @@ struct ServiceRow {
         return kept;
     }
     [[nodiscard]] std::int64_t age_ms(Instant now) const;
-    /// Of one with a fallback: it is used only if it fails open.
+    /// Of one with a fallback: its own daemon last found its checks failing.
     [[nodiscard]] bool fails_checks() const {
         return stand_in && !is_available(stand_in->instance.status);
     }
@@ -72,6 +72,7 @@ struct ServiceRow {
     std::uint64_t index = 0;                    ///< Of its last change.
     std::shared_ptr<const ConsulListing> consul{};  ///< Null for a native registration.
     Fallback fallback = Fallback::none;
+    bool is_unconfirmed = false;  ///< See Evidence::Report.
     /// With a fallback: the same as an available instance, because clients use no others.
     std::shared_ptr<const ServiceRow> stand_in{};
     mutable std::array<std::string, 4> texts{};

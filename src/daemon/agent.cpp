@@ -156,6 +156,11 @@ public:
     /// Returns the exit code, or why the API could not be opened.
     Outcome<int> run() {
         loop_.on_signal({SIGTERM, SIGINT}, [this](int) { stop(0); });
+        // The service manager sends this before SIGTERM if the whole machine shuts down.
+        loop_.on_signal({SIGPWR}, [this](int) {
+            runtime::log::info("agent", "the machine shuts down");
+            ending_ = service::Ending::machine;
+        });
         loop_.on_signal({SIGHUP}, [this](int) {
             runtime::log::info("audit", "reloadConfiguration requested by SIGHUP");
             reload();
@@ -476,7 +481,7 @@ private:
         if (old_rest_) old_rest_->stop_accepting();
         // Must precede closing the connections that applications hold: their end is now no sign of
         // a failure.
-        host_.announce_restart();
+        host_.announce_restart(ending_);
         if (consul_) consul_->stop();
         dns_.reset();
         xds_.reset();
@@ -502,6 +507,7 @@ private:
     std::unique_ptr<OldRest> old_rest_;
     std::unique_ptr<HttpAdapter> adapter_;
     std::optional<runtime::HttpServer> server_;
+    service::Ending ending_ = service::Ending::daemon;
     std::optional<runtime::Timer> start_timer_;
     std::optional<runtime::Timer> run_file_timer_;
     std::unique_ptr<ConsulListener> consul_;
@@ -522,6 +528,7 @@ private:
 void handle_early_signals() {
     // The kernel ignores a signal to process 1 of a container that has no handler.
     ::signal(SIGTERM, [](int) { ::_exit(0); });
+    ::signal(SIGPWR, SIG_IGN);
     ::signal(SIGHUP, SIG_IGN);
 }
 

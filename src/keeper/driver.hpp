@@ -11,7 +11,7 @@
 #include "control/log.hpp"
 #include "control/status.hpp"
 #include "keeper/rights.hpp"
-#include "service/port_probes.hpp"
+#include "service/offer/probes.hpp"
 #include "service/publication.hpp"
 #include "storage/batch.hpp"
 
@@ -48,9 +48,9 @@ public:
     virtual bool run_check(const service::Registration& instance, std::size_t check,
                            const std::string& address,
                            std::function<void(service::Health::Result)> done) = 0;
-    /// False as above.
-    virtual bool connect(const service::PortProbes::Connect& to,
-                         std::function<void(service::PortAnswer)> done) = 0;
+    /// Probes the port of another host's instance, or runs its check. False as above.
+    virtual bool probe(const service::Probes::Ask& ask,
+                       std::function<void(service::Health::Result)> done) = 0;
     /// Whether a program on this host listens there with TCP. It opens no connection.
     [[nodiscard]] virtual bool is_listening(const std::string& address,
                                             std::uint64_t port) const = 0;

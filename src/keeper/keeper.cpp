@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "service/offer/off_hosts.hpp"
 
 namespace grapevine::keeper {
 
@@ -55,20 +56,17 @@ void Keeper::stop(Refusal reason) {
     advance();
 }
 
-void Keeper::announce_restart() {
+void Keeper::announce_restart(service::Ending ending) {
     status_.close();
     readers_.close();
-    const auto asks_its_port = [](const control::ServiceCheck& check) {
-        return is_probe(check) && (check.target.empty() || check.target.starts_with('/'));
-    };
     std::vector<std::uint32_t> listening;
     for (const OwnService& own : list_own()) {
         const control::ServiceSpec& spec = own.spec;
-        if (spec.port != 0 && (std::ranges::any_of(spec.checks, asks_its_port) ||
-                               driver_.is_listening(address_of(spec), spec.port)))
+        if (spec.port != 0 &&
+            (service::has_check_of_port(spec) || driver_.is_listening(address_of(spec), spec.port)))
             listening.push_back(registry_.local().find(spec.id)->number);
     }
-    registry_.announce_restart(moment(), std::move(listening));
+    registry_.announce_restart(moment(), std::move(listening), ending);
     advance();
 }
 
@@ -114,9 +112,14 @@ void Keeper::tick(const Surroundings& surroundings) {
     registry_.set_ephemeral(surroundings.is_ephemeral);
     readers_.save();
     for (const std::string& name : selector.names()) {
-        if (waiting_.has(name)) (void)selector.read(driver_.now(), name);
+        // A request that waits for any change, such as Consul's health/state, reads them all.
+        const bool is_awaited =
+            waiting_.has(name) || (waiting_.has({}) && selector.is_probing(name));
+        if (is_awaited) (void)selector.read(driver_.now(), name);
     }
     ask_unwatched_ports();
+    for (const Endpoint& address : off_hosts_to_greet(driver_.now(), catalogue(), selector))
+        driver_.contact(address);
     // First, so that the status has the choices of this moment.
     advance();
     const std::vector<std::string> absent = status_.absent();
@@ -136,18 +139,17 @@ std::map<std::string, Instant> Keeper::last_reads() {
 
 /// Readers of whole lists ask for no choice, but must learn of a host that was shut down too.
 void Keeper::ask_unwatched_ports() {
-    constexpr Duration kBeyondNextTick = std::chrono::seconds(2);
     const Instant now = driver_.now();
-    if (catalogue().deadline() > now + service::HostRecord::kRestartGrace) return;
+    if (catalogue().deadline() > now + service::kRestartGrace) return;
     for (const auto& [name, read_at] : last_reads()) {
         const auto is_unwatched = [](const auto& row) { return row->instance.is_unwatched; };
         if (std::ranges::any_of(catalogue().find(name)->rows(), is_unwatched))
-            (void)registry_.selector().read(now, name, kBeyondNextTick);
+            (void)registry_.selector().read(now, name);
     }
 }
 
-void Keeper::take_paths(const std::vector<service::PathVerdict>& verdicts) {
-    registry_.selector().take_verdicts(driver_.now(), verdicts);
+void Keeper::take_paths(const service::PathReport& report) {
+    registry_.selector().take_paths(driver_.now(), report);
     advance();
 }
 

@@ -45,7 +45,7 @@ public:
     // -- See service::Registry and service::Follower --
     void start(MemberId self, bool has_seeds);
     void stop(Refusal reason);
-    void announce_restart();
+    void announce_restart(service::Ending ending = service::Ending::daemon);
     void announce_leave();
     /// Takes the entries of services out of `items`, which are news of the overlay. `is_whole`:
     /// none were lost after them.
@@ -53,7 +53,7 @@ public:
     void set_files(const std::vector<control::ServiceSpec>& specs, service::Registry::Files files);
     /// Once a second, and when the overlay starts, fails or gets other settings.
     void tick(const Surroundings& surroundings);
-    void take_paths(const std::vector<service::PathVerdict>& verdicts);
+    void take_paths(const service::PathReport& report);
     /// Ends every input: performs the actions of the parts, and answers what is done.
     void advance();
 
@@ -141,7 +141,7 @@ private:
     void store(const service::LocalServices::Store& store);
     void watch(const service::LocalServices::Watch& watch);
     void run_check(const service::Health::Run& run);
-    void connect(const service::PortProbes::Connect& to);
+    void probe(const service::Probes::Ask& ask);
     [[nodiscard]] std::string address_of(const control::ServiceSpec& spec) const;
     void log(const service::LocalServices::Judged& judged);
     [[nodiscard]] std::map<std::string, Instant> last_reads();

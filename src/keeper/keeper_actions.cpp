@@ -17,6 +17,23 @@ using service::LocalServices;
 
 void ignore_outcome(const Outcome<void>& /*outcome*/) {}
 
+service::PortAnswer port_answer_in(const Health::Result& result) {
+    using enum service::PortAnswer;
+    if (is_available(result.status)) return accepts;
+    return result.is_port_closed ? refuses : silent;
+}
+
+service::CheckAnswer check_answer_in(const Health::Result& result) {
+    using enum service::CheckAnswer;
+    constexpr std::uint16_t kUnauthorized = 401;
+    constexpr std::uint16_t kForbidden = 403;
+    constexpr std::uint16_t kNotFound = 404;
+    if (result.http_status == kUnauthorized || result.http_status == kForbidden) return forbidden;
+    // A check of Consul's clients follows redirects, but only its own daemon does that.
+    if (is_available(result.status) || result.http_status / 100 == 3) return passes;
+    return result.http_status == kNotFound ? not_found : fails;
+}
+
 }  // namespace
 
 void Keeper::advance() {
@@ -92,7 +109,7 @@ void Keeper::perform(service::Registry::Action action) {
                 readers_.note_eviction(eviction.host);
                 status_.note(eviction);
             },
-            [&](const service::PortProbes::Connect& to) { connect(to); },
+            [&](const service::Probes::Ask& ask) { probe(ask); },
             [&](service::AddressFinder::Try& wanted) {
                 driver_.try_addresses(
                     std::move(wanted.hosts),
@@ -142,6 +159,9 @@ void Keeper::store(const LocalServices::Store& store) {
 void Keeper::watch(const LocalServices::Watch& watch) {
     watches_.erase(watch.id);
     if (!watch.process) return;
+    const service::Registration* const known = registry_.local().find(watch.id);
+    // Its successor has registered before the stored process was looked for.
+    if (watch.is_inherited && known != nullptr && known->process != watch.process) return;
     const auto ended = [this, id = watch.id](std::string output) {
         registry_.local().process_ended(moment(), id, std::move(output));
         advance();
@@ -150,7 +170,6 @@ void Keeper::watch(const LocalServices::Watch& watch) {
     auto opened = driver_.watch_process(
         process, [ended, pid = process.pid] { ended(fmt::format("process {} has ended", pid)); });
     if (opened) return (void)watches_.emplace(watch.id, *std::move(opened));
-    const service::Registration* const known = registry_.local().find(watch.id);
     if (!watch.is_inherited || known == nullptr) return ended(opened.error().message);
     const control::ServiceSpec& spec = known->spec;
     const bool is_open = spec.port != 0 && driver_.is_listening(address_of(spec), spec.port);
@@ -166,13 +185,16 @@ std::string Keeper::address_of(const control::ServiceSpec& spec) const {
     return is_known ? ip_to_string(own->addresses.front()) : "127.0.0.1";
 }
 
-void Keeper::connect(const service::PortProbes::Connect& to) {
-    const auto done = lifetime_.guard([this, to](service::PortAnswer answer) {
-        registry_.selector().take_answer(driver_.now(), to, answer);
+void Keeper::probe(const service::Probes::Ask& ask) {
+    const auto done = lifetime_.guard([this, ask](const Health::Result& result) {
+        if (ask.check) {
+            registry_.selector().take_answer(driver_.now(), ask, check_answer_in(result));
+        } else {
+            registry_.selector().take_answer(driver_.now(), ask, port_answer_in(result));
+        }
         advance();
     });
-    if (!driver_.connect(to, done))
-        registry_.selector().take_answer(driver_.now(), to, std::nullopt);
+    if (!driver_.probe(ask, done)) registry_.selector().not_tried(ask);
 }
 
 void Keeper::run_check(const Health::Run& run) {

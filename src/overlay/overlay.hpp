@@ -266,6 +266,7 @@ public:
     void give_back(Bytes bytes) { buffers_.give_back(std::move(bytes)); }
 
     [[nodiscard]] const protocol::Node& node() const { return node_; }
+    [[nodiscard]] const Sessions& sessions() const { return sessions_; }
     [[nodiscard]] const Settings& settings() const { return settings_; }
     [[nodiscard]] const Rotation& rotation() const { return rotation_; }
     [[nodiscard]] const Rollout& rollout() const { return rollout_; }

@@ -200,17 +200,6 @@ void watch_paths(Overlay& overlay, Instant now, const std::vector<MemberId>& hos
     overlay.node(now)->path_watch(now)->watch(now, hosts);
 }
 
-std::optional<std::vector<service::PathVerdict>> path_verdicts(const Overlay& overlay,
-                                                               std::uint64_t& version) {
-    const protocol::PathWatch& watch = overlay.node().path_watch();
-    if (std::exchange(version, watch.version()) == watch.version()) return std::nullopt;
-    std::vector<service::PathVerdict> verdicts;
-    for (const protocol::PathWatch::Verdict& each : watch.verdicts())
-        verdicts.push_back(
-            {each.member, each.is_silent, each.round_trip, each.is_stale, each.is_overdue});
-    return verdicts;
-}
-
 service::AnsweredAddresses try_addresses(Overlay& overlay, Instant now,
                                          const std::vector<MemberId>& hosts) {
     service::AnsweredAddresses answered;

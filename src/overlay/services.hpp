@@ -27,9 +27,6 @@ Outcome<void> write_services(Overlay& overlay, Instant now, const service::Entry
 
 /// Watches the paths to these hosts, and to no others.
 void watch_paths(Overlay& overlay, Instant now, const std::vector<MemberId>& hosts);
-/// Nothing if they have not changed since `version`, which it updates.
-[[nodiscard]] std::optional<std::vector<service::PathVerdict>> path_verdicts(
-    const Overlay& overlay, std::uint64_t& version);
 
 /// For service::AddressFinder.
 [[nodiscard]] service::AnsweredAddresses try_addresses(Overlay& overlay, Instant now,

@@ -144,6 +144,14 @@ Node::Node(wire::MemberRecord self, Record own, Epoch epoch, ProtocolConfig conf
     settle_zones(Instant{});
 }
 
+std::optional<Instant> Node::last_answer_if_overdue(Instant now) const {
+    constexpr Duration kPatienceMin = std::chrono::seconds(3);
+    const Duration period = std::max({config_.probe_period, config_.ring_period,
+                                      config_.heartbeat_interval, config_.phi_interval});
+    const Duration patience = std::max(kPatienceMin, period + 2 * config_.ping_timeout);
+    return answered_at_ <= now - patience ? std::optional(answered_at_) : std::nullopt;
+}
+
 // -- Inputs --
 
 void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
@@ -171,6 +179,7 @@ void Node::receive(Instant now, MemberId from, const wire::Packet& packet) {
 
 void Node::introduce(Instant now, MemberId peer) {
     if (peer == membership_.self()) return;
+    answered_at_ = now;
     tell(peer, membership_.self());
     note_contact(now, peer);
     membership_.heard_from(now, peer);
@@ -341,11 +350,14 @@ void Node::handle(Instant now, MemberId from, const wire::Section& section) {
     std::visit(
         Overloaded{
             [&]<OneOf<wire::Ping, wire::Heartbeats> T>(const T& probe) {
+                // The detector that gossips heartbeats asks no questions.
+                if constexpr (std::is_same_v<T, wire::Heartbeats>) answered_at_ = now;
                 detector_->handle(now, from, probe);
                 settle(now);
                 compare(now, from, probe.summary);
             },
             [&]<OneOf<wire::Ack, wire::Nack> T>(const T& answer) {
+                answered_at_ = now;
                 handle_answer(now, from, answer);
             },
             [&](const wire::PingReq& request) { detector_->handle(now, from, request); },

@@ -215,6 +215,10 @@ public:
     [[nodiscard]] int slowdown() const { return slowdown_; }
     [[nodiscard]] const Coordinates& coordinates() const { return coordinates_; }
     [[nodiscard]] const Paths& paths() const { return paths_; }
+    /// When a member last answered this one, if that is longer ago than three seconds and than the
+    /// detector ever waits. The earliest instant if none has. This costs no datagram, and does not
+    /// wait for deaths, so it holds for any size of the overlay.
+    [[nodiscard]] std::optional<Instant> last_answer_if_overdue(Instant now) const;
     [[nodiscard]] const PathWatch& path_watch() const { return path_watch_; }
     [[nodiscard]] const Zones& zones() const { return zones_; }
     /// The epoch of the stream that we publish in since this start.
@@ -380,6 +384,7 @@ private:
     /// learn of these deaths only after `unreached_until_`, which is kNever while we are alone.
     std::set<MemberId> unreached_;
     Instant unreached_until_ = kNever;
+    Instant answered_at_ = Instant::min();
     Coordinates coordinates_;
     Paths paths_;
     PathWatch path_watch_;

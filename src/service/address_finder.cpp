@@ -37,7 +37,7 @@ void AddressFinder::advance(Instant now) {
     Try wanted;
     for (const auto& [id, host] : table.records()) {
         const bool has_choice =
-            host.face.description.addresses.size() > 1 && !host.instances.empty();
+            host.visible.description.addresses.size() > 1 && !host.instances.empty();
         if (!has_choice || id == table.self() || !host.is_present()) continue;
         const Trial& trial = trials_[id] = before[id];
         if (trial.due <= now && wanted.hosts.size() < kHostsPerRound) wanted.hosts.push_back(id);

@@ -1,6 +1,7 @@
 #include "service/catalogue.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <fmt/core.h>
 #include <utility>
 
@@ -19,6 +20,8 @@ Catalogue::Catalogue(WallTime started, const std::map<MemberId, StoredHost>& rem
             host.since = stored.since;
         }
         host.detour = stored.detour;
+        host.was_found_off = stored.was_found_off;
+        host.breaks = {stored.breaks.begin(), stored.breaks.end()};
         show(id, host, {.description = stored.description, .status = host.status});
     }
 }
@@ -90,6 +93,9 @@ void Catalogue::take_entry(Instant now, const Entry& entry) {
     std::ranges::sort(host.statuses.exceptions);
     std::ranges::sort(host.statuses.checks);
     if (before.is_restarting && held && !host.statuses.is_restarting) host.has_restarted = true;
+    if (before.is_shutting_down != host.statuses.is_shutting_down) {
+        for (auto& [id, instance] : host.instances) renew(instance);
+    }
     if (before.has_notes != host.statuses.has_notes) lists_.drop_rows(host);
     for (auto& [id, instance] : host.instances) {
         if (instance.is_consul &&
@@ -188,6 +194,7 @@ void Catalogue::remove(Instant now, HostRecords::iterator host, const std::strin
     lists_.remove(*instance.name, {host->first, id});
     lists_.note_registration();
     host->second.removed_at = now;
+    host->second.breaks.erase(instance.number);
     host->second.instances.erase(found);
     saved_.note_change(host->first);
 }
@@ -248,9 +255,13 @@ void Catalogue::take_member(Instant now, const control::MemberView& member) {
     const bool is_here = control::is_present(member.status);
     if (is_here != host.is_present() || !host.status) {
         host.is_seen_going = host.is_present();
-        host.is_refused = host.is_off = host.has_restarted = false;
+        host.is_refused = host.has_restarted = false;
         host.since = now;
-        if (is_here) host.came_at = now;
+    }
+    if (is_here && !host.is_present()) {
+        host.came_at = now;
+        host.has_lost_grace = host.was_found_off = false;
+        host.breaks.clear();
     }
     // A list of the members can show a death before its report says how it was found.
     host.is_refused = host.is_refused || (member.is_refused && !is_here);
@@ -311,7 +322,22 @@ void Catalogue::set_detour(Instant now, MemberId id, std::optional<Endpoint> det
 void Catalogue::end_grace(Instant now, MemberId id) {
     const auto found = table_.records().find(id);
     if (found == table_.records().end() || found->second.is_present()) return;
-    if (!std::exchange(found->second.is_off, true)) derive(now, found);
+    if (!std::exchange(found->second.has_lost_grace, true)) derive(now, found);
+}
+
+void Catalogue::note_off(Instant now, MemberId id) {
+    const auto found = table_.records().find(id);
+    if (found == table_.records().end() || found->second.is_present() ||
+        std::exchange(found->second.was_found_off, true))
+        return;
+    saved_.note_change(id);
+    for (auto& [unused, instance] : found->second.instances) renew(instance);
+    derive(now, found);
+}
+
+void Catalogue::set_break(MemberId id, std::uint32_t number, bool has_break) {
+    std::set<std::uint32_t>& breaks = table_.records().at(id).breaks;
+    if (has_break ? breaks.insert(number).second : breaks.erase(number) > 0) saved_.note_change(id);
 }
 
 void Catalogue::set_has_reserve(MemberId id, bool has_reserve) {
@@ -321,47 +347,23 @@ void Catalogue::set_has_reserve(MemberId id, bool has_reserve) {
     if (std::exchange(host.has_reserve, has_reserve) == has_reserve) return;
     lists_.drop_rows(host);
     if (host.status == control::MemberStatus::left) lists_.note_host_change();
-    if (!host.face.is_retired) return;
-    for (auto& [unused, instance] : host.instances) renew(instance);
 }
 
 // -- What follows from the facts --
 
-namespace {
-
-/// When many daemons restart together, the last ones wait for processors or for their turn. So a
-/// grace that has not ended goes on while many hosts arrive. Readers still probe the ports.
-Instant prolonged_grace(Instant now, const HostTable& table, const HostRecord& host) {
-    // Single restarts stay below this rate, and 100 daemons on two busy cores stay above it.
-    constexpr std::size_t kArrivals = 12;
-    constexpr Duration kWindow = std::chrono::seconds(20);
-    constexpr Duration kProlongationMax = std::chrono::seconds(60);
-    const Instant end = host.grace_until();
-    if (now < end || !host.face.is_up || end != host.since + HostRecord::kRestartGrace) return end;
-    std::vector<Instant> arrivals;
-    for (const auto& [id, other] : table.records()) {
-        if (other.is_present()) arrivals.push_back(other.since);
-    }
-    if (arrivals.size() < kArrivals) return end;
-    std::ranges::sort(arrivals, std::ranges::greater());
-    return std::min(arrivals[kArrivals - 1] + kWindow, end + kProlongationMax);
+Instant Catalogue::end_of_grace(Instant now, HostRecords::iterator found,
+                                const VisibleHost& visible) {
+    HostRecord& host = found->second;
+    const HostRecord* const heir = host.was_found_off ? nullptr : table_.heir_of(host, visible);
+    if (heir == nullptr) return host.grace_until();
+    const bool has_lost_state = heir->visible.description.name == visible.description.name;
+    const Instant end = std::min(host.grace_until(), heir->since + kHandOverGrace);
+    if (has_lost_state && now < end) return end;
+    host.was_found_off = true;
+    saved_.note_change(found->first);
+    for (auto& [unused, instance] : host.instances) renew(instance);
+    return Instant::min();
 }
-
-/// A daemon that has lost its state returns as another member, at which the programs register
-/// again. No drain would reach the instances of the old one, so they stay only for that long.
-Instant end_of_grace(Instant now, const HostTable& table, const HostRecord& host,
-                     const HostDescription& old) {
-    constexpr Duration kHandOver = std::chrono::seconds(3);
-    Instant end = prolonged_grace(now, table, host);
-    for (const MemberId id : table.names().namesakes(old.name)) {
-        const HostRecord& other = table.records().at(id);
-        if (other.is_present() && other.face.description.addresses == old.addresses)
-            end = std::min(end, other.since + kHandOver);
-    }
-    return end;
-}
-
-}  // namespace
 
 void Catalogue::derive(Instant now, HostRecords::iterator found,
                        const HostDescription* description) {
@@ -379,21 +381,22 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
         host.forgotten_as = std::exchange(host.status, std::nullopt);
         host.forgotten_at = now;
     }
-    HostFace face{.description = description != nullptr ? *description : host.face.description,
-                  .status = host.status,
-                  .detour = host.detour,
-                  .is_retired = is_retired};
+    VisibleHost visible{
+        .description = description != nullptr ? *description : host.visible.description,
+        .status = host.status,
+        .detour = host.detour,
+        .is_retired = is_retired};
     if (!host.is_member && host.described)
-        face.description = decode_host(host.described->content).value();
+        visible.description = decode_host(host.described->content).value();
     const bool is_there = host.status && control::is_present(*host.status);
-    if (is_there) face.status = control::MemberStatus::alive;
-    const Instant grace_until = is_there ? now : end_of_grace(now, table_, host, face.description);
+    if (is_there) visible.status = control::MemberStatus::alive;
+    const Instant grace_until = is_there ? now : end_of_grace(now, found, visible);
     // Without a description there is no address to send requests to.
     const bool is_in_grace =
-        !is_retired && now < grace_until && !face.description.addresses.empty();
-    face.is_up = is_there || is_in_grace;
-    const bool is_changed = face != host.face;
-    if (is_changed) show(id, host, std::move(face));
+        !is_retired && now < grace_until && !visible.description.addresses.empty();
+    visible.is_up = is_there || is_in_grace;
+    const bool is_changed = visible != host.visible;
+    if (is_changed) show(id, host, std::move(visible));
     for (auto& [instance_id, instance] : host.instances)
         derive(now, found, instance_id, instance, is_changed);
 
@@ -402,10 +405,11 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
                : host.status && !host.is_member ? host.since + kRememberedMax
                                                 : kNever;
     if (host.due != kNever) timers_.emplace(host.due, id);
-    if (is_there && is_changed) {
-        for (const MemberId each : table_.names().namesakes(host.face.description.name)) {
+    // It may be the heir of others. The end of the start derives all hosts anyway.
+    if (is_there && is_changed && is_settled_) {
+        for (const MemberId each : table_.hosts_at(host.visible.description.addresses)) {
             const auto other = table_.records().find(each);
-            if (other->second.face.is_up && !other->second.is_present()) derive(now, other);
+            if (!other->second.is_present() && !other->second.was_found_off) derive(now, other);
         }
     }
     // Until the start is over, the entries of a remembered host may not have been read.
@@ -413,7 +417,7 @@ void Catalogue::derive(Instant now, HostRecords::iterator found,
                              !host.notes.empty() || host.retirement;
     if (host.status || has_entries || !is_settled_) return;
     saved_.note_change(id);
-    table_.records().erase(found);
+    table_.erase(found);
 }
 
 void Catalogue::derive(Instant now, HostRecords::iterator host, const std::string& id,
@@ -421,7 +425,7 @@ void Catalogue::derive(Instant now, HostRecords::iterator host, const std::strin
     if (!instance.external.empty())
         return merge(now, lists_.checkers_of(instance), is_changed ? &instance : nullptr);
     const Status published = host->second.statuses.status_of(instance.number);
-    const bool is_lost = !host->second.face.is_up && published != Status::maintenance;
+    const bool is_lost = !host->second.visible.is_up && published != Status::maintenance;
     stand(now, host, id, instance, is_lost ? Status::critical : published, is_changed);
 }
 
@@ -430,8 +434,19 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
     const HostRecord& facts = host->second;
     Standing standing{.status = status, .since = now};
     const auto is_like = [&](const Standing& other) { return other.status == standing.status; };
-    const control::Fallback fallback = facts.fallback_of(instance, status);
-    const bool has_other_fallback = std::exchange(instance.fallback, fallback) != fallback;
+    // Statuses that are newer than the instance and lack it come from a restored state folder. Its
+    // host corrects one of the two as soon as it has compared its map.
+    const bool is_overlooked = facts.visible.is_up && instance.external.empty() && facts.reported &&
+                               instance.number >= facts.statuses.next_number &&
+                               facts.reported->written > instance.held.written + kAnnouncementDelay;
+    const control::Fallback fallback =
+        is_overlooked ? control::Fallback::failing_checks : facts.fallback_of(instance, status);
+    const bool is_unconfirmed =
+        is_overlooked || std::ranges::count(facts.statuses.unconfirmed, instance.number) > 0;
+    const bool has_other_fallback =
+        instance.fallback != fallback || instance.is_unconfirmed != is_unconfirmed;
+    instance.fallback = fallback;
+    instance.is_unconfirmed = is_unconfirmed;
     if (instance.index != 0 && is_like(instance.standing)) {
         if (!is_changed && has_other_fallback) renew(instance);
         if (!is_changed) return;
@@ -440,8 +455,8 @@ void Catalogue::stand(Instant now, HostRecords::iterator host, const std::string
         const Standing* const before = saved_.standing_of(host->first, instance.number);
         const Instant reported = facts.reported ? facts.reported->written : instance.held.written;
         standing.since = before != nullptr && is_like(*before) ? before->since
-                         : facts.face.is_up ? std::max(instance.held.written, reported)
-                                            : facts.since;
+                         : facts.visible.is_up ? std::max(instance.held.written, reported)
+                                               : facts.since;
     }
     instance.standing = standing;
     instance.row.reset();
@@ -455,8 +470,8 @@ void Catalogue::merge(Instant now, const std::vector<InstancePlace>& checkers,
     if (checkers.empty()) return;
     // All members choose the same: the first whose daemon runs, or else the first that is up.
     const InstancePlace shown = std::ranges::min(checkers, {}, [&](const InstancePlace& place) {
-        const HostFace& face = table_.records().at(place.first).face;
-        return std::pair(face.status != control::MemberStatus::alive, !face.is_up);
+        const VisibleHost& visible = table_.records().at(place.first).visible;
+        return std::pair(visible.status != control::MemberStatus::alive, !visible.is_up);
     });
     const auto host = table_.records().find(shown.first);
     auto& [id, instance] = *host->second.instances.find(shown.second);
@@ -479,10 +494,10 @@ void Catalogue::merge(Instant now, const std::vector<InstancePlace>& checkers,
     if (changed != nullptr) wake(*instance.name);
 }
 
-void Catalogue::show(MemberId id, HostRecord& host, HostFace face) {
-    wake_namesakes(host.face.description.name);
-    table_.set_face(id, std::move(face));
-    wake_namesakes(host.face.description.name);
+void Catalogue::show(MemberId id, HostRecord& host, VisibleHost visible) {
+    wake_namesakes(host.visible.description.name);
+    table_.set_visible(id, std::move(visible));
+    wake_namesakes(host.visible.description.name);
     lists_.note_host_change();
     saved_.note_change(id);
 }
@@ -525,6 +540,26 @@ std::optional<Catalogue::Action> Catalogue::poll() {
     const auto* const woken = action ? std::get_if<Woken>(&*action) : nullptr;
     if (woken != nullptr) lists_.note_woken(woken->name);
     return action;
+}
+
+void Catalogue::check_invariants() const {
+    table_.check_invariants();
+    std::size_t timers = 0;
+    std::size_t listed = 0;
+    for (const auto& [id, host] : table_.records()) {
+        assert(host.due == kNever || timers_.contains({host.due, id}));
+        assert((host.is_present() || !host.visible.is_up || host.due != kNever) &&
+               "an endless grace");
+        timers += host.due == kNever ? 0 : 1;
+        for (const auto& [unused, instance] : host.instances) {
+            if (instance.is_hidden) continue;
+            ++listed;
+            if (!is_available(instance.standing.status)) continue;
+            assert(instance.fallback == control::Fallback::none);
+            assert(host.visible.is_up || !instance.external.empty());
+        }
+    }
+    assert(timers == timers_.size() && listed == size_);
 }
 
 std::map<MemberId, std::optional<StoredHost>> Catalogue::take_unsaved() {

@@ -118,9 +118,10 @@ public:
     /// The address that works from here, if the first one of the host does not.
     void set_detour(Instant now, MemberId id, std::optional<Endpoint> detour);
     void set_has_reserve(MemberId id, bool has_reserve);
-    /// The daemon of this host does not only restart: the whole machine is off.
+    // -- What this host has found by probes. See HostRecord. --
     void end_grace(Instant now, MemberId id);
-    void set_dismissed(std::set<MemberId> ids) { table_.set_dismissed(std::move(ids)); }
+    void note_off(Instant now, MemberId id);
+    void set_break(MemberId id, std::uint32_t number, bool has_break);
 
     /// The entries that are taken until `end_load` are all that there are.
     void begin_load();
@@ -137,6 +138,7 @@ public:
     /// What must be stored of the hosts that have changed since the last call; nothing: remove it.
     [[nodiscard]] std::map<MemberId, std::optional<StoredHost>> take_unsaved();
     [[nodiscard]] bool has_unsaved() const { return is_settled_ && saved_.has_unsaved(); }
+    void check_invariants() const;
     void drop_unread_lists() { lists_.drop_unread_lists(); }
 
     [[nodiscard]] std::size_t size() const { return size_; }
@@ -191,7 +193,9 @@ private:
                 InstanceRecord& instance, bool is_changed);
     void stand(Instant now, HostRecords::iterator host, const std::string& id,
                InstanceRecord& instance, Status status, bool is_changed);
-    void show(MemberId id, HostRecord& host, HostFace face);
+    /// Of a host that is not there. Notes that it is off if its address is taken and that is over.
+    Instant end_of_grace(Instant now, HostRecords::iterator found, const VisibleHost& visible);
+    void show(MemberId id, HostRecord& host, VisibleHost visible);
     /// Its row has changed, in a part that events do not show.
     void renew(InstanceRecord& instance);
     void wake_namesakes(std::string_view name);

@@ -98,7 +98,7 @@ using Texts = std::vector<std::string>;
 TEST_F(CatalogueTest, a_retirement_ends_with_a_return_and_not_with_late_news_of_the_death) {
     using enum control::MemberStatus;
     const auto is_retired = [&] {
-        return catalogue.host_table().records().at(kOther).face.is_retired;
+        return catalogue.host_table().records().at(kOther).visible.is_retired;
     };
     member(kOther, alive);
     pass(1min);
@@ -423,34 +423,9 @@ TEST_F(CatalogueTest, a_host_is_listed_during_a_restart_that_it_announced_late) 
     EXPECT_TRUE(catalogue.host(kOther).value().is_listed());
     const std::uint64_t restarting = catalogue.indexes().hosts;
     EXPECT_GT(restarting, left);
-    pass(HostRecord::kRestartGrace);
+    pass(kRestartGrace);
     EXPECT_FALSE(catalogue.host(kOther).value().is_listed());
     EXPECT_GT(catalogue.indexes().hosts, restarting);
-}
-
-TEST_F(CatalogueTest, the_grace_of_a_restart_goes_on_while_many_hosts_arrive) {
-    std::uint64_t next_id = 10;
-    const auto listed_for = [&](int arrivals, Duration first) {
-        serve(kOther);
-        pass(1min);
-        say(kOther, {{1, Status::passing}}, true);
-        member(kOther, control::MemberStatus::left);
-        const Instant left = now;
-        for (; !available("web").empty(); pass(1s)) {
-            if (now >= left + first && arrivals-- > 0)
-                member(MemberId(next_id++), control::MemberStatus::alive);
-        }
-        return now - left;
-    };
-    EXPECT_EQ(listed_for(11, 15s), 30s);
-    EXPECT_EQ(listed_for(12, 15s), 35s);
-    EXPECT_EQ(listed_for(200, 15s), 90s);
-
-    EXPECT_EQ(listed_for(0, 0s), 30s);
-    for (int count = 0; count < 12; ++count)
-        member(MemberId(next_id++), control::MemberStatus::alive);
-    say(kOther, {{1, Status::passing}}, true);
-    EXPECT_TRUE(available("web").empty()) << "a grace that has ended does not begin again";
 }
 
 TEST_F(CatalogueTest, statuses_that_a_load_finds_before_their_instance_stay) {

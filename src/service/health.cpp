@@ -120,6 +120,7 @@ Health::Check Health::begin_check(Instant now, control::ServiceCheck rule, const
     check.output = memory->output;
     check.is_ended = memory->is_ended;
     check.has_stopped = memory->has_stopped;
+    check.has_timed_out = memory->has_timed_out;
     if (memory->result_at != kNever) check.result_at = memory->result_at;
     check.remove_at = std::min(memory->remove_at, removal_of(now, check.rule, check.status));
     if (check.is_ended && !is_active(check.rule)) check.due = kNever;
@@ -178,8 +179,16 @@ void Health::ran(Instant now, const Run& run, Result result) {
     if (result.status == Status::critical && !result.is_port_closed && !result.is_unready)
         end_opening(run.service);
     const bool was_distrusted = std::exchange(check.is_distrusted, false);
-    const bool has_turned =
-        std::exchange(check.is_port_closed, result.is_port_closed) != result.is_port_closed;
+    const auto before = std::pair(check.is_port_closed, check.has_timed_out);
+    // A server that has opened a closed port and does not know the path is another program.
+    constexpr std::uint16_t kNotFound = 404;
+    check.is_port_closed =
+        result.is_port_closed || (check.is_port_closed && result.http_status == kNotFound);
+    if (result.status == Status::critical) {
+        check.has_timed_out = result.has_timed_out && !check.rule.consul &&
+                              (check.has_timed_out || is_available(check.status));
+    }
+    const bool has_turned = before != std::pair(check.is_port_closed, check.has_timed_out);
     if (was_distrusted || (has_turned && check.status == Status::critical))
         outbox_.push(Changed{.service = run.service, .is_only_check = true});
     if (was_distrusted && result.status == Status::critical) {
@@ -466,6 +475,14 @@ bool Health::seems_to_run(const std::string& service) const {
     });
 }
 
+bool Health::has_only_timed_out(const std::string& service) const {
+    const std::vector<Check>& checks = services_.at(service).checks;
+    return std::ranges::any_of(checks, &Check::has_timed_out) &&
+           std::ranges::all_of(checks, [](const Check& check) {
+               return check.has_timed_out || is_available(check.status);
+           });
+}
+
 std::optional<Instant> Health::ended_at(const std::string& service) const {
     return services_.at(service).ended_at;
 }
@@ -481,7 +498,8 @@ std::vector<Health::Memory> Health::memories_of(const std::string& service) cons
              .result_at = check.result_at.value_or(kNever),
              .expires_at = check.rule.type == control::CheckType::ttl ? check.due : kNever,
              .remove_at = check.remove_at,
-             .has_stopped = check.has_stopped});
+             .has_stopped = check.has_stopped,
+             .has_timed_out = check.has_timed_out && !is_available(check.status)});
     }
     return memories;
 }

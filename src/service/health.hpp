@@ -88,6 +88,8 @@ public:
         bool is_port_closed = false;
         /// There was no answer, or one that says "not yet", as from a program that still loads.
         bool is_unready = false;
+        bool has_timed_out = false;     ///< A server has not answered in time.
+        std::uint16_t http_status = 0;  ///< Of its answer, if it has one.
     };
 
     /// What a check knows, as far as it outlives a restart of the daemon.
@@ -99,7 +101,8 @@ public:
         Instant result_at = kNever;  ///< kNever: there is no result. So for the next two.
         Instant expires_at = kNever;
         Instant remove_at = kNever;
-        bool has_stopped = false;  ///< It has ended after the service said so.
+        bool has_stopped = false;    ///< It has ended after the service said so.
+        bool has_timed_out = false;  ///< It has worked, and is critical only by timeouts.
         friend bool operator==(const Memory&, const Memory&) = default;
     };
 
@@ -158,6 +161,8 @@ public:
     [[nodiscard]] bool is_distrusted(const std::string& service) const;
     /// Each check has a result, and none suggests that the program is gone.
     [[nodiscard]] bool seems_to_run(const std::string& service) const;
+    /// It has worked, and only timeouts of native checks speak against it. It may just be busy.
+    [[nodiscard]] bool has_only_timed_out(const std::string& service) const;
     /// It has ended after it said so.
     [[nodiscard]] bool has_stopped(const std::string& service) const {
         return has_stopped(services_.at(service));
@@ -183,6 +188,7 @@ private:
         bool is_ended = false;             ///< It cannot pass again.
         bool has_stopped = false;          ///< It has ended after the service said so.
         bool is_port_closed = false;       ///< At the last run.
+        bool has_timed_out = false;        ///< At its last failure, and it had worked before.
         bool is_distrusted = false;
         Instant remove_at = kNever;  ///< If it stays critical.
         std::string output;

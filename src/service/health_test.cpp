@@ -128,6 +128,50 @@ TEST_F(HealthTest, a_hanging_service_is_critical_within_six_seconds) {
     EXPECT_LE(changes.front().second - died, 5300ms);
 }
 
+TEST_F(HealthTest, only_a_native_check_that_has_worked_can_have_merely_timed_out) {
+    const auto after = [&](const std::string& name, bool has_timed_out) {
+        for (int run = 0; run < 3; ++run) {
+            running.clear();
+            health.run_now(now, name);
+            health.advance(now);
+            drain();
+            health.ran(now, running.at(0).second,
+                       {.status = Status::critical, .has_timed_out = has_timed_out});
+        }
+        EXPECT_EQ(health.status_of(name), Status::critical);
+        const bool is_only_slow = health.has_only_timed_out(name);
+        drain();
+        health.remove(name);
+        return is_only_slow;
+    };
+    add("busy", {http()}, Status::passing);
+    EXPECT_TRUE(after("busy", true));
+    add("broken", {http()}, Status::passing);
+    EXPECT_FALSE(after("broken", false));
+    add("never", {http()}, Status::critical);
+    EXPECT_FALSE(after("never", true));
+    control::ServiceCheck of_consul = http();
+    of_consul.consul.emplace();
+    add("consul", {of_consul}, Status::passing);
+    EXPECT_FALSE(after("consul", true));
+}
+
+TEST_F(HealthTest, a_server_that_opens_a_closed_port_and_lacks_the_path_is_another_program) {
+    add("web", {http()}, Status::critical);
+    const auto runs_after = [&](const Health::Result& result) {
+        running.clear();
+        health.run_now(now, "web");
+        health.advance(now);
+        drain();
+        health.ran(now, running.at(0).second, result);
+        return health.seems_to_run("web");
+    };
+    EXPECT_TRUE(runs_after({.http_status = 404}));
+    EXPECT_FALSE(runs_after({.is_port_closed = true}));
+    EXPECT_FALSE(runs_after({.http_status = 404}));
+    EXPECT_TRUE(runs_after({.http_status = 503}));
+}
+
 TEST_F(HealthTest, a_single_failure_changes_nothing) {
     add("web", {http()});
     pass(10s);

@@ -6,7 +6,7 @@
 
 namespace grapevine::service {
 
-std::vector<Endpoint> HostFace::addresses() const {
+std::vector<Endpoint> VisibleHost::addresses() const {
     std::vector<Endpoint> all = description.addresses;
     const auto found = detour ? std::ranges::find(all, *detour) : all.end();
     if (found != all.end()) std::rotate(all.begin(), found, found + 1);
@@ -15,14 +15,22 @@ std::vector<Endpoint> HostFace::addresses() const {
 
 bool HostRecord::is_gone_for_good() const {
     const bool has_left = (status ? status : forgotten_as) == control::MemberStatus::left;
-    return (face.is_retired && is_retired_by_person) || statuses.has_left ||
+    return (visible.is_retired && is_retired_by_person) || statuses.has_left ||
            (has_left && !statuses.is_restarting);
+}
+
+Instant HostRecord::gone_for_good_at() const {
+    // A daemon that writes notes also says that it leaves for good. If neither entry has arrived,
+    // as from a slow disk, it may only restart.
+    const bool is_unexplained = statuses.has_notes && !statuses.has_left && !visible.is_retired;
+    if (!is_gone_for_good() || is_unexplained) return kNever;
+    return is_seen_going ? since + kAnnouncementDelay : Instant::min();
 }
 
 Presence HostRecord::presence() const {
     if (status == control::MemberStatus::alive) return Presence::alive;
     if (status == control::MemberStatus::suspect) return Presence::suspect;
-    if (face.is_retired) return Presence::forgotten;
+    if (visible.is_retired) return Presence::forgotten;
     const Presence unmissed = forgotten_as ? Presence::forgotten : Presence::left;
     if (statuses.is_ephemeral || is_gone_for_good()) return unmissed;
     if (statuses.is_restarting) {
@@ -35,12 +43,12 @@ Presence HostRecord::presence() const {
         });
         const bool is_needed = serves || (statuses.reads && !statuses.reads->empty());
         const bool is_missed =
-            is_needed && !face.is_up && !troubles.drain && !face.description.name.empty();
+            is_needed && !visible.is_up && !troubles.drain && !visible.description.name.empty();
         return is_missed ? Presence::stopped : unmissed;
     }
     // The entries of a host go when it is retired, also if this daemon is away then.
     if (status) return is_member || described || reported ? Presence::dead : Presence::forgotten;
-    if (face.description.name.empty() || (!described && (forgotten_as || instances.empty())))
+    if (visible.description.name.empty() || (!described && (forgotten_as || instances.empty())))
         return Presence::forgotten;
     return forgotten_as ? Presence::dead : Presence::missing;
 }
@@ -49,16 +57,16 @@ control::Fallback HostRecord::fallback_of(const InstanceRecord& instance, Status
     using enum control::Fallback;
     if (is_available(shown_as)) return none;
     const bool only_fails = std::ranges::count(statuses.failing, instance.number) > 0;
-    if (face.is_up) return only_fails ? failing_checks : none;
-    // A farewell alone may be that of a restart; SecondOpinions limits that doubt.
-    const bool is_gone = statuses.has_left || (face.is_retired && is_retired_by_person);
+    if (visible.is_up) return only_fails ? failing_checks : none;
+    // That the member has left is not enough here: see `gone_for_good_at`.
+    const bool is_gone = statuses.has_left || (visible.is_retired && is_retired_by_person);
     const bool may_serve = (only_fails || is_available(statuses.status_of(instance.number))) &&
-                           !is_gone && !face.description.addresses.empty();
+                           !is_gone && !visible.description.addresses.empty();
     return may_serve ? silent_daemon : none;
 }
 
 Instant HostRecord::grace_until() const {
-    if (is_off) return Instant::min();
+    if (has_lost_grace || is_off()) return Instant::min();
     if (is_seen_going) {
         // A farewell can overtake the entry that explains it. Releases without notes write none
         // when they leave for good.

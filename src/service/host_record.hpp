@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "control/service_list.hpp"
 #include "service/host_facts.hpp"
 #include "service/notes.hpp"
+#include "service/offer/times.hpp"
 #include "service/publication.hpp"
 #include "service/stored.hpp"
 
@@ -35,6 +37,7 @@ struct InstanceRecord {
     const std::string* name = nullptr;  ///< Belongs to ServiceLists.
     Standing standing;
     control::Fallback fallback = control::Fallback::none;
+    bool is_unconfirmed = false;
     /// A reader whose list is older than these has never had it, or a predecessor at its address.
     std::uint64_t first_index = 0;
     Instant first_at = Instant::min();
@@ -44,13 +47,13 @@ struct InstanceRecord {
 };
 
 /// What readers see of a host, apart from a suspicion.
-struct HostFace {
+struct VisibleHost {
     HostDescription description;
     control::HostStatus status{};
     bool is_up = false;
     std::optional<Endpoint> detour{};  ///< See AddressFinder.
     bool is_retired = false;
-    friend bool operator==(const HostFace&, const HostFace&) = default;
+    friend bool operator==(const VisibleHost&, const VisibleHost&) = default;
 
     [[nodiscard]] bool is_known() const { return status || is_up; }
     /// Those of the description, with the one first that works from here.
@@ -59,19 +62,19 @@ struct HostFace {
 
 /// All that is known of one host.
 struct HostRecord {
-    /// The news that a member has left can arrive before the entry that says that it restarts.
-    static constexpr Duration kAnnouncementDelay = std::chrono::seconds(2);
-    static constexpr Duration kRefusedGrace = std::chrono::seconds(5);
-    static constexpr Duration kRestartGrace = std::chrono::seconds(30);
-
     [[nodiscard]] bool is_present() const { return status && control::is_present(*status); }
     /// Until when its instances stay although its daemon is gone.
     [[nodiscard]] Instant grace_until() const;
     [[nodiscard]] Presence presence() const;
-    /// The instances of a retired host are shown only while they are in use.
-    [[nodiscard]] bool hides_instances() const { return face.is_retired && !has_reserve; }
+    [[nodiscard]] bool hides_instances() const { return visible.is_retired; }
+    /// Its address may belong to another machine, until its daemon returns.
+    [[nodiscard]] bool is_off() const {
+        return !is_present() && (was_found_off || statuses.is_shutting_down);
+    }
     /// It has left the overlay on purpose, or a person has retired it.
     [[nodiscard]] bool is_gone_for_good() const;
+    /// From when that is certain. kNever: it is not gone for good.
+    [[nodiscard]] Instant gone_for_good_at() const;
     [[nodiscard]] control::Fallback fallback_of(const InstanceRecord& instance,
                                                 Status shown_as) const;
     void open_description();
@@ -100,8 +103,11 @@ struct HostRecord {
     std::optional<HeldEntry> retirement;
     bool is_retired_by_person = false;  ///< By that entry.
     std::optional<Endpoint> detour{};
-    bool is_off = false;                  ///< Its daemon is gone, and none of its ports answers.
-    bool has_reserve = false;             ///< See control::ServiceHost.
+    // These three last until its daemon returns; see EvidenceCollector.
+    bool has_lost_grace = false;     ///< None of its ports answers.
+    bool was_found_off = false;      ///< That has lasted, or another member has got its address.
+    std::set<std::uint32_t> breaks;  ///< The numbers of instances; see control::Evidence.
+    bool has_reserve = false;        ///< See control::ServiceHost.
     Instant removed_at = Instant::min();  ///< When it last removed an instance.
     std::optional<HeldEntry> described;
     /// While this is set, `described` has no content yet. See `Catalogue::Entry::open`.
@@ -113,7 +119,7 @@ struct HostRecord {
     /// By the id of their instance; the empty id has the bulletin.
     std::map<std::string, HeldEntry, std::less<>> notes;
     // Derived, but the description stays when the member and its entry are gone.
-    HostFace face;
+    VisibleHost visible;
     Instant due = kNever;
     mutable std::shared_ptr<const control::ServiceHost> shown;
 };

@@ -2,29 +2,51 @@
 
 #include <algorithm>
 #include <array>
+#include <cassert>
 
 #include "control/services_lookup.hpp"
 
 namespace grapevine::service {
 
-void HostTable::set_face(MemberId id, HostFace face) {
+void HostTable::set_visible(MemberId id, VisibleHost visible) {
     HostRecord& host = hosts_.at(id);
-    host_names_.remove(id, host.face.description.name);
-    host.face = std::move(face);
+    host_names_.remove(id, host.visible.description.name);
+    for (const Endpoint& each : host.visible.description.addresses) by_ip_.erase({each.ip, id});
+    host.visible = std::move(visible);
+    for (const Endpoint& each : host.visible.description.addresses) by_ip_.emplace(each.ip, id);
     host.shown.reset();
-    if (host.face.is_known()) host_names_.add(id, host.face.description.name, host.face.is_up);
+    if (host.visible.is_known())
+        host_names_.add(id, host.visible.description.name, host.visible.is_up);
+}
+
+void HostTable::erase(HostRecords::iterator host) {
+    set_visible(host->first, {});
+    hosts_.erase(host);
+}
+
+void HostTable::check_invariants() const {
+    for (const auto& [ip, id] : by_ip_)
+        assert(std::ranges::count(hosts_.at(id).visible.description.addresses, ip, &Endpoint::ip) >
+               0);
+    for (const auto& [id, host] : hosts_) {
+        assert(!host.is_present() || (host.visible.is_up && !host.visible.is_retired));
+        assert(!host.is_present() || (!host.was_found_off && !host.has_lost_grace));
+        assert(!host.visible.is_up || (!host.is_off() && !host.visible.is_retired));
+        for (const Endpoint& each : host.visible.description.addresses)
+            assert(by_ip_.contains({each.ip, id}));
+    }
 }
 
 std::optional<control::ServiceHost> HostTable::host(MemberId id) const {
     const auto found = hosts_.find(id);
-    if (found == hosts_.end() || !found->second.face.is_known()) return std::nullopt;
-    const HostFace& face = found->second.face;
+    if (found == hosts_.end() || !found->second.visible.is_known()) return std::nullopt;
+    const VisibleHost& visible = found->second.visible;
     control::ServiceHost shown{.id = control::id_text(id),
-                               .name = host_names_.unique_name(id, face.description.name),
+                               .name = host_names_.unique_name(id, visible.description.name),
                                .status = found->second.status,
-                               .is_up = face.is_up,
-                               .addresses = face.addresses(),
-                               .labels = face.description.labels,
+                               .is_up = visible.is_up,
+                               .addresses = visible.addresses(),
+                               .labels = visible.description.labels,
                                .is_older = found->second.reported && !found->second.statuses.reads};
     shown.has_reserve = found->second.has_reserve;
     found->second.add_troubles(shown);
@@ -58,12 +80,12 @@ std::shared_ptr<const control::ServiceHost> HostTable::shown(MemberId id,
 
 const HostDescription* HostTable::description_of(MemberId id) const {
     const auto found = hosts_.find(id);
-    return found == hosts_.end() ? nullptr : &found->second.face.description;
+    return found == hosts_.end() ? nullptr : &found->second.visible.description;
 }
 
 bool HostTable::is_up(MemberId id) const {
     const auto found = hosts_.find(id);
-    return found != hosts_.end() && found->second.face.is_up;
+    return found != hosts_.end() && found->second.visible.is_up;
 }
 
 bool HostTable::has_company() const {
@@ -72,17 +94,39 @@ bool HostTable::has_company() const {
     });
 }
 
-bool HostTable::is_isolated(Instant now) const {
-    if (has_company()) return false;
-    std::vector<Instant> losses;
+std::set<MemberId> HostTable::hosts_there_since(Instant time) const {
+    std::set<MemberId> found;
     for (const auto& [id, host] : hosts_) {
-        if (id == self_ || host.is_gone_for_good() || host.statuses.is_restarting ||
-            host.is_refused)
-            continue;
-        losses.push_back(host.is_present() ? now : host.since);
+        const bool has_ended =
+            host.is_gone_for_good() || host.statuses.is_restarting || host.is_refused;
+        if (id != self_ && (host.is_present() || (host.since >= time && !has_ended)))
+            found.insert(id);
     }
-    std::ranges::sort(losses, std::ranges::greater());
-    return losses.size() >= 2 && losses[0] - losses[1] <= kLossSpan;
+    return found;
+}
+
+std::set<MemberId> HostTable::hosts_at(const std::vector<Endpoint>& addresses) const {
+    std::set<MemberId> found;
+    for (const Endpoint& address : addresses) {
+        for (auto each = by_ip_.lower_bound({address.ip, MemberId(0)});
+             each != by_ip_.end() && each->first == address.ip; ++each)
+            found.insert(each->second);
+    }
+    return found;
+}
+
+const HostRecord* HostTable::heir_of(const HostRecord& gone, const VisibleHost& visible) const {
+    if (visible.description.addresses.empty()) return nullptr;
+    const Endpoint offered = visible.addresses().front();
+    for (const MemberId id : hosts_at({offered})) {
+        const HostRecord& other = hosts_.at(id);
+        // Several daemons can share a machine, and two private networks can share addresses.
+        const bool came_later = other.known_since > gone.silent_since && !offered.is_loopback();
+        if (other.is_present() &&
+            (came_later || other.visible.description.addresses == visible.description.addresses))
+            return &other;
+    }
+    return nullptr;
 }
 
 bool HostTable::is_excused(MemberId host, const std::string& id) const {
@@ -92,21 +136,21 @@ bool HostTable::is_excused(MemberId host, const std::string& id) const {
 
 bool HostTable::is_replaced(const HostRecord& gone) const {
     if (gone.is_present()) return false;
-    const HostDescription& old = gone.face.description;
+    const HostDescription& old = gone.visible.description;
     return std::ranges::any_of(host_names_.namesakes(old.name), [&](MemberId id) {
         const HostRecord& other = hosts_.at(id);
         const bool has_outlived =
             other.is_present() || (other.is_seen_going && other.since > gone.since);
-        if (!has_outlived || other.face.description.name != old.name) return false;
+        if (!has_outlived || other.visible.description.name != old.name) return false;
         return other.known_since > gone.silent_since ||
-               (!old.addresses.empty() && other.face.description.addresses == old.addresses);
+               (!old.addresses.empty() && other.visible.description.addresses == old.addresses);
     });
 }
 
 std::optional<control::ServiceHost> HostTable::own_namesake(Instant now) const {
     const auto own = hosts_.find(self_);
     if (own == hosts_.end() || !own->second.is_present()) return std::nullopt;
-    for (const MemberId id : host_names_.namesakes(own->second.face.description.name)) {
+    for (const MemberId id : host_names_.namesakes(own->second.visible.description.name)) {
         const HostRecord& other = hosts_.at(id);
         if (id == self_ || !other.is_present()) continue;
         const bool was_alive =
@@ -123,16 +167,16 @@ std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
     if (found == hosts_.end()) return std::nullopt;
     const HostRecord& host = found->second;
     HostFacts facts{.id = id,
-                    .name = host.face.description.name,
-                    .labels = host.face.description.labels,
+                    .name = host.visible.description.name,
+                    .labels = host.visible.description.labels,
                     .presence = host.presence(),
-                    .is_up = host.face.is_up,
+                    .is_up = host.visible.is_up,
                     .since = host.since,
                     .is_seen_going = host.is_seen_going,
                     .is_replaced = is_replaced(host),
                     .is_ephemeral = host.statuses.is_ephemeral,
                     .has_retirement = host.retirement.has_value(),
-                    .is_retired = host.face.is_retired};
+                    .is_retired = host.visible.is_retired};
     const bool is_older = host.reported && !host.statuses.has_notes;
     if (const auto held = host.notes.find(""); held != host.notes.end() && !is_older)
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
@@ -155,12 +199,26 @@ std::vector<HostTable::Reading> HostTable::hosts_reading(const std::string& name
         const auto& reads = each.statuses.reads;
         if (reads ? std::ranges::find_first_of(*reads, marks) == reads->end() : !is_up(id))
             continue;
-        const std::string& given = each.face.description.name;
+        const std::string& given = each.visible.description.name;
         const std::string called =
-            each.face.is_known() ? host_names_.unique_name(id, given) : given;
+            each.visible.is_known() ? host_names_.unique_name(id, given) : given;
         found.push_back({id, called.empty() ? control::id_text(id) : called, !reads});
     }
     return found;
+}
+
+HostTable::Turn HostTable::turn_among_readers(const std::string& name) const {
+    const std::array marks{read_mark(name), read_mark("*")};
+    Turn turn;
+    for (const auto& [id, host] : hosts_) {
+        const auto& reads = host.statuses.reads;
+        if (id == self_ || !host.is_present() || !reads ||
+            std::ranges::find_first_of(*reads, marks) == reads->end())
+            continue;
+        ++turn.count;
+        turn.place += id < self_ ? 1 : 0;
+    }
+    return turn;
 }
 
 bool HostTable::are_all_instances(MemberId host, const std::string& name,
@@ -179,9 +237,9 @@ bool HostTable::are_all_instances(MemberId host, const std::string& name,
 std::vector<Endpoint> HostTable::addresses_of_lapsed() const {
     std::vector<Endpoint> all;
     for (const auto& [id, host] : hosts_) {
-        if (!host.face.is_retired || host.is_gone_for_good() || host.statuses.is_restarting)
+        if (!host.visible.is_retired || host.is_gone_for_good() || host.statuses.is_restarting)
             continue;
-        if (const auto addresses = host.face.addresses(); !addresses.empty())
+        if (const auto addresses = host.visible.addresses(); !addresses.empty())
             all.push_back(addresses.front());
     }
     return all;
@@ -191,7 +249,7 @@ bool HostTable::has_unknown_hosts() const {
     return std::ranges::any_of(hosts_, [](const auto& entry) {
         const HostRecord& host = entry.second;
         const bool has_readers = host.statuses.reads && !host.statuses.reads->empty();
-        return !host.status && !host.face.is_retired && (has_readers || !host.instances.empty());
+        return !host.status && !host.visible.is_retired && (has_readers || !host.instances.empty());
     });
 }
 
@@ -209,7 +267,7 @@ std::vector<EntryName> HostTable::abandoned(Instant now) const {
     if (first == hosts_.end() || first->first != self_) return {};
     std::vector<EntryName> names;
     for (const auto& [id, host] : hosts_) {
-        const Instant due = host.face.is_retired && host.retirement
+        const Instant due = host.visible.is_retired && host.retirement
                                 ? host.retirement->written + kRetiredAge
                                 : std::max(host.since, host.forgotten_at) + kAbandonedAge;
         if (host.status || now < due || host.presence() < Presence::left) continue;
@@ -243,7 +301,7 @@ Entries HostTable::own_entries() const {
 const HostDescription* HostTable::own_description() const {
     const auto found = hosts_.find(self_);
     const bool is_member = found != hosts_.end() && found->second.is_member;
-    return is_member ? &found->second.face.description : nullptr;
+    return is_member ? &found->second.visible.description : nullptr;
 }
 
 std::vector<std::uint32_t> HostTable::own_reads() const {

@@ -19,7 +19,6 @@ public:
     static constexpr std::size_t kAbandonedMax = 100;
     /// A host that was just replaced counts as alive until a probe of it fails.
     static constexpr Duration kNamesakePatience = std::chrono::seconds(10);
-    static constexpr Duration kLossSpan = std::chrono::seconds(30);
 
     struct Reading {
         MemberId host;
@@ -32,10 +31,9 @@ public:
     [[nodiscard]] HostRecords& records() { return hosts_; }
     [[nodiscard]] const HostRecords& records() const { return hosts_; }
     [[nodiscard]] const HostNames& names() const { return host_names_; }
-    void set_face(MemberId id, HostFace face);
-    /// Dead hosts that a person has dismissed, or that were installed again.
-    void set_dismissed(std::set<MemberId> ids) { dismissed_ = std::move(ids); }
-    [[nodiscard]] const std::set<MemberId>& dismissed() const { return dismissed_; }
+    void set_visible(MemberId id, VisibleHost visible);
+    void erase(HostRecords::iterator host);
+    void check_invariants() const;
 
     [[nodiscard]] std::optional<control::ServiceHost> host(MemberId id) const;
     [[nodiscard]] std::vector<control::ServiceHost> hosts() const;
@@ -47,15 +45,28 @@ public:
     [[nodiscard]] bool is_up(MemberId id) const;
     /// Another host is alive, and not suspected.
     [[nodiscard]] bool has_company() const;
-    /// This host has lost all others, and two or more of them within kLossSpan. Then the fault is
-    /// more likely its own.
-    [[nodiscard]] bool is_isolated(Instant now) const;
+    /// The other hosts that were there at this time, and have not been heard to end since.
+    [[nodiscard]] std::set<MemberId> hosts_there_since(Instant time) const;
+    /// It is gone, and a living host of its name cannot have lived beside it: that one has its
+    /// addresses, or appeared after it fell silent. False if this daemon does not know.
+    [[nodiscard]] bool is_replaced(const HostRecord& gone) const;
+    /// A living member that has taken the address of this host, which is not there. Or null.
+    [[nodiscard]] const HostRecord* heir_of(const HostRecord& gone,
+                                            const VisibleHost& visible) const;
+    /// The hosts that have one of these IP addresses, with any port.
+    [[nodiscard]] std::set<MemberId> hosts_at(const std::vector<Endpoint>& addresses) const;
     /// Its host says that it has ended on purpose, or has not opened its port yet.
     [[nodiscard]] bool is_excused(MemberId host, const std::string& id) const;
     /// With what this host says of the external instances that it checks.
     [[nodiscard]] std::optional<HostFacts> facts_of(MemberId id) const;
     /// The hosts that may have readers of this service, also those whose daemon is silent.
     [[nodiscard]] std::vector<Reading> hosts_reading(const std::string& name) const;
+    struct Turn {
+        std::int64_t place = 0;  ///< Of this host, from 0.
+        std::int64_t count = 1;
+    };
+    /// Among the living hosts that read this service, and this one.
+    [[nodiscard]] Turn turn_among_readers(const std::string& name) const;
     /// Whether the host has instances of this service, and `holds` is true for all of them.
     [[nodiscard]] bool are_all_instances(
         MemberId host, const std::string& name,
@@ -80,14 +91,10 @@ public:
     [[nodiscard]] std::optional<control::ServiceHost> own_namesake(Instant now) const;
 
 private:
-    /// It is gone, and a living host of its name cannot have lived beside it: that one has its
-    /// addresses, or appeared after it fell silent. False if this daemon does not know.
-    [[nodiscard]] bool is_replaced(const HostRecord& gone) const;
-
     MemberId self_ = kNobody;
     HostRecords hosts_;
     HostNames host_names_;
-    std::set<MemberId> dismissed_;
+    std::set<std::pair<decltype(Endpoint::ip), MemberId>> by_ip_;
 };
 
 }  // namespace grapevine::service

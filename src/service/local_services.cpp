@@ -410,6 +410,7 @@ Outcome<LocalServices::HolderId> LocalServices::hold(Moment moment, const std::s
     }
     instance.holders[++last_holder_] = added;
     instance.is_stopping = false;
+    if (!is_watched(instance.registration)) instance.awaits_successor_until = kNever;
     health_.connected(moment.now, id);
     ++version_;
     finish(moment);
@@ -565,9 +566,9 @@ void LocalServices::process_missing(Moment moment, const std::string& id, Port p
     instance.awaits_successor_until = kNever;
     if (port == Port::closed)
         return process_ended(moment, id, "its process has ended while the daemon was away");
-    // A check of the type connection has a deadline of its own.
-    if (is_watched(instance.registration))
-        instance.awaits_successor_until = moment.now + kSuccessorTime;
+    instance.awaits_successor_until =
+        moment.now + (is_watched(instance.registration) ? kSuccessorTime : Health::kReconnectMax);
+    ++version_;
 }
 
 void LocalServices::run_checks(Moment moment, const std::string& id) {
@@ -823,8 +824,16 @@ PublishedStatuses LocalServices::statuses() const {
         if (registration.spec.is_host_check) continue;
         const Status status = status_of(id, instance);
         statuses.add(registration.number, status);
-        if ((status == Status::critical || status == Status::flapping) && health_.seems_to_run(id))
+        if ((status == Status::critical || status == Status::flapping) &&
+            health_.seems_to_run(id)) {
             statuses.failing.push_back(registration.number);
+            if (health_.has_only_timed_out(id) && !registration.spec.is_external &&
+                worst_host_check() == nullptr)
+                statuses.unconfirmed.push_back(registration.number);
+        }
+        // Any program may have opened that port, so readers prefer the other instances.
+        if (is_available(status) && instance.awaits_successor_until != kNever)
+            statuses.unconfirmed.push_back(registration.number);
         if (!registration.spec.consul) continue;
         std::vector<Status> checks = health_.statuses_of(id);
         if (std::ranges::count(checks, Status::passing) < std::ssize(checks))
@@ -832,6 +841,7 @@ PublishedStatuses LocalServices::statuses() const {
     }
     std::ranges::sort(statuses.checks);
     std::ranges::sort(statuses.failing);
+    std::ranges::sort(statuses.unconfirmed);
     return statuses;
 }
 

@@ -115,8 +115,9 @@ public:
     /// Nothing: the host could not run it.
     void ran(Moment moment, const Health::Run& run, std::optional<Health::Result> result);
     void process_ended(Moment moment, const std::string& id, std::string output);
-    /// Its process ended while no daemon ran. If its port is open, a successor has started
-    /// meanwhile, and the instance stays as it is for the time that this one needs to register.
+    /// Its process ended while no daemon ran. If its port is open, a successor may have
+    /// started. The instance then stays listed, as a last resort, until that one should have
+    /// registered.
     enum class Port : std::uint8_t { closed, open };
     void process_missing(Moment moment, const std::string& id, Port port);
     void run_checks(Moment moment, const std::string& id);

@@ -646,6 +646,33 @@ TEST_F(LocalServicesTest, a_holder_whose_process_has_ended_is_not_listed_after_a
     EXPECT_EQ(status(), Status::passing) << "its child has connected";
 }
 
+TEST_F(LocalServicesTest, a_busy_server_stays_a_last_resort_over_a_restart_of_its_daemon) {
+    const auto answer = [&](const Health::Result& result) {
+        for (int second = 0; second < 10; ++second) {
+            moment.now += 1s;
+            local->advance(moment);
+            while (const auto action = local->poll()) {
+                if (const auto* run = std::get_if<Health::Run>(&*action))
+                    local->ran(moment, *run, result);
+                if (const auto* store = std::get_if<LocalServices::Store>(&*action)) {
+                    write(store->batch);
+                    local->stored(moment, store->number, true);
+                }
+            }
+        }
+    };
+    put("web", {"http"});
+    answer({.status = Status::passing});
+    answer({.status = Status::critical, .has_timed_out = true});
+    restart();
+    EXPECT_EQ(local->statuses().unconfirmed.size(), 1U);
+    answer({.status = Status::critical, .has_timed_out = true});
+    EXPECT_EQ(local->statuses().unconfirmed.size(), 1U);
+    answer({.status = Status::critical});
+    restart();
+    EXPECT_TRUE(local->statuses().unconfirmed.empty());
+}
+
 TEST_F(LocalServicesTest, an_open_port_keeps_a_missing_program_listed_until_its_successor_is_due) {
     Registration wanted = registration("web", {"process"});
     for (const std::int64_t pid : {1, 2}) {
@@ -656,6 +683,7 @@ TEST_F(LocalServicesTest, an_open_port_keeps_a_missing_program_listed_until_its_
         local->process_missing(moment, "web", LocalServices::Port::open);
         pass(LocalServices::kSuccessorTime - 1ms);
         EXPECT_EQ(status(), Status::passing);
+        EXPECT_EQ(local->statuses().unconfirmed.size(), 1U) << "it is only a last resort";
     }
     pass(1ms);
     EXPECT_EQ(status(), Status::critical);

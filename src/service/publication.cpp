@@ -18,6 +18,7 @@ constexpr std::uint8_t kRestartingFlag = 1;
 constexpr std::uint8_t kLeftFlag = 2;
 constexpr std::uint8_t kNotesFlag = 4;
 constexpr std::uint8_t kEphemeralFlag = 8;
+constexpr std::uint8_t kShuttingDownFlag = 16;
 constexpr std::size_t kMemberLetters = 11;  ///< 8 bytes in base64url.
 /// 0.2.0 ignores keys of these forms.
 constexpr std::string_view kHostMark = ".";
@@ -57,6 +58,30 @@ void fields_up_to_name(auto& coder, Of<PublishedInstance> auto& instance) {
     coder.sized("service.name", instance.name, kServiceNameBytesMax);
 }
 
+void check_fields(auto& coder, Of<PublishedCheck> auto& check) {
+    for (auto* flag : {&check.is_grpc, &check.is_tls, &check.is_certificate_ignored, &check.is_head,
+                       &check.is_only})
+        coder.flag("check.flag", *flag);
+    for (auto* text : {&check.address, &check.path, &check.server_name})
+        coder.sized("check.text", *text, kPublishedCheckBytesMax);
+    coder.varint("check.port", check.port);
+    coder.varint("check.interval", check.interval_ms);
+    coder.varint("check.timeout", check.timeout_ms);
+}
+
+void consul_fields(auto& coder, Of<InstanceEntry> auto& entry) {
+    auto& instance = entry.first;
+    control::ConsulListing listing = instance.consul.value_or(control::ConsulListing());
+    coder.list("consul.tags", entry.tag_order, kServiceTagsMax, [&](auto& place) {
+        coder.fixed("consul.tag", place);
+        coder.require("consul.tag", place <= instance.tags.size() + entry.more_tags.size());
+    });
+    given_fields(coder, listing.given);
+    coder.list("consul.checks", listing.checks, kServiceChecksMax,
+               [&](auto& check) { listed_fields(coder, check); });
+    coder.store(instance.consul, std::move(listing));
+}
+
 void fields(auto& coder, Of<InstanceEntry> auto& entry) {
     auto& instance = entry.first;
     const auto label = [&](auto& pair) {
@@ -70,8 +95,9 @@ void fields(auto& coder, Of<InstanceEntry> auto& entry) {
     coder.list("service.tags", instance.tags, kFirstTagsMax,
                [&](auto& tag) { coder.sized("service.tag", tag, kFirstTagBytesMax); });
     coder.list("service.metadata", instance.metadata, kFirstTagsMax, label);
+    const bool has_probes = instance.is_tcp || instance.check;
     const bool has_more =
-        instance.consul || !entry.more_tags.empty() || !entry.more_metadata.empty();
+        has_probes || instance.consul || !entry.more_tags.empty() || !entry.more_metadata.empty();
     if (!coder.has_rest(instance.needs != 0 || !instance.policy.empty() || instance.is_external ||
                         has_more))
         return;
@@ -85,33 +111,35 @@ void fields(auto& coder, Of<InstanceEntry> auto& entry) {
                label);
     bool is_consul = instance.consul.has_value();
     coder.flag("service.is_consul", is_consul);
-    if (!is_consul) return;
-    control::ConsulListing listing = instance.consul.value_or(control::ConsulListing());
-    coder.list("consul.tags", entry.tag_order, kServiceTagsMax, [&](auto& place) {
-        coder.fixed("consul.tag", place);
-        coder.require("consul.tag", place <= instance.tags.size() + entry.more_tags.size());
-    });
-    given_fields(coder, listing.given);
-    coder.list("consul.checks", listing.checks, kServiceChecksMax,
-               [&](auto& check) { listed_fields(coder, check); });
-    coder.store(instance.consul, std::move(listing));
+    if (is_consul) consul_fields(coder, entry);
+    if (!coder.has_rest(has_probes)) return;
+    coder.flag("service.is_tcp", instance.is_tcp);
+    bool has_check = instance.check.has_value();
+    coder.flag("service.has_check", has_check);
+    if (!has_check) return;
+    PublishedCheck check = instance.check.value_or(PublishedCheck());
+    check_fields(coder, check);
+    coder.store(instance.check, std::move(check));
 }
 
 void fields(auto& coder, Of<PublishedStatuses> auto& published) {
     auto flags = static_cast<std::uint8_t>(
         (published.is_restarting ? kRestartingFlag : 0) | (published.has_left ? kLeftFlag : 0) |
-        (published.has_notes ? kNotesFlag : 0) | (published.is_ephemeral ? kEphemeralFlag : 0));
+        (published.has_notes ? kNotesFlag : 0) | (published.is_ephemeral ? kEphemeralFlag : 0) |
+        (published.is_shutting_down ? kShuttingDownFlag : 0));
     coder.fixed("services.flags", flags);
     coder.store(published.is_restarting, (flags & kRestartingFlag) != 0);
     coder.store(published.has_left, (flags & kLeftFlag) != 0);
     coder.store(published.has_notes, (flags & kNotesFlag) != 0);
     coder.store(published.is_ephemeral, (flags & kEphemeralFlag) != 0);
+    coder.store(published.is_shutting_down, (flags & kShuttingDownFlag) != 0);
     coder.varint("services.next", published.next_number);
     coder.long_list("services.exceptions", published.exceptions, kServicesMax, [&](auto& entry) {
         coder.varint("services.number", entry.first);
         published_status_field(coder, entry.second);
     });
-    const bool has_numbers = !published.failing.empty() || !published.listening.empty();
+    const bool has_numbers = !published.failing.empty() || !published.listening.empty() ||
+                             !published.unconfirmed.empty();
     if (!coder.has_rest(published.reads || !published.checks.empty() || has_numbers)) return;
     std::vector<std::uint32_t> reads = published.reads.value_or(std::vector<std::uint32_t>());
     coder.long_list("services.reads", reads, kReadNamesMax,
@@ -124,10 +152,13 @@ void fields(auto& coder, Of<PublishedStatuses> auto& published) {
                    [&](auto& status) { published_status_field(coder, status); });
     });
     if (!coder.has_rest(has_numbers)) return;
-    for (auto* numbers : {&published.failing, &published.listening}) {
-        coder.long_list("services.numbers", *numbers, kServicesMax,
+    const auto numbers = [&](auto& list) {
+        coder.long_list("services.numbers", list, kServicesMax,
                         [&](auto& number) { coder.varint("services.number", number); });
-    }
+    };
+    numbers(published.failing);
+    numbers(published.listening);
+    if (coder.has_rest(!published.unconfirmed.empty())) numbers(published.unconfirmed);
 }
 
 void fields(auto& coder, Of<HostDescription> auto& host) {
@@ -201,7 +232,9 @@ PublishedInstance publication_of(const control::ServiceSpec& spec, std::uint32_t
             static_cast<std::uint32_t>(spec.needs),
             spec.policy,
             spec.is_external,
-            std::move(consul)};
+            std::move(consul),
+            has_check_of_port(spec),
+            published_check_of(spec)};
 }
 
 Result<Bytes> encode(const PublishedInstance& instance) {
@@ -217,11 +250,15 @@ Result<Bytes> encode(const PublishedInstance& instance) {
                                    instance.metadata.end());
         entry.first.metadata.resize(kFirstTagsMax);
     }
-    if (!instance.consul) return try_encode_fields(entry, kEntryContentBytes);
-    for (const std::string& tag : instance.consul->given.tags) {
+    const std::vector<std::string> none;
+    for (const std::string& tag : instance.consul ? instance.consul->given.tags : none) {
         const auto place = std::ranges::upper_bound(instance.tags, tag) - instance.tags.begin();
         entry.tag_order.push_back(static_cast<std::uint8_t>(place));
     }
+    if (auto whole = try_encode_fields(entry, kEntryContentBytes)) return whole;
+    // An instance that fitted into an entry of 0.4.0 must still fit.
+    entry.first.is_tcp = false;
+    entry.first.check.reset();
     return try_encode_fields(entry, kEntryContentBytes);
 }
 Result<Bytes> encode(const PublishedStatuses& statuses) {

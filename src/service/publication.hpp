@@ -18,6 +18,7 @@
 #include "control/services.hpp"
 #include "control/state.hpp"
 #include "crypto/hash.hpp"
+#include "service/offer/published_check.hpp"
 
 // What a host publishes of its services, as entries of the shared map that only the daemons write:
 //
@@ -53,6 +54,8 @@ struct PublishedInstance {
     std::string policy{};
     bool is_external = false;
     std::optional<control::ConsulListing> consul{};  ///< Without results and drain.
+    bool is_tcp = false;                             ///< See `has_check_of_port`.
+    std::optional<PublishedCheck> check{};
     friend bool operator==(const PublishedInstance&, const PublishedInstance&) = default;
 };
 
@@ -77,6 +80,10 @@ struct PublishedStatuses {
     /// While it restarts: those whose port is one of TCP, so that a refusal means their end.
     std::vector<std::uint32_t> listening{};
     bool is_ephemeral = false;  ///< Nobody expects this host to return.
+    /// Its machine shuts down. It also says that it restarts, so that it is missed.
+    bool is_shutting_down = false;
+    /// Those that are only a last resort; sorted. See control::Evidence::Report.
+    std::vector<std::uint32_t> unconfirmed{};
     friend bool operator==(const PublishedStatuses&, const PublishedStatuses&) = default;
 
     void add(std::uint32_t number, Status status);

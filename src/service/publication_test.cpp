@@ -50,6 +50,7 @@ TEST(Publication, fields_of_a_later_release_are_ignored) {
     all.policy = "near";
     all.is_external = true;
     all.consul.emplace();
+    all.check.emplace();
     Bytes bytes = encode(all).value();
     bytes.push_back(7);
     ASSERT_TRUE(decode_instance(bytes));

@@ -403,6 +403,37 @@ TEST_F(SurveyTest, a_dead_host_counts_for_five_minutes_and_only_for_instances_th
     EXPECT_TRUE(is_confirmed("web"));
 }
 
+TEST_F(SurveyTest, a_drain_gives_the_readers_of_a_daemon_that_lost_its_state_time_to_return) {
+    const std::vector addresses{Endpoint::parse("10.0.0.3:9471").value()};
+    publish(kThird, Status::passing, "web");
+    catalogue.take_member(now, {kThird, "m3", control::MemberStatus::dead, 0, addresses});
+    catalogue.take_member(now, {MemberId(9), "m3", control::MemberStatus::alive, 0, addresses});
+    publish(MemberId(9), Status::passing);
+    asked();
+    survey.answered(now, kSelf, {});
+    EXPECT_TRUE(result().is_confirmed());
+    EXPECT_EQ(now - begun, kReturnPatience);
+}
+
+TEST_F(SurveyTest, a_drain_names_the_silent_hosts_for_which_it_does_not_wait) {
+    publish(kOther, Status::passing, "web");
+    set_member(kOther, control::MemberStatus::dead);
+    now += Catalogue::kReaderLife;
+    const PublishedStatuses scaled_in{
+        .is_restarting = true, .reads = std::vector{read_mark("web")}, .is_ephemeral = true};
+    take({kThird, EntryKind::statuses}, encode(scaled_in).value());
+    set_member(kThird, control::MemberStatus::left);
+    Survey drain(now, catalogue, kSelf, {"web", Purpose::drain, 30s}, 2s);
+    drain.advance(now);
+    drain.answered(now, kSelf, {});
+    drain.advance(now);
+    const control::ReadersView view = drain.result().value_or(control::ReadersView());
+    EXPECT_TRUE(view.is_confirmed());
+    ASSERT_EQ(view.readers.size(), 2U);
+    EXPECT_EQ(view.readers[0].host + view.readers[1].host, "m2m3");
+    EXPECT_EQ(view.readers[1].state, ReaderState::assumed);
+}
+
 TEST_F(SurveyTest, hosts_that_do_not_answer_are_asked_through_others_a_few_at_a_time) {
     for (std::uint64_t host = 10; host <= 10 + kRelayedHostsMax; ++host) {
         set_member(MemberId(host), control::MemberStatus::alive);

@@ -71,9 +71,11 @@ void Registry::start(Instant now, MemberId self, bool has_seeds) {
     published_at_start_ = publisher_.counters().publications;
 }
 
-void Registry::announce_restart(Moment moment, std::vector<std::uint32_t> listening) {
+void Registry::announce_restart(Moment moment, std::vector<std::uint32_t> listening,
+                                Ending ending) {
     if (std::exchange(is_restarting_, true)) return;
     listening_ = std::move(listening);
+    ending_ = ending;
     local_.freeze(moment);
     // The overlay ends before a write that is under way can be answered. Writes keep their order.
     publisher_.written(moment.now, {});
@@ -182,6 +184,7 @@ void Registry::feed_publisher() {
         statuses.is_ephemeral = is_ephemeral_;
         statuses.has_left = has_left_ && is_missed;
         statuses.is_restarting = is_restarting_ && is_missed;
+        statuses.is_shutting_down = statuses.is_restarting && ending_ == Ending::machine;
         statuses.listening = listening_;
         encoded[{self_, EntryKind::statuses}] = encode(statuses);
     }
@@ -271,8 +274,18 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
         found.push_back(
             {control::ConditionKind::reserve_in_use,
              {overlay_, name},
-             "its requests go to instances whose daemon is silent, so nobody checks them",
+             "its requests go to instances whose daemon is silent",
              "repair those daemons or their gossip; see: grapevine service show " + name});
+    }
+    for (const MemberId id : selector_.misaddressed()) {
+        const auto host = catalogue_.host(id);
+        if (!host || host->addresses.empty()) continue;
+        found.push_back({control::ConditionKind::address_unreachable,
+                         {overlay_, host->name},
+                         fmt::format("its daemon answers from another address than {}, and its "
+                                     "instances cannot be reached there",
+                                     ip_to_string(host->addresses.front())),
+                         "set 'advertise' on that host to an address that the others reach"});
     }
     for (const auto& [name, dispute] : selector_.disputes(now)) {
         found.push_back(

@@ -21,6 +21,9 @@
 
 namespace grapevine::service {
 
+/// What is about to end. With the machine, other hosts drop its instances at once.
+enum class Ending : std::uint8_t { daemon, machine };
+
 /// Connects the machines for the services of one overlay. keeper::Keeper drives it.
 ///
 ///     applications -> LocalServices -> Publisher -> shared map -> Follower -> Catalogue -> readers
@@ -43,7 +46,7 @@ public:
                      LocalServices::Judged, Health::Run, Publisher::Write, Follower::ReadMembers,
                      Follower::ReadEntries, Follower::Erase, Follower::Turned, Catalogue::Changed,
                      Catalogue::Removed, Catalogue::Woken, Selector::WatchPaths, Selector::Shift,
-                     PortProbes::Connect, AddressFinder::Try, Catalogue::Retired, Follower::Contact,
+                     Probes::Ask, AddressFinder::Try, Catalogue::Retired, Follower::Contact,
                      control::Eviction, Remember>;
 
     Registry(Moment moment, std::string overlay, const ServiceStore& store,
@@ -55,7 +58,8 @@ public:
     void start(Instant now, MemberId self, bool has_seeds);
     /// The daemon will end now and be started again: other hosts keep our services meanwhile.
     /// `listening`: see PublishedStatuses.
-    void announce_restart(Moment moment, std::vector<std::uint32_t> listening = {});
+    void announce_restart(Moment moment, std::vector<std::uint32_t> listening = {},
+                          Ending ending = Ending::daemon);
     /// This host leaves the overlay now, on purpose.
     void announce_leave(Moment moment);
     /// partial: a file is bad, and what it defined before this daemon started is not known.
@@ -95,6 +99,10 @@ public:
     /// Whether the map has had the instances of this host as they were at this version of
     /// `LocalServices`, or later. A refusal if it does not take them now; nothing: not yet.
     [[nodiscard]] std::optional<Outcome<void>> publication_of(std::uint64_t version) const;
+    void check_invariants() const {
+        catalogue_.check_invariants();
+        selector_.check_invariants();
+    }
     /// What is wrong with the services of this host.
     void add_conditions(Instant now, std::vector<control::Condition>& found) const;
 
@@ -134,6 +142,7 @@ private:
     MemberId self_ = kNobody;
     bool is_restarting_ = false;
     std::vector<std::uint32_t> listening_;
+    Ending ending_ = Ending::daemon;
     bool has_left_ = false;
     bool is_ephemeral_ = false;
     std::optional<std::vector<std::uint32_t>> reads_;

@@ -28,10 +28,12 @@ std::map<MemberId, std::optional<StoredHost>> SavedHosts::take_unsaved(const Hos
             continue;
         }
         const HostRecord& host = found->second;
-        StoredHost& stored = changes[id].emplace(StoredHost{.description = host.face.description,
+        StoredHost& stored = changes[id].emplace(StoredHost{.description = host.visible.description,
                                                             .status = host.status,
                                                             .since = host.since,
-                                                            .detour = host.detour});
+                                                            .detour = host.detour,
+                                                            .was_found_off = host.was_found_off});
+        stored.breaks.assign(host.breaks.begin(), host.breaks.end());
         for (const auto& [instance_id, instance] : host.instances)
             stored.instances.emplace_back(instance.number, instance.standing);
         saved_.insert(id);

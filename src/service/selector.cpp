@@ -1,6 +1,7 @@
 #include "service/selector.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace grapevine::service {
@@ -18,24 +19,9 @@ struct PolicyVotes {
     }
 };
 
-/// The answers to probes that began together are looked at together.
-constexpr Duration kAnswerPause = std::chrono::milliseconds(20);
-/// Opinions also end with time.
-constexpr Duration kOpinionLife = std::chrono::seconds(1);
-
-std::optional<control::Opinion> opinion_in(const control::Outlook& outlook,
-                                           const control::ServiceInstance& one) {
-    if (outlook.opinions.empty()) return std::nullopt;
-    const auto found = outlook.opinions.find({one.host_id, one.id});
-    return found == outlook.opinions.end() ? std::nullopt : std::optional(found->second);
-}
-
-bool may_work(std::optional<control::Opinion> opinion) {
-    return opinion && opinion < control::Opinion::refuses;
-}
-
 bool has_vote(const control::ServiceRow& row, const control::Outlook& outlook) {
-    return (row.host && row.host->is_listed()) || may_work(opinion_in(outlook, row.instance));
+    return (row.host && row.host->is_listed()) ||
+           rank_of(outlook.evidence_of(row)) != control::Rank::out;
 }
 
 bool has_tag_of(const control::Policy& policy, const control::ServiceInstance& instance) {
@@ -60,9 +46,7 @@ bool is_unmatched(const control::Outlook& outlook, const control::ServiceRows& r
 
 void Selector::start() {
     watched_.clear();
-    is_silent_.clear();
-    opinions_.set_cut_off(false);
-    opinions_.set_overdue({});
+    collector_.take_paths({}, {});
     are_all_old_ = are_hosts_old_ = true;
 }
 
@@ -73,17 +57,13 @@ void Selector::configure(const std::string& zone_label, const control::Policy& p
     are_all_old_ = true;
 }
 
-void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdicts) {
-    std::map<MemberId, bool> is_silent;
-    std::set<MemberId> overdue;
+void Selector::set_reserve_time(Duration time) {
+    if (collector_.set_reserve_time(time)) are_all_old_ = true;
+}
+
+void Selector::take_paths(Instant now, const PathReport& report) {
     std::map<std::string, std::vector<Duration>> round_trips;
-    for (const PathVerdict& verdict : verdicts) {
-        if (verdict.is_overdue) overdue.insert(verdict.host);
-        // It has never answered, so nothing is known of it.
-        if ((verdict.is_stale || verdict.is_overdue) && !verdict.is_silent &&
-            !is_silent_.contains(verdict.host))
-            continue;
-        is_silent[verdict.host] = verdict.is_silent;
+    for (const PathVerdict& verdict : report.verdicts) {
         const HostDescription* const host = catalogue_.host_table().description_of(verdict.host);
         if (host == nullptr || !verdict.round_trip || zone_label_.empty()) continue;
         round_trips[std::string(control::zone_of(host->labels, zone_label_))].push_back(
@@ -92,30 +72,26 @@ void Selector::take_verdicts(Instant now, const std::vector<PathVerdict>& verdic
     if (const HostDescription* const own = catalogue_.own_description())
         round_trips.erase(std::string(control::zone_of(own->labels, zone_label_)));
     if (zone_order_.take(now, std::move(round_trips))) are_all_old_ = true;
-    if (opinions_.set_cut_off(std::ranges::any_of(verdicts, &PathVerdict::is_stale)))
-        are_all_old_ = true;
-    if (opinions_.set_overdue(overdue)) are_all_old_ = true;
-    if (std::exchange(is_silent_, is_silent) != is_silent) are_all_old_ = true;
+    if (collector_.take_paths(now, report)) are_all_old_ = true;
 }
 
-void Selector::take_answer(Instant now, const PortProbes::Connect& connect,
-                           std::optional<PortAnswer> answer) {
-    probes_.answered(now, connect, answer);
-    if (answer == PortAnswer::silent && probes_.is_off(connect.key.first))
-        catalogue_.end_grace(now, host_of(connect.key.first));
-    if (const auto found = interests_.find(connect.service); found != interests_.end())
-        found->second.renew_at = std::min(found->second.renew_at, now + kAnswerPause);
+void Selector::take_answer(Instant now, const Probes::Ask& ask, PortAnswer answer) {
+    probes_.answered(now, ask, answer);
+    collector_.follow_port(now, host_of(ask.key.first), answer);
+    refresh_soon(now, ask.service);
 }
 
-void Selector::set_retired_hosts(std::set<std::string> ids, std::set<MemberId> dismissed) {
-    if (ids == retired_hosts_ && dismissed == catalogue_.host_table().dismissed()) return;
-    catalogue_.set_dismissed(std::move(dismissed));
-    retired_hosts_ = std::move(ids);
-    are_all_old_ = true;
+void Selector::take_answer(Instant now, const Probes::Ask& ask, CheckAnswer answer) {
+    probes_.answered(ask, answer);
+    refresh_soon(now, ask.service);
 }
 
-std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::string& name,
-                                                       Duration time) {
+void Selector::refresh_soon(Instant now, const std::string& name) {
+    if (const auto found = interests_.find(name); found != interests_.end())
+        found->second.renew_at = std::min(found->second.renew_at, now + kRefreshPause);
+}
+
+std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::string& name) {
     auto found = interests_.find(name);
     if (found == interests_.end()) {
         // Names that do not exist must not take the room of others.
@@ -123,12 +99,12 @@ std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::s
         if (interests_.size() >= kChosenServicesMax || list->rows().empty()) {
             Interest passing;
             return std::make_shared<const control::Outlook>(
-                look(now, *list, opinions_.judge(now, *list, is_silent_).opinions, passing));
+                look(now, *list, collector_.collect(now, *list).evidence, passing));
         }
         found = interests_.try_emplace(name).first;
     }
     Interest& interest = found->second;
-    interest.until = std::max(interest.until, now + time);
+    interest.until = now + kReadLife;
     if (interest.index != catalogue_.index_of(name)) {
         refresh(now, name, interest);
         has_news_ = true;
@@ -165,15 +141,13 @@ control::Policy Selector::policy_of(const control::ServiceRows& rows,
     return most->second > against ? leading : policy_;
 }
 
-std::optional<control::Doubt> Selector::doubt_of(MemberId id,
-                                                 const control::ServiceInstance& one) const {
-    // A daemon that restarts answers nobody, and its instances go on.
-    if (one.is_own || one.is_external || !one.is_available || one.is_unwatched) return std::nullopt;
-    // Our own pings know better than the suspicion of others whether we reach it.
-    if (const auto verdict = is_silent_.find(id); verdict != is_silent_.end())
-        return verdict->second ? std::optional(control::Doubt::silent) : std::nullopt;
-    if (one.host_status == control::MemberStatus::suspect) return control::Doubt::suspected;
-    return std::nullopt;
+/// A zone that loses its ephemeral hosts is short of instances, until they retire.
+bool Selector::is_missed(const control::ServiceInstance& broken) const {
+    const HostTable& table = catalogue_.host_table();
+    const MemberId id = host_of(broken.host_id);
+    const HostRecord& host = table.records().at(id);
+    const bool has_ended = host.presence() >= Presence::left || table.is_replaced(host);
+    return (!has_ended || host.statuses.is_ephemeral) && !table.is_excused(id, broken.id);
 }
 
 /// A zone whose dead hosts have successors is not short of instances.
@@ -209,10 +183,10 @@ std::set<control::Outlook::Key> Selector::made_up_for(const control::ServiceRows
 }
 
 control::Outlook Selector::look(Instant now, const control::ServiceList& list,
-                                std::map<PortProbes::Key, control::Opinion> opinions,
+                                std::map<Probes::Key, control::Evidence> evidence,
                                 Interest& interest) const {
     control::Outlook outlook{
-        .zone_label = zone_label_, .zones = zone_order_.names(), .opinions = std::move(opinions)};
+        .zone_label = zone_label_, .zones = zone_order_.names(), .evidence = std::move(evidence)};
     outlook.policy = policy_of(list.rows(), outlook);
     if (outlook.policy.kind == control::Policy::Kind::near)
         outlook.retired = made_up_for(list.rows());
@@ -226,27 +200,28 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
         const control::ServiceInstance& one = row->instance;
         const MemberId host = host_of(one.host_id);
         const auto key = [&] { return control::Outlook::Key(one.host_id, one.id); };
-        const bool is_new_host = one.is_available && serving.insert(host).second;
-        if (is_new_host && !one.is_own && !one.is_unwatched) interest.hosts.push_back(host);
+        const control::Rank rank = rank_of(outlook.evidence_of(*row));
+        // A reserve or a last resort is a choice too.
+        if (one.is_available || rank != control::Rank::out) serving.insert(host);
+        const bool is_new_host = interest.hosts.empty() || interest.hosts.back() != host;
+        if (is_new_host && one.is_available && !one.is_own && !one.is_unwatched)
+            interest.hosts.push_back(host);
         if (one.is_external)
             outlook.external_zones[key()] =
                 catalogue_.lists().zones_checking(host, one.id, zone_label_);
-        const auto doubt = doubt_of(host, one);
-        if (doubt) outlook.doubts[one.host_id] = *doubt;
-        const auto opinion = opinion_in(outlook, one);
-        if (may_work(opinion)) interest.renew_at = std::min(interest.renew_at, now + kOpinionLife);
-        if (opinion == control::Opinion::vouched) continue;
+        const bool is_usable = rank == control::Rank::available;
+        // It serves although its daemon is silent, so it will need no time to recover.
+        if (is_usable && !one.is_available) continue;
         const bool is_broken = one.status == Status::critical || one.status == Status::flapping;
-        if (is_broken && (retired_hosts_.contains(one.host_id) ||
-                          catalogue_.host_table().is_excused(host, one.id))) {
+        if (is_broken && !is_missed(one)) {
             outlook.retired.insert(key());
-        } else if (is_broken || doubt) {
+        } else if (is_broken || (one.is_available && !is_usable && !one.is_unwatched)) {
             troubles.emplace(key(), kNever);
         } else if (!interest.troubles.empty()) {
             const auto before = interest.troubles.find(key());
             if (before == interest.troubles.end() || before->second <= now) continue;
             const Instant calm_at =
-                one.is_available ? std::min(before->second, now + kCalm) : kNever;
+                one.is_available ? std::min(before->second, now + kFailbackCalm) : kNever;
             troubles.emplace(key(), calm_at);
             interest.renew_at = std::min(interest.renew_at, calm_at);
             outlook.recovering.insert(key());
@@ -260,10 +235,12 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
 void Selector::refresh(Instant now, const std::string& name, Interest& interest) {
     const auto list = catalogue_.find(name);
     const std::vector<MemberId> hosts = interest.hosts;
-    SecondOpinions::Verdicts verdicts = opinions_.judge(now, *list, is_silent_);
-    probes_.want(now, name, verdicts.targets);
+    EvidenceCollector::Collected collected = collector_.collect(now, *list);
+    probes_.want(now, name, collected.targets);
     auto outlook = std::make_shared<const control::Outlook>(
-        look(now, *list, std::move(verdicts.opinions), interest));
+        look(now, *list, std::move(collected.evidence), interest));
+    interest.renew_at = std::min(interest.renew_at, collected.valid_until);
+    interest.misaddressed = std::move(collected.misaddressed);
     interest.list = list;
     are_hosts_old_ = are_hosts_old_ || hosts != interest.hosts;
     std::vector<const control::ServiceRow*> rows;
@@ -276,7 +253,7 @@ void Selector::refresh(Instant now, const std::string& name, Interest& interest)
     // Somebody may have an answer with this index and another choice.
     const bool is_outdated = interest.outlook
                                  ? interest.index == list->index() && *outlook != *interest.outlook
-                                 : !outlook->doubts.empty() || !outlook->opinions.empty();
+                                 : !outlook->evidence.empty();
     if (is_outdated) catalogue_.renew_index(name);
     if (!interest.outlook || *outlook != *interest.outlook) interest.outlook = std::move(outlook);
     interest.index = catalogue_.index_of(name);
@@ -313,7 +290,7 @@ void Selector::follow_failover(Instant now, const std::string& name, Interest& i
 
 void Selector::advance(Instant now) {
     const bool is_look = now >= look_at_;
-    if (opinions_.follow_isolation(now)) are_all_old_ = true;
+    if (collector_.follow_cut_off()) are_all_old_ = true;
     for (auto each = interests_.begin(); each != interests_.end();) {
         auto& [name, interest] = *each;
         if (now >= interest.until) {
@@ -332,8 +309,8 @@ void Selector::advance(Instant now) {
     if (now >= look_at_) look_at_ = kNever;
     const std::uint64_t index = catalogue_.indexes().all + catalogue_.members_version();
     if (std::exchange(looked_index_, index) != index && !is_look && !interests_.empty())
-        look_at_ = std::min(look_at_, now + kLookPause);
-    for (PortProbes::Connect& connect : probes_.advance(now)) outbox_.push(std::move(connect));
+        look_at_ = std::min(look_at_, now + kRefreshPause);
+    for (Probes::Ask& ask : probes_.advance(now)) outbox_.push(std::move(ask));
     if (std::exchange(are_hosts_old_, false)) follow_hosts();
 }
 
@@ -400,7 +377,7 @@ std::map<std::string, Selector::Dispute> Selector::disputes(Instant now) const {
         for (const auto& [place, other] : catalogue_.lists().instances_of(*own.name)) {
             const std::string& theirs = other->policy.empty() ? of_overlay : other->policy;
             if (theirs == own.policy || !has_lasted(*other)) continue;
-            found[*own.name] = {own.policy, theirs, hosts.at(place.first).face.description.name};
+            found[*own.name] = {own.policy, theirs, hosts.at(place.first).visible.description.name};
             break;
         }
     }
@@ -415,9 +392,25 @@ std::vector<std::string> Selector::reserves_in_use(Instant now) const {
     return all;
 }
 
-std::size_t Selector::silent_hosts() const {
-    return static_cast<std::size_t>(
-        std::ranges::count_if(is_silent_, [](const auto& host) { return host.second; }));
+std::set<MemberId> Selector::misaddressed() const {
+    std::set<MemberId> all;
+    for (const auto& [name, interest] : interests_)
+        all.insert(interest.misaddressed.begin(), interest.misaddressed.end());
+    return all;
+}
+
+void Selector::check_invariants() const {
+    probes_.check_invariants();
+    assert(interests_.size() <= kChosenServicesMax && std::ranges::is_sorted(watched_));
+    for (const auto& [name, interest] : interests_) {
+        assert(interest.outlook != nullptr && interest.index <= catalogue_.index_of(name));
+        assert(interest.reserve_hosts.empty() == (interest.reserve_since == kNever));
+        for (const auto& [key, evidence] : interest.outlook->evidence) {
+            const bool is_asked = evidence.port != control::Evidence::Port::unasked;
+            assert((!is_asked || probes_.has_targets(name)) && "evidence that nothing renews");
+            assert(!evidence.is_gone && evidence.report != control::Evidence::Report::withdrawn);
+        }
+    }
 }
 
 }  // namespace grapevine::service

@@ -13,40 +13,28 @@
 #include "base/outbox.hpp"
 #include "control/choice/choice.hpp"
 #include "service/catalogue.hpp"
-#include "service/second_opinions.hpp"
+#include "service/offer/evidence_collector.hpp"
 #include "service/zone_order.hpp"
 
 namespace grapevine::service {
 
-/// Whether a host answers this one; see protocol::PathWatch.
-struct PathVerdict {
-    MemberId host;
-    bool is_silent = false;
-    std::optional<Duration> round_trip{};
-    bool is_stale = false;
-    bool is_overdue = false;
-};
-
 /// Keeps the control::Outlook of each service that is read on this host, and has the paths to the
-/// hosts of these services watched. A service counts as read for kInterest after the last time. One
+/// hosts of these services watched. A service counts as read for kReadLife after the last time. One
 /// whose instances are all on one host leaves nothing to choose, and costs no pings. The instances
-/// of silent daemons are asked themselves (SecondOpinions).
+/// of silent daemons are asked themselves (Probes).
+///
+///     catalogue, paths, probes -> EvidenceCollector -> Outlook -> rank_of -> Choice
 ///
 /// When an outlook changes, the service gets a new index in the catalogue, so its readers are woken
 /// as by any other change. A machine (protocol/machine.hpp), without randomness.
 class Selector {
 public:
-    static constexpr Duration kInterest = std::chrono::minutes(1);
-    /// An instance that was broken or in doubt must work for this long to end a failover.
-    static constexpr Duration kCalm = std::chrono::seconds(10);
-    /// While nobody asks, changes of the catalogue are looked at together.
-    static constexpr Duration kLookPause = std::chrono::milliseconds(100);
     /// A deploy that changes the policy of a service has this time to reach all instances.
     static constexpr Duration kDisputePatience = std::chrono::minutes(10);
     /// A reserve that is used for a shorter time is not reported.
     static constexpr Duration kReservePatience = std::chrono::seconds(3);
 
-    /// Watch these hosts, and no others. Pass the verdicts to `take_verdicts`.
+    /// Watch these hosts, and no others. Pass the verdicts to `take_paths`.
     struct WatchPaths {
         std::vector<MemberId> hosts;
     };
@@ -56,7 +44,7 @@ public:
         bool is_failover = false;
         std::string reason;
     };
-    using Action = std::variant<WatchPaths, Shift, PortProbes::Connect>;
+    using Action = std::variant<WatchPaths, Shift, Probes::Ask>;
     struct Failover {
         std::string service;
         std::string reason;
@@ -69,16 +57,14 @@ public:
     /// The overlay runs (again), and watches nothing.
     void start();
     void configure(const std::string& zone_label, const control::Policy& policy);
-    void take_verdicts(Instant now, const std::vector<PathVerdict>& verdicts);
-    void set_reserve_time(Duration time) { opinions_.set_reserve_time(time); }
-    /// See PortProbes::answered.
-    void take_answer(Instant now, const PortProbes::Connect& connect,
-                     std::optional<PortAnswer> answer);
-    /// Hosts that are not missed. `dismissed`: those of them that will not return (HostTable).
-    void set_retired_hosts(std::set<std::string> ids, std::set<MemberId> dismissed = {});
+    void take_paths(Instant now, const PathReport& report);
+    void set_reserve_time(Duration time);
+    void take_answer(Instant now, const Probes::Ask& ask, PortAnswer answer);
+    void take_answer(Instant now, const Probes::Ask& ask, CheckAnswer answer);
+    void not_tried(const Probes::Ask& ask) { probes_.not_tried(ask); }
     /// The service is read now. Call it before you read its index, which may rise.
-    [[nodiscard]] std::shared_ptr<const control::Outlook> read(Instant now, const std::string& name,
-                                                               Duration time = kInterest);
+    [[nodiscard]] std::shared_ptr<const control::Outlook> read(Instant now,
+                                                               const std::string& name);
     /// `read` has found something, so `advance` is due. Cheaper than `deadline`.
     [[nodiscard]] bool has_news() const { return has_news_; }
     /// The services that count as read.
@@ -105,7 +91,13 @@ public:
     [[nodiscard]] std::vector<std::string> reserves_in_use(Instant now) const;
     [[nodiscard]] std::uint64_t probes_begun() const { return probes_.begun(); }
     [[nodiscard]] std::uint64_t failovers_begun() const { return failovers_begun_; }
-    [[nodiscard]] std::size_t silent_hosts() const;
+    [[nodiscard]] std::size_t silent_hosts() const { return collector_.silent_paths(); }
+    [[nodiscard]] bool is_probing(const std::string& name) const {
+        return probes_.has_targets(name);
+    }
+    /// See EvidenceCollector::Collected.
+    [[nodiscard]] std::set<MemberId> misaddressed() const;
+    void check_invariants() const;
 
 private:
     struct Interest {
@@ -120,19 +112,20 @@ private:
         std::set<MemberId> reserve_hosts{};  ///< Their daemons are silent, and they get requests.
         Instant reserve_since = kNever;
         std::vector<MemberId> hosts{};
+        std::set<MemberId> misaddressed{};
         std::optional<Failover> failover{};
         bool is_unmatched = false;
     };
 
     [[nodiscard]] control::Policy policy_of(const control::ServiceRows& rows,
                                             const control::Outlook& outlook) const;
-    [[nodiscard]] std::optional<control::Doubt> doubt_of(MemberId id,
-                                                         const control::ServiceInstance& one) const;
     [[nodiscard]] control::Outlook look(Instant now, const control::ServiceList& list,
-                                        std::map<PortProbes::Key, control::Opinion> opinions,
+                                        std::map<Probes::Key, control::Evidence> evidence,
                                         Interest& interest) const;
     [[nodiscard]] std::set<control::Outlook::Key> made_up_for(
         const control::ServiceRows& rows) const;
+    [[nodiscard]] bool is_missed(const control::ServiceInstance& broken) const;
+    void refresh_soon(Instant now, const std::string& name);
     void refresh(Instant now, const std::string& name, Interest& interest);
     void follow_reserve(Instant now, Interest& interest, const control::Choice& choice);
     void follow_hosts();
@@ -140,12 +133,10 @@ private:
                          std::string reason);
 
     Catalogue& catalogue_;
-    PortProbes probes_;
-    SecondOpinions opinions_{catalogue_, probes_};
+    Probes probes_;
+    EvidenceCollector collector_{catalogue_, probes_};
     std::string zone_label_;
     control::Policy policy_;
-    std::map<MemberId, bool> is_silent_;
-    std::set<std::string> retired_hosts_;
     ZoneOrder zone_order_;
     std::map<std::string, Interest, std::less<>> interests_;  ///< At most kChosenServicesMax.
     std::vector<MemberId> watched_;

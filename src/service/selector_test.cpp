@@ -66,7 +66,7 @@ struct SelectorTest : testing::Test {
         return hosts;
     }
     void set_silent(bool is_silent) {
-        selector.take_verdicts(now, {{MemberId(2), is_silent}});
+        selector.take_paths(now, {{{MemberId(2), is_silent}}});
         pass();
     }
 };
@@ -78,7 +78,7 @@ TEST_F(SelectorTest, paths_are_watched_only_while_a_service_with_a_choice_is_rea
     pass();
     EXPECT_TRUE(watched.empty());
     used();
-    pass(Selector::kInterest - 1ms);
+    pass(kReadLife - 1ms);
     EXPECT_EQ(watched.size(), 2U);
     pass(1ms);
     EXPECT_TRUE(watched.empty());
@@ -92,7 +92,7 @@ TEST_F(SelectorTest, a_failover_begins_at_once_and_ends_after_a_calm_and_each_wa
     EXPECT_LT(std::exchange(index, catalogue.index_of("web")), catalogue.index_of("web"));
     EXPECT_EQ(used(), "h3");
     set_silent(false);
-    pass(Selector::kCalm - 1ms);
+    pass(10s - 1ms);
     EXPECT_EQ(used(), "h3");
     index = catalogue.index_of("web");
     pass(1ms);

@@ -47,7 +47,7 @@ control::ServiceRow stand_in_for(control::ServiceRow row, const HostRecord& reco
     auto host = row.host ? *row.host
                          : control::ServiceHost{.id = instance.host_id,
                                                 .name = instance.host,
-                                                .addresses = record.face.addresses(),
+                                                .addresses = record.visible.addresses(),
                                                 .labels = instance.labels};
     host.is_up = true;
     let_pass(host.checks);
@@ -137,7 +137,7 @@ std::shared_ptr<const control::ServiceList> ServiceLists::find(const std::string
     std::vector<std::pair<std::string_view, MemberId>> order;
     for (const auto& [key, instance] : entry.instances) {
         if (order.empty() || order.back().second != key.first)
-            order.emplace_back(table_.records().at(key.first).face.description.name, key.first);
+            order.emplace_back(table_.records().at(key.first).visible.description.name, key.first);
     }
     std::ranges::sort(order);
     control::ServiceRows rows;
@@ -198,7 +198,7 @@ control::ServiceRows ServiceLists::rows_on(MemberId id) const {
 control::ServiceInstance ServiceLists::view_of(MemberId host_id, const HostRecord& host,
                                                std::string_view id, const InstanceRecord& instance,
                                                Instant now) const {
-    const HostDescription& description = host.face.description;
+    const HostDescription& description = host.visible.description;
     control::ServiceInstance view;
     auto published = decode_instance(instance.held.content).value();
     view.id = id;
@@ -206,7 +206,7 @@ control::ServiceInstance ServiceLists::view_of(MemberId host_id, const HostRecor
     view.has_own_address = !published.address.empty();
     view.address = std::move(published.address);
     if (!view.has_own_address && !description.addresses.empty())
-        view.address = ip_to_string(host.face.addresses().front());
+        view.address = ip_to_string(host.visible.addresses().front());
     view.port = published.port;
     view.tags = std::move(published.tags);
     view.metadata = std::move(published.metadata);
@@ -217,8 +217,8 @@ control::ServiceInstance ServiceLists::view_of(MemberId host_id, const HostRecor
     view.status_age_ms =
         std::max<std::int64_t>((now - instance.standing.since) / std::chrono::milliseconds(1), 0);
     view.is_available = is_available(view.status);
-    view.is_unwatched = host.face.is_up && host.face.status != control::MemberStatus::alive;
-    view.reason = host.face.is_up ? reason_of(view.status) : reason_of_host(host.status);
+    view.is_unwatched = host.visible.is_up && host.visible.status != control::MemberStatus::alive;
+    view.reason = host.visible.is_up ? reason_of(view.status) : reason_of_host(host.status);
     view.host_id = control::id_text(host_id);
     view.host = description.name;
     view.host_status = host.status;
@@ -247,7 +247,7 @@ Status ServiceLists::vote_of(const std::vector<InstancePlace>& checkers) const {
     std::map<Status, std::size_t> votes;
     for (const auto& [host_id, id] : checkers) {
         const HostRecord& host = table_.records().at(host_id);
-        if (host.face.is_up)
+        if (host.visible.is_up)
             ++votes[host.statuses.status_of(host.instances.find(id)->second.number)];
     }
     const std::size_t good = votes[Status::passing] + votes[Status::warning];
@@ -263,8 +263,8 @@ std::set<std::string> ServiceLists::zones_checking(MemberId host, const std::str
                                                    std::string_view zone_label) const {
     std::set<std::string> zones;
     for (const InstancePlace& place : checkers_of(table_.records().at(host).instances.at(id)))
-        zones.emplace(
-            control::zone_of(table_.records().at(place.first).face.description.labels, zone_label));
+        zones.emplace(control::zone_of(table_.records().at(place.first).visible.description.labels,
+                                       zone_label));
     return zones;
 }
 
@@ -284,6 +284,7 @@ std::shared_ptr<const control::ServiceRow> ServiceLists::row_of(
             stand_in_for(row, host, host.statuses.status_of(instance.number)));
         row.fallback = instance.fallback;
     }
+    row.is_unconfirmed = instance.is_unconfirmed;
     return std::make_shared<const control::ServiceRow>(std::move(row));
 }
 

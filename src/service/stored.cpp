@@ -182,8 +182,9 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
     }
     auto& by = instance.registration->by;
     auto& spec = instance.registration->spec;
-    const bool has_wishes =
-        spec.needs != 0 || !spec.policy.empty() || spec.is_external || has_tls_or_consul(spec);
+    const bool is_slow = std::ranges::any_of(instance.checks, &Health::Memory::has_timed_out);
+    const bool has_wishes = spec.needs != 0 || !spec.policy.empty() || spec.is_external ||
+                            has_tls_or_consul(spec) || is_slow;
     if (!coder.has_rest(by != control::Applicant() || instance.is_stopping || has_wishes)) return;
     optional_field(coder, by.user, [&](auto& user) { coder.varint("service.user", user); });
     text_field(coder, by.token);
@@ -192,7 +193,10 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
     coder.varint("service.needs", spec.needs);
     text_field(coder, spec.policy);
     coder.flag("service.is_external", spec.is_external);
-    if (coder.has_rest(has_tls_or_consul(spec))) tls_and_consul_fields(coder, spec);
+    if (!coder.has_rest(has_tls_or_consul(spec) || is_slow)) return;
+    tls_and_consul_fields(coder, spec);
+    if (!coder.has_rest(is_slow)) return;
+    for (auto& check : instance.checks) coder.flag("check.has_timed_out", check.has_timed_out);
 }
 
 void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& host) {
@@ -213,11 +217,16 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& h
         status_field(coder, instance.second.status);
         instants.field(coder, instance.second.since);
     });
-    if (!coder.has_rest(host.detour.has_value())) return;
+    const bool has_findings = host.was_found_off || !host.breaks.empty();
+    if (!coder.has_rest(host.detour || has_findings)) return;
     optional_field(coder, host.detour, [&](auto& address) {
         coder.fixed("host.address", address.ip);
         coder.fixed("host.port", address.port);
     });
+    if (!coder.has_rest(has_findings)) return;
+    coder.flag("host.was_found_off", host.was_found_off);
+    coder.long_list("host.breaks", host.breaks, kNoCountMax,
+                    [&](auto& number) { coder.varint("instance.number", number); });
 }
 
 void stored_fields(auto& coder, const Instants& instants, Of<StoredReaders> auto& readers) {

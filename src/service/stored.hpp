@@ -100,6 +100,8 @@ struct StoredHost {
     Instant since{};
     std::vector<std::pair<std::uint32_t, Standing>> instances{};  ///< By number.
     std::optional<Endpoint> detour{};
+    bool was_found_off = false;  ///< See HostRecord, also for the next.
+    std::vector<std::uint32_t> breaks{};
     friend bool operator==(const StoredHost&, const StoredHost&) = default;
 };
 

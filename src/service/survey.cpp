@@ -22,6 +22,7 @@ Survey::Survey(Instant now, const Catalogue& catalogue, MemberId self,
 
 void Survey::begin(Instant now) {
     hosts_.clear();
+    unreached_.clear();
     for (HostTable::Reading& reading : catalogue_.host_table().hosts_reading(inquiry_.name))
         hosts_.emplace(reading.host, Host{std::move(reading.name), reading.is_older});
     // What this host has published of its own readers may be a moment old.
@@ -58,27 +59,46 @@ bool Survey::is_present(MemberId id) const {
     return hosts.contains(id) && hosts.at(id).is_present();
 }
 
+bool Survey::may_use_old_list(const HostRecord& silent) const {
+    const HostTable& table = catalogue_.host_table();
+    const auto is_newer = [&](const InstanceRecord& each) { return each.first_at > silent.since; };
+    return inquiry_.purpose != control::ReaderQuestion::Purpose::confirm && silent.statuses.reads &&
+           !silent.visible.is_retired && !silent.statuses.has_left && !table.is_replaced(silent) &&
+           !table.are_all_instances(inquiry_.host, inquiry_.name, is_newer);
+}
+
 Instant Survey::counts_until(MemberId id) const {
     // After that, the others would have told us of a living member.
     constexpr Duration kDiscoveryTime = std::chrono::seconds(5);
     const HostTable& table = catalogue_.host_table();
-    if (table.is_up(id)) return kNever;
     const auto found = table.records().find(id);
-    if (found == table.records().end() ||
-        inquiry_.purpose == control::ReaderQuestion::Purpose::confirm)
-        return Instant::min();
+    if (found == table.records().end()) return Instant::min();
     const HostRecord& host = found->second;
-    if (host.face.is_retired || host.statuses.has_left || !host.statuses.reads ||
-        (host.status && table.dismissed().contains(id)))
-        return Instant::min();
-    if (host.is_gone_for_good()) return host.since + HostRecord::kAnnouncementDelay;
+    // Most likely it was scaled in, and its programs with it.
+    if (host.statuses.is_ephemeral && !host.is_present()) return Instant::min();
+    if (host.visible.is_up) return kNever;
+    // Its daemon has lost its state. The readers there need time to get the list from the new one.
+    const HostRecord* const heir = table.heir_of(host, host.visible);
+    if (heir != nullptr && inquiry_.purpose == control::ReaderQuestion::Purpose::drain &&
+        heir->visible.description.name == host.visible.description.name)
+        return heir->known_since + kReturnPatience;
+    if (!may_use_old_list(host)) return Instant::min();
+    if (host.is_gone_for_good()) return host.since + kAnnouncementDelay;
     const bool is_dated = host.is_seen_going || (host.status && !host.is_member);
     if (!is_dated && host.statuses.is_restarting && host.reported)
         return host.reported->written + Catalogue::kReaderLife;
     if (!is_dated && table.has_company()) return host.since + kDiscoveryTime;
-    const auto is_newer = [&](const InstanceRecord& each) { return each.first_at > host.since; };
-    if (table.are_all_instances(inquiry_.host, inquiry_.name, is_newer)) return Instant::min();
     return host.since + Catalogue::kReaderLife;
+}
+
+void Survey::give_up_on(MemberId id, const std::string& name) {
+    const HostRecords& hosts = catalogue_.host_table().records();
+    const auto found = hosts.find(id);
+    // The programs of a machine that was shut down have ended with it.
+    if (is_listing() || found == hosts.end() || !may_use_old_list(found->second) ||
+        found->second.is_gone_for_good() || found->second.statuses.is_shutting_down)
+        return;
+    unreached_.insert(name);
 }
 
 void Survey::ended(Instant now) {
@@ -98,7 +118,11 @@ void Survey::advance(Instant now) {
         }
         if (inquiry_ != before || is_first) begin(now);
     }
-    std::erase_if(hosts_, [&](const auto& entry) { return now >= counts_until(entry.first); });
+    for (auto each = hosts_.begin(); each != hosts_.end();) {
+        const bool still_counts = now < counts_until(each->first);
+        if (!still_counts && !each->second.readers) give_up_on(each->first, each->second.name);
+        each = still_counts ? std::next(each) : hosts_.erase(each);
+    }
     std::vector<MemberId> awaited;
     Instant done_at = arrived_at_;
     for (auto& [id, host] : hosts_) {
@@ -165,6 +189,13 @@ void Survey::finish(Instant now) {
         }
         for (control::ReaderView& reader : *host.readers)
             view.readers.emplace_back(std::move(reader)).host = host.name;
+    }
+    for (const std::string& name : unreached_) {
+        view.readers.push_back(
+            {.kind = control::ReaderKind::daemon,
+             .state = assumed,
+             .reason = "it is silent, and its programs may still use the old list",
+             .host = name});
     }
     std::ranges::sort(view.readers, {}, [](const control::ReaderView& one) {
         return std::tie(one.host, one.kind, one.who, one.state);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -67,6 +68,8 @@ private:
     };
 
     void begin(Instant now);
+    [[nodiscard]] bool may_use_old_list(const HostRecord& silent) const;
+    void give_up_on(MemberId id, const std::string& name);
     /// Until when the readers of this host count.
     [[nodiscard]] Instant counts_until(MemberId id) const;
     [[nodiscard]] bool is_present(MemberId id) const;
@@ -84,6 +87,7 @@ private:
     Duration delay_;
     std::uint64_t index_ = 0;  ///< Of the list that has the fingerprint; 0: it has not begun.
     std::map<MemberId, Host> hosts_;
+    std::set<std::string> unreached_;  ///< The silent hosts for which it waits no longer.
     Instant ask_at_ = kNever;
     Instant assumed_at_{};
     Instant arrived_at_{};  ///< When the requests under way have arrived.

@@ -1,6 +1,7 @@
 #include "sim/keeper_driver.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cassert>
 #include <utility>
 
@@ -76,6 +77,7 @@ void KeeperDriver::after(Duration delay, Task task) {
     world_.at(world_.now() + delay, lifetime_.guard([this, task = std::move(task)] {
         if (is_paused()) return after(paused_until_ - world_.now(), task);
         task();
+        keeper_.registry().check_invariants();
         if (on_current_ && is_current()) on_current_();
     }));
 }
@@ -141,25 +143,38 @@ void KeeperDriver::finish_write() {
 bool KeeperDriver::run_check(const service::Registration& instance, std::size_t check,
                              const std::string& /*address*/,
                              std::function<void(service::Health::Result)> done) {
-    using enum Computer::Port;
-    const Computer::Port port = computer_.port_of(instance.spec);
-    const service::Health::Result result{
-        .status = port == working ? service::Status::passing : service::Status::critical,
-        .output = port == working ? "it works" : "it fails",
-        .is_port_closed = port == closed};
-    const auto timeout_ms = static_cast<std::int64_t>(instance.spec.checks[check].timeout_ms);
-    after(port == silent ? timeout_ms * 1ms : between(random_, 0ms, 20ms),
-          [done = std::move(done), result] { done(result); });
+    answer(computer_.port_of(instance.spec), instance.spec.checks[check], std::move(done));
     return true;
 }
 
-bool KeeperDriver::connect(const service::PortProbes::Connect& to,
-                           std::function<void(service::PortAnswer)> done) {
-    const service::PortAnswer answer = computer_.connect(to.address, to.port);
-    after(answer == service::PortAnswer::silent ? service::PortProbes::kTimeout
-                                                : between(random_, 0ms, 20ms),
-          [done = std::move(done), answer] { done(answer); });
+bool KeeperDriver::probe(const service::Probes::Ask& ask,
+                         std::function<void(service::Health::Result)> done) {
+    using enum Computer::Port;
+    if (ask.check) {
+        const std::string& url = ask.check->target;
+        const std::size_t slash = std::min(url.find('/', url.rfind(':')), url.size());
+        answer(computer_.get(ask.address, ask.port, url.substr(slash)), *ask.check,
+               std::move(done));
+        return true;
+    }
+    constexpr std::array kByAnswer = {working, closed, silent};
+    answer(kByAnswer.at(static_cast<std::size_t>(computer_.connect(ask.address, ask.port))),
+           {.timeout_ms = service::kProbeTimeout / 1ms}, std::move(done));
     return true;
+}
+
+void KeeperDriver::answer(Computer::Port port, const control::ServiceCheck& check,
+                          std::function<void(service::Health::Result)> done) {
+    using enum Computer::Port;
+    const service::Health::Result result{
+        .status = port == working ? service::Status::passing : service::Status::critical,
+        .output = port == working ? "it works" : "it fails",
+        .is_port_closed = port == closed,
+        .has_timed_out = port == silent,
+        .http_status = static_cast<std::uint16_t>(port == unknown_path ? 404 : 0)};
+    after(port == silent ? static_cast<std::int64_t>(check.timeout_ms) * 1ms
+                         : between(random_, 0ms, 20ms),
+          [done = std::move(done), result] { done(result); });
 }
 
 service::Process KeeperDriver::identify_process(std::int64_t pid) const {
@@ -201,7 +216,7 @@ void KeeperDriver::overlay_started() {
     told_.clear();
     overlay_watch_ = overlay::OverlayWatch(world_.clock(host_));
     overlay_conditions_.clear();
-    paths_version_ = 0;
+    path_reporter_ = {};
     is_overlay_running_ = true;
     post([this] {
         for (const auto& [number, open] : std::exchange(questions_, {})) {
@@ -228,7 +243,8 @@ void KeeperDriver::leave() {
 }
 
 void KeeperDriver::terminate() {
-    keeper_.announce_restart();
+    keeper_.announce_restart(computer_.is_shutting_down ? service::Ending::machine
+                                                        : service::Ending::daemon);
     while (!queue_.empty()) run_next();
     while (!writes_.empty()) finish_write();
     is_overlay_running_ = false;
@@ -279,8 +295,8 @@ void KeeperDriver::post_news(std::vector<LogItem::What> news) {
 
 void KeeperDriver::tell_paths() {
     if (!is_overlay_running_) return;
-    if (const auto verdicts = overlay::path_verdicts(world_.overlay(host_), paths_version_))
-        keeper_.take_paths(*verdicts);
+    if (const auto report = path_reporter_.look(world_.clock(host_), world_.overlay(host_)))
+        keeper_.take_paths(*report);
 }
 
 void KeeperDriver::tell_surroundings() {

@@ -12,6 +12,7 @@
 #include "base/lifetime.hpp"
 #include "keeper/keeper.hpp"
 #include "overlay/join_watch.hpp"
+#include "overlay/path_reporter.hpp"
 #include "sim/world.hpp"
 
 namespace grapevine::sim {
@@ -92,8 +93,8 @@ private:
     bool run_check(const service::Registration& instance, std::size_t check,
                    const std::string& address,
                    std::function<void(service::Health::Result)> done) override;
-    bool connect(const service::PortProbes::Connect& to,
-                 std::function<void(service::PortAnswer)> done) override;
+    bool probe(const service::Probes::Ask& ask,
+               std::function<void(service::Health::Result)> done) override;
     [[nodiscard]] bool is_listening(const std::string& address, std::uint64_t port) const override {
         return computer_.connect(address, port) == service::PortAnswer::accepts;
     }
@@ -125,6 +126,9 @@ private:
     /// Runs `question` on the overlay, and later passes its outcome on.
     template <typename T>
     void ask(std::function<Outcome<T>(overlay::Overlay&, Instant)> question, Reply<T> done);
+    /// Passes on what a check or probe has found, after the time that this takes.
+    void answer(Computer::Port port, const control::ServiceCheck& check,
+                std::function<void(service::Health::Result)> done);
     void take_query(const overlay::Overlay::Action& action);
     void finish_write();
     void overlay_started();
@@ -146,7 +150,7 @@ private:
     overlay::OverlayWatch overlay_watch_{Instant()};
     std::vector<control::Condition> overlay_conditions_;
     Task on_current_;
-    std::uint64_t paths_version_ = 0;
+    overlay::PathReporter path_reporter_;
     std::size_t news_to_lose_ = 0;
     bool is_overlay_running_ = false;
     bool has_write_failed_ = false;

@@ -8,6 +8,16 @@
 
 namespace grapevine::status {
 
+namespace {
+
+bool is_dismissed_here(const Overview& overview, const HostView& gone) {
+    const auto own = std::ranges::find(overview.hosts, overview.self, &HostView::id);
+    return gone.is_dismissed && !gone.is_replaced && own != overview.hosts.end() &&
+           std::ranges::count(own->bulletin.dismissals, gone.id, &service::Dismissal::host) > 0;
+}
+
+}  // namespace
+
 std::vector<std::string> Clerk::absent() const {
     std::vector<std::string> names;
     for (const auto& [name, known] : known_) {
@@ -56,26 +66,26 @@ std::map<std::string, Clerk::Evidence> Clerk::collect(const Overview& overview,
     return all;
 }
 
-Clerk::Haste Clerk::correct(service::ExpectedService& expected, const Evidence& evidence,
-                            std::int64_t read_ms, std::int64_t now_ms) {
+Clerk::WriteDelay Clerk::correct(service::ExpectedService& expected, const Evidence& evidence,
+                                 std::int64_t read_ms, std::int64_t now_ms) {
     const bool serves = evidence.tally.available > 0;
-    const Haste of_instance = evidence.is_ours ? Haste::ours : Haste::anybody;
-    Haste haste = Haste::doubtful;
+    const WriteDelay of_instance = evidence.is_ours ? WriteDelay::none : WriteDelay::turn;
+    WriteDelay delay = WriteDelay::late_turn;
     if (expected.retired_ms != 0) {
         const bool is_back = serves || evidence.registered_ms > expected.retired_ms;
         // By then no reader remembers its name.
         const bool is_done =
             evidence.registered_ms == 0 && now_ms >= expected.retired_ms + 2 * kReadLifeMs;
         if (is_back || is_done) expected = {};
-        if (!is_back) return haste;
-        haste = of_instance;
+        if (!is_back) return delay;
+        delay = of_instance;
     }
-    if (serves && (expected.lost_ms != 0 || expected.read_ms != 0)) haste = of_instance;
+    if (serves && (expected.lost_ms != 0 || expected.read_ms != 0)) delay = of_instance;
     if (serves || now_ms >= expected.lost_ms + kLostLifeMs) expected.lost_ms = 0;
     if (serves || now_ms >= expected.read_ms + kReadLifeMs) expected.read_ms = 0;
     if (read_ms >= expected.read_ms + kReadRefreshMs && now_ms < read_ms + kReadRefreshMs) {
         expected.read_ms = read_ms;
-        haste = Haste::reader;
+        delay = WriteDelay::short_turn;
     }
     // Only a new registration lowers the number, and never the loss of an instance.
     const bool is_lowered = evidence.needs > 0 && evidence.needs < expected.needs &&
@@ -83,13 +93,13 @@ Clerk::Haste Clerk::correct(service::ExpectedService& expected, const Evidence& 
     if (evidence.needs > expected.needs || is_lowered) {
         expected.needs = evidence.needs;
         expected.needs_ms = evidence.needs_ms;
-        haste = std::min(haste, of_instance);
+        delay = std::min(delay, of_instance);
     }
     if (evidence.is_lost && !serves && expected.lost_ms == 0) {
         expected.lost_ms = now_ms;
-        haste = Haste::ours;
+        delay = WriteDelay::none;
     }
-    return haste;
+    return delay;
 }
 
 // -- Hosts --
@@ -102,9 +112,13 @@ void Clerk::wish_for_hosts(const Overview& overview, bool has_company, Wishes& w
                                                   : host.has_failed() && absent_ms >= kPermanentMs;
         if (host.is_retired) continue;
         if (!host.is_present() && (host.is_dismissed || (has_lapsed && has_company))) {
-            wishes[name] = {encode(service::Retirement{overview.now_ms, !host.is_dismissed})};
+            // Lookups and drains go by the retirement, so a person's dismissal must not wait.
+            wishes[name] = {
+                encode(service::Retirement{overview.now_ms, !host.is_dismissed}),
+                is_dismissed_here(overview, host) ? WriteDelay::none : WriteDelay::turn};
         } else if (host.has_retirement && host.presence != service::Presence::suspect) {
-            wishes[name] = {std::nullopt, host.id == overview.self ? Haste::ours : Haste::doubtful};
+            wishes[name] = {std::nullopt,
+                            host.id == overview.self ? WriteDelay::none : WriteDelay::late_turn};
         }
     }
 }
@@ -126,11 +140,12 @@ service::EntryWrites Clerk::follow(const Overview& overview, const control::Stat
                                known->second.absent_ms &&
                                read->second >= *known->second.absent_ms + kFarewellMs;
         service::ExpectedService after = before;
-        const Haste haste = correct(after, evidence, is_missed ? read->second : 0, overview.now_ms);
+        const WriteDelay delay =
+            correct(after, evidence, is_missed ? read->second : 0, overview.now_ms);
         // What an isolated host writes would later replace what the others have decided.
-        if (after == before || (is_isolated && haste != Haste::ours)) continue;
+        if (after == before || (is_isolated && delay != WriteDelay::none)) continue;
         Wish& wish =
-            wishes[{kNobody, service::EntryKind::expectation, name}] = {std::nullopt, haste};
+            wishes[{kNobody, service::EntryKind::expectation, name}] = {std::nullopt, delay};
         if (after != service::ExpectedService()) wish.content = encode(after);
     }
     return take_due(overview, std::move(wishes));
@@ -152,7 +167,7 @@ service::EntryWrites Clerk::take_due(const Overview& overview, Wishes wishes) {
     service::EntryWrites writes;
     for (auto& [name, wish] : wishes) {
         std::int64_t& since_ms = waiting_.try_emplace(name, overview.now_ms).first->second;
-        if (overview.now_ms < since_ms + waits_ms.at(static_cast<std::size_t>(wish.haste)))
+        if (overview.now_ms < since_ms + waits_ms.at(static_cast<std::size_t>(wish.delay)))
             continue;
         writes.emplace_back(name, std::move(wish.content));
         since_ms = overview.now_ms + kRetryMs;

@@ -47,10 +47,10 @@ public:
     [[nodiscard]] bool is_waiting() const { return !waiting_.empty(); }
 
 private:
-    enum class Haste : std::uint8_t { ours, reader, anybody, doubtful };
+    enum class WriteDelay : std::uint8_t { none, short_turn, turn, late_turn };
     struct Wish {
         std::optional<Bytes> content;
-        Haste haste = Haste::anybody;
+        WriteDelay delay = WriteDelay::turn;
     };
     using Wishes = std::map<service::EntryName, Wish>;
     /// What the instances of one service say.
@@ -70,9 +70,10 @@ private:
     [[nodiscard]] std::map<std::string, Evidence> collect(const Overview& overview,
                                                           const control::StatusView& view);
     static void wish_for_hosts(const Overview& overview, bool has_company, Wishes& wishes);
-    /// Returns how urgent the change of `expected` is.
-    [[nodiscard]] static Haste correct(service::ExpectedService& expected, const Evidence& evidence,
-                                       std::int64_t read_ms, std::int64_t now_ms);
+    /// Returns how long the change of `expected` waits.
+    [[nodiscard]] static WriteDelay correct(service::ExpectedService& expected,
+                                            const Evidence& evidence, std::int64_t read_ms,
+                                            std::int64_t now_ms);
     [[nodiscard]] service::EntryWrites take_due(const Overview& overview, Wishes wishes);
 
     std::map<std::string, Known> known_;

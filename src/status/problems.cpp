@@ -392,7 +392,7 @@ void absorb_results(const Overview& overview, const LastChange& last_change,
         });
         if (!follows_from(*condition, *cause, last_change)) continue;
         if (condition->kind == control::ConditionKind::reserve_in_use) {
-            result->text = fmt::format("{} is still used on {}, although nobody checks it",
+            result->text = fmt::format("{} is still used on {}, although its daemon is silent",
                                        condition->subject, where_of(result->details));
         }
         cause->results.push_back(id);

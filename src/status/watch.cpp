@@ -116,15 +116,6 @@ const control::StatusView& Watch::view(Instant now) {
         clerk_.is_waiting() || now < settled_at_ + kDiscoveryTime ? now : now + kReviewPause;
     for (const service::Selector::Failover& each : registry_.selector().failovers())
         next.failovers.push_back({each.service, each.reason, ms_of(each.since)});
-    std::set<std::string> retired;
-    std::set<MemberId> dismissed;
-    for (const HostView& host : all.hosts) {
-        // A zone that loses its ephemeral hosts is short of instances, until they retire.
-        if (host.presence >= service::Presence::left && !host.is_ephemeral)
-            retired.insert(control::id_text(host.id));
-        if (host.is_dismissed) dismissed.insert(host.id);
-    }
-    registry_.selector().set_retired_hosts(std::move(retired), std::move(dismissed));
     next.overlay = overlay_;
     next.host = host_name_;
     next.zone_label = zone_label_;

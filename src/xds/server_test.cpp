@@ -166,10 +166,11 @@ TEST_F(Xds, names_choose_as_those_of_dns_do) {
         EXPECT_EQ(addresses(name), Texts{"10.0.0.3 80"}) << name;
     for (const char* name : {"", "web:80", "x.service.host-1.node"})
         EXPECT_EQ(addresses(name), Texts()) << name;
-    outlook.doubts[services->instances[0].host_id] = control::Doubt::silent;
+    outlook.evidence[{services->instances[0].host_id, services->instances[0].id}] = {
+        .daemon = control::Evidence::Daemon::in_doubt};
     set_outlook(outlook);
     EXPECT_EQ(addresses("web"), ams);
-    outlook.doubts.clear();
+    outlook.evidence.clear();
     services->instances[0].port = 0;
     set_outlook(outlook);
     EXPECT_EQ(addresses("web"), ams) << "an instance that cannot be used does not hold its tier";

@@ -46,7 +46,7 @@ def healthy(daemon, query=""):
             if all(check["Status"] == "passing" for check in each["Checks"])]
 
 
-class Silence(NetworkTest):
+class Hosts(NetworkTest):
     def start(self, number, *flags, detection=NO_DEATHS, rule="", more=()):
         machine = self.host(f"192.0.2.{number}/24", *more)
         if rule:
@@ -87,6 +87,8 @@ interval = "0s"
                     "--url", daemon.url, "--token-file", daemon.state / "token", env=environment())
         return lambda: target.exists() and target.read_text().split()[1:]
 
+
+class Silence(Hosts):
     def test_readers_of_whole_lists_lose_a_program_that_ends_while_its_daemon_restarts(self):
         one, two = self.group(2)
         self.serve(one)

@@ -14,6 +14,8 @@ from daemons import run
 from harness import BINARY, KEY, Follower, all_see, check, end, free_port, main, wait_until
 from test_mixture import RELEASE_WITHOUT_SERVICES, Member, Release, with_each_release
 
+RELEASES_WITHOUT_ADMISSION = ("eab10b4", "3e04c9e", "8ca5e595")
+
 
 class Host:
     """A daemon with an application that publishes and subscribes."""
@@ -128,6 +130,8 @@ def test_five_hosts_are_upgraded_one_by_one_and_taken_back(release: Release) -> 
 
 @with_each_release
 def test_a_seed_lists_the_old_daemon_that_it_refuses(release: Release) -> None:
+    if release.commit not in RELEASES_WITHOUT_ADMISSION:
+        return
     address = f"127.0.0.1:{free_port()}"
     with contextlib.ExitStack() as stack:
         seed, old = (

@@ -186,24 +186,32 @@ bool may_differ_from_its_checks(const control::ServiceList& list) {
            });
 }
 
-/// For clients such as Traefik, which read all instances and go by their checks.
-control::ServiceRows with_stand_ins(const Call& call, const control::Outlook& outlook,
-                                    const control::ServiceList& list) {
-    std::vector<const ServiceRow*> chosen = chosen_rows(call, outlook, list);
+/// For clients such as Traefik and Fabio, which read all instances and go by their checks.
+/// `chosen`: what this host would use.
+control::ServiceRows with_stand_ins(const control::Outlook& outlook,
+                                    const control::ServiceList& list,
+                                    std::vector<const ServiceRow*> chosen) {
     std::ranges::sort(chosen);
     control::ServiceRows rows = list.rows();
     for (auto& row : rows) {
         if (std::ranges::binary_search(chosen, row->stand_in.get())) row = row->stand_in;
     }
-    // Its program has ended while its daemon restarts, so its checks still say that it passes.
+    // Its probes from here fail, but its checks still say that it passes.
     std::erase_if(rows, [&](const auto& row) {
-        const ServiceInstance& one = row->instance;
-        const auto opinion = outlook.opinions.find({one.host_id, one.id});
-        return one.is_available && opinion != outlook.opinions.end() &&
-               opinion->second == control::Opinion::refuses &&
-               !std::ranges::binary_search(chosen, row.get());
+        const control::Rank rank = rank_of(outlook.evidence_of(*row));
+        return row->instance.is_available && rank > control::Rank::reserve &&
+               rank != control::Rank::unverified && !std::ranges::binary_search(chosen, row.get());
     });
     return rows;
+}
+
+/// The same for a route whose filters are not about whole instances.
+control::ServiceRows with_stand_ins(const control::Outlook& outlook,
+                                    const control::ServiceList& list) {
+    std::vector<const ServiceRow*> rows;
+    rows.reserve(list.rows().size());
+    for (const auto& row : list.rows()) rows.push_back(row.get());
+    return with_stand_ins(outlook, list, control::Choice(outlook, outlook.policy, rows).used());
 }
 
 /// Each row keeps its part of the text for the next reader.
@@ -245,14 +253,17 @@ Attempt<void> list_instances(const Call& call, Describe form) {
     };
     for (const std::string& name : names) {
         control::ServiceView view = call.services->find(name);
-        const bool chooses = must_pass || (form == &Documents::health_entries &&
-                                           may_differ_from_its_checks(*view.list));
+        const bool chooses = must_pass || may_differ_from_its_checks(*view.list);
         const auto outlook = chooses ? call.services->outlook(name) : nullptr;
         if (chooses) view = call.services->find(name);  // Its index may have risen.
         const auto rows = [&] {
             if (!chooses) return wanted_rows(call, view.list->rows(), form);
             if (must_pass) return chosen_rows(call, *outlook, *view.list);
-            return wanted_rows(call, with_stand_ins(call, *outlook, *view.list), form);
+            if (form != &Documents::health_entries)
+                return wanted_rows(call, with_stand_ins(*outlook, *view.list), form);
+            return wanted_rows(
+                call, with_stand_ins(*outlook, *view.list, chosen_rows(call, *outlook, *view.list)),
+                form);
         };
         if (call.lookup().is_partial() && rows().empty())
             return fail(500, describe(control::partial_view()));
@@ -334,35 +345,62 @@ Attempt<void> show_node(const Call& call) {
     return {};
 }
 
-void add_checks(const Call& call, const Documents& documents, std::string_view state,
-                Entries& entries) {
-    const auto add = [&](json::array checks) {
-        for (json::value& check : checks) {
-            if (state == "any" || check.at("Status").get_string() == state)
-                entries.add(documents.host, std::move(check));
+/// A host and its instances, as this host offers them.
+struct Offered {
+    std::optional<ServiceHost> host{};
+    std::map<std::string, std::shared_ptr<const ServiceRow>> rows{};  ///< By id.
+};
+
+/// By the id of the host. A host with an instance that is used passes serfHealth.
+std::map<std::string, Offered> offered_by_host(const Call& call) {
+    std::map<std::string, Offered> all;
+    for (const ServiceHost& host : call.lookup().hosts()) {
+        Offered& offered = all[host.id] = {host};
+        for (auto& row : call.lookup().find_on(host.id)) offered.rows[row->instance.id] = row;
+    }
+    for (const control::ServiceSummary& service : call.services->list()) {
+        if (!may_differ_from_its_checks(*call.services->find(service.name).list)) continue;
+        const auto outlook = call.services->outlook(service.name);
+        const auto list = call.services->find(service.name).list;
+        for (const auto& row : list->rows())
+            all[row->instance.host_id].rows.erase(row->instance.id);
+        for (auto& row : with_stand_ins(*outlook, *list)) {
+            Offered& offered = all[row->instance.host_id];
+            if (row->instance.is_available && row->host) offered.host = *row->host;
+            offered.rows[row->instance.id] = std::move(row);
         }
-    };
-    add(documents.host_checks());
-    for (const auto& row : call.lookup().find_on(documents.host.id))
-        add(documents.service_checks(*row));
+    }
+    return all;
+}
+
+/// `node`: only of the host with this id; empty: of all.
+Attempt<void> list_checks(const Call& call, std::string_view state, const std::string& node) {
+    Entries entries(call);
+    for (const auto& [id, offered] : offered_by_host(call)) {
+        const auto documents = documents_of(call, offered.host);
+        if (!documents || (!node.empty() && id != node)) continue;
+        const auto add = [&](json::array checks) {
+            for (json::value& check : checks) {
+                if (state == "any" || check.at("Status").get_string() == state)
+                    entries.add(documents->host, std::move(check));
+            }
+        };
+        add(documents->host_checks());
+        for (const auto& [unused, row] : offered.rows) add(documents->service_checks(*row));
+    }
+    return entries.reply();
 }
 
 Attempt<void> list_node_checks(const Call& call) {
-    Entries entries(call);
-    const auto documents = documents_of(call, call.lookup().host_named(call.query.argument));
-    if (documents) add_checks(call, *documents, "any", entries);
-    return entries.reply();
+    const auto host = call.lookup().host_named(call.query.argument);
+    return host ? list_checks(call, "any", host->id) : Entries(call).reply();
 }
 
 Attempt<void> list_state_checks(const Call& call) {
     constexpr std::string_view kStates[] = {"any",      "passing", "warning",
                                             "critical", "unknown", "maintenance"};
-    const std::string& state = call.query.argument;
-    GV_TRY_VOID(check_choice("state", state, kStates));
-    Entries entries(call);
-    visit_hosts(call,
-                [&](const Documents& documents) { add_checks(call, documents, state, entries); });
-    return entries.reply();
+    GV_TRY_VOID(check_choice("state", call.query.argument, kStates));
+    return list_checks(call, call.query.argument, "");
 }
 
 Attempt<void> list_datacenters(const Call& call) {

@@ -16,10 +16,12 @@ void add_fields(AnswerFields& to, const control::ReaderView& reader) {
             .one_of = control::kReaderKinds});
     to.add("who", reader.who, {"The templates of a renderer; else token or user, and client."});
     to.add("count", reader.count);
-    to.add("state", control::kReaderStates[static_cast<std::size_t>(reader.state)],
-           {.about = "assumed: it cannot confirm, and its host's reader_delay has passed. behind: "
-                     "the time was over. refused: it keeps an older list.",
-            .one_of = control::kReaderStates});
+    to.add(
+        "state", control::kReaderStates[static_cast<std::size_t>(reader.state)],
+        {.about = "assumed: it cannot confirm, and its host's reader_delay has passed; or it is a "
+                  "silent daemon for which nobody waits any more. behind: "
+                  "the time was over. refused: it keeps an older list.",
+         .one_of = control::kReaderStates});
     to.add_optional("reason", reader.reason);
 }
 

@@ -258,7 +258,8 @@ struct ServiceWait : OverlayCommand {
         if (found >= *count && *has_readers) {
             GV_TRY_VOID(
                 check_confirmed(await_readers(connection, console, *name, {},
-                                              (end - clock.now()) / std::chrono::milliseconds(1))));
+                                              (end - clock.now()) / std::chrono::milliseconds(1)),
+                                console));
         }
         if (found >= *count) {
             return print(answer, [](const json::value& service, const Paint& paint) {

@@ -55,7 +55,7 @@ struct ServiceStop : OverlayCommand {
         const json::value answer =
             GV_TRY(await_readers(connection, console, *id, {.is_drain = true}, wait_ms));
         GV_TRY_VOID(print(answer, readers_table));
-        return check_confirmed(answer);
+        return check_confirmed(answer, console);
     }
 };
 
@@ -216,7 +216,7 @@ private:
                 console.out << fmt::format("{} in {}:\n", safe_text(one.name),
                                            one.connection.overlay);
             if (one.answer) GV_TRY_VOID(print(*one.answer, readers_table));
-            if (first) first = check_confirmed(one.answer);
+            if (first) first = check_confirmed(one.answer, console);
         }
         if (first) return first;
         // Then no other host answers, and none of them is at fault.

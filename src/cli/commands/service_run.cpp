@@ -350,7 +350,8 @@ private:
         if (done) done = registration.stop(asked);
         if (done && !drain.is_given()) {
             done = check_confirmed(
-                await_readers(named, console, *name, {.is_drain = true}, kDrainMaxMs, stop));
+                await_readers(named, console, *name, {.is_drain = true}, kDrainMaxMs, stop),
+                console);
         }
         if (!done && !done.error().is_unknown_route() && !stop.stop_requested())
             console.err << fmt::format("stopping anyway: {}\n", safe_text(done.error().message));

@@ -4,8 +4,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "control/choice/wishes.hpp"
-
 namespace grapevine::control {
 namespace {
 
@@ -48,15 +46,23 @@ bool Outlook::is_in_tier(const ServiceInstance& instance, const Policy::Tier& ti
     return zone_of(instance.labels, zone_label) == tier.name;
 }
 
+Evidence Outlook::evidence_of(const ServiceRow& row) const {
+    const auto found = evidence.empty() ? evidence.end() : evidence.find(key_of(row.instance));
+    return found == evidence.end() ? evidence_in(row) : found->second;
+}
+
 Choice::Choice(const Outlook& outlook, const Policy& policy, std::vector<const ServiceRow*> rows,
                FailOpen fail_open)
     : outlook_(outlook), rows_(std::move(rows)) {
     make_tiers(policy);
     for (const ServiceRow* row : rows_) {
         tier_of_row_.push_back(tier_of(row->instance));
-        picks_.push_back(condition_of(row->instance));
+        Evidence evidence = outlook.evidence_of(*row);
+        if (fail_open == FailOpen::always) evidence.wishes.fails_open = true;
+        ranks_.push_back(rank_of(evidence));
+        picks_.push_back(condition_of(row->instance, ranks_.back()));
     }
-    if (!outlook.opinions.empty()) call_up_reserve(policy);
+    if (!outlook.evidence.empty()) call_up_reserve(policy);
     for (std::size_t row = 0; row < rows_.size(); ++row) {
         if (tier_of_row_[row] == tiers_.size()) continue;
         Tier& tier = tiers_[tier_of_row_[row]];
@@ -81,7 +87,7 @@ Choice::Choice(const Outlook& outlook, const Policy& policy, std::vector<const S
             pick = place == first_ ? Pick::preferred : Pick::failover;
         }
     }
-    fall_back(fail_open);
+    fall_back();
 }
 
 void Choice::make_tiers(const Policy& policy) {
@@ -110,12 +116,6 @@ std::size_t Choice::tier_of(const ServiceInstance& instance) const {
     return static_cast<std::size_t>(found - tiers_.begin());
 }
 
-std::optional<Opinion> Choice::opinion_of(const ServiceInstance& instance) const {
-    if (outlook_.opinions.empty()) return std::nullopt;
-    const auto found = outlook_.opinions.find(key_of(instance));
-    return found == outlook_.opinions.end() ? std::nullopt : std::optional(found->second);
-}
-
 void Choice::call_up_reserve(const Policy& policy) {
     std::size_t usable = 0;
     std::size_t first_usable = tiers_.size();
@@ -127,9 +127,10 @@ void Choice::call_up_reserve(const Policy& policy) {
             ++usable;
             first_usable = std::min(first_usable, tier_of_row_[row]);
         }
-        const auto opinion = opinion_of(rows_[row]->instance);
-        if (opinion == Opinion::accepts) reserve.push_back(row);
-        if (opinion == Opinion::queued) queued.push_back(row);
+        if (ranks_[row] == Rank::reserve) reserve.push_back(row);
+        if (ranks_[row] != Rank::unverified) continue;
+        const Evidence evidence = outlook_.evidence_of(*rows_[row]);
+        if (evidence.port == Evidence::Port::queued && !evidence.has_break) queued.push_back(row);
     }
     if (reserve.size() <= usable) return;
     // The few that were asked first must not get the load of all.
@@ -141,13 +142,8 @@ void Choice::call_up_reserve(const Policy& policy) {
     }
 }
 
-Pick Choice::condition_of(const ServiceInstance& instance) const {
-    const auto opinion = opinion_of(instance);
-    if (opinion == Opinion::vouched) return Pick::preferred;
-    if (!instance.is_available) return Pick::unavailable;
-    if (opinion >= Opinion::refuses) return Pick::in_doubt;
-    // The host of an external instance only checks it.
-    if (!instance.is_external && outlook_.doubts.contains(instance.host_id)) return Pick::in_doubt;
+Pick Choice::condition_of(const ServiceInstance& instance, Rank rank) const {
+    if (rank != Rank::available) return instance.is_available ? Pick::in_doubt : Pick::unavailable;
     const bool is_recovering =
         !outlook_.recovering.empty() && outlook_.recovering.contains(key_of(instance));
     return is_recovering ? Pick::recovering : Pick::preferred;
@@ -166,24 +162,12 @@ std::size_t Choice::count_open_tiers() const {
     return open;
 }
 
-void Choice::fall_back(FailOpen fail_open) {
+void Choice::fall_back() {
     if (std::ranges::any_of(picks_, is_used)) return;
-    enum class Hope : std::uint8_t { may_work, fails_open, port_fails, none };
-    const auto hope_of = [&](const ServiceRow& row) {
-        const auto opinion = opinion_of(row.instance);
-        if (row.instance.is_available)
-            return opinion >= Opinion::refuses ? Hope::port_fails : Hope::may_work;
-        const bool may_answer = opinion && opinion < Opinion::refuses;
-        if (may_answer && !row.fails_checks()) return Hope::may_work;
-        const bool fails_open =
-            (may_answer || row.fallback == Fallback::failing_checks) &&
-            (fail_open == FailOpen::always || wishes_of(row.instance.metadata).fails_open);
-        return fails_open ? Hope::fails_open : Hope::none;
-    };
-    std::map<std::pair<Hope, std::size_t>, std::vector<std::size_t>> by_rank;
+    std::map<std::pair<Rank, std::size_t>, std::vector<std::size_t>> by_rank;
     for (std::size_t row = 0; row < rows_.size(); ++row) {
-        const Hope hope = tier_of_row_[row] == tiers_.size() ? Hope::none : hope_of(*rows_[row]);
-        if (hope != Hope::none) by_rank[{hope, tier_of_row_[row]}].push_back(row);
+        if (ranks_[row] != Rank::out && tier_of_row_[row] < tiers_.size())
+            by_rank[{ranks_[row], tier_of_row_[row]}].push_back(row);
     }
     if (by_rank.empty()) return;
     for (const std::size_t row : by_rank.begin()->second) picks_[row] = Pick::last_resort;
@@ -214,24 +198,13 @@ std::string Choice::shortage() const {
                        first.expected);
 }
 
-std::string Choice::doubt_about(const ServiceRow& row) const {
-    const auto opinion = opinion_of(row.instance);
-    if (opinion == Opinion::refuses) return "its port refuses connections";
-    if (opinion == Opinion::silent) return "its port does not answer";
-    if (row.fallback == Fallback::failing_checks) return "its checks fail";
-    if (row.fallback == Fallback::silent_daemon) return "its daemon is silent";
-    return outlook_.doubts.at(row.instance.host_id) == Doubt::silent
-               ? "its host does not answer this host"
-               : "its host is suspected";
-}
-
 std::string Choice::reason(std::size_t row) const {
-    const auto doubt = [&] { return doubt_about(*rows_[row]); };
-    const auto opinion = opinion_of(rows_.at(row)->instance);
-    if (is_reserve(row)) {
-        return opinion == Opinion::queued
-                   ? "its daemon is silent, and its port is not asked yet"
-                   : "its daemon is silent, but its port accepts connections";
+    const Evidence evidence = outlook_.evidence_of(*rows_.at(row));
+    std::string objection(objection_to(evidence));
+    if (is_reserve(row) || (picks_[row] < Pick::last_resort && ranks_[row] != Rank::available)) {
+        return evidence.port == Evidence::Port::accepts
+                   ? objection + ", but its port accepts connections"
+                   : objection + ", and its port is not asked yet";
     }
     switch (picks_.at(row)) {
         case Pick::preferred:
@@ -239,9 +212,9 @@ std::string Choice::reason(std::size_t row) const {
         case Pick::failover:
             return shortage();
         case Pick::last_resort:
-            return doubt() + ", but nothing else is left";
+            return objection + ", but nothing else is left";
         case Pick::in_doubt:
-            return doubt();
+            return objection;
         case Pick::recovering:
             return "it has only just recovered";
         case Pick::later:
@@ -250,8 +223,9 @@ std::string Choice::reason(std::size_t row) const {
         case Pick::no_tier:
             return "the policy leaves it out";
         case Pick::unavailable:
-            if (opinion == Opinion::accepts) return "it is in reserve, and enough others work";
-            if (opinion >= Opinion::refuses) return doubt();
+            if (ranks_[row] == Rank::reserve) return "it is in reserve, and enough others work";
+            // Otherwise the reason in the agreed list says as much.
+            if (evidence.port >= Evidence::Port::accepts) return objection;
             break;
     }
     return {};

@@ -9,25 +9,13 @@
 #include <vector>
 
 #include "control/choice/policy.hpp"
+#include "control/choice/rank.hpp"
 #include "control/service_list.hpp"
 
 // Which instances this host should use now: one function for DNS, both HTTP APIs and the libraries.
 // Whether a host is dead is agreed and careful. This is local and quick, and harmless if it is
 // wrong.
 namespace grapevine::control {
-
-/// Why this host expects requests to another host to fail.
-enum class Doubt : std::uint8_t { silent, suspected };
-
-/// What this host has found out from an instance whose daemon is silent (service::SecondOpinions).
-enum class Opinion : std::uint8_t {
-    vouched,  ///< Its port accepts, and it counts as available.
-    accepts,
-    queued,   ///< Too many others are asked before it.
-    unknown,  ///< There is no answer that counts yet, or it cannot be asked.
-    refuses,
-    silent,
-};
 
 /// What this host knows about the instances of one service, beside their list.
 struct Outlook {
@@ -36,18 +24,18 @@ struct Outlook {
     Policy policy{};  ///< Of the service, or else of the overlay.
     std::string zone_label{};
     std::string own_zone{};
-    std::vector<std::string> zones{};       ///< The others, nearest first, as far as that is known.
-    std::map<std::string, Doubt> doubts{};  ///< By the id of the host.
+    std::vector<std::string> zones{};  ///< The others, nearest first, as far as that is known.
     /// They work again, but not yet for long enough to end a failover.
     std::set<Key> recovering{};
     /// They are critical, but not missed: stopped, dismissed, or with a port that is not open yet.
     std::set<Key> retired{};
     /// An external instance is in each zone from which it is checked.
     std::map<Key, std::set<std::string>> external_zones{};
-    std::map<Key, Opinion> opinions{};
+    std::map<Key, Evidence> evidence{};  ///< Where this host knows more than `evidence_in`.
     friend bool operator==(const Outlook&, const Outlook&) = default;
 
     [[nodiscard]] bool is_in_tier(const ServiceInstance& instance, const Policy::Tier& tier) const;
+    [[nodiscard]] Evidence evidence_of(const ServiceRow& row) const;
 };
 
 /// The value of the label, or nothing: hosts without it form a zone too.
@@ -57,8 +45,8 @@ struct Outlook {
 enum class Pick : std::uint8_t {
     preferred,
     failover,     ///< The tiers before its own have too few.
-    last_resort,  ///< It is in doubt or not available, and nothing else is left.
-    in_doubt,
+    last_resort,  ///< Its rank is a last resort, and there is nothing better.
+    in_doubt,     ///< It is available in the agreed list, and has a lower rank here.
     recovering,
     later,  ///< The tiers before its own have enough.
     no_tier,
@@ -74,12 +62,9 @@ enum class Pick : std::uint8_t {
 /// should have several, so that one survivor does not get the load of all. Instances that are
 /// drained, starting or retired are not missed.
 ///
-/// The *reserve* are instances whose daemon is silent and whose port accepts. They count as
-/// available if they outnumber the others. So one silent host among several is dropped, which
-/// matters because the kernel of a frozen machine still accepts connections.
-///
-/// If nothing is left, it uses instances in doubt or without an opinion, or else those that fail
-/// open. So doubt never empties a list.
+/// The reserve (see Rank) counts as available if it outnumbers the available instances. So one
+/// silent host among several is dropped, which matters because the kernel of a frozen machine still
+/// accepts connections. If nothing is left, it uses the best last resort.
 class Choice {
 public:
     enum class FailOpen : std::uint8_t { as_registered, always };
@@ -91,6 +76,7 @@ public:
 
     [[nodiscard]] const std::vector<const ServiceRow*>& rows() const { return rows_; }
     [[nodiscard]] Pick pick(std::size_t row) const { return picks_.at(row); }
+    [[nodiscard]] Rank rank(std::size_t row) const { return ranks_.at(row); }
     /// It is used, because its port accepts.
     [[nodiscard]] bool is_reserve(std::size_t row) const;
     /// The row, or its stand-in if it is used and not available.
@@ -111,12 +97,10 @@ private:
 
     void make_tiers(const Policy& policy);
     [[nodiscard]] std::size_t tier_of(const ServiceInstance& instance) const;
-    [[nodiscard]] Pick condition_of(const ServiceInstance& instance) const;
+    [[nodiscard]] Pick condition_of(const ServiceInstance& instance, Rank rank) const;
     [[nodiscard]] std::size_t count_open_tiers() const;
-    [[nodiscard]] std::optional<Opinion> opinion_of(const ServiceInstance& instance) const;
     void call_up_reserve(const Policy& policy);
-    void fall_back(FailOpen fail_open);
-    [[nodiscard]] std::string doubt_about(const ServiceRow& row) const;
+    void fall_back();
     [[nodiscard]] std::string shortage() const;
 
     const Outlook& outlook_;
@@ -125,6 +109,7 @@ private:
     std::vector<Tier> tiers_;
     std::size_t first_ = 0;  ///< The first tier that should have instances.
     std::vector<std::size_t> tier_of_row_;
+    std::vector<Rank> ranks_;
     std::vector<Pick> picks_;
 };
 

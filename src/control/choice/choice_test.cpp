@@ -25,6 +25,9 @@ struct ChoiceTest : testing::Test {
             instance.host_status = MemberStatus::alive;
         }
     }
+    void doubt(const std::string& id) {
+        outlook.evidence[{id, id}] = {.daemon = Evidence::Daemon::in_doubt};
+    }
     [[nodiscard]] Choice choice(std::string_view policy) const {
         std::vector<const ServiceRow*> all;
         all.reserve(rows.size());
@@ -93,11 +96,11 @@ TEST_F(ChoiceTest, what_is_drained_starts_or_is_retired_is_not_missed) {
 
 TEST_F(ChoiceTest, what_is_in_doubt_is_used_only_if_there_is_nothing_else) {
     add({"f1", "l1"});
-    outlook.doubts = {{"f1", Doubt::silent}};
+    doubt("f1");
     EXPECT_EQ(used("all") + used("near"), "l1l1");
     EXPECT_EQ(choice("all").reason(0), "its host does not answer this host");
     EXPECT_EQ(used("local"), "f1");
-    outlook.doubts["l1"] = Doubt::suspected;
+    doubt("l1");
     EXPECT_EQ(used("all"), "f1 l1");
     EXPECT_EQ(used("near"), "f1");
 }
@@ -107,15 +110,14 @@ TEST_F(ChoiceTest, a_primary_that_recovers_is_used_only_after_its_calm_or_if_the
     outlook.recovering = {{"f1", "f1"}};
     EXPECT_EQ(used("tag:1,tag:2"), "l2");
     EXPECT_EQ(used("all"), "f1 l2");
-    outlook.doubts = {{"l2", Doubt::silent}};
+    doubt("l2");
     EXPECT_EQ(used("tag:1,tag:2"), "f1");
 }
 
-TEST_F(ChoiceTest, an_external_instance_is_in_the_zones_of_its_checkers_and_never_in_doubt) {
+TEST_F(ChoiceTest, an_external_instance_is_in_the_zones_of_its_checkers) {
     add({"a1", "l1"});
     rows.front().instance.is_external = true;
     outlook.external_zones = {{{"a1", "a1"}, {"a", "f"}}};
-    outlook.doubts = {{"a1", Doubt::silent}};
     EXPECT_EQ(used("near"), "a1");
 }
 
@@ -123,11 +125,11 @@ TEST_F(ChoiceTest, no_doubt_and_no_recovery_empties_a_list) {
     Random random(1);
     for (int round = 0; round < 2000; ++round) {
         rows.clear();
-        outlook.doubts.clear();
+        outlook.evidence.clear();
         outlook.recovering.clear();
         for (const std::string id : {"f1", "f2", "l1", "l2", "a1", "x1"}) {
             add({id}, static_cast<ServiceStatus>(random.below(6)));
-            if (random.chance(0.5)) outlook.doubts[id] = Doubt::silent;
+            if (random.chance(0.5) && rows.back().instance.is_available) doubt(id);
             if (random.chance(0.5)) outlook.recovering.emplace(id, id);
         }
         const bool has_any =

@@ -24,6 +24,7 @@ enum class WhenSilent : std::uint8_t {
 struct Wishes {
     WhenSilent when_silent = WhenSilent::ask;
     bool fails_open = false;
+    friend bool operator==(const Wishes&, const Wishes&) = default;
 };
 
 /// Refuses a value that it does not know.

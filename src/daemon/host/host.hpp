@@ -68,7 +68,7 @@ public:
     void start(std::function<void(std::vector<Refusal>)> done);
 
     /// The daemon will end now, and probably be started again: other hosts keep our services.
-    void announce_restart();
+    void announce_restart(service::Ending ending);
     /// The overlay of clients that cannot name one. `table`: of the configuration, whose key
     /// `overlay` has the value `configured`.
     [[nodiscard]] Outcome<std::string> served_overlay(std::string_view table,

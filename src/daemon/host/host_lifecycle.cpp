@@ -550,9 +550,9 @@ void Host::retry_failed() {
 
 // -- Ending --
 
-void Host::announce_restart() {
+void Host::announce_restart(service::Ending ending) {
     for (const auto& [name, entry] : overlays_) {
-        if (entry.services) entry.services->announce_restart();
+        if (entry.services) entry.services->announce_restart(ending);
     }
 }
 
@@ -591,7 +591,7 @@ void Host::reopen(const std::string& name) {
     in_turn(name, renewed, [this, name](Shown opened) {
         const auto running = overlays_.find_running(name);
         if (!running) return opened(control::OverlayView());
-        launcher_.close(name, Farewell::no, [this, name, opened] { launcher_.open(name, opened); });
+        launcher_.reopen(name, std::move(opened));
         (*running)->state = OverlayState::starting;
     });
 }

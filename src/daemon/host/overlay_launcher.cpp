@@ -89,6 +89,20 @@ OverlayLauncher::~OverlayLauncher() {
 
 // -- Opening --
 
+void OverlayLauncher::reopen(const std::string& name, Shown reply) {
+    const auto open_again = lifetime_.guard([this, name, reply] { open(name, reply); });
+    close(name, Farewell::no, [this, name, open_again] {
+        // Opening reads the disk, and would fail while that stalls. Until it answers, lookups go on
+        // as on any host that is cut off.
+        if (const auto& services = overlays_.at(name).services)
+            services->take_paths({.unanswered_for = Duration::max()});
+        host_.store.write(storage::Batch(), [way_back = way_back_, &loop = host_.loop,
+                                             open_again](const Outcome<void>& /*either way*/) {
+            way_back->post(loop, open_again);
+        });
+    });
+}
+
 void OverlayLauncher::open(const std::string& name, Shown reply) {
     HostedOverlay& entry = overlays_.at(name);
     entry.spec = completed(entry.spec, host_.config.name);
@@ -304,13 +318,12 @@ OverlayPump::Sinks OverlayLauncher::make_sinks(const std::string& name) {
                                                            std::int64_t correction_ms) {
         loop.post([=, present = std::move(present)] { on_conditions(present, correction_ms); });
     };
-    const auto on_paths =
-        lifetime_.guard([this, name](const std::vector<service::PathVerdict>& verdicts) {
-            const HostedOverlay* const target = overlays_.get(name);
-            if (target != nullptr && target->services) target->services->take_paths(verdicts);
-        });
-    sinks.paths = [&loop = host_.loop, on_paths](std::vector<service::PathVerdict> verdicts) {
-        loop.post([on_paths, verdicts = std::move(verdicts)] { on_paths(verdicts); });
+    const auto on_paths = lifetime_.guard([this, name](const service::PathReport& report) {
+        const HostedOverlay* const target = overlays_.get(name);
+        if (target != nullptr && target->services) target->services->take_paths(report);
+    });
+    sinks.paths = [&loop = host_.loop, on_paths](service::PathReport report) {
+        loop.post([on_paths, report = std::move(report)] { on_paths(report); });
     };
     const auto on_displaced = lifetime_.guard([this, name](const std::string& twin) {
         HostedOverlay* const target = overlays_.get(name);
@@ -384,6 +397,8 @@ void OverlayLauncher::note_failure(HostedOverlay& entry, const Refusal& refusal)
         entry.obstacle ? std::clamp(entry.retry_pause * 2, kPauseFirst, kPauseMax) : kPauseFirst;
     entry.retry_at = host_.loop.now() + entry.retry_pause;
     entry.obstacle = refusal;
+    // An overlay that has run keeps answering lookups while only the disk delays its return.
+    if (!entry.bound.empty() && host_.store.is_failing()) return tell_services(entry);
     stop_services(entry);
 }
 

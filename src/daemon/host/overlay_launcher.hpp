@@ -80,6 +80,8 @@ public:
 
     /// After a refusal, the state of the overlay is `failed`.
     void open(const std::string& name, Shown reply);
+    /// Closes it without a farewell, and opens it again as soon as the disk answers.
+    void reopen(const std::string& name, Shown reply);
     /// Ends the pump, with or without a farewell, then calls `done` here.
     void close(const std::string& name, Farewell farewell, std::function<void()> done);
     /// Closes the overlay with a farewell, and erases it from the disk and from the table.

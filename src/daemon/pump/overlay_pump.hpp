@@ -17,8 +17,8 @@
 #include "control/control.hpp"
 #include "daemon/gossiperl/statistics_feed.hpp"
 #include "daemon/settings/overlay_spec.hpp"
+#include "service/offer/path_report.hpp"
 #include "service/publication.hpp"
-#include "service/selector.hpp"
 #include "sql/snapshot.hpp"
 #include "storage/batch.hpp"
 
@@ -50,7 +50,7 @@ public:
         /// The daemon at this address keeps our identity (overlay::Twins), so the pump must end.
         std::function<void(std::string twin)> displaced;
         /// Whether the hosts of `watch_paths` answer; empty: nobody reads it.
-        std::function<void(std::vector<service::PathVerdict>)> paths;
+        std::function<void(service::PathReport)> paths;
     };
 
     OverlayPump() = default;

@@ -273,8 +273,8 @@ void Pump::settle() {
     socket_->flush();
     arm();
     if (!news_.empty()) pass_news();
-    auto verdicts = overlay::path_verdicts(*overlay_, paths_version_);
-    if (verdicts && sinks_.paths) sinks_.paths(*std::move(verdicts));
+    auto report = path_reporter_.look(loop_.now(), *overlay_);
+    if (report && sinks_.paths) sinks_.paths(*std::move(report));
     if (const auto& twin = overlay_->twins().yielded_to(); twin && sinks_.displaced)
         std::exchange(sinks_.displaced, nullptr)(twin->where);
 }

@@ -25,6 +25,7 @@
 #include "overlay/gossiperl/statistics.hpp"
 #include "overlay/join_watch.hpp"
 #include "overlay/overlay.hpp"
+#include "overlay/path_reporter.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/net/resolver.hpp"
 #include "runtime/net/udp_socket.hpp"
@@ -149,7 +150,7 @@ private:
     std::optional<StatisticsFeed> statistics_feed_;
     std::optional<GroupSockets> groups_;  ///< If the settings name any.
     runtime::Timer timer_;
-    std::uint64_t paths_version_ = 0;
+    overlay::PathReporter path_reporter_;
     Instant armed_at_{};
     runtime::Timer farewell_timer_;
     std::vector<control::LogItem> news_;

@@ -78,18 +78,15 @@ public:
         host_.prober.run(instance.spec.checks[check], target, std::move(done));
         return true;
     }
-    bool connect(const service::PortProbes::Connect& to,
-                 std::function<void(service::PortAnswer)> done) override {
+    bool probe(const service::Probes::Ask& ask, Prober::Done done) override {
         if (!host_.prober.start()) return false;
-        const control::ServiceCheck check{
+        const control::ServiceCheck of_port{
             .type = control::CheckType::tcp,
-            .timeout_ms = service::PortProbes::kTimeout / std::chrono::milliseconds(1)};
-        host_.prober.run(check, {to.address, to.port, overlay_, std::nullopt},
-                         [done = std::move(done)](const Prober::Result& result) {
-                             using enum service::PortAnswer;
-                             if (is_available(result.status)) return done(accepts);
-                             done(result.is_port_closed ? refuses : silent);
-                         });
+            .timeout_ms = service::kProbeTimeout / std::chrono::milliseconds(1)};
+        // Another host has chosen the check, so it has the rights of a token that does not exist.
+        const control::Applicant stranger{.token = "another host"};
+        host_.prober.run(ask.check.value_or(of_port), {ask.address, ask.port, overlay_, stranger},
+                         std::move(done));
         return true;
     }
     [[nodiscard]] bool is_listening(const std::string& address, std::uint64_t port) const override {

@@ -32,7 +32,8 @@ Prober::Result failed(const Refusal& refusal) {
 Prober::Result probe_failed(const Refusal& refusal) {
     Prober::Result result = failed(refusal);
     result.is_port_closed = refusal.code == Refusal::Code::not_found;
-    result.is_unready = refusal.code == Refusal::Code::unavailable;
+    result.has_timed_out = refusal.code == Refusal::Code::busy;
+    result.is_unready = refusal.code == Refusal::Code::unavailable || result.has_timed_out;
     return result;
 }
 
@@ -52,6 +53,7 @@ Prober::Result result_of(const Outcome<runtime::HttpResponse>& answer,
                     : answer->status == kTooManyRequests ? Status::warning
                                                          : Status::critical;
     result.is_unready = answer->status == kServiceUnavailable;
+    result.http_status = static_cast<std::uint16_t>(answer->status);
     if (!consul_heading.empty()) {
         result.output = fmt::format("{}: {} {} Output: {}", consul_heading, answer->status,
                                     runtime::reason_phrase(answer->status), answer->body);
@@ -240,11 +242,14 @@ void Prober::run_tcp(const control::ServiceCheck& check, const std::string& own,
     const std::string destination = tcp_destination(check.target, own);
     const auto judge = judge_with(
         done, check.consul ? fmt::format("TCP connect {}: Success", destination) : "connected");
-    look_up(destination, done, [this, timeout = timeout_of(check), judge](const Addresses& to) {
-        thread_.post([&loop = thread_.loop(), to, timeout, judge] {
-            runtime::probe_tcp(loop, to, timeout, judge);
-        });
-    });
+    // Consul's clients get Consul's behaviour.
+    const auto handshake = check.consul ? runtime::Handshake::whole : runtime::Handshake::half;
+    look_up(destination, done,
+            [this, timeout = timeout_of(check), handshake, judge](const Addresses& to) {
+                thread_.post([&loop = thread_.loop(), to, timeout, handshake, judge] {
+                    runtime::probe_tcp(loop, to, timeout, handshake, judge);
+                });
+            });
 }
 
 void Prober::run_grpc(const control::ServiceCheck& check, const std::string& own, Addresses closed,

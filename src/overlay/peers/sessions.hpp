@@ -93,6 +93,7 @@ public:
     static constexpr std::size_t kStrangersMax = 1024;
 
     [[nodiscard]] Peer* find(MemberId member) { return find_value(peers_, member); }
+    [[nodiscard]] const Peer* find(MemberId member) const { return find_value(peers_, member); }
     Peer& peer(MemberId member) { return peers_[member]; }
     [[nodiscard]] Session* find_session(MemberId member, Boot boot);
     /// Makes the session of a life, retiring the oldest if there are too many. It must not exist

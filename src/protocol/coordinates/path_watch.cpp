@@ -103,14 +103,13 @@ bool PathWatch::continue_probe(Instant now, MemberId member, Series& probe) {
     if (now - probe.due > lateness_max_) return false;
     if (probe.sent > kBurstPings) {
         probe.due = probe.began + overload_.patience(now, zone_.peer_count());
-        if (now < probe.due) {
-            if (!std::exchange(watched.is_overdue, true)) ++version_;
-            return true;
-        }
+        if (now < probe.due) return true;
         if (witnessed_at_ > probe.began + timeout_) judge(watched, /*is_silent=*/true);
         if (heard_at_ < probe.began && !std::exchange(is_cut_off_, true)) ++version_;
         return false;
     }
+    // The verdict can take long in an overload, and may never come while packets are lost.
+    if (probe.sent > kBurstPings / 2 && !std::exchange(watched.is_overdue, true)) ++version_;
     if (!spend(1)) return false;
     ping(member, probe);
     const Duration expected = watched.round_trip.value_or(Duration()) * 3 / 2;

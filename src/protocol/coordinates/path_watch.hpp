@@ -60,7 +60,7 @@ public:
         std::optional<Duration> round_trip{};  ///< Smoothed; it stays during a silence.
         /// Nobody at all has answered during a whole burst and since, so the verdict is old.
         bool is_stale = false;
-        /// A whole burst is unanswered, but an overload delays the verdict.
+        /// Half a burst is unanswered, and there is no verdict yet.
         bool is_overdue = false;
     };
 

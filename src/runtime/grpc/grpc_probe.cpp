@@ -111,8 +111,9 @@ private:
 
     void give_up() {
         if (is_answered_) return judge();
-        fail(fmt::format("did not answer within {} ms",
-                         probe_.timeout / std::chrono::milliseconds(1)));
+        end(refuse(Refusal::Code::busy,
+                   fmt::format("{} did not answer within {} ms", probe_.server.host_and_port(),
+                               probe_.timeout / std::chrono::milliseconds(1))));
     }
 
     void broken(std::string_view why) {

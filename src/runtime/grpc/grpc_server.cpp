@@ -23,13 +23,7 @@ GrpcResponder::Stream stream_of(GrpcServer::Call call) {
 }
 
 /// Otherwise the client of a host that is gone would hold up drains for hours.
-bool end_when_silent(int socket) {
-    const auto set = [&](int level, int name, int value) {
-        return ::setsockopt(socket, level, name, &value, sizeof value) == 0;
-    };
-    return set(SOL_SOCKET, SO_KEEPALIVE, 1) && set(IPPROTO_TCP, TCP_KEEPIDLE, 30) &&
-           set(IPPROTO_TCP, TCP_KEEPINTVL, 10) && set(IPPROTO_TCP, TCP_USER_TIMEOUT, 60'000);
-}
+constexpr std::chrono::seconds kGrpcSilenceMax(60);
 
 }  // namespace
 
@@ -133,7 +127,8 @@ struct GrpcServer::Connection : std::enable_shared_from_this<Connection> {
 };
 
 void GrpcServer::State::accept(std::unique_ptr<Transport> transport, const Endpoint& from) {
-    if (!options.may_connect(from) || !end_when_silent(transport->socket().native_handle())) {
+    if (!options.may_connect(from) ||
+        !end_when_silent(transport->socket().native_handle(), kGrpcSilenceMax)) {
         ++refused;
         return;
     }

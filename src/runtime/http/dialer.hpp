@@ -9,6 +9,7 @@
 
 #include "base/endpoint.hpp"
 #include "runtime/loop.hpp"
+#include "runtime/net/handshake.hpp"
 
 namespace grapevine::runtime {
 
@@ -27,11 +28,11 @@ public:
     /// `to` is not empty. Calls `done` once, never from within this call and never after `close`.
     /// The caller watches the timeout.
     static std::shared_ptr<Dialer> start(Loop& loop, std::vector<Endpoint> to, Duration timeout,
-                                         Done done);
+                                         Handshake handshake, Done done);
     void close();
 
 private:
-    Dialer(Loop& loop, std::vector<Endpoint> to, Duration timeout, Done done);
+    Dialer(Loop& loop, std::vector<Endpoint> to, Duration timeout, Handshake handshake, Done done);
     void try_next();
     void on_result(std::size_t index, const boost::system::error_code& failure);
     void finish(Connected connected);
@@ -39,6 +40,7 @@ private:
     Loop& loop_;
     std::vector<Endpoint> to_;
     Duration head_start_;
+    Handshake handshake_;
     Done done_;
     std::vector<boost::asio::ip::tcp::socket> sockets_;  ///< Of the attempts that have begun.
     std::size_t failed_ = 0;

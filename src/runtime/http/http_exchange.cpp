@@ -92,7 +92,7 @@ public:
                               fmt::format("{} did not answer in time", where()),
                               "try again with a longer timeout, or look into its log"));
         }
-        end(refuse(Refusal::Code::unavailable,
+        end(refuse(Refusal::Code::busy,
                    fmt::format("{} did not answer within {} ms", where(),
                                options().timeout / std::chrono::milliseconds(1))));
     }
@@ -138,7 +138,7 @@ private:
                                 options().ca_file));
             if (wanted_.kind == Kind::http2) GV_TRY_VOID(offer_http2(tls_));
         }
-        dialer_ = Dialer::start(loop_, wanted_.to, options().timeout,
+        dialer_ = Dialer::start(loop_, wanted_.to, options().timeout, wanted_.handshake,
                                 then(&RunningExchange::on_connected));
         return {};
     }

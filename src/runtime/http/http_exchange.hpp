@@ -9,6 +9,7 @@
 
 #include "runtime/http/http_client.hpp"
 #include "runtime/loop.hpp"
+#include "runtime/net/handshake.hpp"
 
 // The HTTP client behind `HttpClient` and the probes. Outside of `runtime`, use it only for
 // requests that must not block a loop.
@@ -44,6 +45,7 @@ struct HttpExchange {
     std::function<bool(std::string&)> on_body{};
     std::string server_name{};  ///< For SNI and the certificate. Empty: the host of the URL.
     std::function<void(std::unique_ptr<Transport>)> on_open{};
+    Handshake handshake = Handshake::whole;
 };
 
 /// Calls `done` once, never from within the call, and not at all if the loop ends before. Returns a

@@ -50,6 +50,13 @@ struct HttpServer::State {
         listeners.push_back(GV_TRY(TcpListener::listen(
             shared->loop, bind,
             [this](tcp::socket socket, const Endpoint& peer) {
+                // A connection can hold the registration of a service. On this machine, the kernel
+                // closes it when its program ends.
+                constexpr std::chrono::seconds kSilenceMax(30);
+                if (!peer.is_loopback() && !end_when_silent(socket.native_handle(), kSilenceMax)) {
+                    ++shared->counters.connections_refused;
+                    return;
+                }
                 admit(shared->tls ? make_tls_server_transport(std::move(socket), shared->tls)
                                   : make_plain_transport(std::move(socket)),
                       {peer, std::nullopt});

@@ -24,12 +24,13 @@ void probe_http(Loop& loop, std::vector<Endpoint> to, HttpProbe probe,
                    std::move(done));
 }
 
-void probe_tcp(Loop& loop, std::vector<Endpoint> to, Duration timeout,
+void probe_tcp(Loop& loop, std::vector<Endpoint> to, Duration timeout, Handshake handshake,
                std::function<void(Outcome<void>)> done) {
     start_exchange(loop,
                    {.kind = HttpExchange::Kind::connection,
                     .to = std::move(to),
-                    .options = {.timeout = timeout, .cure_when_absent = ""}},
+                    .options = {.timeout = timeout, .cure_when_absent = ""},
+                    .handshake = handshake},
                    [done = std::move(done)](const Outcome<HttpResponse>& open) {
                        done(open ? Outcome<void>() : std::unexpected(open.error()));
                    });

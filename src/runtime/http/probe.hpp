@@ -10,11 +10,12 @@
 #include "base/time.hpp"
 #include "runtime/http/http_client.hpp"
 #include "runtime/loop.hpp"
+#include "runtime/net/handshake.hpp"
 
 // Attempts to reach a server, for health checks. They do not block: many run on one loop. `done` is
 // called once, at the latest after the timeout, never from within the call, and not at all if the
 // loop ends before. `to` has the addresses of the server, at least one: the first that accepts a
-// connection is judged. A closed port is refused with `not_found`.
+// connection is judged. A closed port is refused with `not_found`, and a timeout with `busy`.
 namespace grapevine::runtime {
 
 struct HttpProbe {
@@ -35,7 +36,7 @@ void probe_http(Loop& loop, std::vector<Endpoint> to, HttpProbe probe,
                 std::function<void(Outcome<HttpResponse>)> done);
 
 /// Connects and closes the connection.
-void probe_tcp(Loop& loop, std::vector<Endpoint> to, Duration timeout,
+void probe_tcp(Loop& loop, std::vector<Endpoint> to, Duration timeout, Handshake handshake,
                std::function<void(Outcome<void>)> done);
 
 }  // namespace grapevine::runtime

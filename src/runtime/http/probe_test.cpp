@@ -85,7 +85,7 @@ TEST(Probe, a_port_without_a_listener_refuses) {
     EXPECT_EQ(answer.error().message, "nothing listens on " + to_string(gone));
     EXPECT_EQ(answer.error().code, Refusal::Code::not_found);
     std::optional<bool> is_open;
-    probe_tcp(loop, {gone}, kTestPatience, [&](const Outcome<void>& outcome) {
+    probe_tcp(loop, {gone}, kTestPatience, Handshake::whole, [&](const Outcome<void>& outcome) {
         is_open = outcome.has_value();
         loop.stop();
     });
@@ -97,12 +97,38 @@ TEST(Probe, a_listener_accepts) {
     Loop loop;
     Server server(loop, "");
     std::optional<bool> is_open;
-    probe_tcp(loop, {server.listener->bound()}, kTestPatience, [&](const Outcome<void>& outcome) {
-        is_open = outcome.has_value();
-        loop.stop();
-    });
+    probe_tcp(loop, {server.listener->bound()}, kTestPatience, Handshake::whole,
+              [&](const Outcome<void>& outcome) {
+                  is_open = outcome.has_value();
+                  loop.stop();
+              });
     loop.run_for(kTestPatience);
     EXPECT_EQ(is_open, true);
+}
+
+TEST(Probe, a_server_does_not_see_half_a_handshake) {
+    Loop loop;
+    tcp::acceptor server(loop.context(), to_tcp(Endpoint::parse("127.0.0.1:0").value()));
+    server.non_blocking(true);
+    const Endpoint to =
+        Endpoint::parse("127.0.0.1:" + std::to_string(server.local_endpoint().port())).value();
+    const auto seen_of_twenty = [&](Handshake handshake) {
+        int seen = 0;
+        for (int probe = 0; probe < 20; ++probe) {
+            probe_tcp(loop, {to}, kTestPatience, handshake, [&](const Outcome<void>& outcome) {
+                EXPECT_TRUE(outcome);
+                loop.stop();
+            });
+            loop.run_for(kTestPatience);
+            boost::system::error_code none_waits;
+            server.accept(none_waits);
+            seen += none_waits ? 0 : 1;
+        }
+        return seen;
+    };
+    // The kernel sends the last ACK by itself if this process is held up for 200 ms.
+    EXPECT_LE(seen_of_twenty(Handshake::half), 2);
+    EXPECT_GE(seen_of_twenty(Handshake::whole), 18);
 }
 
 TEST(Probe, what_is_no_http_is_refused) {

@@ -4,6 +4,8 @@
 #include <boost/asio/ip/v6_only.hpp>
 #include <cerrno>
 #include <cstring>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 
 #include "runtime/net/socket_address.hpp"
 #include "runtime/system_refusal.hpp"
@@ -26,6 +28,27 @@ TcpListener::TcpListener(Loop& loop, Accepted on_accepted)
       on_accepted_(std::move(on_accepted)),
       acceptor_(loop.context()),
       retry_(loop, [this] { accept(); }) {}
+
+void open_for_half_handshake(tcp::socket& socket, const Endpoint& to) {
+    error_code failure;
+    socket.open(to_tcp(to).protocol(), failure);
+    if (failure) return;
+    // Not with `set_option`, which Asio takes back when the socket is destroyed.
+    const linger reset{.l_onoff = 1, .l_linger = 0};
+    ::setsockopt(socket.native_handle(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    const int off = 0;
+    ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_QUICKACK, &off, sizeof off);
+}
+
+bool end_when_silent(int socket, std::chrono::seconds silence) {
+    const auto set = [&](int level, int name, int value) {
+        return ::setsockopt(socket, level, name, &value, sizeof value) == 0;
+    };
+    const auto seconds = static_cast<int>(silence.count());
+    return set(SOL_SOCKET, SO_KEEPALIVE, 1) && set(IPPROTO_TCP, TCP_KEEPIDLE, seconds / 2) &&
+           set(IPPROTO_TCP, TCP_KEEPINTVL, seconds / 6) &&
+           set(IPPROTO_TCP, TCP_USER_TIMEOUT, seconds * 1000);
+}
 
 Outcome<std::shared_ptr<TcpListener>> TcpListener::listen(Loop& loop, const Endpoint& bind,
                                                           Accepted on_accepted,

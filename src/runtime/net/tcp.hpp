@@ -20,6 +20,13 @@ inline constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 
 boost::asio::ip::tcp::endpoint to_tcp(const Endpoint& endpoint);
 
+/// See Handshake. If that fails, the socket connects in the ordinary way or reports why it cannot.
+void open_for_half_handshake(boost::asio::ip::tcp::socket& socket, const Endpoint& to);
+
+/// The kernel ends the connection when its other end has acknowledged nothing for this long, also
+/// while nothing is sent. Otherwise one whose machine was switched off stays open for hours.
+[[nodiscard]] bool end_when_silent(int socket, std::chrono::seconds silence);
+
 /// Accepts connections until `close`. The caller keeps the pointer.
 class TcpListener : public std::enable_shared_from_this<TcpListener> {
 public:

@@ -128,8 +128,7 @@ TEST(LargeFleet, its_worst_day_ends_right_and_drops_no_healthy_instance) {
         fleet.row("a third is silent", [&] { fleet.cut_power(rest); }, rest, rest);
         fleet.row("that third boots", [&] { fleet.start(rest); }, all, rest);
         fleet.row("a third of the daemons stops", [&] { fleet.stop(rest); }, all, all);
-        fleet.row(
-            "they start", [&] { fleet.start(rest); }, all, all, service::HostRecord::kRestartGrace);
+        fleet.row("they start", [&] { fleet.start(rest); }, all, all, service::kRestartGrace);
         fleet.cut_power(0);
         fleet.row("all boot at once", [&] { fleet.start(0); }, all, 0);
         for (HostIndex host = 0; host < all; ++host)

@@ -132,8 +132,8 @@ TEST(Nearest, requests_stay_at_home_go_to_the_nearest_zone_beside_a_survivor_and
         EXPECT_EQ(zones.used(), (std::set<HostIndex>{4, 5, 6, 7, 8, 9}));
         zones.world.heal();
         const Duration abroad = zones.last_use(zones.zone(1), 20s);
-        EXPECT_GE(abroad, service::Selector::kCalm - 20ms);
-        EXPECT_LE(abroad, service::Selector::kCalm + 3s);
+        EXPECT_GE(abroad, service::kFailbackCalm - 20ms);
+        EXPECT_LE(abroad, service::kFailbackCalm + 3s);
         EXPECT_EQ(zones.failovers(0), 1U);
     });
 }
@@ -193,7 +193,7 @@ TEST(Nearest, knowing_paths_costs_a_reader_of_30_hosts_at_most_2_kb_a_second_and
     std::cout << "bytes a second: " << sent << " sent, " << received << " received\n";
     EXPECT_GT(sent, 500);
     EXPECT_LE(sent + received, 2000);
-    zones.world.run_for(service::Selector::kInterest + 1s);
+    zones.world.run_for(service::kReadLife + 1s);
     const std::uint64_t before = pings(0);
     zones.world.run_for(10s);
     EXPECT_EQ(pings(0), before);

@@ -1,0 +1,46 @@
+#include "overlay/path_reporter.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace grapevine::overlay {
+namespace {
+
+std::vector<MemberId> translated_members(const Overlay& overlay) {
+    std::vector<MemberId> found;
+    overlay.node().membership().for_each([&](const protocol::Member& member) {
+        const Peer* const peer = overlay.sessions().find(member.record->member);
+        if (member.is_present() && peer != nullptr && peer->is_confirmed &&
+            std::ranges::count(member.record->addresses, peer->endpoint.ip, &Endpoint::ip) == 0)
+            found.push_back(member.record->member);
+    });
+    std::ranges::sort(found);
+    return found;
+}
+
+}  // namespace
+
+std::optional<service::PathReport> PathReporter::look(Instant now, const Overlay& overlay) {
+    const protocol::PathWatch& watch = overlay.node().path_watch();
+    const std::optional<Instant> last_answer = overlay.node().last_answer_if_overdue(now);
+    bool has_changed = version_ != watch.version() || is_unanswered_ != last_answer.has_value();
+    if (now >= visit_at_) {
+        visit_at_ = now + std::chrono::seconds(1);
+        const auto before = std::exchange(translated_, translated_members(overlay));
+        has_changed = has_changed || before != translated_;
+    }
+    if (!has_changed) return std::nullopt;
+    version_ = watch.version();
+    is_unanswered_ = last_answer.has_value();
+    service::PathReport report{.translated = translated_};
+    if (last_answer)
+        report.unanswered_for =
+            last_answer == Instant::min() ? Duration::max() : now - *last_answer;
+    for (const protocol::PathWatch::Verdict& each : watch.verdicts()) {
+        report.verdicts.push_back(
+            {each.member, each.is_silent, each.round_trip, each.is_stale || each.is_overdue});
+    }
+    return report;
+}
+
+}  // namespace grapevine::overlay

@@ -1,0 +1,243 @@
+#include "service/offer/evidence_collector.hpp"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "base/text.hpp"
+
+namespace grapevine::service {
+namespace {
+
+using control::Evidence;
+
+Evidence::Port port_in(const Probes::Findings& found) {
+    using enum Evidence::Port;
+    if (!found.port) return found.is_asked ? pending : queued;
+    if (found.port == PortAnswer::accepts) return accepts;
+    if (found.port == PortAnswer::refuses) return refuses;
+    return found.silences > 1 ? silent_twice : silent;
+}
+
+Evidence::Check check_in(const Probes::Findings& found, const PublishedCheck& check) {
+    using enum Evidence::Check;
+    if (!found.check) return pending;
+    if (found.check == CheckAnswer::passes) return check.identifies() ? identifies : passes;
+    if (found.check == CheckAnswer::forbidden && !found.has_break) return none;
+    return found.check == CheckAnswer::not_found && check.port == 0 ? not_found : fails;
+}
+
+bool has_failing_host_check(const control::ServiceRow& row) {
+    return row.host && !std::ranges::all_of(row.host->checks, control::is_available,
+                                            &control::ListedCheck::status);
+}
+
+}  // namespace
+
+MemberId host_of(const std::string& id) {
+    return MemberId(parse_number<std::uint64_t>(id, 16).value_or(0));
+}
+
+// -- Facts about hosts --
+
+bool EvidenceCollector::take_paths(Instant now, const PathReport& report) {
+    std::map<MemberId, Path> paths;
+    for (const PathVerdict& verdict : report.verdicts) {
+        paths[verdict.host] = verdict.is_silent    ? Path::silent
+                              : verdict.is_overdue ? Path::overdue
+                                                   : Path::answers;
+    }
+    std::erase_if(unreached_, [&](MemberId id) {
+        return (paths.contains(id) && paths.at(id) == Path::answers) ||
+               !catalogue_.host_table().records().contains(id);
+    });
+    last_answer_.reset();
+    if (const auto time = report.unanswered_for)
+        last_answer_ = time == Duration::max() ? Instant::min() : now - *time;
+    const bool is_same = paths_ == paths && translated_ == report.translated;
+    paths_ = std::move(paths);
+    translated_ = report.translated;
+    return follow_cut_off() || !is_same;
+}
+
+bool EvidenceCollector::follow_cut_off() {
+    std::set<MemberId> lost;
+    if (last_answer_) {
+        lost = catalogue_.host_table().hosts_there_since(*last_answer_);
+        // Machines whose daemons went earlier are lost too if no port answers any more.
+        for (const std::string& id : probes_.hosts_if_all_are_silent()) lost.insert(host_of(id));
+    }
+    const bool is_cut_off = lost.size() >= 2;
+    probes_.set_cut_off(is_cut_off);
+    return std::exchange(is_cut_off_, is_cut_off) != is_cut_off;
+}
+
+void EvidenceCollector::follow_port(Instant now, MemberId host, PortAnswer answer) {
+    if (answer != PortAnswer::silent) return (void)unreached_.erase(host);
+    const Probes::Machine machine = probes_.machine_of(control::id_text(host));
+    // A firewall may drop connections to a port of UDP, which must not cut a grace short.
+    if (machine.is_silent && machine.has_tcp) catalogue_.end_grace(now, host);
+    if (!machine.is_silent || catalogue_.host_table().is_up(host)) return;
+    unreached_.insert(host);
+    if (machine.silent_for >= kOffAfter) catalogue_.note_off(now, host);
+}
+
+std::size_t EvidenceCollector::silent_paths() const {
+    return static_cast<std::size_t>(std::ranges::count(paths_ | std::views::values, Path::silent));
+}
+
+// -- Facts about instances --
+
+Evidence::Daemon EvidenceCollector::daemon_of(const control::ServiceRow& row, MemberId id) const {
+    using enum Evidence::Daemon;
+    const control::ServiceInstance& instance = row.instance;
+    if (row.fallback == control::Fallback::silent_daemon) return silent;
+    // The host of an external instance only checks it.
+    if (instance.is_own || instance.is_external) return answers;
+    if (instance.is_unwatched) return in_grace;
+    const bool is_suspect = instance.host_status == control::MemberStatus::suspect;
+    // Our own pings know better than the suspicion of others whether we reach it.
+    const auto path = paths_.find(id);
+    if (path == paths_.end() ? is_suspect : path->second == Path::silent) return in_doubt;
+    if (unreached_.contains(id)) return in_doubt;
+    const bool is_overdue = path != paths_.end() && path->second == Path::overdue;
+    return is_suspect || is_overdue || is_cut_off_ ? in_grace : answers;
+}
+
+Instant EvidenceCollector::gone_at(const Subject& one) const {
+    const bool is_off = one.host.is_off() && !one.row.instance.is_external;
+    if (is_off || catalogue_.host_table().is_replaced(one.host)) return Instant::min();
+    return std::min(one.host.since + reserve_time_, one.host.gone_for_good_at());
+}
+
+EvidenceCollector::Collected EvidenceCollector::collect(Instant now,
+                                                        const control::ServiceList& list) {
+    Collected collected;
+    const bool is_calm = !probes_.has_targets(list.name()) && translated_.empty();
+    for (const auto& row : list.rows()) {
+        const control::ServiceInstance& instance = row->instance;
+        if (!instance.is_available && row->fallback == control::Fallback::none) continue;
+        const MemberId id = host_of(instance.host_id);
+        const Evidence::Daemon daemon = daemon_of(*row, id);
+        if (daemon == Evidence::Daemon::answers && is_calm) continue;
+        const HostRecord& host = catalogue_.host_table().records().at(id);
+        const Probes::Key key(instance.host_id, instance.id);
+        const Subject one{*row,
+                          key,
+                          id,
+                          host,
+                          host.instances.at(instance.id),
+                          probes_.findings(list.name(), key)};
+        if (daemon == Evidence::Daemon::answers) {
+            collect_heard(now, one, collected);
+        } else {
+            collect_unheard(now, one, daemon, collected);
+        }
+    }
+    space_probes(list.name(), collected);
+    return collected;
+}
+
+void EvidenceCollector::collect_heard(Instant now, const Subject& one, Collected& collected) {
+    const control::ServiceInstance& instance = one.row.instance;
+    catalogue_.set_break(one.host_id, one.instance.number, /*has_break=*/false);
+    if (!instance.is_available) return;
+    Evidence evidence{.report = control::evidence_in(one.row).report,
+                      .wishes = control::wishes_of(instance.metadata)};
+    const bool has_ended = one.findings.has_refused && one.findings.is_tcp;
+    const bool fails_check =
+        one.findings.check == CheckAnswer::fails || one.findings.check == CheckAnswer::not_found;
+    const Instant trusted_at = one.findings.unheard_at + kReturnPatience;
+    if ((has_ended || fails_check) && now < trusted_at) {
+        if (!has_ended) evidence.daemon = Evidence::Daemon::in_grace;
+        collected.valid_until = std::min(collected.valid_until, trusted_at);
+        add_probes(one, evidence, collected);
+        evidence.has_break = has_ended;
+    } else if (std::ranges::binary_search(translated_, one.host_id) && !instance.has_own_address &&
+               instance.port != 0 && reserve_time_ != Duration::zero() &&
+               evidence.wishes.when_silent <= control::WhenSilent::prefer) {
+        // Its daemon has not answered at this address. Any answer of the port proves the address.
+        collected.targets[one.key] = {
+            .address = instance.address, .port = instance.port, .pause = Probes::kNoMore};
+        evidence.port = port_in(one.findings);
+        if (one.findings.port.value_or(PortAnswer::silent) != PortAnswer::silent) return;
+        evidence.daemon = Evidence::Daemon::in_doubt;
+        if (one.findings.silences > 1) collected.misaddressed.insert(one.host_id);
+    }
+    if (rank_of(evidence) != control::Rank::available) collected.evidence[one.key] = evidence;
+}
+
+void EvidenceCollector::collect_unheard(Instant now, const Subject& one, Evidence::Daemon daemon,
+                                        Collected& collected) {
+    const control::ServiceInstance& instance = one.row.instance;
+    if (daemon == Evidence::Daemon::silent) {
+        const Instant end = gone_at(one);
+        if (now >= end) return;
+        collected.valid_until = std::min(collected.valid_until, end);
+    }
+    Evidence evidence{.report = control::evidence_in(one.row).report,
+                      .daemon = daemon,
+                      .is_cut_off = is_cut_off_,
+                      .wishes = control::wishes_of(instance.metadata)};
+    if (instance.port != 0 && reserve_time_ != Duration::zero() &&
+        evidence.wishes.when_silent <= control::WhenSilent::prefer) {
+        add_probes(one, evidence, collected);
+        collected.targets.at(one.key).unheard_at = now;
+        if (one.findings.has_break || evidence.check == Evidence::Check::not_found)
+            catalogue_.set_break(one.host_id, one.instance.number, /*has_break=*/true);
+    }
+    // Readers are not woken for probes that change nothing.
+    if (!instance.is_available || rank_of(evidence) != control::Rank::available)
+        collected.evidence[one.key] = evidence;
+}
+
+void EvidenceCollector::add_probes(const Subject& one, Evidence& evidence, Collected& collected) {
+    const control::ServiceInstance& instance = one.row.instance;
+    const PublishedInstance published = decode_instance(one.instance.held.content).value();
+    Probes::Target& target = collected.targets[one.key] = {
+        .address = instance.address,
+        .port = instance.port,
+        .is_of_host = !instance.is_external,
+        .is_tcp = published.is_tcp ||
+                  std::ranges::count(one.host.statuses.listening, published.number) > 0,
+        .has_break = one.host.breaks.contains(published.number)};
+    // A port of UDP refuses too, although its program works.
+    const bool is_tcp = target.is_tcp || one.findings.is_tcp;
+    const bool was_silent = !one.findings.port && unreached_.contains(one.host_id);
+    evidence.port = was_silent ? Evidence::Port::silent : port_in(one.findings);
+    evidence.has_break = is_tcp && (target.has_break || one.findings.has_break);
+    if (evidence.port == Evidence::Port::refuses && !is_tcp &&
+        evidence.daemon != Evidence::Daemon::silent) {
+        evidence.port = Evidence::Port::unasked;
+        // A daemon that has crashed has not named its ports of TCP, and may have taken the program
+        // with it.
+        if (instance.is_unwatched && !one.host.statuses.is_restarting)
+            evidence.daemon = Evidence::Daemon::in_doubt;
+    }
+    if (published.check) target.check = runnable(*published.check, one.row);
+    if (!published.check || !target.check) return;
+    target.check_pause = std::chrono::milliseconds(target.check->interval_ms);
+    // Most restarts are over before its own daemon would have run the next check.
+    if (instance.is_unwatched && !evidence.has_break)
+        target.check_from = one.host.since + target.check_pause;
+    evidence.check = check_in(one.findings, *published.check);
+    const bool has_passed = one.findings.check == CheckAnswer::passes;
+    const bool can_overrule = published.check->is_only && !has_failing_host_check(one.row);
+    if (has_passed && evidence.report != Evidence::Report::passing && !can_overrule)
+        evidence.check = Evidence::Check::none;
+}
+
+/// Each reader has a turn of its own, so the load on an instance does not grow with their number.
+void EvidenceCollector::space_probes(const std::string& service, Collected& collected) const {
+    // A probe costs the kernel one packet, and a check costs the program a request.
+    constexpr std::int64_t kProbesPerCheck = 50;
+    if (collected.targets.empty()) return;
+    const HostTable::Turn turn = catalogue_.host_table().turn_among_readers(service);
+    for (Probes::Target& target : collected.targets | std::views::values) {
+        target.pause = std::max(target.pause, turn.count * kCheckSpacing / kProbesPerCheck);
+        target.check_delay = turn.place * kCheckSpacing;
+        target.check_pause = std::max(target.check_pause, turn.count * kCheckSpacing);
+    }
+}
+
+}  // namespace grapevine::service
