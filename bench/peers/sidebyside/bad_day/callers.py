@@ -10,7 +10,7 @@ import threading
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
 
-from sidebyside.bad_day.judge import Caller, Outcome, Request
+from sidebyside.bad_day.judge import STRANGER, Caller, Outcome, Request
 
 LOOPBACK = "127.0.0.1"
 PROXY_PORT, WEB_PORT, API_PORT, DNS_PORT = 80, 8080, 8500, 8600
@@ -128,7 +128,8 @@ class Callers:
         elif not addresses:
             outcome = Outcome.NO_INSTANCE
         elif answer := get(sorted(addresses)[number % len(addresses)], port):
-            outcome, server = Outcome.SERVED, answer[0].decode()
+            server = answer[0].decode()
+            outcome = Outcome.MISROUTED if server == STRANGER else Outcome.SERVED
         else:
             outcome = Outcome.NOT_SERVED
         return Request(caller, due, begun, time.monotonic(), outcome, server)

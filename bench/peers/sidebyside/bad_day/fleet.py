@@ -79,9 +79,10 @@ class Fleet:
         self.front.start("renderer", self.product.renderer(
             self.front, upstream, [*command, "-t"], ["sh", str(script), str(pid)]))
 
-    def start_server(self, host: Host) -> None:
+    def start_server(self, host: Host, answer: str = "") -> None:
+        text = answer or host.name
         command = nginx(host, "server",
-                        f'server {{ listen {callers.WEB_PORT}; return 200 "{host.name}"; }}')
+                        f'server {{ listen {callers.WEB_PORT}; return 200 "{text}"; }}')
         self.servers[host] = host.start("server", [*command, "-g", "master_process off;"])
         self._wait_for_port(host, callers.WEB_PORT)
 

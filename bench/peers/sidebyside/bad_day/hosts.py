@@ -107,6 +107,9 @@ class Host(Namespace):
         self._switch.ip(f"link set dev {self.name} nomaster")
         self._kill_processes()
 
+    def plug_in(self) -> None:
+        self._switch.ip(f"link set dev {self.name} master lan")
+
     def _kill_processes(self) -> None:
         for process in self.processes:
             process.kill()

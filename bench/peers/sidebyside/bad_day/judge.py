@@ -18,6 +18,10 @@ class Outcome(enum.Enum):
     NO_INSTANCE = "the daemon said that there is no instance"
     LOOKUP_FAILED = "the daemon gave an error or no answer"
     NOT_SERVED = "the server gave an error or no answer"
+    MISROUTED = "another service answered"
+
+
+STRANGER = "stranger"  #: What a server of another service answers.
 
 
 @dataclasses.dataclass(frozen=True)

@@ -2,16 +2,19 @@
 
 import dataclasses
 import shutil
+import signal
 import time
 from collections.abc import Callable, Sequence
 
 from sidebyside.bad_day.fleet import Fleet, stop
 from sidebyside.bad_day.hosts import Host
-from sidebyside.bad_day.judge import Absence, Caller
+from sidebyside.bad_day.judge import STRANGER, Absence, Caller
 from sidebyside.bad_day.products import state_folder
 
 FAULT_SECONDS = 20  # Longer than both systems need to declare three silent hosts dead.
 STOPPED_SECONDS = 40  # Grapevine keeps the instances of a stopped daemon for 30 s.
+FROZEN_SECONDS = 30
+REUSE_SECONDS = 15
 RESTART_SECONDS = 5
 PAUSES, PAUSE_SECONDS, BETWEEN_PAUSES_SECONDS = 5, 1.5, 2.5
 SERVER_START_SECONDS = 1
@@ -39,6 +42,24 @@ def shut_down(fleet: Fleet) -> None:
     stop(fleet.servers[host])
     stop(fleet.daemons[host])
     host.power_off()
+
+
+def freeze(fleet: Fleet) -> None:
+    frozen = [each[host] for host in fleet.web[:2] for each in (fleet.daemons, fleet.servers)]
+    for process in frozen:
+        process.signal(signal.SIGSTOP)
+    time.sleep(FROZEN_SECONDS)
+    for process in frozen:
+        process.signal(signal.SIGCONT)
+
+
+def reuse_addresses(fleet: Fleet) -> None:
+    for host in fleet.web[:2]:
+        host.power_off()
+    time.sleep(REUSE_SECONDS)
+    for host in fleet.web[:2]:
+        fleet.start_server(host, STRANGER)
+        host.plug_in()
 
 
 def deploy(fleet: Fleet) -> None:
@@ -92,6 +113,10 @@ ROWS = {
     "plug": Row("one of three hosts loses its power", pull_plug, 15),
     "shutdown": Row("one of three hosts stops its server, then its daemon, and is off",
                     shut_down, 35),
+    "frozen": Row(f"daemon and server hang on two of three hosts for {FROZEN_SECONDS} s",
+                  freeze, 35),
+    "reused": Row(f"two of three hosts lose their power, and {REUSE_SECONDS} s later another "
+                  "service has their addresses and ports", reuse_addresses, 35),
     "deploy": Row("each server in turn is drained, restarted and restored", deploy, 25),
     "udp": Row(f"the callers' host drops gossip over UDP for {FAULT_SECONDS} s",
                lambda fleet: block_gossip(fleet, [fleet.front], "udp"), 30),
