@@ -17,7 +17,10 @@ static_assert(kStateCellBytesMax <= kAnswerBytesMax, "the largest cell is one an
 
 /// Nobody reads it, and every member gets it with each write.
 constexpr const char* kStateTopic = "s";
-constexpr Duration kFetchPatience = std::chrono::seconds(3);
+/// The fetches that run at once share the rate at which one member answers us. If they gave up
+/// before the largest ones can all arrive, their successors would never get a whole answer either.
+constexpr Duration kFetchPatience =
+    std::chrono::seconds(3 + (kStateFetchesMax * kAnswerPartsMax / kAnswerPartsPerSecond));
 
 }  // namespace
 

@@ -157,5 +157,18 @@ TEST(State, a_newcomer_takes_a_full_copy) {
     });
 }
 
+TEST(State, a_newcomer_gets_more_of_the_largest_values_than_it_fetches_at_once) {
+    for_each_seed(3, [](std::uint64_t seed) {
+        World world(world_config(2, protocol::Profile::lan, seed));
+        world.start(0);
+        for (std::size_t count = 0; count < 3 * kStateFetchesMax; ++count)
+            world.put_state(0, std::to_string(count), std::string(kStateValueBytesMax, 'v'));
+        world.run_for(3s);
+        world.start(1);
+        world.run_for(1s);
+        EXPECT_TRUE(world.run_until([&] { return world.has_equal_state(); }, 2min));
+    });
+}
+
 }  // namespace
 }  // namespace grapevine::sim::state_heavy_test
