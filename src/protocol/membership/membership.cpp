@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 #include <memory>
+#include <ranges>
 #include <tuple>
 
 #include "base/limits.hpp"
@@ -34,6 +35,24 @@ constexpr Duration kAccuserSentence = std::chrono::minutes(5);
 
 Duration accuser_window(const ProtocolConfig& config) {
     return config.probe_period * kAccuserWindowPeriods;
+}
+
+/// How many leaves a member is told of when it returns. Rumors then take them to its whole side.
+constexpr std::size_t kMissedLeavesMax = 64;
+
+/// The members that have left while one was away that we have held dead since `dead_since`; the
+/// latest first. It was out of reach for up to a minute before that.
+std::vector<MemberId> missed_leaves(const IndexedMembers<Member>& members, Instant dead_since) {
+    std::vector<const Member*> left;
+    for (const Member& each : members) {
+        if (each.record->leaving && each.since + std::chrono::minutes(1) >= dead_since)
+            left.push_back(&each);
+    }
+    std::ranges::stable_sort(left, std::greater(), &Member::since);
+    std::vector<MemberId> ids;
+    for (const Member* each : left | std::views::take(kMissedLeavesMax))
+        ids.push_back(each->record->member);
+    return ids;
 }
 
 }  // namespace
@@ -114,6 +133,11 @@ bool Membership::merge_record(Instant now, MemberId from, Position position,
     if (told > held && !is_restart && !record->leaving) {
         if (is_held_dead(now, member)) return drop_input(counters_.dropped_held, false);
         cleared(now, member);
+    }
+    if (from == member && held.status == Status::dead && told > held && !record->leaving) {
+        // Anti-entropy covers only the living, so it would go on taking these for dead.
+        for (const MemberId left : missed_leaves(members_, members_[position].since))
+            tell(from, left);
     }
     if (is_newer_record) {
         if (is_restart) flaps_.forget(member);

@@ -98,6 +98,39 @@ TEST(Membership, a_higher_incarnation_wins_and_a_lower_one_is_told_the_newer) {
     EXPECT_EQ(view.membership.counters().dropped_old, 1U);
 }
 
+TEST(Membership, a_member_that_returns_is_told_who_has_left_while_it_was_away) {
+    View view(80);
+    const auto leave = [&](std::uint64_t member) {
+        view.now += 1ms;
+        view.record(member, record_of(MemberId(member), 5, 1, true));
+    };
+    const auto told_at_return = [&](std::uint64_t from, std::uint32_t incarnation) {
+        drain(view.membership);
+        view.record(from, record_of(MemberId(2), incarnation));
+        std::vector<std::uint64_t> members;
+        for (const auto& told : only<Membership::Tell>(drain(view.membership))) {
+            EXPECT_EQ(told.to, MemberId(2));
+            members.push_back(told.member.value());
+        }
+        return members;
+    };
+    leave(7);
+    view.now += 2min;
+    leave(8);
+    view.now += 5s;
+    view.kill(2);
+    view.kill(9);
+    leave(10);
+    EXPECT_EQ(told_at_return(2, 6), (std::vector<std::uint64_t>{10, 8}));
+    view.kill(2, 6);
+    EXPECT_TRUE(told_at_return(3, 7).empty()) << "only those that hear it themselves tell it";
+    view.kill(2, 7);
+    for (std::uint64_t member = 11; member < 11 + 65; ++member) leave(member);
+    const auto told = told_at_return(2, 8);
+    EXPECT_EQ(told.size(), 64U);
+    EXPECT_EQ(told.front(), 75U);
+}
+
 TEST(Membership, at_one_incarnation_the_worse_status_wins) {
     View view;
     EXPECT_TRUE(view.accuse(3, accusation_of(2, 5, Status::suspect)));
