@@ -1,6 +1,7 @@
 #include "admission/ledger.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <fmt/core.h>
 #include <tuple>
 
@@ -166,6 +167,21 @@ void Ledger::forget_passes(const std::function<bool(MemberId)>& is_known) {
             {bucket_of(setup_.overlay), pass_row(each->first), std::nullopt});
         passes_.erase(each);
     }
+}
+
+void Ledger::check_invariants() const {
+    [[maybe_unused]] std::uint64_t marks = 0;
+    [[maybe_unused]] std::uint32_t grants = 0;
+    [[maybe_unused]] std::uint32_t evictions = 0;
+    for (const auto& [subject, held] : rulings_) {
+        assert(find(subject.second, MemberId(subject.first)) == &held.ruling);
+        assert(held.ruling.after <= grant_count_ || thresholds_.contains(held.ruling.after));
+        marks += held.mark;
+        grants += is_grant(held.ruling) ? 1U : 0U;
+        evictions += held.ruling.kind == Kind::evicted ? 1U : 0U;
+    }
+    assert(marks == fingerprint_ && grants == grant_count_ && evictions == eviction_count_);
+    assert(rulings_.size() <= kRulingsMax && grants <= kGrantsMax && passes_.size() <= kPassesMax);
 }
 
 // -- Verdicts --

@@ -120,6 +120,7 @@ public:
     [[nodiscard]] bool is_operator(const PublicKey& key) const;
     [[nodiscard]] const Setup& setup() const { return setup_; }
     [[nodiscard]] std::uint64_t verification_count() const { return verification_count_; }
+    void check_invariants() const;
 
 private:
     void hold(const Ruling& ruling);
