@@ -198,7 +198,7 @@ step_mutations() {
     ASAN_OPTIONS=$ASAN_LIGHT run_ctest --test-dir build/asan -j "$JOBS" -L mutations
 }
 
-# A simulated year has no bad score but those of known faults.
+# Simulated years have no bad score.
 check_year() {
     build dev grapevine
     skip_if_same_programs build/dev/grapevine tools/check_year.py
@@ -405,7 +405,7 @@ need_for_steps() {
             mono | pipeline | calls) sections+=(clients) ;;
             libraries) sections+=(lint clients libraries) ;;
             old-programs) sections+=(clients libraries) ;;
-            containers | site) sections+=("$step") ;;
+            containers | site | alerts) sections+=("$step") ;;
             upgrades) sections+=(released) ;;
             platforms) sections+=(site package roots platforms) ;;
             provisioning) sections+=(roots provisioning) ;;

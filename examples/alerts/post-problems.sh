@@ -1,22 +1,28 @@
 #!/bin/sh
 # usage: post-problems.sh CURL-CONFIG <INPUT-OF-THE-HANDLER
 #
-# Posts {"text": ...} with each problem that has begun, changed or ended. The URL is a
+# Posts {"text": ...} with each alert or problem that has begun, changed or ended. The URL is a
 # secret, so it is in a file and not among the arguments, which every user can see.
 set -eu
 message=$(jq -c '
-    def lines:
-        if .kind == "removed" then "Over: \(.old.text)"
-        else .new
-            | "\(.severity | ascii_upcase): \(.text), since \(.since_ms / 1000 | floor | todate)",
-              "  " + (.reason, .consequences[], .cure | select(. != null and . != ""))
-        end;
+    def headline:
+        "\(.severity | ascii_upcase): \(.text), since \(.since_ms / 1000 | floor | todate)";
+    # The alerts of one incident have one explanation. Its effects are those alerts.
+    def explanation:
+        (if .cause == .text then null else .cause end), .reason,
+        (if .alert then empty else .consequences[]? end), .cure
+        | select(. != null and . != "") | "  " + .;
+    # Chat services cut long messages.
+    def at_most($count): .[:$count][], (select(length > $count) | "and \(length - $count) more");
     # Slack and its likes take <...> for a link or a mention, and other hosts choose these texts.
     def escaped: gsub("&"; "&amp;") | gsub("<"; "&lt;") | gsub(">"; "&gt;");
     # An incident that is no longer critical needs no message before it is over.
     del(.changes[] | select(.old.is_critical and .new.is_critical == false))
     | select(.changes != [])
-    | [.changes[] | lines] + ["Problems now: \(.new.problems | length)"]
+    | [([.changes[].new | values] | group_by(.incident // .id)[]
+        | (map(headline) | at_most(50)), (first | explanation)),
+       ([.changes[] | select(.kind == "removed") | "Over: \(.old.text)"] | at_most(50)),
+       "Problems now: \(.new.problems | length)"]
     | {text: (join("\n") | escaped)}')
 [ -n "$message" ] || exit 0
 printf '%s' "$message" | curl --config "$1" --fail --silent --show-error --max-time 20 \

@@ -1,16 +1,18 @@
 # Alerts for Prometheus. See docs/guide/alerts.md.
 #
-# The daemons decide when an incident pages, and each reports on the whole overlay. These rules make
-# one alert of their reports, and keep it until a daemon knows that the incident is over.
+# The daemons decide what pages, and each reports on the whole overlay. These rules make one alert of
+# their reports for each service, and keep it until a daemon knows that the outage is over.
 groups:
   - name: grapevine
     interval: 15s
     rules:
-      # Only a daemon that exports grapevine_alert, and has read its overlay, has this `kind`.
+      # Only a daemon that exports grapevine_alert, and has read its overlay, has this `kind`. One
+      # that has hung answers a waiting scrape with old news, so that scrape is left out.
       - record: instance_overlay:grapevine_members_reached:sum
         expr: |
           sum by (instance, overlay) (grapevine_members{status=~"alive|suspect"})
           and on (instance, overlay) grapevine_problems{kind="service_warning"}
+          unless on (instance) up offset 15s == 0
       - record: overlay:grapevine_members_reached:max
         expr: max by (overlay) (instance_overlay:grapevine_members_reached:sum)
       # A daemon that is cut off takes all others for dead. So the alerts use only the daemons that
@@ -22,7 +24,8 @@ groups:
       - record: overlay_id:grapevine_problem:present
         expr: |
           group by (overlay, id, kind) (
-            grapevine_problem_since_seconds
+            (grapevine_problem_since_seconds
+             or label_replace(grapevine_alert_since_seconds, "id", "$1", "incident", "(.*)"))
             and on (instance, overlay) instance_overlay:grapevine_members_reached:best)
       # For dashboards and rules of your own. Prometheus renames `service` if the target has it too.
       - record: overlay_service:grapevine_service_state:present
@@ -38,19 +41,24 @@ groups:
             instance_overlay:grapevine_members_reached:best
             unless on (instance) grapevine_uptime_seconds < 60
             unless on (instance, overlay) grapevine_problem_since_seconds{kind="isolated"})
+      # Testimony counts from any daemon, because only the small side of a partition sees its callers.
+      - record: overlay_incident:grapevine_alert:heard
+        expr: |
+          group by (overlay, incident, alert, subject) (
+            grapevine_alert and on (instance, overlay) instance_overlay:grapevine_members_reached:best
+            or grapevine_alert{testimony="true"} and on (instance, overlay) instance_overlay:grapevine_members_reached:sum)
+      # A daemon of 0.4.0 gives the alert of a service the id of its incident, so the id is made here.
       - record: overlay_id:grapevine_alert:reported
         expr: |
           group by (overlay, id, alert, service, critical) (
-            label_replace(label_replace(label_replace(
-              group by (overlay, incident, alert, subject) (
-                grapevine_alert
-                and on (instance, overlay) instance_overlay:grapevine_members_reached:best),
-              "id", "$1", "incident", "(.*)"),
+            label_replace(label_replace(
+              label_join(overlay_incident:grapevine_alert:heard{alert=~"service_.*"}, "id", ":", "alert", "subject")
+              or label_replace(overlay_incident:grapevine_alert:heard{alert!~"service_.*"}, "id", "$1", "incident", "(.*)"),
               "service", "$1", "subject", "(.*)"),
               "critical", "yes", "alert", "service_down|service_short|partition"))
       # This rule reads its own last result. An alert stays, with its labels, while
-      #   1. it is reported, even if daemons differ in the service or the kind that they name;
-      #   2. its incident is listed, unless it was critical and now has only a warning; or
+      #   1. it is reported, even if daemons differ in the kind of a warning;
+      #   2. its subject is listed as bad, unless it was critical and now has only a warning; or
       #   3. no daemon can know, for at most a day, so that the alerts of a removed overlay end.
       - record: overlay_id:grapevine_alert:open
         expr: |
@@ -73,8 +81,8 @@ groups:
         expr: group by (overlay, service) (overlay_id:grapevine_alert:open{alert="service_down"})
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.service }} has no available instance"
-          description: "`grapevine status` names the cause, and other services that it affects."
+          summary: "{{ $labels.service }} is down, or its callers get no instance"
+          description: "`grapevine status` names the cause."
 
       - alert: GrapevineServiceShort
         expr: group by (overlay, service) (overlay_id:grapevine_alert:open{alert="service_short"})

@@ -3,7 +3,7 @@
 rule_files: [rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: an incident is one alert, although daemons name different services
+  - name: each service is an alert that ends by itself, also from daemons of 0.4.0
     interval: 1m
     input_series:
       - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
@@ -12,12 +12,42 @@ tests:
       - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 3x20}
       - {series: 'grapevine_alert{instance="a", overlay="o", incident="member:c", alert="service_down", subject="db"}', values: 1x4 stale}
       - {series: 'grapevine_alert{instance="b", overlay="o", incident="member:c", alert="service_short", subject="web"}', values: _ 1x8 stale}
+      - {series: 'grapevine_alert{instance="b", overlay="o", incident="service_down:db", alert="service_down", subject="db"}', values: 1x5 stale}
+      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="member:c", kind="member_dead"}', values: 1x20}
     promql_expr_test:
       # At how many of the 21 evaluations each alert has fired.
       - expr: &minutes sum by (alertname, service, id) (count_over_time(ALERTS{alertstate="firing"}[1h]))
         eval_time: 20m
         exp_samples:
-          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 10}
+          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 6}
+          - {labels: '{alertname="GrapevineServiceShort", service="web"}', value: 9}
+
+  - name: of the small side of a partition only testimony counts
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3x20}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_members{instance="b", overlay="o", status="alive"}', values: 2x20}
+      - {series: 'grapevine_problems{instance="b", overlay="o", kind="service_warning"}', values: 3x20}
+      - {series: 'grapevine_alert{instance="b", overlay="o", incident="service_down:db", alert="service_down", subject="db", testimony="true"}', values: 1x20}
+      - {series: 'grapevine_alert{instance="b", overlay="o", incident="service_down:web", alert="service_down", subject="web"}', values: 1x20}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="GrapevineServiceDown", service="db"}', value: 21}
+
+  - name: a daemon that wakes up with an old alert pages nobody
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: _ _ 3x18}
+      - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: _ _ 3x18}
+      - {series: 'up{instance="a", job="grapevine"}', values: 0 0 1x18}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="service_down:db", alert="service_down", subject="db"}', values: _ _ 1 stale}
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 20m
+        exp_samples: []
 
   - name: a target label service merges no outages
     interval: 1m
@@ -54,8 +84,8 @@ tests:
       - {series: 'grapevine_members{instance="a", overlay="o", status="alive"}', values: 3 3 stale _ 3x16}
       - {series: 'grapevine_problems{instance="a", overlay="o", kind="service_warning"}', values: 3 3 stale _ 3x16}
       - {series: 'grapevine_uptime_seconds{instance="a"}', values: 900 960 stale _ 5+60x16}
-      - {series: 'grapevine_problem_since_seconds{instance="a", overlay="o", id="crashed:db", kind="service_crashed"}', values: 1 1 stale _ _ 1x4 stale}
-      - {series: 'grapevine_alert{instance="a", overlay="o", incident="crashed:db", alert="service_down", subject="db"}', values: 1 1 stale _ _ _ 1x3 stale}
+      - {series: 'grapevine_alert_since_seconds{instance="a", overlay="o", incident="service_down:db"}', values: 1 1 stale _ _ 1x4 stale}
+      - {series: 'grapevine_alert{instance="a", overlay="o", incident="service_down:db", alert="service_down", subject="db"}', values: 1 1 stale _ _ _ 1x3 stale}
     promql_expr_test:
       - expr: *minutes
         eval_time: 20m

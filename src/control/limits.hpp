@@ -118,6 +118,31 @@ inline constexpr std::size_t kVanishedServicesMax = 4096;
 /// Problems in one answer, and drains, and problems and services that have metrics of their own.
 /// At the limit: the least important ones are only counted.
 inline constexpr std::size_t kProblemsMax = 200;
+/// Services and partitions that are listed and exported as critical at once.
+/// At the limit: those that became so last are left out.
+inline constexpr std::size_t kAlertsMax = 1000;
+/// Combinations of a service and tags whose lookups a host watches.
+/// At the limit: it does not report that further ones get no instance.
+inline constexpr std::size_t kQuestionsWatchedMax = 4096;
+/// Tags in one such combination, and the bytes of each.
+/// At the limit: the lookup counts as one without tags.
+inline constexpr std::size_t kWatchedTagsMax = 4;
+inline constexpr std::size_t kWatchedTagBytesMax = 63;
+/// Services of which one host publishes that its callers get no instance.
+/// At the limit: further ones page only from that host's own metrics.
+inline constexpr std::size_t kTestimoniesMax = 32;
+/// Services in the files of renderers, counted for each renderer of a host.
+/// At the limit: one of a renderer that has ended is forgotten, or else the new one is not watched.
+inline constexpr std::size_t kRenderedListsMax = 512;
+/// Instances that are remembered of each of these.
+/// At the limit: the file counts as outdated when the first so many have gone.
+inline constexpr std::size_t kRenderedInstancesMax = 256;
+/// Drains with an end that one host publishes for programs that have ended meanwhile.
+/// At the limit: the services of further ones are missed during their maintenance.
+inline constexpr std::size_t kEndedInMaintenanceMax = 64;
+/// The length of a maintenance, in milliseconds: 30 days.
+/// At the limit: refused.
+inline constexpr std::uint64_t kMaintenanceMsMax = 2'592'000'000;
 /// Members or instances that one problem names, and its consequences.
 /// At the limit: the newest ones are only counted.
 inline constexpr std::size_t kProblemDetailsMax = 20;

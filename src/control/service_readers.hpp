@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -87,13 +88,24 @@ struct ListDemand {
     MemberId evicted = kNobody;
 };
 
-/// A reader with a connection.
+/// What a *caller* asks for: a reader that sends requests to the instances that it gets. People and
+/// discovery for monitoring are no callers. A host reports it when its callers get no instance.
+struct CallerWish {
+    std::vector<std::string> tags{};
+    bool ignores_policy = false;  ///< It reads the agreed list, or names a policy of its own.
+    friend auto operator<=>(const CallerWish&, const CallerWish&) = default;
+};
+/// standing: it is told of the next change, so it asks for as long as it waits.
+enum class Asking : std::uint8_t { once, standing };
+
+/// A reader with a connection. It is a caller.
 struct AttachedReader {
     ReaderKind kind = ReaderKind::session;
     std::string who{};
     std::vector<std::string> names{};  ///< "*": all.
     std::string_view why_behind{};     ///< Static text, in the place of the usual one of its kind.
     std::string id{};                  ///< See kRendererIdHeader.
+    CallerWish wish{.ignores_policy = true};
 };
 
 /// A reader that has asked once.
@@ -127,6 +139,9 @@ public:
     virtual void has_dropped(Number reader, const std::string& name, MemberId evicted,
                              const std::string& refusal) = 0;
     virtual void note(const PassingReader& reader) = 0;
+    /// A caller gets the present list of this service. Its request may stay open for `waits`.
+    virtual void note_caller(const std::string& name, CallerWish wish, Asking asking,
+                             Duration waits) = 0;
     /// Asks the hosts that have readers. Replies when all have confirmed, or the time is over.
     virtual void survey(ReaderQuestion question,
                         std::function<void(Outcome<ReadersView>)> reply) = 0;

@@ -322,6 +322,20 @@ Outcome<void> name_checks(std::vector<ServiceCheck>& checks) {
     return {};
 }
 
+Outcome<void> check_role_check(const ServiceSpec& spec) {
+    const std::string_view wanted = role_check_of(spec.metadata);
+    if (wanted.empty() || std::ranges::count(spec.checks, wanted, &ServiceCheck::name) > 0)
+        return {};
+    std::vector<std::string_view> names;
+    names.reserve(spec.checks.size());
+    for (const ServiceCheck& check : spec.checks) names.emplace_back(check.name);
+    return refuse(Refusal::Code::invalid,
+                  fmt::format("{} is \"{}\", and no check has that name", kRoleCheckKey, wanted),
+                  names.empty() ? "add the check that passes only on the primary"
+                                : nearest_cure(wanted, names),
+                  "metadata");
+}
+
 }  // namespace
 
 std::string dns_label(std::string_view text) {
@@ -402,6 +416,7 @@ Outcome<ServiceSpec> completed(ServiceSpec spec) {
     GV_TRY_VOID(check_address(spec.address));
     if (!spec.policy.empty()) spec.policy = to_string(GV_TRY(Policy::parse(spec.policy, "policy")));
     GV_TRY_VOID(read_wishes(spec.metadata));
+    GV_TRY_VOID(check_role_check(spec));
     if (spec.is_external && spec.address.empty()) {
         return refuse(Refusal::Code::invalid, "an external service has no address",
                       "give the address at which it runs, the same on all hosts that check it",

@@ -135,7 +135,7 @@ struct ServiceInstance {
     /// a moment ago.
     bool is_available = false;
     std::string reason{};  ///< Why it is not available.
-    /// Its daemon has just ended and the host has not, so nobody watches it now.
+    /// Its daemon has just ended and the host has not, so only its readers watch it now.
     bool is_unwatched = false;
     std::string host_id;  ///< Member id.
     std::string host;     ///< Name of the member.
@@ -233,6 +233,8 @@ struct Maintenance {
     std::string reason;
     /// Applications are asked to end after this time. Nothing: they are not.
     std::optional<std::uint64_t> drain_ms{};
+    /// Nobody is paged for the missing instances in this time. The drain itself stays after it.
+    std::optional<std::uint64_t> ends_in_ms{};
 };
 
 /// The reason that is shown for an instance that stops. `service run` of 0.2.0 sends it as the

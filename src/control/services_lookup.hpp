@@ -50,6 +50,8 @@ public:
     [[nodiscard]] virtual bool is_partial() const = 0;
     /// The lists are settled, and they are complete or this service is available on this host.
     [[nodiscard]] virtual bool knows(const std::string& name) const = 0;
+    /// This host asks instances of the service themselves, so it may know better than the list.
+    [[nodiscard]] virtual bool is_probing(const std::string& name) const = 0;
     /// Why the lists will not settle: the overlay was left, or could not be started.
     [[nodiscard]] virtual std::optional<Refusal> obstacle() const = 0;
     [[nodiscard]] virtual ServiceIndexes indexes() const = 0;

@@ -25,12 +25,14 @@ enum class ProblemKind : std::uint8_t {
     service_short,  ///< It has fewer instances than are expected, and none of them is broken.
     condition,
     service_warning,
+    service_unserved,  ///< It has instances, and the callers on some host get none.
 };
-inline constexpr std::array<std::string_view, 9> kProblemKindNames = {
+inline constexpr std::array<std::string_view, 10> kProblemKindNames = {
     "member_dead",      "zone_unreachable", "isolated",  "service_crashed", "service_failing",
-    "service_flapping", "service_short",    "condition", "service_warning"};
+    "service_flapping", "service_short",    "condition", "service_warning", "service_unserved"};
 
 /// lost: its host is dead. stopped: it or its host has ended on purpose, or it was dismissed.
+/// standby: it works, and lacks the role that callers want.
 enum class InstanceState : std::uint8_t {
     passing,
     warning,
@@ -41,13 +43,15 @@ enum class InstanceState : std::uint8_t {
     crashed,
     flapping,
     lost,
-    stopped
+    stopped,
+    standby
 };
-inline constexpr std::array<std::string_view, 10> kInstanceStateNames = {
-    "passing", "warning", "starting", "drained", "stopping",
-    "failing", "crashed", "flapping", "lost",    "stopped"};
+inline constexpr std::array<std::string_view, 11> kInstanceStateNames = {
+    "passing", "warning",  "starting", "drained", "stopping", "failing",
+    "crashed", "flapping", "lost",     "stopped", "standby"};
 
-/// degraded: instances are broken, and enough are left. idle: none is available, and none missed.
+/// degraded: enough instances serve, but others are broken or some callers get none. idle: none is
+/// available, and none missed.
 enum class ServiceVerdict : std::uint8_t { ok, degraded, too_few, down, idle };
 inline constexpr std::array<std::string_view, 5> kServiceVerdictNames = {"ok", "degraded", "short",
                                                                          "down", "idle"};
@@ -142,11 +146,25 @@ inline constexpr std::array<std::string_view, 6> kAlertKindNames = {
     return kAlertKindNames.at(static_cast<std::size_t>(kind));
 }
 
-/// Somebody should be told of an incident. It does not change while it lasts.
+/// Somebody should be told of this. It does not change while it lasts.
 struct Alert {
     AlertKind kind = AlertKind::condition;
     std::string service{};
     friend bool operator==(const Alert&, const Alert&) = default;
+};
+
+/// A service or a partition that is bad, and pages as critical if that lasts. It depends on no
+/// other service and on no incident.
+struct CriticalAlert {
+    std::string id;  ///< "service_down:web", "service_short:web", "zone:ams" or "isolated".
+    AlertKind kind = AlertKind::service_down;
+    std::string service{};
+    std::string text{};
+    std::int64_t since_ms = 0;
+    bool is_due = false;
+    bool is_testified = false;  ///< A host says that its callers get no instance.
+    std::string incident{};     ///< The id of the one that explains it, if any does.
+    friend bool operator==(const CriticalAlert&, const CriticalAlert&) = default;
 };
 
 /// An incident, or one of its symptoms.
@@ -167,9 +185,10 @@ struct ProblemView {
     std::vector<Consequence> consequences{};
     std::vector<std::string> absorbed{};  ///< The ids of its other present symptoms, sorted.
     bool is_due = false;                  ///< It has had an alert.
-    std::vector<Alert> alerts{};          ///< At most a warning and a critical one.
+    std::vector<Alert> alerts{};          ///< The critical ones that it explains, and its warning.
     /// Those of `absorbed` that only follow from it, and could follow from another. Not in the API.
     std::vector<std::string> results{};
+    bool rests_on_testimony = false;  ///< Then it is never a warning. Not in the API.
     friend bool operator==(const ProblemView&, const ProblemView&) = default;
 };
 
@@ -180,6 +199,7 @@ struct DrainView {
     std::string instance{};
     std::string reason{};
     std::int64_t since_ms = 0;
+    std::int64_t until_ms = 0;  ///< Its announced end; 0: it has none.
     friend bool operator==(const DrainView&, const DrainView&) = default;
 };
 
@@ -195,14 +215,17 @@ struct ServiceTally {
     std::uint64_t crashed = 0;
     std::uint64_t flapping = 0;
     std::uint64_t lost = 0;
+    std::uint64_t standby = 0;
     std::uint64_t warning = 0;  ///< Of the available ones.
-    std::uint64_t overdue = 0;  ///< Starting or drained for longer than a deploy takes.
-    bool is_wanted = false;     ///< Somebody reads it, or its last instance went unasked.
-    bool has_reserve = false;   ///< Readers use instances whose daemon is silent.
+    std::uint64_t proven = 0;   ///< Of the lost ones: this daemon knows that they work.
+    bool is_optional = false;
     friend bool operator==(const ServiceTally&, const ServiceTally&) = default;
 
+    [[nodiscard]] std::uint64_t serving() const { return available + proven; }
     [[nodiscard]] std::uint64_t broken() const { return failing + crashed + flapping + lost; }
-    [[nodiscard]] std::uint64_t total() const { return available + starting + drained + broken(); }
+    [[nodiscard]] std::uint64_t total() const {
+        return available + starting + drained + standby + broken();
+    }
 };
 
 /// This host sends the requests for a service beyond the instances that it prefers.
@@ -222,6 +245,7 @@ struct StatusView {
     std::uint64_t zones = 0;
     std::string zone_label{};
     std::vector<ProblemView> problems{};  ///< Errors first, then the oldest.
+    std::vector<CriticalAlert> alerts{};  ///< Those that are due first, then the oldest.
     std::vector<DrainView> drains{};
     std::vector<FailoverView> failovers{};
     std::vector<ServiceTally> services{};  ///< By name.

@@ -163,6 +163,8 @@ std::expected<Place, Code> Responder::place_of(const Name& name, std::size_t lab
     place.service = *meant;
     place.outlook = place.services->outlook(*meant);
     place.services->readers().note({.kind = control::ReaderKind::dns, .name = *meant});
+    place.services->readers().note_caller(*meant, wish_of(place.subject), control::Asking::once,
+                                          {});
     return place;
 }
 

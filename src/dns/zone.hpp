@@ -9,6 +9,7 @@
 
 #include "base/endpoint.hpp"
 #include "control/choice/choice.hpp"
+#include "control/service_readers.hpp"
 #include "control/services.hpp"
 #include "dns/host_addresses.hpp"
 #include "dns/message.hpp"
@@ -34,6 +35,13 @@ struct Subject {
     /// In the place of that of the service: NAME.query, NAME.all and NAME.service.ZONE.
     std::optional<control::Policy> policy{};
 };
+
+/// Of a subject that is a service.
+[[nodiscard]] inline control::CallerWish wish_of(const Subject& subject) {
+    control::CallerWish wish{.ignores_policy = subject.policy.has_value()};
+    if (!subject.tag.empty()) wish.tags.push_back(subject.tag);
+    return wish;
+}
 
 /// The last `domain_labels` labels of `name` are the domain.
 [[nodiscard]] Subject subject_of(NameView name, std::size_t domain_labels);

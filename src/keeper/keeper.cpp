@@ -3,6 +3,7 @@
 #include "keeper/keeper.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <fmt/format.h>
 #include <utility>
 
@@ -32,7 +33,7 @@ Keeper::Keeper(Driver& driver, const Start& start)
           driver_, registry_, [this] { advance(); }, start.reader_return_time,
           start.stored.readers),
       status_(
-          driver_, overlay_, registry_, start.history, [this] { advance(); },
+          driver_, overlay_, registry_, readers_, start.history, [this] { advance(); },
           [this] { waiting_.wake(std::string(control::kStatusChanges)); }) {}
 
 Keeper::~Keeper() {
@@ -100,6 +101,8 @@ void Keeper::set_files(const std::vector<control::ServiceSpec>& specs,
 }
 
 void Keeper::tick(const Surroundings& surroundings) {
+    if (driver_.now() - std::exchange(ticked_at_, driver_.now()) > status::Watch::kStallMin)
+        woke_at_ = driver_.now();
     service::Selector& selector = registry_.selector();
     selector.configure(surroundings.zone_label, surroundings.policy);
     selector.set_reserve_time(surroundings.reserve_time);
@@ -122,14 +125,23 @@ void Keeper::tick(const Surroundings& surroundings) {
         driver_.contact(address);
     // First, so that the status has the choices of this moment.
     advance();
-    const std::vector<std::string> absent = status_.absent();
-    readers_.set_absent(absent);
-    std::map<std::string, Instant> reads;
-    if (!absent.empty()) reads = last_reads();
-    std::erase_if(
-        reads, [&](const auto& read) { return !std::ranges::binary_search(absent, read.first); });
-    status_.tick(surroundings, std::move(reads));
+    readers_.tick(status_.absent(), [this](const std::string& name) { return waiting_.has(name); });
+    status_.tick(surroundings);
     advance();
+}
+
+bool Keeper::has_just_woken() const {
+    // What has happened meanwhile is read in the first turns of the loop, before or after the tick.
+    constexpr Duration kBacklogTime = std::chrono::milliseconds(500);
+    const Instant now = driver_.now();
+    return now - ticked_at_ > status::Watch::kStallMin || now < woke_at_ + kBacklogTime;
+}
+
+void Keeper::check_invariants() const {
+    registry_.check_invariants();
+    readers_.check_invariants();
+    status_.check_invariants();
+    for (const auto& [number, holder] : holders_) assert(!holder.expired());
 }
 
 std::map<std::string, Instant> Keeper::last_reads() {
@@ -271,7 +283,8 @@ Outcome<std::shared_ptr<void>> Keeper::hold(const std::string& id, control::Serv
     if (!holder) return std::unexpected(with_hint(holder.error(), id));
     const auto release = lifetime_.guard([this, id, holder = *holder] {
         holders_.erase(holder);
-        registry_.local().release(moment(), id, holder);
+        using enum service::LocalServices::Parting;
+        registry_.local().release(moment(), id, holder, has_just_woken() ? after_stall : plain);
         advance();
     });
     std::shared_ptr<TellHolder> handle(new TellHolder(std::move(tell)),

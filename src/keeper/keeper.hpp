@@ -113,6 +113,7 @@ public:
     void add_counters(std::vector<std::pair<std::string, std::uint64_t>>& counters) const;
     /// For reports, and for the checkers of the simulator.
     [[nodiscard]] const service::Registry& registry() const { return registry_; }
+    void check_invariants() const;
 
 private:
     using StoreNumber = service::LocalServices::StoreNumber;
@@ -146,6 +147,8 @@ private:
     void log(const service::LocalServices::Judged& judged);
     [[nodiscard]] std::map<std::string, Instant> last_reads();
     void ask_unwatched_ports();
+    /// It has hung until a moment ago. Programs may have given up on it, or restarted unseen.
+    [[nodiscard]] bool has_just_woken() const;
     void answer_waiting();
 
     Driver& driver_;
@@ -159,6 +162,8 @@ private:
     std::optional<StoreNumber> last_storing_;  ///< Nothing: no write is under way.
     std::vector<Command> commands_;
     std::vector<Checking> checking_;
+    Instant ticked_at_ = driver_.now();
+    Instant woke_at_ = Instant::min();
     std::uint64_t checks_ = 0;
     std::uint64_t checks_failed_ = 0;
     Readers readers_;

@@ -166,16 +166,22 @@ void Keeper::watch(const LocalServices::Watch& watch) {
         registry_.local().process_ended(moment(), id, std::move(output));
         advance();
     };
+    const auto missing = [this, id = watch.id] {
+        const service::Registration* const gone = registry_.local().find(id);
+        const bool is_open = gone != nullptr && gone->spec.port != 0 &&
+                             driver_.is_listening(address_of(gone->spec), gone->spec.port);
+        registry_.local().process_missing(
+            moment(), id, is_open ? LocalServices::Port::open : LocalServices::Port::closed);
+        advance();
+    };
     const service::Process& process = *watch.process;
-    auto opened = driver_.watch_process(
-        process, [ended, pid = process.pid] { ended(fmt::format("process {} has ended", pid)); });
+    auto opened = driver_.watch_process(process, [this, ended, missing, pid = process.pid] {
+        if (has_just_woken()) return missing();
+        ended(fmt::format("process {} has ended", pid));
+    });
     if (opened) return (void)watches_.emplace(watch.id, *std::move(opened));
     if (!watch.is_inherited || known == nullptr) return ended(opened.error().message);
-    const control::ServiceSpec& spec = known->spec;
-    const bool is_open = spec.port != 0 && driver_.is_listening(address_of(spec), spec.port);
-    registry_.local().process_missing(
-        moment(), watch.id, is_open ? LocalServices::Port::open : LocalServices::Port::closed);
-    advance();
+    missing();
 }
 
 std::string Keeper::address_of(const control::ServiceSpec& spec) const {

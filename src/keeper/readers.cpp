@@ -1,7 +1,10 @@
 #include "keeper/readers.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <fmt/core.h>
+#include <iterator>
+#include <set>
 #include <utility>
 
 #include "base/overloaded.hpp"
@@ -39,6 +42,7 @@ Readers::Attachment Readers::attach(control::AttachedReader reader,
 void Readers::has_list(Number reader, const std::string& name, std::uint64_t index,
                        const std::string& refusal) {
     book_.has_list(reader, name, index, refusal);
+    rendered_.has_list(reader, name, index, refusal);
     advance_soon();
 }
 
@@ -59,16 +63,64 @@ void Readers::add_conditions(const std::string& overlay,
     }
 }
 
-void Readers::set_absent(const std::vector<std::string>& names) {
+void Readers::note_caller(const std::string& name, control::CallerWish wish, control::Asking asking,
+                          Duration waits) {
+    const service::Follower& follower = registry_.follower();
+    if (follower.is_settled() && !follower.is_partial())
+        callers_.note(driver_.now(), name, std::move(wish), asking, waits);
+    if (registry_.selector().has_news()) driver_.wake_at(driver_.now());
+}
+
+void Readers::tick(std::vector<std::string> absent,
+                   const std::function<bool(const std::string&)>& is_awaited) {
     absent_.clear();
-    for (const std::string& name : names) absent_.emplace(control::dns_label(name), name);
+    for (const std::string& name : absent) absent_.emplace(control::dns_label(name), name);
+    callers_.set_absent(std::move(absent));
+    const service::Follower& follower = registry_.follower();
+    if (is_closed_ || !follower.is_settled() || follower.is_partial()) return;
+    const Instant now = driver_.now();
+    auto renderers = book_.attached();
+    std::set<std::pair<std::string_view, control::CallerWish>> subscriptions;
+    for (const auto& [number, reader] : renderers) {
+        for (const std::string& name : reader->names) subscriptions.emplace(name, reader->wish);
+    }
+    for (const auto& [name, wish] : subscriptions)
+        callers_.note(now, std::string(name), wish, control::Asking::standing, {});
+    callers_.tick(now, is_awaited);
+    std::erase_if(renderers, [](const auto& each) {
+        return each.second->kind != control::ReaderKind::renderer;
+    });
+    for (service::ReaderBook::Demand& demand : rendered_.tick(now, renderers))
+        perform(std::move(demand));
+}
+
+std::vector<service::Testimony> Readers::testimonies() const {
+    std::vector<service::Testimony> all = callers_.testimonies();
+    std::ranges::move(rendered_.testimonies(), std::back_inserter(all));
+    std::ranges::stable_partition(all, &service::Testimony::is_insistent);
+    std::set<std::string> named;
+    std::erase_if(all, [&](const auto& each) { return !named.insert(each.service).second; });
+    return all;
+}
+
+void Readers::withdraw_testimony(const std::string& name) {
+    callers_.forget(name);
+    rendered_.forget(name);
+}
+
+void Readers::check_invariants() const {
+    callers_.check_invariants();
+    assert(surveys_.size() <= kSurveysMax);
+    for (const auto& [number, reader] : book_.attached())
+        assert(demands_.contains(number) || is_closed_);
 }
 
 void Readers::note(const control::PassingReader& reader) {
     if (reader.is_unknown) {
-        if (const auto found = absent_.find(reader.name); found != absent_.end())
-            note({.kind = reader.kind, .name = found->second});
-        return;
+        const auto found = absent_.find(reader.name);
+        if (found == absent_.end()) return;
+        note({.kind = reader.kind, .name = found->second});
+        return note_caller(found->second, {}, control::Asking::once, {});
     }
     book_.note(driver_.now(), reader);
     advance_soon();
@@ -77,6 +129,7 @@ void Readers::note(const control::PassingReader& reader) {
 void Readers::save() {
     if (is_closed_) return;
     service::StoredReaders present = book_.stored(driver_.now());
+    present.rendered = rendered_.stored();
     if (present == stored_) return;
     stored_ = std::move(present);
     registry_.remember(driver_.moment(), stored_);
@@ -222,8 +275,11 @@ void Readers::advance_soon() {
 
 void Readers::advance() {
     const Instant now = driver_.now();
-    if (registry_.follower().is_loaded() && !std::exchange(has_started_, true))
+    if (registry_.follower().is_loaded() && !std::exchange(has_started_, true)) {
         book_.start(now, registry_.catalogue().own_reads(), return_time_);
+        for (const service::Testimony& each : registry_.notes().testimonies())
+            callers_.resume(now, each);
+    }
     book_.advance(now);
     if (has_started_ && std::exchange(published_version_, book_.version()) != book_.version()) {
         registry_.set_reads(book_.marks());

@@ -13,11 +13,13 @@
 #include "service/reader_book.hpp"
 #include "service/registry.hpp"
 #include "service/survey.hpp"
+#include "service/testimony/caller_watch.hpp"
+#include "service/testimony/rendered_lists.hpp"
 
 namespace grapevine::keeper {
 
-/// The part of a Keeper that knows who reads which service here, and asks the other hosts about
-/// their readers for a drain.
+/// The part of a Keeper that knows who reads which service here and whether they get an instance,
+/// and asks the other hosts about their readers for a drain.
 class Readers final : public control::ServiceReaders {
 public:
     /// `advance_all` is Keeper::advance. `return_time`: see service::ReaderBook::start.
@@ -37,8 +39,15 @@ public:
     /// Another host has sent this with Driver::ask_hosts.
     void asked(MemberId from, std::uint64_t number, const Bytes& payload, Duration patience);
     [[nodiscard]] const service::ReaderBook& book() const { return book_; }
-    /// The services without an available instance. See control::PassingReader::is_unknown.
-    void set_absent(const std::vector<std::string>& names);
+    /// Once a second. `absent`: see service::CallerWatch::set_absent. `is_awaited`: a request still
+    /// waits for a change of this service.
+    void tick(std::vector<std::string> absent,
+              const std::function<bool(const std::string&)>& is_awaited);
+    /// One for each service of which the callers here get no instance, the insistent ones first.
+    [[nodiscard]] std::vector<service::Testimony> testimonies() const;
+    /// A person says that what they lack is gone for good.
+    void withdraw_testimony(const std::string& name);
+    void check_invariants() const;
     /// From within Keeper::advance.
     void note_eviction(MemberId host) {
         if (host != registry_.self()) book_.note_eviction(driver_.now(), host);
@@ -61,6 +70,8 @@ public:
     void has_dropped(Number reader, const std::string& name, MemberId evicted,
                      const std::string& refusal) override;
     void note(const control::PassingReader& reader) override;
+    void note_caller(const std::string& name, control::CallerWish wish, control::Asking asking,
+                     Duration waits) override;
     void survey(control::ReaderQuestion question,
                 std::function<void(Outcome<control::ReadersView>)> reply) override;
 
@@ -93,6 +104,8 @@ private:
     bool is_closed_ = false;
     Relays relays_{driver_};
     service::ReaderBook book_{registry_.catalogue()};
+    service::CallerWatch callers_{registry_.catalogue(), registry_.selector(), registry_.time()};
+    service::RenderedLists rendered_{registry_.catalogue(), registry_.time(), stored_.rendered};
     std::uint64_t published_version_ = 0;  ///< Of the book.
     std::map<Number, std::function<void(const control::ListDemand&)>> demands_;
     std::list<Running> surveys_;  ///< At most kSurveysMax.

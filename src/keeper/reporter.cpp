@@ -26,11 +26,12 @@ void log_change(Driver& driver, const std::string& overlay, const control::Histo
 }  // namespace
 
 Reporter::Reporter(Driver& driver, std::string overlay, service::Registry& registry,
-                   const std::vector<storage::Entry>& stored, Driver::Task advance_all,
-                   Driver::Task on_change)
+                   Readers& readers, const std::vector<storage::Entry>& stored,
+                   Driver::Task advance_all, Driver::Task on_change)
     : driver_(driver),
       overlay_(std::move(overlay)),
       registry_(registry),
+      readers_(readers),
       advance_all_(std::move(advance_all)),
       on_change_(std::move(on_change)),
       watch_(driver_.moment(), overlay_, registry_, stored) {
@@ -41,7 +42,7 @@ Reporter::Reporter(Driver& driver, std::string overlay, service::Registry& regis
     }
 }
 
-void Reporter::tick(const Surroundings& surroundings, std::map<std::string, Instant> reads) {
+void Reporter::tick(const Surroundings& surroundings) {
     registry_.time().correct(surroundings.clock_correction_ms);
     auto conditions = control::conditions_of_overlay(surroundings.conditions, overlay_);
     const auto& obstacle = registry_.follower().obstacle();
@@ -54,7 +55,7 @@ void Reporter::tick(const Surroundings& surroundings, std::map<std::string, Inst
                               obstacle->cure});
     }
     watch_.tick(driver_.moment(), {surroundings.host_name, surroundings.zone_label,
-                                   std::move(conditions), std::move(reads)});
+                                   std::move(conditions), readers_.testimonies()});
 }
 
 void Reporter::note(const control::LogItem::Event& event) {
@@ -85,15 +86,20 @@ void Reporter::close() {
 }
 
 const control::StatusView& Reporter::view() {
+    watch_.note_reading(driver_.now());
     const control::StatusView& present = watch_.view(driver_.now());
     perform_all();
     return present;
 }
 
 Outcome<std::vector<std::string>> Reporter::dismiss(const std::string& problem) {
-    auto ids = watch_.dismiss(driver_.now(), problem);
+    auto dismissed = watch_.dismiss(driver_.now(), problem);
+    if (dismissed) {
+        for (const std::string& name : dismissed->unserved) readers_.withdraw_testimony(name);
+    }
     advance_all_();
-    return ids;
+    if (!dismissed) return std::unexpected(dismissed.error());
+    return std::move(dismissed->ids);
 }
 
 void Reporter::retire(const control::RetireRequest& request,

@@ -10,6 +10,7 @@
 #include "control/log.hpp"
 #include "control/status.hpp"
 #include "keeper/driver.hpp"
+#include "keeper/readers.hpp"
 #include "status/watch.hpp"
 
 namespace grapevine::keeper {
@@ -28,13 +29,13 @@ struct Surroundings {
 /// The part of a Keeper that reports problems and the history.
 class Reporter final : public control::OverlayStatus {
 public:
-    /// `advance_all` is Keeper::advance. `stored`: the bucket of the history.
-    Reporter(Driver& driver, std::string overlay, service::Registry& registry,
+    /// `advance_all` is Keeper::advance. `stored`: the bucket of the history. `readers` outlives
+    /// it.
+    Reporter(Driver& driver, std::string overlay, service::Registry& registry, Readers& readers,
              const std::vector<storage::Entry>& stored, Driver::Task advance_all,
              Driver::Task on_change);
 
-    /// `reads`: when the services of `absent` were last read here.
-    void tick(const Surroundings& surroundings, std::map<std::string, Instant> reads);
+    void tick(const Surroundings& surroundings);
     [[nodiscard]] std::vector<std::string> absent() const { return watch_.absent(); }
     void note_expiry(const std::string& service) { watch_.note_expiry(driver_.now(), service); }
     /// Records the announcements of renderers, and ignores other events.
@@ -50,6 +51,7 @@ public:
         watch_.add_conditions(driver_.now(), found);
     }
     [[nodiscard]] const status::History& stored() const { return watch_.history(); }
+    void check_invariants() const { watch_.check_invariants(); }
 
     // -- control::OverlayStatus --
     [[nodiscard]] std::int64_t now_ms() const override {
@@ -57,6 +59,7 @@ public:
     }
     [[nodiscard]] const control::StatusView& view() override;
     [[nodiscard]] control::ServiceDiagnosis diagnose(const std::string& service) override {
+        watch_.note_reading(driver_.now());
         return watch_.diagnose(driver_.now(), service);
     }
     [[nodiscard]] control::HistoryView history(
@@ -73,6 +76,7 @@ private:
     Driver& driver_;
     std::string overlay_;
     service::Registry& registry_;
+    Readers& readers_;
     Driver::Task advance_all_;
     Driver::Task on_change_;
     status::Watch watch_;

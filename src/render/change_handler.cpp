@@ -65,6 +65,15 @@ std::string fingerprint_of(const Selections& reads, const json::value& whole) {
     return fmt::format("{:016x}", hash_of(to_json(std::move(lists))));
 }
 
+/// Any member can write anything to the shared map.
+bool has_lists_of(const Selections& reads, const json::value& lists) {
+    return lists.is_object() && lists.get_object().size() == reads.size() &&
+           std::ranges::all_of(reads, [&](const Selection& read) {
+               const json::array* const rows = value_at(lists, read.name).if_array();
+               return rows != nullptr && std::ranges::all_of(*rows, &json::value::is_object);
+           });
+}
+
 std::string_view last_line(std::string_view output) {
     output = output.substr(0, output.find_last_not_of(" \r\n") + 1);
     return output.substr(output.rfind('\n') + 1);
@@ -108,6 +117,10 @@ private:
             steady_at_.reset();
             pace_.look_at(context_.moment.now);
         }
+        if (adopt_last_run()) {
+            waits_since_ = kNever;
+            pace_.look_at(context_.moment.now);
+        }
         if (is_due() && !read_lists()) return;
         if (waits_since_ == kNever) return;
         const std::string done = done_anywhere();
@@ -125,6 +138,39 @@ private:
         }
         run({command_for(is_start_owed_ ? "start" : "change",
                          {{"old", handled_}, {"new", present_}, {"changes", changes}})});
+    }
+
+    [[nodiscard]] bool shares_lists() const {
+        return spec_.is_on_one_host && !spec_.reads.empty() &&
+               std::ranges::all_of(spec_.reads, &Selection::is_due_only);
+    }
+
+    /// Goes on from what another host has posted, so that a host which returns or is new repeats
+    /// nothing. Returns whether that differs from what this host knew.
+    bool adopt_last_run() {
+        if (!shares_lists()) return false;
+        const std::string done = done_anywhere();
+        if (done.empty() || done == adopted_) return false;
+        json::value lists = json_or_null(lists_anywhere());
+        // The two keys arrive one after the other, and older renderers write only one.
+        if (!has_lists_of(spec_.reads, lists) || fingerprint_of(spec_.reads, lists) != done)
+            return false;
+        adopted_ = done;
+        if (done == fingerprint_of(spec_.reads, handled_)) return false;
+        // Our own rows have all fields.
+        for (auto& list : lists.get_object()) {
+            for (json::value& row : list.value().get_array()) {
+                for (const json::value& own : items_at(present_, list.key())) {
+                    if (string_at(own, "id") != string_at(row, "id")) continue;
+                    json::object whole = own.as_object();
+                    for (const auto& field : row.get_object()) whole[field.key()] = field.value();
+                    row = std::move(whole);
+                }
+            }
+        }
+        handled_ = std::move(lists);
+        save(json::object{{"lists", handled_}});
+        return true;
     }
 
     /// Another host has reported problems while this one was away. Our `changes` would repeat some
@@ -148,8 +194,8 @@ private:
         for (const Selection& read : spec_.reads) {
             if (!read.is_due_only) continue;
             json::array& list = (*found)[read.name].get_array();
-            list = with_unfinished(list, items_at(handled_, read.name), context_.view,
-                                   steady_at_ ? Contact::fresh : Contact::steady);
+            list = context_.view.due().with_unfinished(
+                list, items_at(handled_, read.name), steady_at_ ? Contact::fresh : Contact::steady);
             add_undelivered(list, items_at(undelivered_, read.name), items_at(handled_, read.name));
         }
         present_ = *std::move(found);
@@ -173,7 +219,8 @@ private:
             if (std::ranges::any_of(spec_.reads, &Selection::is_due_only)) undelivered_ = present_;
             return;
         }
-        announce_done(fingerprint_);
+        if (shares_lists()) announce_lists(shared_form(present_));
+        announce_done(adopted_ = fingerprint_);
         if (const auto action = last_line(*result); spec_.is_announced && !action.empty()) {
             context_.reports.announce(fmt::format("render.handler.{}", spec_.name),
                                       context_.view.self(), action, cause_);
@@ -200,6 +247,7 @@ private:
     Causes causes_;
     std::string cause_;  ///< Of `present_`.
     std::string last_done_;
+    std::string adopted_;  ///< The fingerprint of the last run that `handled_` has followed.
     Instant waits_since_ = kNever;
     std::optional<Instant> steady_at_;  ///< While the contact to the daemon is fresh.
     bool is_start_owed_;

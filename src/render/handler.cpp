@@ -160,6 +160,14 @@ std::string Handler::done_anywhere() const {
     return string_at(context_.view.find(Kind::keys, key("done")), "value");
 }
 
+std::string Handler::lists_anywhere() const {
+    return string_at(context_.view.find(Kind::keys, key("lists")), "value");
+}
+
+void Handler::announce_lists(const std::string& lists) {
+    if (spec_.is_on_one_host) context_.reports.put(key("lists"), lists);
+}
+
 void Handler::announce_done(const std::string& done) {
     if (!spec_.is_on_one_host) return;
     context_.reports.put(key("done"), done);

@@ -54,6 +54,9 @@ protected:
     /// What the host that ran last has done; empty if each host runs for itself.
     [[nodiscard]] std::string done_anywhere() const;
     void announce_done(const std::string& done);
+    /// The lists of that run, if its host has shared them.
+    [[nodiscard]] std::string lists_anywhere() const;
+    void announce_lists(const std::string& lists);
 
     Context& context_;
     const HandlerSpec& spec_;

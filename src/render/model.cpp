@@ -19,7 +19,7 @@ std::string host_name_of(Kind kind, const json::value& row) {
 
 bool selects(const Selection& read, const json::value& row) {
     if (row.is_null()) return false;
-    if (read.kind == Kind::problems) return !read.is_due_only || value_at(row, "is_due") == true;
+    if (read.kind == Kind::problems) return true;
     if (read.kind == Kind::keys) return string_at(row, "key").starts_with(read.subject);
     const bool is_service = read.kind == Kind::service;
     if (is_service && read.subject != "*" && string_at(row, "name") != read.subject) return false;
@@ -136,8 +136,9 @@ Outcome<json::array> list_of(Context& context, const Selection& read, const Faul
     if (read.kind == Kind::service) prefix = prefix == "*" ? std::string() : prefix + '/';
     json::array list;
     std::size_t minimum = read.minimum;
-    const View::Rows rows = read.choice ? GV_TRY(context.view.rows_of(*read.choice))
-                                        : context.view.rows(read.kind, prefix);
+    const View::Rows rows = read.choice        ? GV_TRY(context.view.rows_of(*read.choice))
+                            : read.is_due_only ? context.view.due().rows()
+                                               : context.view.rows(read.kind, prefix);
     const bool keeps_lost = losses == Losses::hidden && read.kind == Kind::service &&
                             !read.choice && context.view.is_isolated();
     for (const json::value* row : rows) {

@@ -24,7 +24,8 @@ struct Request {
     std::string name;  ///< A last segment of the path, not encoded.
     std::vector<std::pair<std::string, std::string>> query;
     json::value body;
-    /// Names the renderer among the readers of the services that this stream follows.
+    /// Names the renderer among the readers of the services that this stream follows. With it, a
+    /// lookup counts as that of a caller.
     std::string renderer{};
     std::string renderer_id{};
     /// How long the daemon may delay its answer on purpose. It is added to the timeout.

@@ -28,6 +28,7 @@ struct Overlay {
     std::int64_t index = 1;  ///< Of the instances.
     std::map<std::string, json::value> keys;
     json::object problems;
+    std::optional<json::array> alerts;  ///< Nothing: the daemons are those of 0.4.0.
     json::array evicted;
     std::vector<Item> events;
     std::size_t events_dropped = 0;
@@ -204,6 +205,8 @@ struct Host : System {
                 list.emplace_back(problem.value()).as_object()["reason"] =
                     fmt::format("{} {}", name, overlay.now.time_since_epoch().count());
             }
+            if (overlay.alerts)
+                return {{"index", 1}, {"problems", list}, {"alerts", *overlay.alerts}};
             return {{"index", 1}, {"problems", list}};
         }
         if (request.path == "/admission") return {{"hosts", overlay.evicted}};

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/endpoint.hpp"
-#include "render/problems/due_list.hpp"
 
 namespace grapevine::render {
 namespace {
@@ -205,9 +204,9 @@ void View::put_record(const std::string& member_id, const json::array& entries) 
     }
 }
 
-void View::put_problems(const json::array& problems) {
+void View::put_problems(const json::value& status) {
     Table ended = table(Kind::problems);
-    for (const json::value& problem : problems) {
+    for (const json::value& problem : items_at(status, "problems")) {
         json::object row = copy_of(problem, {"id", "kind", "severity", "text", "reason", "cure",
                                              "since_ms", "service", "zone", "condition"});
         json::array& consequences = row["consequences"].emplace_array();
@@ -218,15 +217,13 @@ void View::put_problems(const json::array& problems) {
         row["is_due"] = value_at(problem, "is_due") == true;
         row["is_critical"] = std::ranges::any_of(items_at(problem, "alerts"), is_critical_alert);
         const std::string id = string_at(problem, "id");
-        const json::value& before = find(Kind::problems, id);
-        for (const char* key : {"absorbed", "is_due", "is_critical"}) {
-            if (!before.is_null() && value_at(before, key) != row[key])
-                changes_.push_back({Kind::problems, before, row, {}});
-        }
         ended.erase(id);
         set(Kind::problems, id, std::move(row));
     }
     for (const auto& [id, row] : ended) set(Kind::problems, id, {});
+    DueList due(status, table(Kind::problems));
+    if (!due.is_like(due_)) changes_.push_back({Kind::problems, {}, {}, {}});
+    due_ = std::move(due);
     problems_known_ = {};
 }
 

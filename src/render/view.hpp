@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "render/problems/due_list.hpp"
 #include "render/system.hpp"
 
 namespace grapevine::render {
@@ -35,8 +36,10 @@ public:
     void put_key(const json::value& entry);
     void put_record(const std::string& member_id, const json::array& entries);
     void apply(const Item& item);
-    /// Replaces all problems. Another reason, cure, time or consequence is no change.
-    void put_problems(const json::array& problems);
+    /// Replaces all problems and alerts by those of the daemon's status. Another reason, cure, time
+    /// or consequence is no change.
+    void put_problems(const json::value& status);
+    [[nodiscard]] const DueList& due() const { return due_; }
     /// This is a change without rows, so that the readers of the problems report the failure.
     void lose_problems(Refusal why);
     /// Refuses as `busy` before the first answer of the daemon, and after a failure with that.
@@ -88,6 +91,7 @@ private:
     std::map<Choice, Outcome<Table>> choices_;
     Outcome<void> problems_known_ =
         refuse(Refusal::Code::busy, "the problems are not read yet", "");
+    DueList due_;
     json::value records_ = json::object();
     std::string self_id_;
     std::vector<Change> changes_;

@@ -7,6 +7,7 @@
 
 #include "base/mutant.hpp"
 #include "base/text.hpp"
+#include "control/choice/wishes.hpp"
 
 namespace grapevine::service {
 
@@ -175,6 +176,7 @@ void Catalogue::take_instance(Instant now, HostRecords::iterator host, const Ent
     instance.needs = published->needs;
     instance.policy = published->policy;
     instance.is_consul = published->consul.has_value();
+    instance.is_optional = control::wishes_of(published->metadata).is_optional;
     derive(now, host, id, instance, /*is_changed=*/true);
     lists_.note_registration();
 }
@@ -526,6 +528,11 @@ void Catalogue::settle(Instant now) {
     if (is_settled_) return;
     for (auto next = table_.records().begin(); next != table_.records().end();) derive(now, next++);
     is_settled_ = true;
+    // A host that comes from now on has not lived beside those that are not there.
+    for (auto& [id, host] : table_.records()) {
+        if (host.status != control::MemberStatus::alive)
+            host.silent_since = std::min(host.silent_since, host.status ? host.since : now);
+    }
     saved_.forget_standings();
     for (auto next = table_.records().begin(); next != table_.records().end();) derive(now, next++);
     visit(now, [&](const control::ServiceInstance& instance) { outbox_.push(Changed{instance}); });

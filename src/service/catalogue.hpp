@@ -39,7 +39,7 @@ namespace grapevine::service {
 /// - It announced that it restarts: kRestartGrace. A member that did not see it go counts that time
 ///   from the date of the announcement.
 ///
-/// In that time its instances stay, and are marked: nobody watches them.
+/// In that time its instances stay, and are marked: only their readers watch them.
 ///
 /// An *external* instance runs elsewhere, and every host that has it only checks it. Those with one
 /// name, address and port are listed once, under the first of these hosts that is there. It is

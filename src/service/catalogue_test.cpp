@@ -551,7 +551,7 @@ TEST_F(CatalogueTest, only_a_namesake_that_appears_after_the_silence_replaces_a_
     const auto is_replaced = [&] { return catalogue.host_table().facts_of(kOther)->is_replaced; };
     serve(kOther);
     named(MemberId(3), "host-2", alive);
-    pass(1s);
+    pass(HostTable::kSilenceNotice);
     member(kOther, dead);
     named(MemberId(3), "host-2", left);
     pass(1s);
@@ -560,21 +560,24 @@ TEST_F(CatalogueTest, only_a_namesake_that_appears_after_the_silence_replaces_a_
     named(MemberId(4), "host-2", alive);
     EXPECT_TRUE(is_replaced());
     member(kOther, alive);
-    pass(1s);
+    pass(HostTable::kSilenceNotice);
     member(kOther, dead);
     EXPECT_FALSE(is_replaced()) << "they have lived side by side since";
+    member(kOther, alive);
+    named(MemberId(5), "host-2", alive);
+    pass(1s);
+    member(kOther, dead);
+    EXPECT_TRUE(is_replaced()) << "its end was noticed after its successor had come";
 }
 
-TEST_F(CatalogueTest, after_a_restart_only_the_same_addresses_prove_a_replacement) {
+TEST_F(CatalogueTest, after_a_restart_a_namesake_replaces_a_host_unless_it_was_there_at_the_start) {
     serve(kOther);
     member(kOther, control::MemberStatus::dead);
     Catalogue next(WallTime{2'000'000}, {{kOther, catalogue.take_unsaved().at(kOther).value()}});
+    next.take_member(now, {MemberId(3), "host-2"});
     next.settle(now);
-    control::MemberView namesake{MemberId(3), "host-2"};
-    next.take_member(now + 1s, namesake);
     EXPECT_FALSE(next.host_table().facts_of(kOther)->is_replaced);
-    namesake.addresses = next.host(kOther)->addresses;
-    next.take_member(now + 2s, namesake);
+    next.take_member(now + 1s, {MemberId(4), "host-2"});
     EXPECT_TRUE(next.host_table().facts_of(kOther)->is_replaced);
 }
 

@@ -9,6 +9,8 @@ void fields(auto& coder, Of<ExpectedService> auto& service) {
     coder.varint("expected.needs", service.needs);
     for (auto* time : {&service.needs_ms, &service.lost_ms, &service.read_ms, &service.retired_ms})
         time_field(coder, *time);
+    if (coder.has_rest(service.is_optional))
+        coder.flag("expected.is_optional", service.is_optional);
 }
 
 void fields(auto& coder, Of<Retirement> auto& retirement) {

@@ -319,6 +319,11 @@ void Health::distrust(Instant now, const std::string& service) {
     }
 }
 
+void Health::await_connection(Instant now, const std::string& service) {
+    if (Check* const check = find(service, control::CheckType::connection))
+        check->due = now + kReconnectMax;
+}
+
 void Health::holder_ended(Instant now, const std::string& service) {
     Check* const check = find(service, control::CheckType::connection);
     if (check == nullptr || check->due == kNever) return;
@@ -466,12 +471,21 @@ bool Health::is_distrusted(const std::string& service) const {
     return std::ranges::any_of(services_.at(service).checks, &Check::is_distrusted);
 }
 
+bool Health::suggests_absence(const Check& check) {
+    const bool has_expired = check.rule.type == control::CheckType::ttl && check.due == kNever;
+    const bool is_closed = check.is_port_closed && check.status == Status::critical;
+    return check.is_ended || has_expired || is_closed || check.status == Status::starting;
+}
+
 bool Health::seems_to_run(const std::string& service) const {
-    if (is_opening(service)) return false;
-    return std::ranges::none_of(services_.at(service).checks, [](const Check& check) {
-        const bool has_expired = check.rule.type == control::CheckType::ttl && check.due == kNever;
-        const bool is_closed = check.is_port_closed && check.status == Status::critical;
-        return check.is_ended || has_expired || is_closed || check.status == Status::starting;
+    return !is_opening(service) &&
+           std::ranges::none_of(services_.at(service).checks, suggests_absence);
+}
+
+bool Health::fails_only(const std::string& service, std::string_view check) const {
+    return std::ranges::all_of(services_.at(service).checks, [&](const Check& each) {
+        if (each.rule.name != check) return is_available(each.status);
+        return each.status == Status::critical && !each.has_timed_out && !suggests_absence(each);
     });
 }
 

@@ -133,6 +133,8 @@ public:
     void stopped(Instant now, const std::string& service, control::CheckType type);
     /// Its program may have been replaced: runs its good probes now, and a failure counts at once.
     void distrust(Instant now, const std::string& service);
+    /// Its connection has ended because this daemon hung. It has kReconnectMax to open another.
+    void await_connection(Instant now, const std::string& service);
     /// The process that held its connection before this daemon started has ended.
     void holder_ended(Instant now, const std::string& service);
     /// Runs all checks of a service at the next `advance`.
@@ -163,6 +165,8 @@ public:
     [[nodiscard]] bool seems_to_run(const std::string& service) const;
     /// It has worked, and only timeouts of native checks speak against it. It may just be busy.
     [[nodiscard]] bool has_only_timed_out(const std::string& service) const;
+    /// It runs and answers, and only the check with this name says no.
+    [[nodiscard]] bool fails_only(const std::string& service, std::string_view check) const;
     /// It has ended after it said so.
     [[nodiscard]] bool has_stopped(const std::string& service) const {
         return has_stopped(services_.at(service));
@@ -211,6 +215,7 @@ private:
     /// A check of type ttl or connection has waited in vain.
     void expire(Instant now, Check& check);
     [[nodiscard]] static bool has_stopped(const Service& service);
+    [[nodiscard]] static bool suggests_absence(const Check& check);
     [[nodiscard]] static Instant forget_at(const Service& service);
     Check* end_run(const Run& run);
     /// `crash`: why it has ended; nothing if it had announced its stop.

@@ -30,6 +30,8 @@ struct InstanceFacts {
     Instant since{};
     std::optional<InstanceNote> note{};  ///< Only if it explains `status`.
     Instant registered{};
+    bool is_optional = false;
+    std::int64_t maintenance_until_ms = 0;  ///< Of a drain with an end.
 };
 
 struct HostFacts {
@@ -47,6 +49,7 @@ struct HostFacts {
     bool is_ephemeral = false;
     bool has_retirement = false;  ///< Also one that has ended with its return.
     bool is_retired = false;
+    bool is_off = false;  ///< See HostRecord::is_off.
 };
 
 }  // namespace grapevine::service

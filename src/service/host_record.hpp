@@ -33,6 +33,7 @@ struct InstanceRecord {
     std::string policy{};
     std::string external{};             ///< Its address and port, if it is external.
     bool is_hidden = false;             ///< It is external, and listed under another host.
+    bool is_optional = false;           ///< See control::Wishes.
     bool is_consul = false;             ///< Its row has its checks and its note.
     const std::string* name = nullptr;  ///< Belongs to ServiceLists.
     Standing standing;
@@ -71,6 +72,10 @@ struct HostRecord {
     [[nodiscard]] bool is_off() const {
         return !is_present() && (was_found_off || statuses.is_shutting_down);
     }
+    /// Its daemon has said that it stops, or its machine refuses the daemon's datagrams.
+    [[nodiscard]] bool has_daemon_ended() const {
+        return is_refused || statuses.is_restarting || status == control::MemberStatus::left;
+    }
     /// It has left the overlay on purpose, or a person has retired it.
     [[nodiscard]] bool is_gone_for_good() const;
     /// From when that is certain. kNever: it is not gone for good.
@@ -92,7 +97,8 @@ struct HostRecord {
     Instant came_at{};             ///< When it last came.
     /// When this daemon first heard of it; the earliest instant if that was during its start.
     Instant known_since = Instant::min();
-    /// When this daemon saw it cease to be alive. kNever: it is alive, or that was not seen.
+    /// When it was found not to be alive, also by the daemon before this one. kNever: it is alive,
+    /// or has not been looked for yet.
     Instant silent_since = kNever;
     bool is_seen_going = false;
     bool is_refused = false;

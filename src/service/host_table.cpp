@@ -131,7 +131,8 @@ const HostRecord* HostTable::heir_of(const HostRecord& gone, const VisibleHost& 
 
 bool HostTable::is_excused(MemberId host, const std::string& id) const {
     const auto note = hosts_.at(host).note_of(id);
-    return note && (note->kind == NoteKind::stopped || note->kind == NoteKind::starting);
+    return note && (note->kind == NoteKind::stopped || note->kind == NoteKind::starting ||
+                    note->kind == NoteKind::standby);
 }
 
 bool HostTable::is_replaced(const HostRecord& gone) const {
@@ -142,7 +143,8 @@ bool HostTable::is_replaced(const HostRecord& gone) const {
         const bool has_outlived =
             other.is_present() || (other.is_seen_going && other.since > gone.since);
         if (!has_outlived || other.visible.description.name != old.name) return false;
-        return other.known_since > gone.silent_since ||
+        // A successor can be there before the silence of its predecessor is noticed.
+        return other.known_since + kSilenceNotice > gone.silent_since ||
                (!old.addresses.empty() && other.visible.description.addresses == old.addresses);
     });
 }
@@ -176,15 +178,19 @@ std::optional<HostFacts> HostTable::facts_of(MemberId id) const {
                     .is_replaced = is_replaced(host),
                     .is_ephemeral = host.statuses.is_ephemeral,
                     .has_retirement = host.retirement.has_value(),
-                    .is_retired = host.visible.is_retired};
+                    .is_retired = host.visible.is_retired,
+                    .is_off = host.is_off()};
     const bool is_older = host.reported && !host.statuses.has_notes;
     if (const auto held = host.notes.find(""); held != host.notes.end() && !is_older)
         facts.bulletin = decode_bulletin(held->second.content).value_or(Bulletin());
     facts.instances.reserve(host.instances.size());
     for (const auto& [instance_id, instance] : host.instances) {
+        const auto& windows = facts.bulletin.windows;
+        const auto window = std::ranges::find(windows, instance.number, &MaintenanceWindow::number);
         facts.instances.push_back(InstanceFacts{
             instance_id, *instance.name, instance.needs, host.statuses.status_of(instance.number),
-            instance.standing.since, host.note_of(instance_id), instance.held.written});
+            instance.standing.since, host.note_of(instance_id), instance.held.written,
+            instance.is_optional, window == windows.end() ? 0 : window->until_ms});
     }
     return facts;
 }

@@ -19,6 +19,8 @@ public:
     static constexpr std::size_t kAbandonedMax = 100;
     /// A host that was just replaced counts as alive until a probe of it fails.
     static constexpr Duration kNamesakePatience = std::chrono::seconds(10);
+    /// A host that has ended is suspected within this time.
+    static constexpr Duration kSilenceNotice = std::chrono::seconds(2);
 
     struct Reading {
         MemberId host;

@@ -10,6 +10,7 @@
 #include "base/overloaded.hpp"
 #include "base/reader.hpp"
 #include "control/check_secrets.hpp"
+#include "control/choice/wishes.hpp"
 
 namespace grapevine::service {
 namespace {
@@ -351,7 +352,9 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     const std::vector<std::string> meant = ids_of(id);
     const bool can_restore =
         !wanted && (drains_.contains(id) || !drains_of_ended_parts(id).empty());
-    if (!id.empty() && meant.empty() && !can_restore) return no_instance(id);
+    // A maintenance can be extended while its program is stopped.
+    const bool can_extend = wanted && wanted->ends_in_ms && drains_.contains(id);
+    if (!id.empty() && meant.empty() && !can_restore && !can_extend) return no_instance(id);
     if (wanted && find(id) != nullptr && find(id)->spec.is_host_check) {
         return refuse(Refusal::Code::invalid,
                       fmt::format("'{}' is a check of the host, and no instance", id),
@@ -368,10 +371,15 @@ Outcome<LocalServices::StoreNumber> LocalServices::maintain(
     }
     std::optional<Drain> drain;
     if (wanted) drain = Drain{wanted->reason, moment.wall};
+    if (wanted && wanted->ends_in_ms) {
+        drain->until.unix_ms = moment.wall.unix_ms + static_cast<std::int64_t>(*wanted->ends_in_ms);
+        if (id.empty()) drain->services = services_of_host();
+    }
     if (id.empty()) {
         host_drain_ = drain;
     } else if (drain) {
         drain->service = service_of(id);
+        if (drains_.contains(id)) drain->part_of = drains_.at(id).part_of;
         drains_[id] = *drain;
     } else {
         GV_TRY_VOID(restore(id));
@@ -417,7 +425,8 @@ Outcome<LocalServices::HolderId> LocalServices::hold(Moment moment, const std::s
     return last_holder_;
 }
 
-void LocalServices::release(Moment moment, const std::string& id, HolderId holder) {
+void LocalServices::release(Moment moment, const std::string& id, HolderId holder,
+                            Parting parting) {
     const auto found = instances_.find(id);
     if (is_frozen_ || found == instances_.end()) return;
     Instance& instance = found->second;
@@ -432,6 +441,9 @@ void LocalServices::release(Moment moment, const std::string& id, HolderId holde
             health_.stopped(moment.now, id, control::CheckType::connection);
         } else if (const std::string& why = released.mapped().why_ended; !why.empty()) {
             health_.disconnected(moment.now, id, why);
+        } else if (parting == Parting::after_stall) {
+            health_.await_connection(moment.now, id);
+            outbox_.push(Watch{id, instance.registration.process, /*is_inherited=*/true});
         } else {
             health_.disconnected(moment.now, id);
         }
@@ -824,8 +836,9 @@ PublishedStatuses LocalServices::statuses() const {
         if (registration.spec.is_host_check) continue;
         const Status status = status_of(id, instance);
         statuses.add(registration.number, status);
+        // A standby must not fail open.
         if ((status == Status::critical || status == Status::flapping) &&
-            health_.seems_to_run(id)) {
+            health_.seems_to_run(id) && !lacks_role(id)) {
             statuses.failing.push_back(registration.number);
             if (health_.has_only_timed_out(id) && !registration.spec.is_external &&
                 worst_host_check() == nullptr)
@@ -862,6 +875,8 @@ std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instan
             continue;
         } else if (health_.has_stopped(id)) {
             note.kind = NoteKind::stopped;
+        } else if (is_standby(id)) {
+            note.kind = NoteKind::standby;
         } else if (note.status == Status::flapping &&
                    !(ended_at && now >= *ended_at + Health::kFlapHoldMin)) {
             // A program that crashes again and again flaps, also while it is down.
@@ -874,6 +889,60 @@ std::vector<std::pair<std::string, InstanceNote>> LocalServices::troubles(Instan
         found.emplace_back(id, std::move(note));
     }
     return found;
+}
+
+bool LocalServices::lacks_role(const std::string& id) const {
+    const control::ServiceSpec& spec = find(id)->spec;
+    const auto check = std::ranges::find(spec.checks, control::role_check_of(spec.metadata),
+                                         &control::ServiceCheck::name);
+    if (check == spec.checks.end()) return false;
+    return !is_available(
+        health_.statuses_of(id).at(static_cast<std::size_t>(check - spec.checks.begin())));
+}
+
+bool LocalServices::is_standby(const std::string& id) const {
+    return lacks_role(id) &&
+           health_.fails_only(id, control::role_check_of(find(id)->spec.metadata));
+}
+
+std::vector<std::string> LocalServices::services_of_host() const {
+    std::multiset<std::string> names;
+    for (const auto& [id, instance] : instances_) {
+        const control::ServiceSpec& spec = instance.registration.spec;
+        if (!spec.is_host_check) names.insert(spec.name);
+    }
+    // An extension also covers the programs that have ended since the maintenance began.
+    std::vector<std::string> all;
+    std::ranges::set_union(names, host_drain_.value_or(Drain()).services, std::back_inserter(all));
+    all.resize(std::min(all.size(), kServicesMax));
+    return all;
+}
+
+std::vector<MaintenanceWindow> LocalServices::windows() const {
+    std::vector<MaintenanceWindow> all;
+    const Drain of_host = host_drain_.value_or(Drain());
+    std::multiset<std::string_view> ended(of_host.services.begin(), of_host.services.end());
+    for (const auto& [id, instance] : instances_) {
+        if (instance.registration.spec.is_host_check) continue;
+        if (const auto same = ended.find(instance.registration.spec.name); same != ended.end())
+            ended.erase(same);
+        const Drain* const own = own_drain_of(instance);
+        const WallTime until = std::max(own != nullptr ? own->until : WallTime(), of_host.until);
+        if (until != WallTime()) all.push_back({instance.registration.number, until.unix_ms});
+    }
+    const std::size_t size_max = all.size() + kEndedInMaintenanceMax;
+    const auto add_ended = [&](std::string_view service, const Drain& drain) {
+        if (all.size() == size_max) return;
+        all.push_back({0, drain.until.unix_ms, std::string(service),
+                       one_line(drain.reason, kNoteTextBytesMax)});
+    };
+    for (const auto& [id, drain] : drains_) {
+        if (drain.until == WallTime() || drain.service.empty() || !ids_of(id).empty()) continue;
+        if (ended.contains(drain.service) && of_host.until >= drain.until) continue;
+        add_ended(drain.service, drain);
+    }
+    for (const std::string_view service : ended) add_ended(service, of_host);
+    return all;
 }
 
 std::string LocalServices::reason_of(Instant now, const std::string& id) const {

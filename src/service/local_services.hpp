@@ -102,7 +102,10 @@ public:
 
     // -- Applications --
     Outcome<HolderId> hold(Moment moment, const std::string& id, control::ServiceOwner owner);
-    void release(Moment moment, const std::string& id, HolderId holder);
+    /// after_stall: the application may have given up on a daemon that hung, and connect again.
+    enum class Parting : std::uint8_t { plain, after_stall };
+    void release(Moment moment, const std::string& id, HolderId holder,
+                 Parting parting = Parting::plain);
     /// See control::Services::stop.
     Outcome<void> stop(Moment moment, const std::string& id,
                        control::ServiceOwner owner = control::kUnknownOwner);
@@ -153,6 +156,10 @@ public:
     /// The instances and checks of the host that may need a note, which has no time and no text
     /// yet.
     [[nodiscard]] std::vector<std::pair<std::string, InstanceNote>> troubles(Instant now) const;
+    /// The drains with an end, in the civil time of this host.
+    [[nodiscard]] std::vector<MaintenanceWindow> windows() const;
+    /// See control::role_check_of.
+    [[nodiscard]] bool is_standby(const std::string& id) const;
     /// The text for the note of such an instance, without secrets.
     [[nodiscard]] std::string reason_of(Instant now, const std::string& id) const;
     /// Rises whenever `entries`, `statuses` or `troubles` may have changed.
@@ -214,6 +221,10 @@ private:
     [[nodiscard]] static bool is_stopping(const Instance& instance);
     [[nodiscard]] const Drain* own_drain_of(const Instance& instance) const;
     [[nodiscard]] std::optional<Drain> drain_of(const Instance& instance) const;
+    /// Sorted, with one entry for each instance.
+    [[nodiscard]] std::vector<std::string> services_of_host() const;
+    /// Its role check does not pass.
+    [[nodiscard]] bool lacks_role(const std::string& id) const;
     [[nodiscard]] Status status_of(const std::string& id, const Instance& instance) const;
     /// The id of the one with the worst status; null if all pass.
     [[nodiscard]] const std::string* worst_host_check() const;

@@ -689,5 +689,55 @@ TEST_F(LocalServicesTest, an_open_port_keeps_a_missing_program_listed_until_its_
     EXPECT_EQ(status(), Status::critical);
 }
 
+TEST_F(LocalServicesTest, a_maintenance_outlasts_the_daemon_and_the_end_of_its_program) {
+    for (const char* id : {"web", ""}) {
+        put("web");
+        const std::int64_t until_ms = moment.wall.unix_ms + 5000;
+        ASSERT_TRUE(local->maintain(moment, id, control::Maintenance{"disk", {}, 5000}));
+        restart();
+        EXPECT_EQ(local->windows(),
+                  (std::vector{MaintenanceWindow{local->find("web")->number, until_ms}}));
+        ASSERT_TRUE(local->erase(moment, "web"));
+        restart();
+        EXPECT_EQ(local->windows(), (std::vector{MaintenanceWindow{0, until_ms, "web", "disk"}}));
+        ASSERT_TRUE(local->maintain(moment, id, control::Maintenance{"disk", {}, 9000}));
+        EXPECT_EQ(local->windows().at(0).until_ms, until_ms + 4000);
+        ASSERT_TRUE(local->maintain(moment, id, std::nullopt));
+        EXPECT_TRUE(local->windows().empty());
+    }
+}
+
+TEST_F(LocalServicesTest, one_ended_program_more_than_the_limit_has_no_window) {
+    for (std::size_t count = 0; count <= kEndedInMaintenanceMax; ++count)
+        put(std::to_string(count));
+    ASSERT_TRUE(local->maintain(moment, "", control::Maintenance{"disk", {}, 5000}));
+    for (std::size_t count = 0; count <= kEndedInMaintenanceMax; ++count)
+        ASSERT_TRUE(local->erase(moment, std::to_string(count)));
+    EXPECT_EQ(local->windows().size(), kEndedInMaintenanceMax);
+}
+
+TEST_F(LocalServicesTest, an_instance_that_fails_only_its_role_check_is_a_standby) {
+    Registration wanted = registration("web", {"ttl"});
+    wanted.spec.metadata = {{"grapevine_role_check", "tll"}};
+    EXPECT_EQ(control::completed(wanted.spec).error().cure, "did you mean ttl?");
+    wanted.spec.metadata = {{"grapevine_role_check", "ttl"}};
+    ASSERT_TRUE(local->put(moment, wanted));
+    report(Status::critical);
+    EXPECT_EQ(local->troubles(moment.now).at(0).second.kind, NoteKind::standby);
+    EXPECT_TRUE(local->statuses().failing.empty()) << "it must not fail open";
+    pass(31s);
+    EXPECT_EQ(local->troubles(moment.now).at(0).second.kind, NoteKind::failing);
+}
+
+TEST_F(LocalServicesTest, an_application_that_gave_up_on_a_hung_daemon_has_time_to_return) {
+    put("web", {"connection"});
+    local->release(moment, "web", local->hold(moment, "web", 1).value(),
+                   LocalServices::Parting::after_stall);
+    pass(Health::kReconnectMax - 1s);
+    EXPECT_EQ(status(), Status::passing);
+    pass(1s);
+    EXPECT_EQ(status(), Status::critical);
+}
+
 }  // namespace
 }  // namespace grapevine::service::local_services_test

@@ -42,6 +42,11 @@ void NoteWriter::postpone_refresh(Instant now, Age& age) const {
     age.refresh_at = now + std::max(pause_, std::min<Duration>(lasted, kRefreshMax));
 }
 
+Duration NoteWriter::random_wait(Duration max) {
+    return Duration(
+        static_cast<Duration::rep>(random_.below(static_cast<std::uint64_t>(max.count()))));
+}
+
 // -- Instances --
 
 void NoteWriter::look_at_instances(Instant now) {
@@ -89,6 +94,10 @@ void NoteWriter::look_at_instances(Instant now) {
     bulletin_.drain.reset();
     if (const auto& drain = local_.host_drain())
         bulletin_.drain = {drain->reason, before ? before->since_ms : time_.ms_of(now)};
+    std::vector<MaintenanceWindow> windows = local_.windows();
+    correction_ms_ = time_.correction_ms();
+    for (MaintenanceWindow& window : windows) window.until_ms += correction_ms_;
+    is_changed = std::exchange(bulletin_.windows, windows) != windows || is_changed;
     if (is_changed || bulletin_.drain != before) ++version_;
     local_version_ = local_.version();
     // The output of a check changes without a new version.
@@ -101,6 +110,7 @@ void NoteWriter::set_conditions(Instant now, const std::vector<control::Conditio
                                 std::size_t hosts) {
     const auto size = static_cast<std::int64_t>(std::max<std::size_t>(hosts, 1));
     pause_ = std::max(kPauseMin, kPausePerHost * size);
+    spread_ = kSpreadPerHost * size;
     present_.clear();
     for (control::Condition condition : present) {
         condition.subject = one_line(condition.subject, kServiceTextBytesMax);
@@ -126,9 +136,7 @@ void NoteWriter::set_conditions(Instant now, const std::vector<control::Conditio
     if (wanted.size() == bulletin_.conditions.size() && std::ranges::none_of(wanted, is_due)) {
         conditions_due_ = kNever;
     } else if (conditions_due_ == kNever) {
-        const Duration spread(static_cast<Duration::rep>(
-            random_.below(static_cast<std::uint64_t>((kSpreadPerHost * size).count()))));
-        conditions_due_ = std::max(now, paid_until_) + spread;
+        conditions_due_ = std::max(now, paid_until_) + random_wait(spread_);
     }
 }
 
@@ -169,9 +177,26 @@ void NoteWriter::set_dismissals(std::vector<Dismissal> dismissals) {
     if (std::exchange(bulletin_.dismissals, dismissals) != dismissals) ++version_;
 }
 
+void NoteWriter::set_testimonies(Instant now, std::vector<Testimony> testimonies) {
+    if (!adopted_at_) return;
+    testimonies.resize(std::min(testimonies.size(), kTestimoniesMax));
+    testimonies_ = std::move(testimonies);
+    if (testimonies_ == bulletin_.testimonies) {
+        testimonies_due_ = kNever;
+    } else if (testimonies_due_ == kNever) {
+        testimonies_due_ = now + random_wait(std::min(spread_, kTestimonySpreadMax));
+    }
+}
+
 void NoteWriter::advance(Instant now) {
     if (!adopted_at_) return;
-    if (now >= look_at_ || local_version_ != local_.version()) look_at_instances(now);
+    const bool is_redated = !bulletin_.windows.empty() && correction_ms_ != time_.correction_ms();
+    if (now >= look_at_ || local_version_ != local_.version() || is_redated) look_at_instances(now);
+    if (now >= testimonies_due_) {
+        testimonies_due_ = kNever;
+        bulletin_.testimonies = testimonies_;
+        ++version_;
+    }
     if (now >= conditions_due_) publish_conditions(now);
 }
 

@@ -22,6 +22,8 @@ namespace grapevine::service {
 /// - A condition that begins or ends waits for a random time of up to kSpreadPerHost for each
 ///   member. After kBurst such changes, there is one in each *pause*: kPausePerHost for each
 ///   member, and at least kPauseMin.
+/// - Testimony waits likewise, for at most kTestimonySpreadMax. Meanwhile most hosts see that of
+///   another one, and withdraw theirs.
 /// - A text that changes is published again when the trouble has become twice as old, but after a
 ///   pause at the earliest and after kRefreshMax at the latest.
 ///
@@ -32,6 +34,8 @@ public:
     static constexpr Duration kSpreadPerHost = std::chrono::milliseconds(20);
     static constexpr Duration kPausePerHost = std::chrono::milliseconds(100);
     static constexpr Duration kPauseMin = std::chrono::seconds(10);
+    /// Less than the calm that ends an alert, so that a witness can take the place of another.
+    static constexpr Duration kTestimonySpreadMax = std::chrono::seconds(6);
     static constexpr int kBurst = 10;
     static constexpr Duration kRefreshMax = std::chrono::hours(1);
     /// After a start, the daemon and its renderers find their conditions again within this time.
@@ -48,9 +52,13 @@ public:
                         std::size_t hosts);
     /// At most kDismissalsMax are kept: the first ones make room.
     void set_dismissals(std::vector<Dismissal> dismissals);
+    /// The first kTestimoniesMax are published.
+    void set_testimonies(Instant now, std::vector<Testimony> testimonies);
 
     void advance(Instant now);
-    [[nodiscard]] Instant deadline() const { return std::min(look_at_, conditions_due_); }
+    [[nodiscard]] Instant deadline() const {
+        return std::min({look_at_, conditions_due_, testimonies_due_});
+    }
 
     /// Rises whenever `add_entries` may add something else.
     [[nodiscard]] std::uint64_t version() const { return version_; }
@@ -58,6 +66,10 @@ public:
     /// As they are now, also if they are not published yet.
     [[nodiscard]] std::vector<control::Condition> conditions() const;
     [[nodiscard]] const std::vector<Dismissal>& dismissals() const { return bulletin_.dismissals; }
+    /// As they are published.
+    [[nodiscard]] const std::vector<Testimony>& testimonies() const {
+        return bulletin_.testimonies;
+    }
 
 private:
     /// When a trouble began, and when its text may be published again.
@@ -76,6 +88,7 @@ private:
         return age.adopted_ms.value_or(time_.ms_of(age.began));
     }
     void postpone_refresh(Instant now, Age& age) const;
+    [[nodiscard]] Duration random_wait(Duration max);
     void look_at_instances(Instant now);
     [[nodiscard]] std::vector<control::Condition> publishable() const;
     void publish_conditions(Instant now);
@@ -86,6 +99,7 @@ private:
     std::optional<Instant> adopted_at_;
     std::uint64_t version_ = 0;
     Duration pause_ = kPauseMin;
+    Duration spread_ = kSpreadPerHost;
 
     std::uint64_t local_version_ = 0;
     Instant look_at_ = kNever;
@@ -96,6 +110,9 @@ private:
     Instant conditions_due_ = kNever;
     /// Each publication of conditions moves it by a pause, and none may come before it.
     Instant paid_until_ = Instant::min();
+    std::vector<Testimony> testimonies_;
+    Instant testimonies_due_ = kNever;
+    std::int64_t correction_ms_ = 0;  ///< Of the clock, when the windows were made.
     Bulletin bulletin_;
 };
 

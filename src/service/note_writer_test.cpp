@@ -261,10 +261,15 @@ TEST_F(NoteWriterTest, a_thousand_hosts_that_get_a_condition_at_once_do_not_floo
 }
 
 TEST(Notes, what_is_cut_short_is_refused_and_later_fields_are_ignored) {
-    const Bulletin bulletin{{condition("bad", "nginx")}, {{"new disk", 5}}, {{kSelf, "web", 6}}};
+    Bulletin bulletin{{condition("bad", "nginx")}, {{"new disk", 5}}, {{kSelf, "web", 6}}};
+    const std::size_t size_of_0_4_0 = encode(bulletin).value().size();
+    bulletin.windows = {{3, 7}};
+    bulletin.testimonies = {{.service = "db", .since_ms = 8}};
     Bytes bytes = encode(bulletin).value();
-    for (std::size_t size = 0; size < bytes.size(); ++size)
-        EXPECT_FALSE(decode_bulletin(ByteView(bytes).first(size))) << size;
+    for (std::size_t size = 0; size < bytes.size(); ++size) {
+        EXPECT_EQ(decode_bulletin(ByteView(bytes).first(size)).has_value(), size == size_of_0_4_0)
+            << size;
+    }
     bytes.push_back(1);
     EXPECT_EQ(decode_bulletin(bytes).value(), bulletin);
 }
@@ -293,6 +298,17 @@ TEST(Bulletin, a_condition_of_a_later_release_keeps_its_name_and_severity) {
     sent.conditions[1].kind = control::ConditionKind::unknown;
     sent.conditions[1].name = "fan_failing";
     EXPECT_EQ(decode_bulletin(encode(sent).value()).value(), sent);
+}
+
+TEST_F(NoteWriterTest, one_testimony_more_than_the_limit_is_not_published) {
+    const Testimony largest{
+        .service = std::string(kServiceNameBytesMax, 's'),
+        .wish = {std::vector(kWatchedTagsMax, std::string(kWatchedTagBytesMax, 't'))},
+        .renderer = std::string(kServiceTextBytesMax, 'r'),
+        .since_ms = kStartMs};
+    writer->set_testimonies(moment.now, std::vector(kTestimoniesMax + 1, largest));
+    pass(1s);
+    EXPECT_EQ(bulletin().testimonies, std::vector(kTestimoniesMax, largest));
 }
 
 }  // namespace

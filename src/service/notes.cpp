@@ -20,13 +20,34 @@ void fields(auto& coder, Of<InstanceNote> auto& note) {
     coder.fixed("note.status", note.status);
     coder.fixed("note.kind", note.kind);
     coder.require("note.kind",
-                  note.status <= Status::maintenance && note.kind <= NoteKind::warning);
+                  note.status <= Status::maintenance && note.kind <= NoteKind::standby);
     time_field(coder, note.since_ms);
     coder.sized("note.text", note.text, kDrainReasonBytesMax);
     if (!coder.has_rest(note.check.has_value())) return;
     control::ListedCheck check = note.check.value_or(control::ListedCheck());
     listed_fields(coder, check);
     coder.store(note.check, std::move(check));
+}
+
+void fields(auto& coder, Of<MaintenanceWindow> auto& window) {
+    coder.varint("window.number", window.number);
+    time_field(coder, window.until_ms);
+    coder.sized("window.service", window.service, kServiceNameBytesMax);
+    coder.sized("window.reason", window.reason, kNoteTextBytesMax);
+}
+
+void fields(auto& coder, Of<Testimony> auto& testimony) {
+    coder.sized("testimony.service", testimony.service, kServiceNameBytesMax);
+    coder.fixed("testimony.cause", testimony.cause);
+    // A later release may know more causes.
+    if (testimony.cause > Testimony::Cause::outdated_file)
+        coder.store(testimony.cause, Testimony::Cause::no_instance);
+    coder.list("testimony.tags", testimony.wish.tags, kWatchedTagsMax,
+               [&](auto& tag) { coder.sized("testimony.tag", tag, kWatchedTagBytesMax); });
+    coder.flag("testimony.ignores_policy", testimony.wish.ignores_policy);
+    coder.sized("testimony.renderer", testimony.renderer, kServiceTextBytesMax);
+    time_field(coder, testimony.since_ms);
+    coder.flag("testimony.is_insistent", testimony.is_insistent);
 }
 
 void fields(auto& coder, Of<Bulletin> auto& bulletin) {
@@ -57,6 +78,11 @@ void fields(auto& coder, Of<Bulletin> auto& bulletin) {
         coder.sized("dismissal.instance", each.instance, kServiceTextBytesMax);
         time_field(coder, each.at_ms);
     });
+    if (!coder.has_rest(!bulletin.windows.empty() || !bulletin.testimonies.empty())) return;
+    coder.long_list("bulletin.windows", bulletin.windows, kServicesMax + kEndedInMaintenanceMax,
+                    [&](auto& window) { fields(coder, window); });
+    coder.long_list("bulletin.testimonies", bulletin.testimonies, kTestimoniesMax,
+                    [&](auto& testimony) { fields(coder, testimony); });
 }
 
 std::string one_line(std::string_view text, std::size_t bytes_max) {

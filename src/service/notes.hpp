@@ -11,19 +11,20 @@
 #include "base/error.hpp"
 #include "base/ids.hpp"
 #include "control/conditions.hpp"
+#include "control/service_readers.hpp"
 #include "service/publication.hpp"
 
 // What a host tells the others about its troubles, as signed entries of the shared map:
 //
 //     .grapevine/s/MEMBER!ID     a note: why this instance is not available, and since when
-//     .grapevine/s/MEMBER!       the bulletin: the conditions of the host, its drain, and what was
-//                                dismissed there
+//     .grapevine/s/MEMBER!       the bulletin: the conditions of the host, its drains, what was
+//                                dismissed there, and what its callers lack
 //
 // A check of the whole host always has a note, which describes it. Apart from these, a host without
 // troubles has neither. Times are those of the overlay, in milliseconds since 1970.
 namespace grapevine::service {
 
-/// The numbers are published. Daemons that do not know the kind `warning` ignore such a note.
+/// The numbers are published. Older daemons ignore a note of a kind that they do not know.
 enum class NoteKind : std::uint8_t {
     failing,
     crashed,
@@ -31,7 +32,8 @@ enum class NoteKind : std::uint8_t {
     flapping,
     drained,
     starting,
-    warning
+    warning,
+    standby
 };
 
 struct InstanceNote {
@@ -55,6 +57,33 @@ struct Dismissal {
     friend auto operator<=>(const Dismissal&, const Dismissal&) = default;
 };
 
+/// A host says that its callers get no instance of a service.
+struct Testimony {
+    /// The numbers are published.
+    enum class Cause : std::uint8_t {
+        no_instance,
+        unreachable,    ///< This host reaches none of those that they get.
+        outdated_file,  ///< The file of a renderer names none of the present ones.
+    };
+
+    std::string service;
+    Cause cause = Cause::no_instance;
+    control::CallerWish wish{};
+    std::string renderer{};  ///< The names of its templates.
+    std::int64_t since_ms = 0;
+    bool is_insistent = false;  ///< They keep asking, so it pages.
+    friend bool operator==(const Testimony&, const Testimony&) = default;
+};
+
+/// A drain with an announced end.
+struct MaintenanceWindow {
+    std::uint32_t number = 0;  ///< Of the instance; 0: its program has ended meanwhile.
+    std::int64_t until_ms = 0;
+    std::string service{};  ///< This and the next only without a number.
+    std::string reason{};
+    friend bool operator==(const MaintenanceWindow&, const MaintenanceWindow&) = default;
+};
+
 struct Bulletin {
     struct HostDrain {
         std::string reason;
@@ -64,6 +93,8 @@ struct Bulletin {
     std::vector<control::Condition> conditions{};  ///< Their subjects do not name the overlay.
     std::optional<HostDrain> drain{};
     std::vector<Dismissal> dismissals{};
+    std::vector<MaintenanceWindow> windows{};
+    std::vector<Testimony> testimonies{};  ///< One for each service.
     friend bool operator==(const Bulletin&, const Bulletin&) = default;
 };
 

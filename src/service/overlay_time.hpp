@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -29,6 +30,14 @@ public:
     [[nodiscard]] std::int64_t ms_of(Instant instant) const {
         return zero_ms_ + elapsed_ms(instant);
     }
+    [[nodiscard]] Instant instant_of(std::int64_t time_ms) const {
+        // A time that was stored under a very wrong clock must not overflow the instant.
+        constexpr std::int64_t kDistanceMaxMs = 1'000'000'000'000;
+        return Instant(std::chrono::milliseconds(
+            std::clamp(time_ms - zero_ms_, -kDistanceMaxMs, kDistanceMaxMs)));
+    }
+    /// What must be added to the civil time of this host.
+    [[nodiscard]] std::int64_t correction_ms() const { return correction_ms_; }
 
 private:
     static std::int64_t elapsed_ms(Instant instant) {

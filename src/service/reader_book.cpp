@@ -238,6 +238,13 @@ std::map<std::string, Instant> ReaderBook::last_reads(
     return reads;
 }
 
+std::map<ReaderBook::Number, const control::AttachedReader*> ReaderBook::attached() const {
+    std::map<Number, const control::AttachedReader*> all;
+    for (const auto& [number, attached] : attached_)
+        all.emplace_hint(all.end(), number, &attached.reader);
+    return all;
+}
+
 void ReaderBook::note_eviction(Instant now, MemberId host) {
     for (const auto& [number, attached] : attached_) {
         const control::AttachedReader& reader = attached.reader;

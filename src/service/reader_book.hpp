@@ -94,6 +94,8 @@ public:
     [[nodiscard]] std::vector<std::string> overdue_renderers(Instant now) const {
         return overdue_.names(now);
     }
+    /// Valid until the next input.
+    [[nodiscard]] std::map<Number, const control::AttachedReader*> attached() const;
     /// Rises whenever `marks` may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 

@@ -1,7 +1,9 @@
 #include "service/registry.hpp"
 
 #include <algorithm>
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -57,11 +59,12 @@ Registry::Registry(Moment moment, std::string overlay, const ServiceStore& store
       catalogue_(moment.wall, stored.hosts) {
     for (const auto& [id, instance] : stored.instances) {
         if (instance.registration && instance.registration->is_file) unclaimed_.insert(id);
+        loaded_.insert(id);
     }
 }
 
 void Registry::start(Instant now, MemberId self, bool has_seeds) {
-    self_ = self;
+    if (std::exchange(self_, self) != self) unregistered_.clear();
     // The overlay may have ended before it answered the last write.
     if (std::exchange(has_left_, false)) publisher_.written(now, {});
     // First, because it knows the members of an earlier run by the identity that we had then.
@@ -128,17 +131,39 @@ void Registry::advance(Moment moment) {
     selector_.advance(moment.now);
     time_.follow(moment);
     if (follower_.is_loaded() && !fed_.is_loaded) {
-        notes_.adopt(moment.now, catalogue_.host_table().own_entries());
+        const Entries published = catalogue_.host_table().own_entries();
+        notes_.adopt(moment.now, published);
+        for (const auto& [name, content] : published) loaded_.insert(name.id);
         // A server may have ended while the daemon was away. Only now is its address known.
         for (const control::OwnService& own : local_.list(moment.now)) {
             if (is_available(own.status)) local_.run_checks(moment, own.spec.id);
         }
     }
     notes_.advance(moment.now);
+    find_unregistered(moment.now);
     feed_publisher();
     publisher_.advance(moment.now);
     if (moment.now >= save_at_ || is_restarting_) save_hosts(moment);
     if (save_at_ == kNever && catalogue_.has_unsaved()) save_at_ = moment.now + kSavePause;
+}
+
+/// The members notice an old state folder only if its daemon meets them before it has changed its
+/// own record. Its lost services show it in any case.
+void Registry::find_unregistered(Instant now) {
+    // As long as for the condition that the members raise.
+    constexpr Duration kLife = std::chrono::hours(1);
+    std::erase_if(unregistered_, [&](const auto& each) {
+        return local_.find(each.first) != nullptr || now >= each.second + kLife;
+    });
+    if (!fed_.is_loaded || fed_.own_entries == catalogue_.own_version()) return;
+    const auto own = catalogue_.host_table().records().find(self_);
+    if (own == catalogue_.host_table().records().end()) return;
+    for (const auto& [id, instance] : own->second.instances) {
+        const bool is_older_than_daemon = instance.held.written < Instant();
+        if (is_older_than_daemon && !loaded_.contains(id) && local_.find(id) == nullptr &&
+            unregistered_.size() < kServicesMax)
+            unregistered_.try_emplace(id, now);
+    }
 }
 
 void Registry::feed_publisher() {
@@ -305,6 +330,17 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
                                      catalogue_.host(self_).value().name, other->name),
                          "give one of them another 'name', and restart its daemon"});
     }
+    const bool is_restore_known = std::ranges::any_of(found, [&](const control::Condition& each) {
+        return each.kind == control::ConditionKind::state_restored && each.overlay == overlay_;
+    });
+    if (!unregistered_.empty() && !is_restore_known) {
+        found.push_back({control::ConditionKind::state_restored,
+                         {overlay_},
+                         fmt::format("other members had services of this host that its state "
+                                     "folder lacks, so that is an old copy; lost are: {}",
+                                     fmt::join(unregistered_ | std::views::keys, ", ")),
+                         "register them again, and repeat other changes that came after the copy"});
+    }
     for (const std::string& id : damaged_) {
         found.push_back({control::ConditionKind::service_damaged,
                          {overlay_, id},
@@ -322,6 +358,7 @@ void Registry::add_conditions(Instant now, std::vector<control::Condition>& foun
     for (control::OwnService& own : local_.list(now)) {
         add_forbidden(follower_.own_role(), overlay_, own.spec, found);
         if (own.status != Status::critical && own.status != Status::flapping) continue;
+        if (local_.is_standby(own.spec.id)) continue;
         own = control::without_secrets(std::move(own));
         std::string text =
             fmt::format("the {} is {}", own.spec.is_host_check ? "check of the host" : "service",

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -123,6 +124,7 @@ private:
     };
 
     void feed_publisher();
+    void find_unregistered(Instant now);
     void save_hosts(Moment moment);
 
     std::string overlay_;
@@ -130,7 +132,10 @@ private:
     std::vector<std::string> damaged_;
     std::vector<std::string> surplus_;
     std::set<std::string> unclaimed_;  ///< Stored ids of files that no file has defined since.
-    std::optional<Error> unencoded_;   ///< Why an entry of this host cannot be published.
+    std::set<std::string> loaded_;  ///< The ids that the disk had, in the map or as registrations.
+    /// Ids that the other members had of this host and its disk had not, and when that was found.
+    std::map<std::string, Instant> unregistered_;
+    std::optional<Error> unencoded_;  ///< Why an entry of this host cannot be published.
     LocalServices local_;
     OverlayTime time_;
     NoteWriter notes_;

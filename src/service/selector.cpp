@@ -104,12 +104,33 @@ std::shared_ptr<const control::Outlook> Selector::read(Instant now, const std::s
         found = interests_.try_emplace(name).first;
     }
     Interest& interest = found->second;
-    interest.until = now + kReadLife;
-    if (interest.index != catalogue_.index_of(name)) {
-        refresh(now, name, interest);
-        has_news_ = true;
-    }
+    interest.until = interest.read_until = now + kReadLife;
+    refresh_if_old(now, name, interest);
     return interest.outlook;
+}
+
+void Selector::inspect(Instant now, const std::string& name) {
+    if (!interests_.contains(name) &&
+        (interests_.size() >= kChosenServicesMax / 2 || catalogue_.find(name)->rows().empty()))
+        return;
+    Interest& interest = interests_[name];
+    interest.until = now + kReadLife;
+    refresh_if_old(now, name, interest);
+}
+
+std::shared_ptr<const control::Outlook> Selector::outlook_of(Instant now, const std::string& name) {
+    const auto found = interests_.find(name);
+    if (found == interests_.end()) return nullptr;
+    refresh_if_old(now, name, found->second);
+    return found->second.outlook;
+}
+
+void Selector::refresh_if_old(Instant now, const std::string& name, Interest& interest) {
+    if (interest.index == catalogue_.index_of(name) &&
+        interest.is_read == (now < interest.read_until))
+        return;
+    refresh(now, name, interest);
+    has_news_ = true;
 }
 
 // -- One service --
@@ -193,7 +214,6 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
     if (const HostDescription* const own = catalogue_.own_description())
         outlook.own_zone = control::zone_of(own->labels, zone_label_);
     std::map<control::Outlook::Key, Instant> troubles;
-    std::set<MemberId> serving;
     interest.hosts.clear();
     interest.renew_at = kNever;
     for (const auto& row : list.rows()) {
@@ -201,8 +221,6 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
         const MemberId host = host_of(one.host_id);
         const auto key = [&] { return control::Outlook::Key(one.host_id, one.id); };
         const control::Rank rank = rank_of(outlook.evidence_of(*row));
-        // A reserve or a last resort is a choice too.
-        if (one.is_available || rank != control::Rank::out) serving.insert(host);
         const bool is_new_host = interest.hosts.empty() || interest.hosts.back() != host;
         if (is_new_host && one.is_available && !one.is_own && !one.is_unwatched)
             interest.hosts.push_back(host);
@@ -228,7 +246,6 @@ control::Outlook Selector::look(Instant now, const control::ServiceList& list,
         }
     }
     interest.troubles = std::move(troubles);
-    if (serving.size() < 2) interest.hosts.clear();
     return outlook;
 }
 
@@ -246,10 +263,18 @@ void Selector::refresh(Instant now, const std::string& name, Interest& interest)
     std::vector<const control::ServiceRow*> rows;
     rows.reserve(list->rows().size());
     for (const auto& row : list->rows()) rows.push_back(row.get());
+    interest.is_read = now < interest.read_until;
+    if (!interest.is_read) rows.clear();
     const control::Choice choice(*outlook, outlook->policy, rows);
     follow_failover(now, name, interest, choice.failover());
     follow_reserve(now, interest, choice);
-    interest.is_unmatched = is_unmatched(*outlook, list->rows());
+    interest.is_unmatched = interest.is_read && is_unmatched(*outlook, list->rows());
+    interest.proven.clear();
+    for (const auto& [key, evidence] : outlook->evidence) {
+        const HostRecord& host = catalogue_.host_table().records().at(host_of(key.first));
+        if (!host.visible.is_up && is_proven(evidence, host.has_daemon_ended()))
+            interest.proven.push_back(key);
+    }
     // Somebody may have an answer with this index and another choice.
     const bool is_outdated = interest.outlook
                                  ? interest.index == list->index() && *outlook != *interest.outlook
@@ -389,6 +414,13 @@ std::vector<std::string> Selector::reserves_in_use(Instant now) const {
     for (const auto& [name, interest] : interests_) {
         if (interest.reserve_since <= now - kReservePatience) all.push_back(name);
     }
+    return all;
+}
+
+std::set<Probes::Key> Selector::proven() const {
+    std::set<Probes::Key> all;
+    for (const auto& [name, interest] : interests_)
+        all.insert(interest.proven.begin(), interest.proven.end());
     return all;
 }
 

@@ -19,9 +19,9 @@
 namespace grapevine::service {
 
 /// Keeps the control::Outlook of each service that is read on this host, and has the paths to the
-/// hosts of these services watched. A service counts as read for kReadLife after the last time. One
-/// whose instances are all on one host leaves nothing to choose, and costs no pings. The instances
-/// of silent daemons are asked themselves (Probes).
+/// hosts of these services watched. A service counts as read for kReadLife after the last time. The
+/// instances of silent daemons are asked themselves (Probes). The same is done for a service that
+/// is only *inspected*, to judge whether it works; that causes no failover and uses no reserve.
 ///
 ///     catalogue, paths, probes -> EvidenceCollector -> Outlook -> rank_of -> Choice
 ///
@@ -65,9 +65,14 @@ public:
     /// The service is read now. Call it before you read its index, which may rise.
     [[nodiscard]] std::shared_ptr<const control::Outlook> read(Instant now,
                                                                const std::string& name);
+    /// Inspected services take at most half of the room, so that they cannot displace those read.
+    void inspect(Instant now, const std::string& name);
+    /// Null unless the service is read or inspected. It has the present index then.
+    [[nodiscard]] std::shared_ptr<const control::Outlook> outlook_of(Instant now,
+                                                                     const std::string& name);
     /// `read` has found something, so `advance` is due. Cheaper than `deadline`.
     [[nodiscard]] bool has_news() const { return has_news_; }
-    /// The services that count as read.
+    /// The services that count as read or inspected.
     [[nodiscard]] std::vector<std::string> names() const;
 
     void advance(Instant now);
@@ -89,6 +94,8 @@ public:
     [[nodiscard]] std::map<std::string, Dispute> disputes(Instant now) const;
     /// The services whose requests have gone to instances of silent daemons for kReservePatience.
     [[nodiscard]] std::vector<std::string> reserves_in_use(Instant now) const;
+    /// The instances of silent daemons that are known to work; see control::is_proven.
+    [[nodiscard]] std::set<Probes::Key> proven() const;
     [[nodiscard]] std::uint64_t probes_begun() const { return probes_.begun(); }
     [[nodiscard]] std::uint64_t failovers_begun() const { return failovers_begun_; }
     [[nodiscard]] std::size_t silent_hosts() const { return collector_.silent_paths(); }
@@ -102,6 +109,8 @@ public:
 private:
     struct Interest {
         Instant until{};
+        Instant read_until{};     ///< After that it is only inspected.
+        bool is_read = false;     ///< When `outlook` was made.
         std::uint64_t index = 0;  ///< Of the list that `outlook` was made for.
         std::shared_ptr<const control::Outlook> outlook{};
         /// Until when an instance recovers; kNever while it is broken or in doubt.
@@ -113,6 +122,7 @@ private:
         Instant reserve_since = kNever;
         std::vector<MemberId> hosts{};
         std::set<MemberId> misaddressed{};
+        std::vector<Probes::Key> proven{};
         std::optional<Failover> failover{};
         bool is_unmatched = false;
     };
@@ -125,6 +135,7 @@ private:
     [[nodiscard]] std::set<control::Outlook::Key> made_up_for(
         const control::ServiceRows& rows) const;
     [[nodiscard]] bool is_missed(const control::ServiceInstance& broken) const;
+    void refresh_if_old(Instant now, const std::string& name, Interest& interest);
     void refresh_soon(Instant now, const std::string& name);
     void refresh(Instant now, const std::string& name, Interest& interest);
     void follow_reserve(Instant now, Interest& interest, const control::Choice& choice);

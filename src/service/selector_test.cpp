@@ -71,9 +71,7 @@ struct SelectorTest : testing::Test {
     }
 };
 
-TEST_F(SelectorTest, paths_are_watched_only_while_a_service_with_a_choice_is_read) {
-    put(2, "single");
-    (void)selector.read(now, "single");
+TEST_F(SelectorTest, paths_are_watched_only_while_a_service_is_read) {
     (void)selector.read(now, "unknown");
     pass();
     EXPECT_TRUE(watched.empty());

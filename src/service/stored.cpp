@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <ranges>
 #include <utility>
 
 #include "base/fields.hpp"
@@ -14,9 +17,11 @@ namespace grapevine::service {
 namespace {
 
 constexpr std::uint8_t kStoredFormat = 1;
-/// 0.2.0 takes the first key of that bucket for the reason, so the other must sort after it.
+/// 0.2.0 takes the first key of that bucket for the reason, so the others must sort after it.
 constexpr const char* kReasonKey = "host";
 constexpr const char* kSinceKey = "since";
+constexpr const char* kServicesKey = "services";
+constexpr const char* kUntilKey = "until";
 /// Above every age that matters, and so far below the range of instants that no sum overflows.
 constexpr Duration kAgeMax = std::chrono::days(20 * 365);
 
@@ -173,18 +178,24 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
         for (auto* instant : {&check.result_at, &check.expires_at, &check.remove_at})
             instants.field(coder, *instant);
     });
+    const bool has_end = instance.drain && instance.drain->until != WallTime();
+    const auto end_field = [&] {
+        if (instance.drain && coder.has_rest(has_end))
+            coder.fixed("drain.until", instance.drain->until.unix_ms);
+    };
     if (!instance.registration) {
-        if (!instance.drain || !coder.has_rest(!instance.drain->service.empty())) return;
+        if (!instance.drain || !coder.has_rest(!instance.drain->service.empty() || has_end)) return;
         text_field(coder, instance.drain->service);
-        if (coder.has_rest(!instance.drain->part_of.empty()))
-            text_field(coder, instance.drain->part_of);
-        return;
+        if (!coder.has_rest(!instance.drain->part_of.empty() || has_end)) return;
+        text_field(coder, instance.drain->part_of);
+        return end_field();
     }
     auto& by = instance.registration->by;
     auto& spec = instance.registration->spec;
     const bool is_slow = std::ranges::any_of(instance.checks, &Health::Memory::has_timed_out);
+    const bool has_last_parts = is_slow || has_end;
     const bool has_wishes = spec.needs != 0 || !spec.policy.empty() || spec.is_external ||
-                            has_tls_or_consul(spec) || is_slow;
+                            has_tls_or_consul(spec) || has_last_parts;
     if (!coder.has_rest(by != control::Applicant() || instance.is_stopping || has_wishes)) return;
     optional_field(coder, by.user, [&](auto& user) { coder.varint("service.user", user); });
     text_field(coder, by.token);
@@ -193,10 +204,11 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredInstance> aut
     coder.varint("service.needs", spec.needs);
     text_field(coder, spec.policy);
     coder.flag("service.is_external", spec.is_external);
-    if (!coder.has_rest(has_tls_or_consul(spec) || is_slow)) return;
+    if (!coder.has_rest(has_tls_or_consul(spec) || has_last_parts)) return;
     tls_and_consul_fields(coder, spec);
-    if (!coder.has_rest(is_slow)) return;
+    if (!coder.has_rest(has_last_parts)) return;
     for (auto& check : instance.checks) coder.flag("check.has_timed_out", check.has_timed_out);
+    end_field();
 }
 
 void stored_fields(auto& coder, const Instants& instants, Of<StoredHost> auto& host) {
@@ -246,6 +258,14 @@ void stored_fields(auto& coder, const Instants& instants, Of<StoredReaders> auto
             coder.fixed("overdue.host", one.host);
             text_field(coder, one.service);
         });
+    });
+    if (!coder.has_rest(!readers.rendered.empty())) return;
+    coder.long_list("rendered", readers.rendered, kRenderedListsMax, [&](auto& list) {
+        text_field(coder, list.renderer);
+        coder.sized("rendered.service", list.service, kServiceNameBytesMax);
+        coder.sized("rendered.who", list.who, kServiceTextBytesMax);
+        coder.long_list("rendered.marks", list.marks, kRenderedInstancesMax,
+                        [&](auto& mark) { coder.fixed("rendered.mark", mark); });
     });
 }
 
@@ -349,6 +369,8 @@ void ServiceStore::save(const std::optional<Drain>& host_drain, storage::Batch& 
     if (!host_drain) return batch.writes.push_back({drain_bucket(), "", std::nullopt});
     write(kReasonKey, host_drain->reason);
     write(kSinceKey, std::to_string(host_drain->at.unix_ms));
+    write(kUntilKey, std::to_string(host_drain->until.unix_ms));
+    write(kServicesKey, fmt::format("{}", fmt::join(host_drain->services, "\n")));
 }
 
 void ServiceStore::save(Moment moment, const StoredReaders& readers, storage::Batch& batch) const {
@@ -379,8 +401,15 @@ StoredServices ServiceStore::load(Moment moment, Buckets buckets) const {
     for (const storage::Entry& entry : buckets.drain) {
         const std::string_view text = as_text(entry.value);
         if (entry.key == kReasonKey) stored.host_drain = Drain{std::string(text)};
-        if (entry.key == kSinceKey && stored.host_drain)
-            stored.host_drain->at.unix_ms = parse_number<std::int64_t>(text).value_or(0);
+        if (!stored.host_drain) continue;
+        const WallTime time{parse_number<std::int64_t>(text).value_or(0)};
+        if (entry.key == kSinceKey) stored.host_drain->at = time;
+        if (entry.key == kUntilKey) stored.host_drain->until = time;
+        if (entry.key != kServicesKey) continue;
+        for (const auto name : std::views::split(text, '\n')) {
+            if (name.size() <= kServiceNameBytesMax)
+                stored.host_drain->services.emplace_back(name.begin(), name.end());
+        }
     }
     for (const storage::Entry& entry : buckets.readers) {
         // If the row is damaged, readers still get ReaderBook::kReturnTime.

@@ -21,7 +21,7 @@
 //     instances/OVERLAY      by id: an instance of this host, or an operator's decision about an id
 //     service-hosts/OVERLAY  by member: a host that has instances or is dead
 //     readers/OVERLAY        who on this host holds a list of which service, or an evicted host
-//     maintenance/OVERLAY    why and since when all instances of this host are taken out
+//     maintenance/OVERLAY    why and for which time all instances of this host are taken out
 //     services/OVERLAY       by id: an instance as 0.2.0 stored it; the daemon reads these
 //
 // The first three have a checksum and begin with the number of their format. Later releases may add
@@ -57,6 +57,9 @@ struct Drain {
     std::string service{};
     /// The id that its program shared with others, so that `restore` finds it after its end.
     std::string part_of{};
+    WallTime until{};  ///< Its announced end; zero: it has none.
+    /// Of a whole host with an end: the service of each instance that it had then.
+    std::vector<std::string> services{};
     friend bool operator==(const Drain&, const Drain&) = default;
 };
 
@@ -127,11 +130,21 @@ struct OverdueRenderer {
     friend bool operator==(const OverdueRenderer&, const OverdueRenderer&) = default;
 };
 
+/// The instances of one service that the files of one renderer name.
+struct RenderedList {
+    std::string renderer;  ///< Its id.
+    std::string service;
+    std::string who{};
+    std::vector<std::uint32_t> marks{};  ///< Of their addresses with ports; sorted.
+    friend bool operator==(const RenderedList&, const RenderedList&) = default;
+};
+
 struct StoredReaders {
     /// After a reboot of the machine only renderers, whose files stay.
     std::vector<StoredReader> holders{};
     std::vector<std::pair<std::string, std::string>> renderers{};  ///< The last name of each id.
     std::vector<OverdueRenderer> overdue{};
+    std::vector<RenderedList> rendered{};
     friend bool operator==(const StoredReaders&, const StoredReaders&) = default;
 };
 

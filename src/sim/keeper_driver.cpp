@@ -61,6 +61,7 @@ KeeperDriver::KeeperDriver(World& world, HostIndex host, const Computer& compute
 std::vector<control::ServiceInstance> KeeperDriver::choose(const std::string& name) {
     tell_paths();
     const auto outlook = keeper_.outlook(name);
+    keeper_.readers().note_caller(name, {}, control::Asking::once, {});
     const control::ServiceView view = keeper_.find(name);
     std::vector<const control::ServiceRow*> rows;
     rows.reserve(view.list->rows().size());
@@ -77,7 +78,7 @@ void KeeperDriver::after(Duration delay, Task task) {
     world_.at(world_.now() + delay, lifetime_.guard([this, task = std::move(task)] {
         if (is_paused()) return after(paused_until_ - world_.now(), task);
         task();
-        keeper_.registry().check_invariants();
+        keeper_.check_invariants();
         if (on_current_ && is_current()) on_current_();
     }));
 }

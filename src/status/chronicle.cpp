@@ -60,6 +60,8 @@ std::optional<std::pair<Event, std::string_view>> news_of(control::InstanceState
             return {{Event::lost, "is lost"}};
         case stopped:
             return {{Event::removed, "has stopped"}};
+        case standby:
+            return {{Event::removed, "is a standby"}};
         case starting:
         case drained:
         case stopping:

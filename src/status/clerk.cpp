@@ -21,7 +21,7 @@ bool is_dismissed_here(const Overview& overview, const HostView& gone) {
 std::vector<std::string> Clerk::absent() const {
     std::vector<std::string> names;
     for (const auto& [name, known] : known_) {
-        if (known.absent_ms) names.push_back(name);
+        if (known.is_absent && known.has_served && !known.is_optional) names.push_back(name);
     }
     return names;
 }
@@ -32,12 +32,15 @@ std::map<std::string, Clerk::Evidence> Clerk::collect(const Overview& overview,
                                                       const control::StatusView& view) {
     const std::int64_t now_ms = overview.now_ms;
     std::map<std::string, Evidence> all;
-    for (const std::string& name : std::exchange(recalled_, {})) known_[name].listed_ms = now_ms;
+    for (const std::string& name : std::exchange(recalled_, {}))
+        known_[name] = {.listed_ms = now_ms, .has_served = true};
     for (const control::ServiceTally& tally : view.services) {
         all[tally.name].tally = tally;
         Known& known = known_[tally.name];
         known.listed_ms = now_ms;
-        if (tally.available > 0) known.absent_ms.reset();
+        known.has_served = known.has_served || tally.total() > tally.starting ||
+                           tally.verdict == control::ServiceVerdict::down;
+        if (tally.total() > 0 || tally.is_optional) known.is_optional = tally.is_optional;
     }
     std::size_t vanished = 0;
     std::erase_if(known_, [&](const auto& each) {
@@ -45,7 +48,8 @@ std::map<std::string, Clerk::Evidence> Clerk::collect(const Overview& overview,
                (now_ms >= each.second.listed_ms + kReadLifeMs || ++vanished > kVanishedServicesMax);
     });
     for (auto& [name, known] : known_) {
-        if (all[name].tally.available == 0 && !known.absent_ms) known.absent_ms = now_ms;
+        known.is_absent = all[name].tally.available == 0;
+        all[name].is_optional = known.is_optional;
     }
     for (const auto& [name, expected] : overview.expected) all.try_emplace(name);
     for (const std::string& name : std::exchange(expired_, {})) all[name].is_lost = true;
@@ -67,7 +71,7 @@ std::map<std::string, Clerk::Evidence> Clerk::collect(const Overview& overview,
 }
 
 Clerk::WriteDelay Clerk::correct(service::ExpectedService& expected, const Evidence& evidence,
-                                 std::int64_t read_ms, std::int64_t now_ms) {
+                                 std::int64_t now_ms) {
     const bool serves = evidence.tally.available > 0;
     const WriteDelay of_instance = evidence.is_ours ? WriteDelay::none : WriteDelay::turn;
     WriteDelay delay = WriteDelay::late_turn;
@@ -83,10 +87,6 @@ Clerk::WriteDelay Clerk::correct(service::ExpectedService& expected, const Evide
     if (serves && (expected.lost_ms != 0 || expected.read_ms != 0)) delay = of_instance;
     if (serves || now_ms >= expected.lost_ms + kLostLifeMs) expected.lost_ms = 0;
     if (serves || now_ms >= expected.read_ms + kReadLifeMs) expected.read_ms = 0;
-    if (read_ms >= expected.read_ms + kReadRefreshMs && now_ms < read_ms + kReadRefreshMs) {
-        expected.read_ms = read_ms;
-        delay = WriteDelay::short_turn;
-    }
     // Only a new registration lowers the number, and never the loss of an instance.
     const bool is_lowered = evidence.needs > 0 && evidence.needs < expected.needs &&
                             evidence.needs_ms > expected.needs_ms;
@@ -99,6 +99,10 @@ Clerk::WriteDelay Clerk::correct(service::ExpectedService& expected, const Evide
         expected.lost_ms = now_ms;
         delay = WriteDelay::none;
     }
+    // It must be there before the last instance goes, and is no reason to keep the entry.
+    const bool is_optional = evidence.is_optional && (expected.needs > 0 || expected.lost_ms != 0);
+    if (std::exchange(expected.is_optional, is_optional) != is_optional)
+        delay = std::min(delay, of_instance);
     return delay;
 }
 
@@ -125,8 +129,7 @@ void Clerk::wish_for_hosts(const Overview& overview, bool has_company, Wishes& w
 
 // -- Writing --
 
-service::EntryWrites Clerk::follow(const Overview& overview, const control::StatusView& view,
-                                   const Reads& reads) {
+service::EntryWrites Clerk::follow(const Overview& overview, const control::StatusView& view) {
     const bool is_isolated = view.is_isolated();
     Wishes wishes;
     wish_for_hosts(overview, view.members > 1 && !is_isolated, wishes);
@@ -134,14 +137,8 @@ service::EntryWrites Clerk::follow(const Overview& overview, const control::Stat
         const auto stored = overview.expected.find(name);
         const auto before =
             stored == overview.expected.end() ? service::ExpectedService() : stored->second;
-        const auto read = reads.find(name);
-        const auto known = known_.find(name);
-        const bool is_missed = read != reads.end() && known != known_.end() &&
-                               known->second.absent_ms &&
-                               read->second >= *known->second.absent_ms + kFarewellMs;
         service::ExpectedService after = before;
-        const WriteDelay delay =
-            correct(after, evidence, is_missed ? read->second : 0, overview.now_ms);
+        const WriteDelay delay = correct(after, evidence, overview.now_ms);
         // What an isolated host writes would later replace what the others have decided.
         if (after == before || (is_isolated && delay != WriteDelay::none)) continue;
         Wish& wish =
@@ -158,11 +155,8 @@ service::EntryWrites Clerk::take_due(const Overview& overview, Wishes wishes) {
         return host.is_present() && host.id < overview.self;
     });
     // Those beyond the longest wait share as many seconds again.
-    const auto turn_ms = [&](std::int64_t step_ms) {
-        return std::min(rank * step_ms, kWaitMaxMs + rank * step_ms % kWaitMaxMs);
-    };
-    const std::array<std::int64_t, 4> waits_ms = {0, turn_ms(100), turn_ms(1000),
-                                                  kDoubtMs + turn_ms(1000)};
+    const std::int64_t turn_ms = std::min(rank * 1000, kWaitMaxMs + (rank * 1000 % kWaitMaxMs));
+    const std::array<std::int64_t, 3> waits_ms = {0, turn_ms, kDoubtMs + turn_ms};
     std::erase_if(waiting_, [&](const auto& each) { return !wishes.contains(each.first); });
     service::EntryWrites writes;
     for (auto& [name, wish] : wishes) {

@@ -20,34 +20,28 @@ public:
     /// After this absence a host retires by itself.
     static constexpr std::int64_t kEphemeralMs = 300'000;
     static constexpr std::int64_t kPermanentMs = 30 * 86'400'000LL;
-    /// Readers of a service that ends on purpose have this time to notice that.
-    static constexpr std::int64_t kFarewellMs = 2000;
-    /// A reader says so this often, and counts until kReadLifeMs after the time that it has
-    /// written.
-    static constexpr std::int64_t kReadRefreshMs = 60'000;
+    /// The name of a service that has ended is kept this long, and so is a read that 0.4.0 reports.
     static constexpr std::int64_t kReadLifeMs = 360'000;
     static constexpr std::int64_t kLostLifeMs = 86'400'000;
     /// Whatever ends an expectation waits this much longer, because the view may be out of date.
     static constexpr std::int64_t kDoubtMs = 15'000;
-
-    /// When each service was last read on this host.
-    using Reads = std::map<std::string, std::int64_t>;
 
     /// These had an instance before this daemon restarted. If one has lost it since, its readers
     /// here would otherwise look like those of a mistyped name.
     void recall(std::vector<std::string> services) { recalled_ = std::move(services); }
     /// Returns what this host writes now. It is written again while it does not show.
     [[nodiscard]] service::EntryWrites follow(const Overview& overview,
-                                              const control::StatusView& view, const Reads& reads);
+                                              const control::StatusView& view);
     /// A check on this host has removed an instance of this service.
     void note_expiry(const std::string& service) { expired_.push_back(service); }
 
     /// The services that have no available instance, and are expected or had one some minutes ago.
+    /// Optional ones are left out.
     [[nodiscard]] std::vector<std::string> absent() const;
     [[nodiscard]] bool is_waiting() const { return !waiting_.empty(); }
 
 private:
-    enum class WriteDelay : std::uint8_t { none, short_turn, turn, late_turn };
+    enum class WriteDelay : std::uint8_t { none, turn, late_turn };
     struct Wish {
         std::optional<Bytes> content;
         WriteDelay delay = WriteDelay::turn;
@@ -61,10 +55,13 @@ private:
         std::int64_t registered_ms = 0;  ///< The newest of all.
         bool is_ours = false;
         bool is_lost = false;
+        bool is_optional = false;
     };
     struct Known {
         std::int64_t listed_ms = 0;
-        std::optional<std::int64_t> absent_ms{};
+        bool has_served = false;
+        bool is_absent = false;
+        bool is_optional = false;
     };
 
     [[nodiscard]] std::map<std::string, Evidence> collect(const Overview& overview,
@@ -72,8 +69,7 @@ private:
     static void wish_for_hosts(const Overview& overview, bool has_company, Wishes& wishes);
     /// Returns how long the change of `expected` waits.
     [[nodiscard]] static WriteDelay correct(service::ExpectedService& expected,
-                                            const Evidence& evidence, std::int64_t read_ms,
-                                            std::int64_t now_ms);
+                                            const Evidence& evidence, std::int64_t now_ms);
     [[nodiscard]] service::EntryWrites take_due(const Overview& overview, Wishes wishes);
 
     std::map<std::string, Known> known_;

@@ -20,6 +20,21 @@ constexpr const char* kRunKey = "run";
 constexpr const char* kServedKey = "served";
 constexpr std::size_t kShareBytes = kHistoryBytesMax / History::kShares;
 
+/// The instances of a host are lost and its services are down within this time after its death.
+constexpr std::int64_t kEffectMs = 60'000;
+
+/// Adds a death as the oldest entry, in the place of the oldest effect that a death can have.
+void show_cause(std::vector<control::HistoryEntry>& entries, control::HistoryEntry death) {
+    const auto effect = std::ranges::find_if(std::views::reverse(entries), [](const auto& each) {
+        return each.event == control::HistoryEvent::lost ||
+               each.event == control::HistoryEvent::down;
+    });
+    // One entry alone is asked for as the last change.
+    if (entries.size() == 1 || effect.base() == entries.begin()) return;
+    entries.erase(std::prev(effect.base()));
+    entries.push_back(std::move(death));
+}
+
 }  // namespace
 
 void fields(auto& coder, Of<HistoryRecord> auto& record) {
@@ -50,6 +65,16 @@ void fields(auto& coder, Of<History::Served> auto& served) {
     coder.constant("history.format", kHistoryFormat);
     coder.long_list("history.served", served.names, kVanishedServicesMax,
                     [&](auto& name) { coder.sized("history.service", name, kNoCountMax); });
+    if (!coder.has_rest(served.alerts.has_value())) return;
+    std::vector<StoredAlert> alerts = served.alerts.value_or(std::vector<StoredAlert>());
+    coder.long_list("history.alerts", alerts, kAlertsMax, [&](auto& alert) {
+        coder.fixed("alert.kind", alert.kind);
+        coder.require("alert.kind", alert.kind <= control::AlertKind::partition);
+        coder.sized("alert.name", alert.name, kNoCountMax);
+        coder.fixed("alert.bad_since", alert.bad_since_ms);
+        coder.flag("alert.is_firing", alert.is_firing);
+    });
+    coder.store(served.alerts, std::move(alerts));
 }
 
 History::History(const std::string& overlay, const std::vector<storage::Entry>& stored)
@@ -103,10 +128,11 @@ void History::replace(Number number, const HistoryRecord& record) {
     make_room();
 }
 
-bool History::set_served(std::vector<std::string> services) {
+bool History::set_served(std::vector<std::string> services, std::vector<StoredAlert> alerts) {
     services.resize(std::min(services.size(), kVanishedServicesMax));
-    if (services == served_.names) return false;
-    served_.names = std::move(services);
+    if (services == served_.names && alerts == served_.alerts.value_or(std::vector<StoredAlert>()))
+        return false;
+    served_ = {std::move(services), std::move(alerts)};
     is_served_unsaved_ = true;
     return true;
 }
@@ -237,9 +263,13 @@ control::HistoryView History::read(std::int64_t now_ms,
                               entry.host == question.name || entry.service == question.name;
         if (!is_named || (!question.kinds.empty() && std::ranges::count(question.kinds, kind) == 0))
             continue;
-        view.is_cut = view.entries.size() == question.limit;
-        if (view.is_cut) break;
-        view.entries.push_back(std::move(entry));
+        if (view.entries.size() < question.limit) {
+            view.entries.push_back(std::move(entry));
+            continue;
+        }
+        view.is_cut = true;
+        if (view.entries.empty() || entry.at_ms < view.entries.back().at_ms - kEffectMs) break;
+        if (entry.event == control::HistoryEvent::died) show_cause(view.entries, std::move(entry));
     }
     return view;
 }

@@ -24,13 +24,22 @@ struct HistoryRecord {
     control::HistoryEntry entry;
 };
 
+/// A subject of Alerts that is bad, or whose alert fires.
+struct StoredAlert {
+    control::AlertKind kind = control::AlertKind::service_down;
+    std::string name;
+    std::int64_t bad_since_ms = 0;
+    bool is_firing = false;
+    friend bool operator==(const StoredAlert&, const StoredAlert&) = default;
+};
+
 /// The history of one overlay: its entries in the order in which they were recorded, at most
 /// kHistoryBytesMax and kAgeMax of them. It holds them as the disk does, in the bucket
 /// `history/OVERLAY`:
 ///
 ///     NUMBER   an entry; 16 hexadecimal digits
 ///     run      since when it is complete, and when it was last written or closed
-///     served   the services that had an available instance
+///     served   the services that had an available instance, and the critical alerts
 ///
 /// Values have a checksum and begin with the number of their format. Later releases may add fields
 /// at the end. Damaged entries are left out and erased.
@@ -58,6 +67,8 @@ public:
     };
     struct Served {
         std::vector<std::string> names;
+        std::optional<std::vector<StoredAlert>> alerts{};  ///< Nothing: 0.4.0 has written it.
+        friend bool operator==(const Served&, const Served&) = default;
     };
 
     [[nodiscard]] static std::string bucket_of(const std::string& overlay) {
@@ -74,9 +85,10 @@ public:
     /// Removes what is older than kAgeMax, without a write of its own.
     void expire(std::int64_t now_ms);
 
-    /// For Clerk::recall after a restart. Returns whether they have changed.
-    bool set_served(std::vector<std::string> services);
+    /// For Clerk::recall and Alerts::start after a restart. Returns whether they have changed.
+    bool set_served(std::vector<std::string> services, std::vector<StoredAlert> alerts = {});
     [[nodiscard]] const std::vector<std::string>& served() const { return served_.names; }
+    [[nodiscard]] const auto& alerts() const { return served_.alerts; }
 
     /// The writes that make the disk equal to this, once they have `saved`. One at a time.
     [[nodiscard]] storage::Batch save(std::int64_t now_ms, bool is_closed);
@@ -84,6 +96,8 @@ public:
 
     /// Oldest first.
     void visit(const std::function<void(Number, const HistoryRecord&)>& visit) const;
+    /// If the limit leaves entries out, the death of a host is not among them while the losses of
+    /// its instances are shown.
     [[nodiscard]] control::HistoryView read(std::int64_t now_ms,
                                             const control::HistoryQuestion& question) const;
     /// The services that lose entries for lack of room, and are still busy on `host`. An empty name

@@ -282,5 +282,25 @@ TEST(ServedServices, outlive_a_failed_write_and_a_restart_up_to_their_limit) {
     EXPECT_EQ(History("prod", rows).served().size(), kVanishedServicesMax);
 }
 
+TEST_F(HistoryTest, the_losses_of_a_host_do_not_push_its_death_out_of_a_page) {
+    for (int count = 0; count < 20; ++count)
+        host.instances.push_back({"x" + std::to_string(10 + count), "x", 0, InstanceState::lost});
+    host.presence = service::Presence::dead;
+    look();
+    const control::HistoryView page = history->read(now_ms, {.limit = 10});
+    EXPECT_TRUE(page.is_cut);
+    ASSERT_EQ(page.entries.size(), 10U);
+    EXPECT_EQ(page.entries.back().text, "a died");
+}
+
+TEST_F(HistoryTest, the_alerts_outlast_the_daemon) {
+    EXPECT_FALSE(history->alerts());
+    const std::vector<StoredAlert> alerts{{control::AlertKind::service_short, "web", 5, true}};
+    EXPECT_TRUE(history->set_served({}, alerts));
+    save();
+    start();
+    EXPECT_EQ(history->alerts(), alerts);
+}
+
 }  // namespace
 }  // namespace grapevine::status::history_test

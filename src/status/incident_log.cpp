@@ -27,23 +27,35 @@ IncidentLog::IncidentLog(History& history) : history_(history) {
     });
 }
 
-void IncidentLog::follow_outages(std::int64_t now_ms, const control::StatusView& view,
-                                 std::vector<control::HistoryEntry>& entries) {
-    for (const control::ServiceTally& tally : view.services) {
-        if (tally.verdict == control::ServiceVerdict::down && !tally.has_reserve)
-            outages_.try_emplace(tally.name, Outage{now_ms});
+std::vector<StoredAlert> IncidentLog::open_outages() const {
+    std::vector<StoredAlert> all;
+    for (const auto& [name, outage] : outages_) {
+        if (outage.is_recorded)
+            all.push_back({control::AlertKind::service_down, name, outage.since_ms, true});
     }
+    return all;
+}
+
+void IncidentLog::follow_outages(std::int64_t now_ms, const Tallies& tallies,
+                                 std::vector<control::HistoryEntry>& entries) {
+    const auto has_reserve = [](const Tally& tally) {
+        return tally.proven > 0 ||
+               (tally.is_reserve_in_use && tally.lost > 0 && tally.witnesses.empty());
+    };
+    // One lookup of a service that has ended on purpose is no outage.
+    const auto is_down = [](const Tally& tally) {
+        return tally.has_outage() || (tally.serving() == 0 && tally.is_insisted_on());
+    };
+    for (const auto& [name, tally] : tallies) {
+        if (is_down(tally) && !has_reserve(tally)) outages_.try_emplace(name, Outage{now_ms});
+    }
+    const Tally none;
     for (auto each = outages_.begin(); each != outages_.end();) {
         auto& [name, outage] = *each;
-        const auto tally =
-            std::ranges::lower_bound(view.services, name, {}, &control::ServiceTally::name);
-        const bool is_known = tally != view.services.end() && tally->name == name;
-        const bool has_reserve = is_known && tally->has_reserve;
-        const bool serves = has_reserve || (is_known && tally->available > 0);
-        const bool goes_on =
-            is_known && !serves &&
-            (tally->verdict == control::ServiceVerdict::down || tally->starting > 0);
-        const bool may_have_served = has_reserve || (goes_on && tally->lost > 0);
+        const Tally& tally = tallies.contains(name) ? tallies.at(name) : none;
+        const bool serves = has_reserve(tally) || tally.available > 0;
+        const bool goes_on = !serves && (is_down(tally) || tally.starting > 0);
+        const bool may_have_served = has_reserve(tally) || (goes_on && tally.lost > 0);
         if (!outage.is_recorded &&
             now_ms >= outage.since_ms + (may_have_served ? kReserveNewsMs : kOutageMinMs)) {
             outage.is_recorded = true;
@@ -68,14 +80,14 @@ void IncidentLog::follow_outages(std::int64_t now_ms, const control::StatusView&
     }
 }
 
-std::vector<control::HistoryEntry> IncidentLog::follow(std::int64_t now_ms,
+std::vector<control::HistoryEntry> IncidentLog::follow(std::int64_t now_ms, const Tallies& tallies,
                                                        const control::StatusView& view) {
     std::vector<control::HistoryEntry> entries;
     // An isolated host does not know which services work.
     if (view.is_isolated()) {
         std::erase_if(outages_, [](const auto& each) { return !each.second.is_recorded; });
     } else {
-        follow_outages(now_ms, view, entries);
+        follow_outages(now_ms, tallies, entries);
     }
     std::set<std::string_view> present;
     for (const control::ProblemView& problem : view.problems) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "status/history.hpp"
+#include "status/tallies.hpp"
 
 namespace grapevine::status {
 
@@ -16,7 +17,8 @@ public:
     /// A shorter outage has only the entries of its instances.
     static constexpr std::int64_t kOutageMinMs = 3000;
     /// When daemons fall silent, their readers need up to this time to report that they still use
-    /// the instances. Such an outage is recorded after it, or at its end.
+    /// the instances. The history goes by that, because most daemons do not probe. Such an outage
+    /// is recorded after it, or at its end.
     static constexpr std::int64_t kReserveNewsMs = 30'000;
     /// After a start, hosts and conditions are found again within this time.
     static constexpr std::int64_t kRediscoveryMs = 20'000;
@@ -25,7 +27,10 @@ public:
     explicit IncidentLog(History& history);
 
     /// Returns the new entries.
-    std::vector<control::HistoryEntry> follow(std::int64_t now_ms, const control::StatusView& view);
+    std::vector<control::HistoryEntry> follow(std::int64_t now_ms, const Tallies& tallies,
+                                              const control::StatusView& view);
+    /// The recorded outages that are not over, as alerts that fire.
+    [[nodiscard]] std::vector<StoredAlert> open_outages() const;
     /// By their ids.
     [[nodiscard]] const std::map<std::string, control::HistoryEntry>& open_incidents() const {
         return incidents_;
@@ -37,7 +42,7 @@ private:
         bool is_recorded = false;
     };
 
-    void follow_outages(std::int64_t now_ms, const control::StatusView& view,
+    void follow_outages(std::int64_t now_ms, const Tallies& tallies,
                         std::vector<control::HistoryEntry>& entries);
 
     History& history_;

@@ -1,20 +1,26 @@
 #include "status/incidents.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <cstdlib>
 #include <fmt/core.h>
-#include <ranges>
+#include <map>
 #include <tuple>
 #include <utility>
 
 #include "control/limits.hpp"
 #include "status/problems.hpp"
+#include "status/times.hpp"
 
 namespace grapevine::status {
 namespace {
 
 using control::Alert;
 using control::AlertKind;
+
+constexpr std::int64_t kWarningMs = kWarningTime / std::chrono::milliseconds(1);
+constexpr std::int64_t kCalmMs = kCalmTime / std::chrono::milliseconds(1);
+constexpr std::int64_t kRelapseMs = kRelapseTime / std::chrono::milliseconds(1);
 
 std::set<std::string> ids_in(const control::ProblemView& problem) {
     std::set<std::string> ids(problem.absorbed.begin(), problem.absorbed.end());
@@ -24,7 +30,9 @@ std::set<std::string> ids_in(const control::ProblemView& problem) {
 
 std::set<std::string> left_short_by(const control::ProblemView& problem) {
     std::set<std::string> names;
-    if (problem.kind == control::ProblemKind::service_short) names.insert(problem.service);
+    if (problem.kind == control::ProblemKind::service_short ||
+        problem.kind == control::ProblemKind::service_unserved)
+        names.insert(problem.service);
     for (const control::Consequence& each : problem.consequences) {
         if (each.severity == control::Severity::error) names.insert(each.service);
     }
@@ -53,17 +61,15 @@ bool Incidents::has_come(std::int64_t at_ms) {
 }
 
 void Incidents::resume(std::int64_t now_ms, const std::string& id, const std::string& service,
-                       std::int64_t since_ms, control::Severity severity) {
-    const std::int64_t long_ago_ms = now_ms - kWarningMs;
+                       std::int64_t since_ms) {
+    // It may have paged as critical, and be too young for a warning.
     incidents_.push_front(
         {.shown = {.id = id, .since_ms = since_ms, .service = service, .is_due = true},
          .ids = {id},
-         .seen_ms = long_ago_ms,
-         .mild_ms = long_ago_ms,
-         .severe_ms = long_ago_ms,
+         .seen_ms = now_ms - kWarningMs,
+         .mild_ms = std::min(since_ms, now_ms),
          .calm_ms = now_ms,
-         .is_resumed = true,
-         .is_resumed_error = severity == control::Severity::error});
+         .is_resumed = true});
 }
 
 void Incidents::drop_calm() {
@@ -100,9 +106,9 @@ void Incidents::assign(std::vector<control::ProblemView> problems) {
             others.push_back(std::move(problem));
             continue;
         }
-        // An alert that fires must go on.
+        // A warning that fires must go on.
         const std::size_t kept = std::ranges::max(places, {}, [&](std::size_t place) {
-            return std::pair(known[place]->critical.has_value(), known[place]->shown.is_due);
+            return std::pair(known[place]->warning.has_value(), known[place]->shown.is_due);
         });
         add(*known[kept], std::move(problem));
         for (const std::size_t place : places) merged.insert(known[place]);
@@ -156,19 +162,17 @@ void Incidents::take_symptoms(Incident& incident) {
     next.is_due = before.is_due;
     limit_lists(next);
     incident.shown = std::move(next);
-    // The outages of a crash loop add up.
-    if (incident.calm_ms && incident.severe_ms && !incident.is_resumed)
-        *incident.severe_ms += now_ms_ - *incident.calm_ms;
+    if (incident.shown.rests_on_testimony) incident.mild_ms = now_ms_;
     const bool was_resumed = std::exchange(incident.is_resumed, false);
     if (std::exchange(incident.calm_ms, std::nullopt) && !was_resumed) incident.has_relapsed = true;
     incident.is_listed = true;
 }
 
-void Incidents::wait_for_end(Incident& incident, const Services& services) {
+void Incidents::wait_for_end(Incident& incident, const Tallies& tallies, bool is_catching_up) {
     const auto is_starting = [&](const std::string& name) {
-        const auto found = services.find(name);
-        return found != services.end() && found->second->starting > found->second->overdue &&
-               found->second->available < std::max<std::uint64_t>(found->second->needs, 1);
+        const auto found = tallies.find(name);
+        return found != tallies.end() && found->second.opening > 0 &&
+               found->second.serving() < std::max<std::uint64_t>(found->second.needs, 1);
     };
     if (const std::string& name = incident.shown.service;
         incident.is_resumed && is_starting(name)) {
@@ -187,81 +191,77 @@ void Incidents::wait_for_end(Incident& incident, const Services& services) {
     }
     const std::int64_t calm_ms = *(incident.calm_ms = incident.calm_ms.value_or(now_ms_));
     incident.shown.reason = "it seems to be over, and ends if that lasts";
-    incident.is_listed = incident.shown.is_due && !incident.is_of_minority &&
+    incident.is_listed = incident.shown.is_due && !is_catching_up &&
                          !has_come(calm_ms + (incident.has_relapsed ? kRelapseMs : kCalmMs));
 }
 
 // -- Alerts --
 
-/// A service that several incidents have left short pages once: for the one that does already or
-/// did before a restart, or else for the newest.
-void Incidents::page(const Services& services) {
-    std::vector<Incident*> order;
-    for (Incident& incident : std::views::reverse(incidents_)) {
-        if (incident.is_listed && !incident.calm_ms) order.push_back(&incident);
-    }
-    std::ranges::stable_partition(
-        order, [](const Incident* each) { return each->critical || each->is_resumed_error; });
-    std::set<std::string_view> claimed;
-    for (Incident* incident : order) {
-        std::optional<Alert> severe;
-        for (const std::string& name : incident->lacking) {
-            const auto tally = services.find(name);
-            if (tally == services.end() || !claimed.insert(name).second) continue;
-            const auto kind =
-                tally->second->available == 0 ? AlertKind::service_down : AlertKind::service_short;
-            if (!severe || kind < severe->kind) severe = {kind, name};
+/// Each alert stays with the incident that has it. A new one goes to the newest of those that have
+/// left its service short, because that has caused the outage.
+void Incidents::explain(std::vector<control::CriticalAlert>& alerts) {
+    std::map<Incident*, std::set<std::string>> explained;
+    for (Incident& incident : incidents_) incident.shown.alerts.clear();
+    for (control::CriticalAlert& alert : alerts) {
+        Incident* best = nullptr;
+        std::tuple<bool, bool, bool> best_claim;
+        for (Incident& each : incidents_) {
+            const bool fits = each.ids.contains(alert.id) || each.lacking.contains(alert.service);
+            const std::tuple claim(fits && !each.calm_ms, each.explained.contains(alert.id), fits);
+            if (each.is_resumed || (!fits && !std::get<1>(claim)) || claim < best_claim) continue;
+            best = &each;
+            best_claim = claim;
         }
-        const control::ProblemKind kind = incident->shown.kind;
-        if (kind == control::ProblemKind::isolated ||
-            kind == control::ProblemKind::zone_unreachable)
-            severe = {AlertKind::partition};
-        page(*incident, severe);
+        if (best == nullptr) continue;
+        explained[best].insert(alert.id);
+        alert.incident = best->shown.id;
+        if (!alert.is_due) continue;
+        best->shown.alerts.push_back({alert.kind, alert.service});
+        best->is_listed = best->shown.is_due = true;
+        best->mild_ms = now_ms_;
     }
+    for (Incident& incident : incidents_) incident.explained = std::move(explained[&incident]);
 }
 
-void Incidents::page(Incident& incident, const std::optional<Alert>& severe) {
-    incident.is_resumed_error = false;
-    if (severe) {
-        incident.last_severe_ms = now_ms_;
-        const std::int64_t since_ms = *(incident.severe_ms = incident.severe_ms.value_or(now_ms_));
-        const std::int64_t patience_ms =
-            severe->kind == AlertKind::service_short ? kShortMs : kDownMs;
-        if (!incident.critical && has_come(since_ms + patience_ms)) incident.critical = severe;
-    } else if (!incident.critical || has_come(incident.last_severe_ms + kRelapseMs)) {
-        incident.severe_ms.reset();
-        if (std::exchange(incident.critical, std::nullopt)) incident.mild_ms = now_ms_;
-    }
-    if (!incident.critical && !incident.warning && has_come(incident.mild_ms + kWarningMs))
+void Incidents::warn(Incident& incident) {
+    const bool may_begin = !incident.calm_ms && incident.explained.empty();
+    if (!incident.warning && may_begin && has_come(incident.mild_ms + kWarningMs))
         incident.warning = warning_for(incident.shown);
-    std::vector<Alert>& alerts = incident.shown.alerts;
-    alerts.clear();
-    if (incident.critical) alerts.push_back(*incident.critical);
-    if (incident.warning) alerts.push_back(*incident.warning);
-    incident.shown.is_due = incident.shown.is_due || !alerts.empty();
+    if (!incident.warning) return;
+    incident.shown.alerts.push_back(*incident.warning);
+    incident.shown.is_due = true;
 }
 
-void Incidents::follow(std::int64_t now_ms, control::StatusView& view) {
+void Incidents::check_invariants() const {
+    for (const Incident& incident : incidents_) {
+        assert(!incident.present && incident.ids.contains(incident.shown.id));
+        assert(incident.is_listed || incident.calm_ms);
+        assert(incident.shown.alerts.empty() || incident.shown.is_due);
+    }
+}
+
+void Incidents::follow(std::int64_t now_ms, const Tallies& tallies, bool is_catching_up,
+                       control::StatusView& view) {
     now_ms_ = now_ms;
     deadline_ms_ = INT64_MAX;
-    incidents_.remove_if(
-        [&](const Incident& each) { return each.calm_ms && has_come(*each.calm_ms + kRelapseMs); });
-    Services services;
-    for (const control::ServiceTally& tally : view.services) services.emplace(tally.name, &tally);
+    incidents_.remove_if([&](const Incident& each) {
+        return each.calm_ms && each.explained.empty() && has_come(*each.calm_ms + kRelapseMs);
+    });
     // An isolated host does not know that anything is over.
     const bool is_isolated = view.is_isolated();
     assign(std::exchange(view.problems, {}));
     for (Incident& incident : incidents_) {
         if (incident.present) {
             take_symptoms(incident);
-            if (view.members_dead >= view.members) incident.is_of_minority = true;
         } else if (!is_isolated || !incident.shown.is_due || incident.calm_ms) {
-            wait_for_end(incident, services);
+            wait_for_end(incident, tallies, is_catching_up);
         }
     }
-    page(services);
-    for (const Incident& incident : incidents_) {
-        if (incident.is_listed) view.problems.push_back(incident.shown);
+    explain(view.alerts);
+    for (Incident& incident : incidents_) {
+        if (!incident.is_listed) continue;
+        warn(incident);
+        view.problems.push_back(incident.shown);
     }
     std::ranges::sort(view.problems, [](const auto& a, const auto& b) {
         return std::tie(b.severity, a.since_ms, a.id) < std::tie(a.severity, b.since_ms, b.id);

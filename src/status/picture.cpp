@@ -17,7 +17,7 @@ InstanceState state_of(const service::InstanceFacts& instance, bool is_host_drai
         constexpr std::array kOfKind = {InstanceState::failing, InstanceState::crashed,
                                         InstanceState::stopped, InstanceState::flapping,
                                         InstanceState::drained, InstanceState::starting,
-                                        InstanceState::warning};
+                                        InstanceState::warning, InstanceState::standby};
         return kOfKind.at(static_cast<std::size_t>(instance.note->kind));
     }
     switch (instance.status) {
@@ -65,6 +65,7 @@ auto find_host(auto& hosts, MemberId id) {
 void forget(HostView& host, std::string_view reason) {
     host.presence = Presence::forgotten;
     host.is_dismissed = true;
+    host.bulletin.windows.clear();
     // What was out on purpose is not lost with its host.
     std::erase_if(host.instances, [](const InstanceView& each) {
         using enum InstanceState;
@@ -87,19 +88,23 @@ HostView view_of(service::HostFacts facts, const service::OverlayTime& time,
                   .is_replaced = facts.is_replaced,
                   .is_ephemeral = facts.is_ephemeral,
                   .has_retirement = facts.has_retirement,
-                  .is_retired = facts.is_retired};
+                  .is_retired = facts.is_retired,
+                  .is_up = facts.is_up,
+                  .is_off = facts.is_off};
     host.zone = control::zone_of(facts.labels, zone_label);
     const auto& drain = host.bulletin.drain;
     for (service::InstanceFacts& each : facts.instances) {
         const InstanceState state = state_of(each, drain.has_value());
-        InstanceView& instance =
-            host.instances.emplace_back(InstanceView{.id = std::move(each.id),
-                                                     .service = std::move(each.service),
-                                                     .needs = each.needs,
-                                                     .state = state,
-                                                     .since_ms = time.ms_of(each.since),
-                                                     .has_note = each.note.has_value(),
-                                                     .registered_ms = time.ms_of(each.registered)});
+        InstanceView& instance = host.instances.emplace_back(
+            InstanceView{.id = std::move(each.id),
+                         .service = std::move(each.service),
+                         .needs = each.needs,
+                         .state = state,
+                         .since_ms = time.ms_of(each.since),
+                         .has_note = each.note.has_value(),
+                         .registered_ms = time.ms_of(each.registered),
+                         .is_optional = each.is_optional,
+                         .maintenance_until_ms = each.maintenance_until_ms});
         if (each.note) {
             instance.reason = std::move(each.note->text);
             instance.since_ms = each.note->since_ms;

@@ -24,6 +24,9 @@ struct InstanceView {
     std::int64_t since_ms = 0;
     bool has_note = false;  ///< Its host has given the reason and the time.
     std::int64_t registered_ms = 0;
+    bool is_optional = false;
+    std::int64_t maintenance_until_ms = 0;  ///< Of a drain with an end.
+    bool is_proven = false;                 ///< It is lost, and this daemon knows that it works.
 };
 
 struct HostView {
@@ -39,6 +42,8 @@ struct HostView {
     bool is_ephemeral = false;
     bool has_retirement = false;
     bool is_retired = false;
+    bool is_up = true;  ///< It is there, or its daemon has only just ended.
+    bool is_off = false;
     bool is_dismissed = false;  ///< Or replaced. Set by `apply_dismissals`.
 
     [[nodiscard]] bool is_present() const { return presence <= service::Presence::suspect; }

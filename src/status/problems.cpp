@@ -23,23 +23,23 @@ using control::InstanceState;
 using control::ProblemDetail;
 using control::ProblemKind;
 using control::ProblemView;
-using control::ServiceTally;
 using control::ServiceVerdict;
 using control::Severity;
 using Hosts = std::vector<const HostView*>;
 
 // -- Services --
 
-Consequence consequence_for(const ServiceTally& tally) {
-    if (tally.available == 0)
-        return {tally.name + " has no available instance", Severity::error, tally.name};
-    if (tally.verdict == ServiceVerdict::too_few) {
-        return {fmt::format("{} has {} of the {} instances that it needs", tally.name,
-                            tally.available, tally.needs),
-                Severity::error, tally.name};
-    }
-    return {fmt::format("{} has {} of {} instances", tally.name, tally.available, tally.total()),
-            Severity::warning, tally.name};
+Severity severity_of_lack(const Tally& tally) {
+    return tally.is_optional ? Severity::warning : Severity::error;
+}
+
+bool lacks_instances(const Tally& tally) {
+    return tally.verdict == ServiceVerdict::too_few || tally.verdict == ServiceVerdict::down;
+}
+
+Consequence consequence_for(const Tally& tally) {
+    return {supply_text(tally),
+            lacks_instances(tally) ? severity_of_lack(tally) : Severity::warning, tally.name};
 }
 
 // -- What all problems have --
@@ -91,9 +91,13 @@ ProblemView with_silent(ProblemView problem, const Hosts& silent, const Tallies&
     }
     for (const std::string& name : services)
         problem.consequences.push_back(consequence_for(tallies.at(name)));
+    const bool is_in_use = std::ranges::any_of(services, [&](const std::string& name) {
+        return tallies.at(name).proven > 0 || tallies.at(name).is_reserve_in_use;
+    });
     problem.is_dismissable = true;
+    problem.cure += is_in_use ? "; its instances still get requests, and this ends them: grapevine "
+                              : "; if that is for good: grapevine ";
     problem.cure +=
-        "; if that is for good: grapevine " +
         (problem.details.size() == 1 ? "retire --host " + shell_word(problem.details.front().host)
                                      : "dismiss " + shell_word(problem.id));
     return problem;
@@ -202,7 +206,7 @@ void add_member_problems(const Overview& overview, const Tallies& tallies,
 
 // -- Instances --
 
-ProblemView instance_problem(InstanceState state, const ServiceTally& tally,
+ProblemView instance_problem(InstanceState state, const Tally& tally,
                              std::vector<ProblemDetail> details) {
     const std::string& name = tally.name;
     const std::string where = where_of(details);
@@ -264,30 +268,42 @@ std::string ephemeral_losses(const std::string& service, const Overview& overvie
     return gone.empty() ? "" : "; it ran on ephemeral hosts that are gone: " + names_of(gone);
 }
 
-ProblemView shortage_of(const ServiceTally& tally, const Overview& overview) {
-    const auto expected = overview.expected.find(tally.name);
-    const bool is_lost = expected != overview.expected.end() && expected->second.lost_ms != 0;
-    const std::string demand = tally.needs > 0 ? fmt::format("it needs {}", tally.needs)
-                               : is_lost       ? "nobody has ended it"
-                                               : "programs ask for it";
-    const std::string supply = tally.drained > 0
-                                   ? fmt::format("{} of its instances {} drained", tally.drained,
-                                                 tally.drained == 1 ? "is" : "are")
-                               : is_lost ? "its last instance expired, or went with its host"
-                               : tally.available > 0 ? "the others were stopped or never started"
-                                                     : "no instance runs";
+std::string why_missing(const Tally& tally) {
+    if (tally.overrun) {
+        return "its maintenance should be over" +
+               (tally.overrun->empty() ? "" : ": " + *tally.overrun);
+    }
+    if (tally.drained > 0) {
+        return fmt::format("{} of its instances {} drained", tally.drained,
+                           tally.drained == 1 ? "is" : "are");
+    }
+    if (tally.standby > 0) return "the others are standbys, because their role check fails";
+    if (tally.is_lost) return "its last instance expired, or went with its host";
+    if (tally.available > 0) return "the others were stopped or never started";
+    return tally.starting > 0 ? "its instances are still starting" : "no instance runs";
+}
+
+ProblemView shortage_of(const Tally& tally, const Overview& overview) {
+    const bool is_only_asked_for = !tally.has_outage() && !tally.is_short();
+    const std::string demand = is_only_asked_for ? "programs ask for it"
+                               : tally.needs > 0 ? fmt::format("it needs {}", tally.needs)
+                                                 : "nobody has ended it";
     return {.id = "short:" + tally.name,
             .kind = ProblemKind::service_short,
-            .severity = Severity::error,
-            .text = consequence_for(tally).text,
-            .reason =
-                fmt::format("{}, and {}{}", demand, supply, ephemeral_losses(tally.name, overview)),
+            .severity = severity_of_lack(tally),
+            .text = supply_text(tally),
+            .reason = fmt::format("{}, and {}{}", demand, why_missing(tally),
+                                  ephemeral_losses(tally.name, overview)),
             .cure = fmt::format(
-                "{}; {}", tally.drained > 0 ? "restore or start instances" : "start more instances",
+                "{}; {}",
+                tally.drained > 0 || tally.overrun ? "restore or start instances"
+                : tally.standby > 0                ? "promote a standby"
+                                                   : "start more instances",
                 tally.available > 0
                     ? "or register it with lower needs"
                     : "if it is not needed: grapevine retire --service " + shell_word(tally.name)),
-            .service = tally.name};
+            .service = tally.name,
+            .rests_on_testimony = is_only_asked_for};
 }
 
 /// After the problems of hosts, which explain some of these. The others are one for each service.
@@ -314,9 +330,7 @@ void add_service_problems(const Overview& overview, const Tallies& tallies,
         absorb(problems[place->second], std::move(problem));
     };
     for (const auto& [name, tally] : tallies) {
-        const bool lacks =
-            tally.verdict == ServiceVerdict::too_few || tally.verdict == ServiceVerdict::down;
-        if (lacks && tally.broken() == 0) add(shortage_of(tally, overview));
+        if (lacks_instances(tally) && tally.broken() == 0) add(shortage_of(tally, overview));
     }
     for (auto& [key, details] : broken) {
         const auto& [rank, name, cause_id] = key;
@@ -333,12 +347,62 @@ void add_service_problems(const Overview& overview, const Tallies& tallies,
     }
 }
 
-// -- Conditions and drains --
+// -- Callers --
 
 bool concerns(const ProblemView& problem, const std::string& service) {
     return problem.service == service ||
            std::ranges::count(problem.consequences, service, &Consequence::service) > 0;
 }
+
+ProblemView unserved_problem(const Tally& tally) {
+    using Cause = service::Testimony::Cause;
+    const Witness& first = tally.witnesses.front();
+    const std::string show = "grapevine service show " + shell_word(tally.name);
+    ProblemView problem{.id = "unserved:" + tally.name,
+                        .kind = ProblemKind::service_unserved,
+                        .severity = severity_of_lack(tally),
+                        .text = witness_text(first),
+                        .service = tally.name,
+                        .rests_on_testimony = true};
+    const std::string if_gone =
+        fmt::format("if it is no longer used, run on {}: grapevine dismiss {}", first.host,
+                    shell_word(problem.id));
+    if (first.testimony.cause == Cause::outdated_file) {
+        problem.reason = "the renderer has ended, keeps an old list, or cannot reload its program";
+        problem.cure = "start or repair the renderer; " + if_gone;
+    } else if (first.testimony.cause == Cause::unreachable) {
+        problem.reason = "other hosts hear its instances, and that host gets no answer from them";
+        problem.cure = fmt::format("look at firewalls and routes; run on {}: {}", first.host, show);
+    } else {
+        problem.reason = "it has instances, and none of those that fit the lookup is available";
+        problem.cure = "give a working instance that tag or zone; " + if_gone;
+    }
+    for (const Witness& each : tally.witnesses) {
+        problem.details.push_back({each.host, control::id_text(each.host_id), "", problem.reason,
+                                   each.testimony.since_ms});
+    }
+    return problem;
+}
+
+/// Of the services that have instances that serve. A broken one explains a lookup that gets none.
+void add_testimony(const Tallies& tallies, std::vector<ProblemView>& problems) {
+    for (const auto& [name, tally] : tallies) {
+        if (tally.witnesses.empty() || tally.serving() == 0) continue;
+        ProblemView problem = unserved_problem(tally);
+        const auto cause = std::ranges::find_if(
+            problems, [&tally](const ProblemView& each) { return concerns(each, tally.name); });
+        if (cause == problems.end() ||
+            tally.witnesses.front().testimony.cause != service::Testimony::Cause::no_instance) {
+            problems.push_back(std::move(problem));
+            continue;
+        }
+        cause->consequences.push_back({problem.text, problem.severity, name});
+        cause->absorbed.push_back(problem.id);
+        cause->results.push_back(problem.id);
+    }
+}
+
+// -- Conditions and drains --
 
 std::int64_t beginning_of(const ProblemView& problem, const LastChange& last_change) {
     return problem.since_ms == 0 && last_change ? last_change(problem.service) : problem.since_ms;
@@ -401,25 +465,6 @@ void absorb_results(const Overview& overview, const LastChange& last_change,
     }
 }
 
-/// The requests of a service in reserve work, so only its daemons need somebody. Its instances can
-/// be part of several problems.
-void allow_for_reserves(const Tallies& tallies, ProblemView& problem) {
-    bool is_milder = false;
-    for (Consequence& each : problem.consequences) {
-        const auto tally = tallies.find(each.service);
-        if (tally == tallies.end() || !tally->second.has_reserve ||
-            each.severity != Severity::error)
-            continue;
-        each.text = each.service + " is served by instances whose daemon is silent";
-        each.severity = Severity::warning;
-        is_milder = true;
-    }
-    if (!is_milder) return;
-    std::ranges::stable_sort(problem.consequences, std::greater(), &Consequence::severity);
-    if (problem.kind == ProblemKind::member_dead)
-        problem.severity = problem.consequences.front().severity;
-}
-
 void add_conditions(const Overview& overview, std::vector<ProblemView>& problems) {
     struct Group {
         const control::Condition* oldest = nullptr;
@@ -468,12 +513,19 @@ std::vector<control::DrainView> drains_of(const std::vector<HostView>& hosts) {
     for (const HostView& host : hosts) {
         if (!host.is_present()) continue;
         const std::string id = control::id_text(host.id);
-        if (const auto& drain = host.bulletin.drain)
-            drains.push_back({host.name, id, "", "", drain->reason, drain->since_ms});
+        if (const auto& drain = host.bulletin.drain) {
+            const auto& windows = host.bulletin.windows;
+            // An instance can also have an end of its own, and then has a note.
+            const auto covered = std::ranges::find(host.instances, false, &InstanceView::has_note);
+            const std::int64_t until_ms = covered != host.instances.end()
+                                              ? covered->maintenance_until_ms
+                                              : (windows.empty() ? 0 : windows.back().until_ms);
+            drains.push_back({host.name, id, "", "", drain->reason, drain->since_ms, until_ms});
+        }
         for (const InstanceView& each : host.instances) {
             if (each.state == InstanceState::drained && each.has_note)
-                drains.push_back(
-                    {host.name, id, each.service, each.id, each.reason, each.since_ms});
+                drains.push_back({host.name, id, each.service, each.id, each.reason, each.since_ms,
+                                  each.maintenance_until_ms});
         }
     }
     std::ranges::stable_sort(drains, {}, &control::DrainView::since_ms);
@@ -504,6 +556,7 @@ void add_dismissals(const HostView& host, bool is_isolated, const std::set<std::
 }  // namespace
 
 void absorb(ProblemView& cause, ProblemView other) {
+    cause.rests_on_testimony = cause.rests_on_testimony && other.rests_on_testimony;
     cause.absorbed.push_back(other.id);
     std::ranges::move(other.absorbed, std::back_inserter(cause.absorbed));
     const bool is_alike = cause.kind != ProblemKind::condition &&
@@ -515,7 +568,9 @@ void absorb(ProblemView& cause, ProblemView other) {
     if (is_alike || other.consequences.empty())
         other.consequences.push_back(
             {std::move(other.text),
-             other.kind == ProblemKind::service_short ? Severity::error : Severity::warning,
+             other.kind == ProblemKind::service_short || other.kind == ProblemKind::service_unserved
+                 ? other.severity
+                 : Severity::warning,
              other.service});
     for (Consequence& each : other.consequences) {
         cause.severity = std::max(cause.severity, each.severity);
@@ -529,7 +584,8 @@ std::string headline_of(const control::Condition& condition, std::string_view wh
                        condition.subject);
 }
 
-control::StatusView find_problems(const Overview& overview, const LastChange& last_change) {
+control::StatusView find_problems(const Overview& overview, const Tallies& tallies,
+                                  const LastChange& last_change) {
     control::StatusView view;
     std::set<std::string_view> zones;
     for (const HostView& host : overview.hosts) {
@@ -538,16 +594,16 @@ control::StatusView find_problems(const Overview& overview, const LastChange& la
         if (!host.zone.empty() && (host.is_present() || host.has_failed())) zones.insert(host.zone);
     }
     view.zones = zones.size();
-    const Tallies tallies = tally_services(overview);
     add_member_problems(overview, tallies, view.problems);
     add_conditions(overview, view.problems);
     add_service_problems(overview, tallies, view.problems);
+    add_testimony(tallies, view.problems);
     for (ProblemView& problem : view.problems) complete(problem);
     absorb_results(overview, last_change, view.problems);
-    for (ProblemView& problem : view.problems) allow_for_reserves(tallies, problem);
     view.drains = drains_of(overview.hosts);
     for (const auto& [name, tally] : tallies) {
-        if (tally.total() > 0 || tally.needs > 0 || tally.is_wanted) view.services.push_back(tally);
+        if (tally.total() > 0 || tally.needs > 0 || tally.verdict == ServiceVerdict::down)
+            view.services.push_back(tally);
     }
     return view;
 }
@@ -565,6 +621,13 @@ Outcome<Dismissed> dismiss(const Overview& overview, const control::StatusView& 
     for (const HostView& host : overview.hosts)
         add_dismissals(host, is_listed && listed->kind == ProblemKind::isolated, meant, now_ms,
                        dismissed);
+    for (const HostView& host : overview.hosts) {
+        for (const service::Testimony& each : host.bulletin.testimonies) {
+            if (host.id != overview.self || wanted != "unserved:" + each.service) continue;
+            dismissed.ids.push_back(wanted);
+            dismissed.unserved.push_back(each.service);
+        }
+    }
     std::ranges::sort(dismissed.ids);
     dismissed.ids.erase(std::ranges::unique(dismissed.ids).begin(), dismissed.ids.end());
     if (dismissed.dismissals.size() > kDismissalsMax) {
@@ -573,7 +636,15 @@ Outcome<Dismissed> dismiss(const Overview& overview, const control::StatusView& 
                                   dismissed.dismissals.size(), kDismissalsMax),
                       "use 'grapevine retire' with a pattern", "problem");
     }
-    if (!dismissed.dismissals.empty()) return dismissed;
+    if (!dismissed.ids.empty()) return dismissed;
+    if (is_listed && listed->kind == ProblemKind::service_unserved) {
+        return refuse(
+            Refusal::Code::conflict,
+            fmt::format("'{}' is dismissed by its id, on the host that reports it", listed->id),
+            fmt::format("run on {}: grapevine dismiss {}", listed->details.front().host,
+                        shell_word(listed->id)),
+            "problem");
+    }
     if (is_listed) {
         return refuse(
             Refusal::Code::conflict,

@@ -24,7 +24,7 @@ using LastChange = std::function<std::int64_t(const std::string& service)>;
 
 /// Without the names of overlay and host, and without an index. Its problems are in the order
 /// in which they explain each other, and do not know their past (Incidents).
-[[nodiscard]] control::StatusView find_problems(const Overview& overview,
+[[nodiscard]] control::StatusView find_problems(const Overview& overview, const Tallies& tallies,
                                                 const LastChange& last_change = {});
 
 /// Makes `other` a part of `cause`.
@@ -33,6 +33,7 @@ void absorb(control::ProblemView& cause, control::ProblemView other);
 struct Dismissed {
     std::vector<std::string> ids;
     std::vector<service::Dismissal> dismissals;
+    std::vector<std::string> unserved{};  ///< The services whose testimony this host withdraws.
 };
 /// `wanted`: the id of a problem of `view`, or the name of a member, zone or service. Refused if
 /// there is no such problem, or if it can still end by itself.

@@ -5,6 +5,7 @@
 
 #include "base/random.hpp"
 #include "control/limits.hpp"
+#include "status/alerts.hpp"
 #include "status/clerk.hpp"
 #include "status/incident_log.hpp"
 #include "status/incidents.hpp"
@@ -25,6 +26,7 @@ using Texts = std::vector<std::string>;
 struct ProblemsTest : ::testing::Test {
     std::map<std::uint64_t, service::HostFacts> hosts;
     service::ExpectedServices expected;
+    std::set<std::string> proven;  ///< The services whose lost instances are.
     std::int64_t now_ms = 1000;
     service::OverlayTime time{{{}, {1'000'000}}};
 
@@ -52,11 +54,16 @@ struct ProblemsTest : ::testing::Test {
         Overview made{MemberId(1), {}, expected, now_ms};
         for (const auto& [number, facts] : hosts) made.hosts.push_back(view_of(facts, time, "dc"));
         apply_dismissals(made.hosts);
+        for (HostView& each : made.hosts) {
+            for (InstanceView& instance : each.instances)
+                instance.is_proven = proven.contains(instance.service);
+        }
         return made;
     }
     control::StatusView view() {
-        control::StatusView found = find_problems(overview());
-        Incidents().follow(now_ms, found);
+        const Tallies tallies = tally_services(overview());
+        control::StatusView found = find_problems(overview(), tallies);
+        Incidents().follow(now_ms, tallies, false, found);
         return found;
     }
     Texts texts() {
@@ -171,7 +178,9 @@ TEST_F(ProblemsTest, a_template_that_was_held_long_before_a_shortage_is_a_proble
     add(2, "db").needs = 2;
     host(1).bulletin.conditions = {{control::ConditionKind::template_held, {}, "", "", kHeldMs}};
     const auto problems_if_changed_at = [&](std::int64_t at_ms) {
-        return find_problems(overview(), [&](const std::string&) { return at_ms; }).problems.size();
+        return find_problems(overview(), tally_services(overview()),
+                             [&](const std::string&) { return at_ms; })
+            .problems.size();
     };
     EXPECT_EQ(problems_if_changed_at(0), 1U);
     EXPECT_EQ(problems_if_changed_at(kHeldMs + kTogetherMs), 1U);
@@ -241,16 +250,18 @@ TEST_F(ProblemsTest, a_name_in_a_cure_is_one_word_of_the_shell) {
 
 /// Host 9 keeps us company.
 struct IncidentsTest : ProblemsTest {
+    Alerts alerts{time};
     Incidents incidents;
     Clerk clerk;
     control::StatusView shown;
     Texts pages;  ///< "+" when an alert begins, "-" when it ends.
     std::set<std::string> firing;
-    std::string read;
+    bool is_catching_up = false;
 
     IncidentsTest() {
         now_ms = time.ms_of({});
         host(9);
+        alerts.start(now() - kDownTime, {});
     }
     [[nodiscard]] Instant now() const {
         return Instant(std::chrono::milliseconds(now_ms - time.ms_of({})));
@@ -269,13 +280,23 @@ struct IncidentsTest : ProblemsTest {
     }
     void pass(int seconds) {
         for (; seconds > 0; --seconds, now_ms += 1000) {
-            shown = find_problems(overview());
-            apply(clerk.follow(overview(), shown, {{read, now_ms}}));
-            incidents.follow(now_ms, shown);
+            const Overview all = overview();
+            const Tallies tallies = tally_services(all);
+            shown = find_problems(all, tallies);
+            apply(clerk.follow(all, shown));
+            alerts.follow(now(), tallies, is_catching_up, shown);
+            incidents.follow(now_ms, tallies, is_catching_up, shown);
+            alerts.check_invariants();
+            incidents.check_invariants();
             std::set<std::string> next;
+            for (const control::CriticalAlert& alert : shown.alerts) {
+                if (alert.is_due) next.insert(alert.id);
+            }
             for (const control::ProblemView& problem : shown.problems) {
-                for (const control::Alert& alert : problem.alerts)
-                    next.insert(fmt::format("{} {}", to_string(alert.kind), problem.id));
+                for (const control::Alert& alert : problem.alerts) {
+                    if (alert.kind > control::AlertKind::partition)
+                        next.insert(fmt::format("{} {}", to_string(alert.kind), problem.id));
+                }
             }
             for (const std::string& alert : next) {
                 if (firing.erase(alert) == 0) pages.push_back("+" + alert);
@@ -287,6 +308,15 @@ struct IncidentsTest : ProblemsTest {
     void kill(std::uint64_t number) {
         set(number, Presence::dead);
         host(number).since = now();
+    }
+    void repair(std::uint64_t number, const std::string& service) {
+        host(number).instances.clear();
+        add(number, service);
+    }
+    void restart() {
+        const std::vector<StoredAlert> stored = alerts.stored();
+        alerts.start(now(), stored);
+        incidents = {};
     }
     Outcome<RetirementPlan> retire(const Texts& patterns) {
         auto plan = plan_retirement(overview(), {patterns});
@@ -300,24 +330,208 @@ TEST_F(IncidentsTest, an_alarm_outlasts_the_last_instance_until_the_service_is_r
     pass(200);
     host(2).instances.clear();
     pass(1000);
-    EXPECT_EQ(pages, Texts{"+service_short short:web"});
+    EXPECT_EQ(std::exchange(pages, {}), (Texts{"+service_short:web", "+service_down:web"}));
     EXPECT_EQ(retire({"w*"}).value().view.services, Texts{"web"});
     pass(1000);
-    EXPECT_EQ(pages, (Texts{"+service_short short:web", "-service_short short:web"}));
+    EXPECT_EQ(pages, (Texts{"-service_down:web", "-service_short:web"}));
     EXPECT_TRUE(expected.empty());
 }
 
-TEST_F(IncidentsTest, a_service_that_was_stopped_is_down_only_while_it_is_read) {
-    add(2, "web");
-    add(2, "job");
+TEST_F(IncidentsTest, a_service_that_was_stopped_pages_only_while_its_callers_insist) {
+    host(9).bulletin.testimonies = {{.service = "web"}};
+    pass(360);
+    EXPECT_EQ(shown.problems.at(0).id, "short:web");
+    EXPECT_EQ(pages, Texts()) << "neither as critical nor as a warning";
+    host(9).bulletin.testimonies.front().is_insistent = true;
     pass(1);
-    read = "web";
+    EXPECT_EQ(pages, Texts{"+service_down:web"});
+    EXPECT_TRUE(shown.alerts.at(0).is_testified);
+    host(9).bulletin.testimonies.clear();
+    pass(11);
+    EXPECT_TRUE(shown.problems.empty() && expected.empty() && firing.empty());
+}
+
+TEST_F(IncidentsTest, a_read_that_an_older_daemon_reports_is_testimony) {
+    expected["web"].read_ms = now_ms;
+    pass(400);
+    EXPECT_EQ(pages, (Texts{"+service_down:web", "-service_down:web"}));
+}
+
+TEST_F(IncidentsTest, testimony_pages_beside_a_working_instance_and_lapses_with_its_host) {
+    add(2, "db");
+    host(3).bulletin.testimonies = {
+        {.service = "db", .cause = service::Testimony::Cause::unreachable, .is_insistent = true}};
+    pass(61);
+    EXPECT_EQ(texts(), Texts{"callers on h3 reach no instance of db"});
+    EXPECT_EQ(dismiss("unserved:db").error().cure, "run on h3: grapevine dismiss unserved:db");
+    kill(3);
+    pass(11);
+    EXPECT_EQ(pages, (Texts{"+service_down:db", "-service_down:db"}));
+}
+
+TEST_F(IncidentsTest, a_lookup_of_a_lost_primary_stands_under_the_death_of_its_host) {
+    add(2, "db");
+    add(3, "db");
+    kill(2);
+    host(1).bulletin.testimonies = {{.service = "db", .wish = {{"primary"}}}};
+    EXPECT_EQ(texts(),
+              (Texts{"h2 is dead", "- callers on h1 get no instance of db with the tag primary",
+                     "- db has 1 of 2 instances"}));
+    EXPECT_EQ(view().problems.at(0).severity, Severity::error);
+    EXPECT_EQ(dismiss("unserved:db").value().unserved, Texts{"db"});
+}
+
+TEST_F(IncidentsTest, each_service_of_a_dead_host_pages_and_ends_under_its_own_name) {
+    for (const char* name : {"billing", "search", "web"}) add(2, name);
+    add(3, "web");
+    kill(2);
+    pass(100);
+    EXPECT_EQ(std::exchange(pages, {}), (Texts{"+service_down:billing", "+service_down:search"}));
+    repair(3, "billing");
+    pass(100);
+    EXPECT_EQ(pages, (Texts{"-service_down:billing", "+service_down:web"}));
+    ASSERT_EQ(shown.problems.size(), 1U);
+    EXPECT_EQ(shown.problems.at(0).alerts.size(), 2U);
+}
+
+TEST_F(IncidentsTest, a_service_that_is_down_pages_as_short_only_when_it_is_partly_back) {
+    add(2, "web", NoteKind::crashed);
+    host(2).instances.back().needs = 2;
+    pass(600);
+    repair(2, "web");
+    pass(11);
+    EXPECT_EQ(pages, (Texts{"+service_down:web", "+service_short:web", "-service_down:web"}));
+}
+
+TEST_F(IncidentsTest, an_alert_lasts_while_instances_only_start) {
+    add(2, "db", NoteKind::failing);
+    pass(100);
+    host(2).instances.clear();
+    add(2, "db", NoteKind::starting, now_ms);
+    pass(100);
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
+}
+
+TEST_F(IncidentsTest, an_announced_maintenance_pages_after_its_end_with_its_reason) {
+    add(2, "db", NoteKind::drained);
+    host(2).instances.back().maintenance_until_ms = now_ms + 600'000;
+    host(9).bulletin.testimonies = {{.service = "db", .is_insistent = true}};
+    pass(600);
+    EXPECT_TRUE(shown.problems.empty());
+    host(9).bulletin.testimonies.clear();
+    pass(61);
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
+    EXPECT_TRUE(shown.problems.at(0).reason.ends_with("its maintenance should be over: why"));
+}
+
+TEST_F(IncidentsTest, a_maintenance_counts_towards_needs_and_excuses_no_other_instance) {
+    add(2, "db").needs = 2;
+    host(3).bulletin.windows = {{0, now_ms + 3'600'000, "db"}};
+    pass(600);
+    EXPECT_TRUE(shown.problems.empty());
+    kill(2);
+    pass(61);
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
+}
+
+TEST_F(IncidentsTest, a_standby_is_no_problem_and_no_primary) {
+    add(2, "db").needs = 1;
+    add(3, "db", NoteKind::standby);
+    pass(600);
+    EXPECT_TRUE(shown.problems.empty());
+    host(2).instances.clear();
+    add(2, "db", NoteKind::standby);
+    pass(61);
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
+}
+
+TEST_F(IncidentsTest, an_optional_service_is_only_a_warning_also_when_its_instances_are_gone) {
+    add(2, "report").needs = 1;
+    host(2).instances.back().is_optional = true;
+    pass(5);
     host(2).instances.clear();
     pass(1000);
-    EXPECT_EQ(pages, Texts{"+service_down short:web"});
-    read.clear();
-    pass(400);
-    EXPECT_TRUE(shown.problems.empty() && expected.empty());
+    EXPECT_EQ(pages, Texts{"+instances_broken short:report"});
+    EXPECT_EQ(shown.problems.at(0).severity, Severity::warning);
+}
+
+TEST_F(IncidentsTest, an_isolated_host_raises_nothing_about_others_and_ends_nothing) {
+    add(2, "db", NoteKind::failing);
+    add(9, "web");
+    pass(100);
+    for (const std::uint64_t number : {2U, 9U}) kill(number);
+    pass(1000);
+    EXPECT_EQ(std::exchange(pages, {}), (Texts{"+service_down:db", "+isolated"}));
+    for (const std::uint64_t number : {2U, 9U}) set(number, Presence::alive);
+    is_catching_up = true;
+    pass(1);
+    EXPECT_EQ(pages, Texts{"-isolated"}) << "at once, because its view counts again";
+}
+
+TEST_F(IncidentsTest, a_new_daemon_goes_on_with_the_time_and_raises_nothing_for_a_minute) {
+    add(2, "web").needs = 2;
+    pass(170);
+    restart();
+    pass(60);
+    EXPECT_EQ(pages, Texts());
+    pass(1);
+    EXPECT_EQ(pages, Texts{"+service_short:web"});
+}
+
+TEST_F(IncidentsTest, one_alert_more_than_the_limit_is_not_listed) {
+    for (std::size_t index = 0; index <= kAlertsMax; ++index) add(2, std::to_string(index));
+    kill(2);
+    pass(1);
+    EXPECT_EQ(shown.alerts.size(), kAlertsMax);
+    EXPECT_EQ(alerts.stored().size(), kAlertsMax);
+}
+
+TEST_F(IncidentsTest, the_critical_alerts_of_a_service_do_not_depend_on_other_services) {
+    const Texts all{"web", "db", "queue"};
+    /// What happens to each service is the same whichever of them exist.
+    const auto pages_of_web = [&](std::uint64_t seed, const Texts& existing) {
+        Random random(seed);
+        hosts.clear();
+        expected.clear();
+        firing.clear();
+        clerk = {};
+        incidents = {};
+        alerts.start(now(), {});
+        for (std::uint64_t number = 1; number <= 5; ++number) host(number);
+        Texts found;
+        for (int step = 0; step < 40; ++step) {
+            const std::uint64_t number = 2 + random.below(4);
+            const std::string& name = all.at(random.below(all.size()));
+            const std::uint64_t how = random.below(12);
+            const auto needs = static_cast<std::uint32_t>(random.below(3));
+            const bool exists = std::ranges::count(existing, name) > 0;
+            auto& testimonies = host(number).bulletin.testimonies;
+            if (how < 2) kill(number);
+            if (how >= 2) set(number, Presence::alive);
+            if (how >= 2 && exists) {
+                std::erase_if(host(number).instances, [&](auto& each) { return each.id == name; });
+                std::erase_if(testimonies, [&](auto& each) { return each.service == name; });
+                if (how == 2) testimonies.push_back({.service = name, .is_insistent = needs > 0});
+                if (how == 3) add(number, name).needs = needs;
+                if (how > 3) add(number, name, static_cast<NoteKind>(how - 4), now_ms);
+            }
+            for (std::uint64_t left = 1 + random.below(50); left > 0; --left) {
+                pass(1);
+                for (const std::string& page : std::exchange(pages, {})) {
+                    if (page.substr(1).starts_with("service_") && page.ends_with(":web"))
+                        found.push_back(fmt::format("{} {} {}", step, left, page));
+                }
+            }
+        }
+        return found;
+    };
+    std::size_t count = 0;
+    grapevine::testing::for_each_seed(40, [&](std::uint64_t seed) {
+        const Texts alone = pages_of_web(seed, {"web"});
+        EXPECT_EQ(pages_of_web(seed, all), alone);
+        count += alone.size();
+    });
+    EXPECT_GT(count, 0U);
 }
 
 TEST_F(IncidentsTest, a_crash_loop_is_one_page) {
@@ -329,28 +543,29 @@ TEST_F(IncidentsTest, a_crash_loop_is_one_page) {
             ASSERT_EQ(shown.problems.size(), 1U);
         }
     }
-    EXPECT_EQ(pages, Texts{"+service_down crashed:db"});
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
 }
 
 TEST_F(IncidentsTest, after_a_restart_of_the_daemon_the_alerts_go_on_at_once) {
     add(2, "db", Status::starting);
     kill(4);
-    incidents.resume(now_ms, "crashed:db", "db", 5, Severity::error);
-    incidents.resume(now_ms, "member:h3", "", now_ms, Severity::warning);
+    host(4).since -= std::chrono::minutes(5);
+    alerts.start(now(), {{control::AlertKind::service_down, "db", 5, true},
+                         {control::AlertKind::service_down, "recovered", 5, true}});
+    incidents.resume(now_ms, "crashed:db", "db", 5);
+    incidents.resume(now_ms, "member:h3", "", now_ms - 300'000);
     pass(1);
-    EXPECT_EQ(pages, (Texts{"+member_dead member:h3", "+service_down crashed:db"}));
+    EXPECT_EQ(pages, (Texts{"+member_dead member:h3", "+service_down:db"}));
+    EXPECT_EQ(shown.alerts.at(0).incident, "crashed:db");
 }
 
-TEST_F(IncidentsTest, a_host_that_returns_later_does_not_take_over_a_resumed_outage) {
-    add(2, "db", NoteKind::crashed);
-    add(4, "db");
+TEST_F(IncidentsTest, a_restart_of_the_daemon_gives_no_warning_to_a_young_incident) {
     kill(4);
-    incidents.resume(now_ms, "crashed:db", "db", 5, Severity::error);
-    pass(4);
-    set(4, Presence::alive);
-    host(4).instances.clear();
-    pass(90);
-    EXPECT_EQ(pages, Texts{"+service_down crashed:db"});
+    incidents.resume(now_ms, "member:h4", "", now_ms - 90'000);
+    pass(205);
+    EXPECT_EQ(pages, Texts{});
+    pass(10);
+    EXPECT_EQ(pages, Texts{"+member_dead member:h4"});
 }
 
 TEST_F(IncidentsTest, short_outages_in_a_row_are_one_page) {
@@ -362,42 +577,33 @@ TEST_F(IncidentsTest, short_outages_in_a_row_are_one_page) {
         pass(16);
         host(2).instances.clear();
     }
-    EXPECT_EQ(pages, Texts{"+service_down crashed:db"});
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
 }
 
-TEST_F(IncidentsTest, a_service_does_not_page_as_down_while_its_reserve_works) {
+TEST_F(IncidentsTest, only_the_evidence_of_this_host_keeps_a_silent_daemon_from_paging) {
     add(2, "db");
     kill(2);
     host(9).bulletin.conditions = {{control::ConditionKind::reserve_in_use, {}, "", ""}};
     host(9).bulletin.conditions.front().subject = "db";
+    proven = {"db"};
     pass(400);
     EXPECT_EQ(pages, Texts{"+member_dead member:h2"});
-    host(9).bulletin.conditions.clear();
-    pass(62);
-    EXPECT_EQ(pages.back(), "+service_down member:h2");
-}
-
-TEST_F(IncidentsTest, a_reserve_counts_for_each_problem_that_has_taken_an_instance) {
-    add(2, "db");
-    add(3, "db");
-    kill(2);
-    pass(400);
-    kill(3);
-    host(9).bulletin.conditions = {{control::ConditionKind::reserve_in_use, {}, "", ""}};
-    host(9).bulletin.conditions.front().subject = "db";
-    pass(400);
-    EXPECT_EQ(pages, (Texts{"+member_dead member:h2", "+member_dead member:h3"}));
-    const control::ProblemView last = view().problems.at(1);
-    EXPECT_EQ(last.severity, control::Severity::warning);
-    EXPECT_EQ(last.consequences.at(0).text, "db is served by instances whose daemon is silent");
+    const control::ProblemView& problem = shown.problems.at(0);
+    EXPECT_EQ(problem.severity, control::Severity::warning);
+    EXPECT_EQ(problem.consequences.at(0).text, "db is served by instances whose daemon is silent");
+    EXPECT_TRUE(problem.cure.contains("its instances still get requests"));
+    proven.clear();
+    pass(61);
+    EXPECT_EQ(pages.back(), "+service_down:db");
 }
 
 TEST_F(IncidentsTest, the_history_has_no_outage_while_the_reserve_works) {
     History history("demo", {});
     IncidentLog log(history);
     const auto entries_in = [&](std::int64_t time_ms) {
-        const std::size_t at_once = log.follow(now_ms, view()).size();
-        return at_once + log.follow(now_ms += time_ms, view()).size();
+        const std::size_t at_once = log.follow(now_ms, tally_services(overview()), view()).size();
+        now_ms += time_ms;
+        return at_once + log.follow(now_ms, tally_services(overview()), view()).size();
     };
     add(2, "db");
     kill(2);
@@ -421,7 +627,7 @@ TEST_F(IncidentsTest, of_a_replaced_host_only_the_services_that_served_are_misse
     kill(2);
     host(2).is_replaced = true;
     pass(100);
-    EXPECT_EQ(pages, Texts{"+service_down short:db"});
+    EXPECT_EQ(pages, Texts{"+service_down:db"});
 }
 
 TEST_F(IncidentsTest, a_shortage_names_the_ephemeral_hosts_that_are_gone) {
@@ -472,7 +678,7 @@ TEST_F(IncidentsTest, a_held_template_does_not_join_two_outages) {
     pass(1);
     kill(3);
     pass(200);
-    EXPECT_EQ(pages, (Texts{"+service_down short:db", "+service_down member:h3"}));
+    EXPECT_EQ(pages, (Texts{"+service_down:db", "+service_down:web"}));
     ASSERT_EQ(shown.problems.size(), 2U);
     EXPECT_EQ(shown.problems.at(0).absorbed, Texts());
     EXPECT_EQ(shown.problems.at(1).absorbed, Texts{"condition:template_held"});

@@ -44,7 +44,8 @@ std::vector<Candidate> candidates_of(const Overview& overview, control::RetireRe
     for (const auto& [name, tally] : tally_services(overview)) {
         Candidate& added = all.emplace_back(Candidate{name});
         const bool has_old_needs = tally.needs > 0 && !with_needs.contains(name);
-        const bool runs = tally.available + tally.starting + tally.failing + tally.flapping > 0;
+        const bool runs =
+            tally.available + tally.starting + tally.failing + tally.flapping + tally.standby > 0;
         added.needs_its_name = runs && has_old_needs;
         if (runs && !has_old_needs) {
             added.obstacle =

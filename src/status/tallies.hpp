@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -9,7 +10,8 @@
 #include "service/expectations.hpp"
 #include "status/picture.hpp"
 
-// How each service stands: its instances, compared with what is expected of it.
+// How each service stands: its instances and the testimony of its callers, compared with what is
+// expected of it. Nothing here depends on another service.
 namespace grapevine::status {
 
 /// For this long an instance that starts or is drained counts as present.
@@ -22,12 +24,50 @@ struct Overview {
     std::int64_t now_ms = 0;
 };
 
-using Tallies = std::map<std::string, control::ServiceTally>;
+/// A host whose callers get no instance.
+struct Witness {
+    std::string host;  ///< Empty for a daemon of 0.4.0, which does not say who it is.
+    MemberId host_id = kNobody;
+    service::Testimony testimony{};
+};
 
-/// Of all services that have instances or are expected.
+struct Tally : control::ServiceTally {
+    std::uint64_t coming = 0;   ///< Starting or drained for less than kDeployMs.
+    std::uint64_t opening = 0;  ///< Of these, the starting ones.
+    /// Drained with an end that has not come, also if their programs have ended.
+    std::uint64_t in_maintenance = 0;
+    std::uint64_t on_duty = 0;  ///< Those that are neither in maintenance nor stopped.
+    /// The reason of a maintenance whose end has passed.
+    std::optional<std::string> overrun{};
+    bool has_overdue_instance = false;  ///< One is still drained after that end.
+    bool is_lost = false;               ///< Its last instance expired, or went with its host.
+    bool is_retired = false;
+    /// Some host uses instances whose daemon is silent. That explains, and proves nothing.
+    bool is_reserve_in_use = false;
+    std::vector<Witness> witnesses{};  ///< The insistent ones first.
+
+    /// All its instances are in an announced maintenance.
+    [[nodiscard]] bool is_excused() const { return in_maintenance > 0 && on_duty == 0 && !is_lost; }
+    /// No instance serves, although one should. Testimony does not count for this.
+    [[nodiscard]] bool has_outage() const;
+    [[nodiscard]] bool is_short() const {
+        return !is_excused() && serving() + coming + in_maintenance < needs;
+    }
+    [[nodiscard]] bool is_insisted_on() const {
+        return !witnesses.empty() && witnesses.front().testimony.is_insistent;
+    }
+};
+using Tallies = std::map<std::string, Tally>;
+
+/// Of all services that have instances, or are expected or asked for.
 [[nodiscard]] Tallies tally_services(const Overview& overview);
 [[nodiscard]] control::ServiceDiagnosis diagnose(const Overview& overview,
                                                  const std::string& service);
 [[nodiscard]] control::ProblemDetail detail_of(const HostView& host, const InstanceView& instance);
+
+/// "web has 1 of 2 instances"
+[[nodiscard]] std::string supply_text(const Tally& tally);
+/// "callers on alpha get no instance of db with the tag primary"
+[[nodiscard]] std::string witness_text(const Witness& witness);
 
 }  // namespace grapevine::status

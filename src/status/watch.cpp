@@ -1,6 +1,7 @@
 #include "status/watch.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <cstdlib>
 #include <fmt/core.h>
 #include <tuple>
@@ -15,7 +16,7 @@ namespace {
 std::vector<std::string> served_in(const control::StatusView& view) {
     std::vector<std::string> names;
     for (const control::ServiceTally& tally : view.services) {
-        if (tally.available > 0) names.push_back(tally.name);
+        if (tally.available > 0 && !tally.is_optional) names.push_back(tally.name);
     }
     return names;
 }
@@ -53,6 +54,7 @@ std::vector<HostView> Watch::hosts() const {
         if (host.id != registry_.self()) continue;
         host.bulletin.conditions = conditions_;
         host.bulletin.dismissals = registry_.notes().dismissals();
+        host.bulletin.testimonies = testimonies_;
     }
     return all;
 }
@@ -64,9 +66,14 @@ Overview Watch::overview(Instant now) const {
     if (is_settled_) made.expected = registry_.catalogue().expected();
     std::erase_if(made.hosts, [&](const HostView& host) {
         return host.presence == service::Presence::missing && host.instances.empty() &&
-               now < settled_at_ + kDiscoveryTime;
+               now < settled_at_ + kCatchUpTime;
     });
     apply_dismissals(made.hosts);
+    for (HostView& host : made.hosts) {
+        if (host.is_up) continue;
+        for (InstanceView& instance : host.instances)
+            instance.is_proven = proven_.contains({control::id_text(host.id), instance.id});
+    }
     return made;
 }
 
@@ -76,14 +83,59 @@ std::int64_t Watch::last_change_ms(Instant now, const std::string& service) cons
     return last.entries.empty() ? 0 : last.entries.front().last_at_ms;
 }
 
+void Watch::resume(Instant now, control::StatusView& first) {
+    // Shortages that began before this daemon did, began with the last change of their service.
+    for (control::ProblemView& problem : first.problems) {
+        if (problem.kind == control::ProblemKind::service_short)
+            problem.since_ms = last_change_ms(now, problem.service);
+    }
+    for (const auto& [id, entry] : incident_log_.open_incidents())
+        incidents_.resume(ms_of(now), id, entry.service, entry.at_ms);
+}
+
+void Watch::testify(Instant now, const Tallies& tallies) {
+    const std::vector<service::Testimony>& published = registry_.notes().testimonies();
+    std::vector<service::Testimony> own = testimonies_;
+    std::erase_if(own, [&](const service::Testimony& ours) {
+        const bool stands =
+            std::ranges::count(published, ours.service, &service::Testimony::service) > 0;
+        const auto tally = tallies.find(ours.service);
+        // Of two that stand, that of the lower id stays.
+        return tally == tallies.end() || tally->second.witnesses.empty() ||
+               std::ranges::any_of(tally->second.witnesses, [&](const Witness& other) {
+                   if (other.host_id == registry_.self() || other.host_id == kNobody) return false;
+                   if (other.testimony.is_insistent != ours.is_insistent)
+                       return other.testimony.is_insistent;
+                   return !stands || other.host_id < registry_.self();
+               });
+    });
+    registry_.notes().set_testimonies(now, std::move(own));
+}
+
+/// Returns whether this host is catching up. When the small side of a partition rejoins, its view
+/// counts for the pager again, so what it has seen alone must not linger.
+bool Watch::follow_contact(Instant now, const control::StatusView& next) {
+    const bool has_rejoined = view_.members_dead > view_.members && next.members > view_.members;
+    if (has_rejoined || now - ticked_at_ > kStallMin) caught_up_at_ = now + kCatchUpTime;
+    return now < caught_up_at_;
+}
+
 const control::StatusView& Watch::view(Instant now) {
     if (!std::exchange(is_view_old_, false)) return view_;
     const Overview all = overview(now);
+    const Tallies tallies = tally_services(all);
+    in_doubt_.clear();
+    for (const HostView& host : all.hosts) {
+        for (const InstanceView& instance : host.instances) {
+            if (instance.state == control::InstanceState::lost && !host.is_off)
+                in_doubt_.insert(instance.service);
+        }
+    }
     // A view takes some microseconds for each instance, and a large group changes every second.
     rest_until_ = now + std::min<Duration>(std::chrono::seconds(registry_.catalogue().size() / 500),
                                            kReviewPause / 2);
     const auto known_dates = std::exchange(shortage_dates_, {});
-    control::StatusView next = find_problems(all, [&](const std::string& service) {
+    control::StatusView next = find_problems(all, tallies, [&](const std::string& service) {
         const auto [date, is_new] = shortage_dates_.try_emplace(service);
         if (is_new) {
             date->second = known_dates.contains(service) ? known_dates.at(service)
@@ -91,29 +143,26 @@ const control::StatusView& Watch::view(Instant now) {
         }
         return date->second;
     });
-    if (is_settled_ && !std::exchange(has_first_view_, true)) {
-        // Shortages that began before this daemon did, began with the last change of their service.
-        for (control::ProblemView& problem : next.problems) {
-            if (problem.kind == control::ProblemKind::service_short)
-                problem.since_ms = last_change_ms(now, problem.service);
-        }
-        for (const auto& [id, entry] : incident_log_.open_incidents())
-            incidents_.resume(all.now_ms, id, entry.service, entry.at_ms, entry.severity);
-    }
+    if (is_settled_ && !std::exchange(has_first_view_, true)) resume(now, next);
+    const bool is_catching_up = follow_contact(now, next);
+    if (is_settled_) alerts_.follow(now, tallies, is_catching_up, next);
     if (is_settled_ && !registry_.follower().is_partial()) {
-        if (auto entries = clerk_.follow(all, next, reads_); !entries.empty())
+        if (auto entries = clerk_.follow(all, next); !entries.empty())
             outbox_.push(Expect{std::move(entries)});
-        if (history_.set_served(served_in(next))) save_at_ = std::min(save_at_, now + kSavePause);
+        testify(now, tallies);
+        if (history_.set_served(served_in(next), alerts_.stored()))
+            save_at_ = std::min(save_at_, now + kSavePause);
     }
-    incidents_.follow(all.now_ms, next);
+    incidents_.follow(all.now_ms, tallies, is_catching_up, next);
     if (is_settled_) {
-        for (control::HistoryEntry& entry : incident_log_.follow(all.now_ms, next)) {
+        for (control::HistoryEntry& entry : incident_log_.follow(all.now_ms, tallies, next)) {
             save_at_ = std::min(save_at_, now + kSavePause);
             outbox_.push(Recorded{std::move(entry)});
         }
     }
-    review_at_ =
-        clerk_.is_waiting() || now < settled_at_ + kDiscoveryTime ? now : now + kReviewPause;
+    review_at_ = clerk_.is_waiting() || is_catching_up
+                     ? now
+                     : std::min(now + kReviewPause, alerts_.deadline());
     for (const service::Selector::Failover& each : registry_.selector().failovers())
         next.failovers.push_back({each.service, each.reason, ms_of(each.since)});
     next.overlay = overlay_;
@@ -147,6 +196,7 @@ void Watch::add_dismissals(const std::vector<service::Dismissal>& more) {
 void Watch::end_dealt_with(Instant now) {
     is_view_old_ = true;
     (void)view(now);
+    alerts_.drop_calm(now);
     incidents_.drop_calm();
     is_view_old_ = true;
 }
@@ -161,12 +211,15 @@ Outcome<RetirementPlan> Watch::retire(Instant now, const control::RetireRequest&
     return plan;
 }
 
-Outcome<std::vector<std::string>> Watch::dismiss(Instant now, const std::string& problem) {
+Outcome<Dismissed> Watch::dismiss(Instant now, const std::string& problem) {
     const control::StatusView& listed = view(now);
     Dismissed dismissed = GV_TRY(status::dismiss(overview(now), listed, problem, ms_of(now)));
     add_dismissals(dismissed.dismissals);
+    std::erase_if(testimonies_, [&](const service::Testimony& each) {
+        return std::ranges::count(dismissed.unserved, each.service) > 0;
+    });
     end_dealt_with(now);
-    return std::move(dismissed.ids);
+    return dismissed;
 }
 
 /// Withdraws the dismissals of this host that have done their job, dismisses replaced hosts, and
@@ -220,6 +273,8 @@ void Watch::begin(Instant now) {
 void Watch::settle(Instant now) {
     is_settled_ = is_view_old_ = are_dismissals_old_ = true;
     settled_at_ = now;
+    caught_up_at_ = now + kCatchUpTime;
+    alerts_.start(now, history_.alerts().value_or(incident_log_.open_outages()));
     std::set<MemberId> known;
     for (const service::HostFacts& facts : registry_.catalogue().lists().facts()) {
         known.insert(facts.id);
@@ -324,6 +379,13 @@ void Watch::close(Instant now) {
     if (is_recording_) end(now);
 }
 
+void Watch::check_invariants() const {
+    alerts_.check_invariants();
+    incidents_.check_invariants();
+    assert(is_recording_ || !is_settled_);
+    assert(view_.alerts.size() <= kAlertsMax && early_.size() <= kProblemsMax);
+}
+
 // -- Time --
 
 void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
@@ -341,15 +403,18 @@ void Watch::tick(service::Moment moment, const Surroundings& surroundings) {
     take(zone_label_, surroundings.zone_label);
     // The reason of a failover changes with its numbers.
     is_view_old_ = is_view_old_ || !view_.failovers.empty();
-    // After a jump of the clock all waits begin again. Those that have paged are resumed.
+    // After a jump of the clock the incidents begin again. Those that have paged are resumed.
     if (zero_ms_ != 0 && std::abs(zero_ms_ - ms_of(Instant())) > kClockToleranceMs) {
         incidents_ = {};
         has_first_view_ = false;
     }
     take(zero_ms_, ms_of(Instant()));
-    Clerk::Reads reads;
-    for (const auto& [name, at] : surroundings.reads) reads.emplace(name, ms_of(at));
-    take(reads_, reads);
+    take(testimonies_, surroundings.testimonies);
+    if (is_settled_ && now < read_at_ + service::Catalogue::kReaderLife) {
+        for (const std::string& name : in_doubt_) registry_.selector().inspect(now, name);
+    }
+    take(proven_, registry_.selector().proven());
+    if (now - before > kStallMin) caught_up_at_ = now + kCatchUpTime;
     if (now >= review_at_ || ms_of(now) >= incidents_.deadline_ms()) is_view_old_ = true;
     if (is_settled_) {
         const auto self = now - before > kStallMin ? host_of(registry_.self()) : std::nullopt;

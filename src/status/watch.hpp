@@ -11,6 +11,7 @@
 
 #include "base/outbox.hpp"
 #include "service/registry.hpp"
+#include "status/alerts.hpp"
 #include "status/chronicle.hpp"
 #include "status/clerk.hpp"
 #include "status/history.hpp"
@@ -36,8 +37,6 @@ public:
     static constexpr Duration kSweepPause = std::chrono::minutes(10);
     /// Drains become overdue and hosts retire without an input, so the view is made this often.
     static constexpr Duration kReviewPause = std::chrono::seconds(10);
-    /// After a start, members without services may not have been found for this long.
-    static constexpr Duration kDiscoveryTime = std::chrono::seconds(5);
 
     /// Write this, and pass the result to `saved`.
     struct Save {
@@ -66,13 +65,13 @@ public:
         std::string zone_label{};
         /// Those of this host that concern the overlay, without its name in their subjects.
         std::vector<control::Condition> conditions{};
-        /// When the services of `absent` were last read here.
-        std::map<std::string, Instant> reads{};
+        /// Of this host, with one for each service.
+        std::vector<service::Testimony> testimonies{};
     };
     /// The registry must `advance` after this call, and after `dismiss`.
     void tick(service::Moment moment, const Surroundings& surroundings);
-    /// Returns the ids of the problems.
-    Outcome<std::vector<std::string>> dismiss(Instant now, const std::string& problem);
+    /// The caller withdraws the testimony that the result names.
+    Outcome<Dismissed> dismiss(Instant now, const std::string& problem);
     /// The caller writes the entries, and calls `end_dealt_with` then.
     Outcome<RetirementPlan> retire(Instant now, const control::RetireRequest& request);
     /// The incidents that a person has just ended need no calm.
@@ -91,10 +90,14 @@ public:
 
     /// Costs about a microsecond for each instance, if something has changed since the last call.
     [[nodiscard]] const control::StatusView& view(Instant now);
+    /// Somebody reads the status. For service::Catalogue::kReaderLife, this host then probes the
+    /// instances of silent daemons itself, because only its own evidence keeps them from paging.
+    void note_reading(Instant now) { read_at_ = now; }
     [[nodiscard]] control::ServiceDiagnosis diagnose(Instant now, const std::string& service) const;
     /// Names what crowds the history from this host. The other hosts learn it as any condition.
     void add_conditions(Instant now, std::vector<control::Condition>& found) const;
     [[nodiscard]] const History& history() const { return history_; }
+    void check_invariants() const;
 
 private:
     [[nodiscard]] std::int64_t ms_of(Instant instant) const {
@@ -105,6 +108,10 @@ private:
     /// overlay does not run.
     [[nodiscard]] std::vector<HostView> hosts() const;
     [[nodiscard]] Overview overview(Instant now) const;
+    void resume(Instant now, control::StatusView& first);
+    /// Publishes the testimony of this host, as far as that of another does not stand.
+    void testify(Instant now, const Tallies& tallies);
+    [[nodiscard]] bool follow_contact(Instant now, const control::StatusView& next);
     void add_dismissals(const std::vector<service::Dismissal>& more);
     [[nodiscard]] std::int64_t last_change_ms(Instant now, const std::string& service) const;
     void follow_dismissals(service::Moment moment);
@@ -120,9 +127,14 @@ private:
     History history_;
     Chronicle chronicle_{history_};
     IncidentLog incident_log_{history_};
+    Alerts alerts_{registry_.time()};
     Incidents incidents_;
     Clerk clerk_;
-    Clerk::Reads reads_;
+    std::vector<service::Testimony> testimonies_;
+    std::set<service::Probes::Key> proven_;
+    std::set<std::string> in_doubt_;  ///< The services with lost instances that may still work.
+    Instant read_at_ = Instant::min();
+    Instant caught_up_at_{};
     std::string host_name_;
     std::string zone_label_;
 

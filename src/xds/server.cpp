@@ -149,7 +149,9 @@ void Server::serve(Stream stream, const std::string& name) {
             own.reader = services->readers().attach({control::ReaderKind::session,
                                                      client.who,
                                                      {target.service()},
-                                                     "it has not acknowledged the list"},
+                                                     "it has not acknowledged the list",
+                                                     {},
+                                                     target.wish()},
                                                     [](const control::ListDemand&) {});
         }
     }

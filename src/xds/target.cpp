@@ -85,6 +85,7 @@ bool Target::follow(const dns::Place& place, const std::string& service) {
     if (services() != place.services || service_ != service) {
         services_ = place.services;
         service_ = service;
+        wish_ = dns::wish_of(place.subject);
         changes_ = place.services->on_change(service_, wake_);
         index_ = 0;
         ++generation_;

@@ -35,6 +35,7 @@ public:
     /// Null unless `resource` is made from the list of `service` in these, with `index`.
     [[nodiscard]] std::shared_ptr<control::Services> services() const { return services_.lock(); }
     [[nodiscard]] const std::string& service() const { return service_; }
+    [[nodiscard]] const control::CallerWish& wish() const { return wish_; }
     [[nodiscard]] std::uint64_t index() const { return index_; }
     /// Rises when `services` or `service` become others.
     [[nodiscard]] std::uint64_t generation() const { return generation_; }
@@ -59,6 +60,7 @@ private:
     std::function<void()> wake_;
     std::weak_ptr<control::Services> services_;
     std::string service_;
+    control::CallerWish wish_;
     std::shared_ptr<void> changes_;
     std::uint64_t generation_ = 0;
     std::uint64_t index_ = 0;

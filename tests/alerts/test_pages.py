@@ -1,4 +1,4 @@
-"""Who is paged, with real daemons, Prometheus as the guide configures it, and the webhook example.
+"""Who is paged, with real daemons, Prometheus, Alertmanager and the webhook example.
 
     test_pages.py                    all scenarios, side by side: about seven minutes
     test_pages.py a_dead_rack        those whose names contain these words
@@ -7,11 +7,13 @@ All times are the defaults of users. So the absence of a page takes minutes to s
 """
 
 import concurrent.futures
+import re
 import sys
 import time
 import traceback
 from collections.abc import Callable
 
+from redis_pair import Redis
 from watched import Watched
 
 # The slowest alerts wait five minutes. Detection, a scrape and an evaluation come on top.
@@ -62,8 +64,74 @@ def a_dead_rack_is_one_page(site: Watched) -> None:
     for name in rack:
         site.hosts[name].lose_power()
     site.watch(ALL_ALERTS_SECONDS)
-    site.expect(["GrapevineServiceShort"], ["ERROR: 3 hosts are dead"])
+    site.expect(["GrapevineServiceShort"], ["ERROR: web has 2 of the 3 instances"])
+    assert "3 hosts are dead" in site.messages[0]
     assert site.firing, "the alert has ended"
+
+
+def twenty_services_are_one_notification_and_a_later_outage_is_another(site: Watched) -> None:
+    site.start("alpha", "beta", "gamma", "rack-1", "rack-2", needs=1)
+    gamma, rack = site.hosts["gamma"], [site.hosts["rack-1"], site.hosts["rack-2"]]
+    services = [f"shop-{number:02}" for number in range(20)]
+    for number, service in enumerate(services):
+        rack[number % 2].register(1, service)
+    gamma.register(1, "db")
+    for service in (*services, "db"):
+        site.wait_for_instances(1, service)
+
+    def expect_one_more(firing: list[str], resolved: list[str], lines: list[str]) -> None:
+        count = len(site.messages) + 1
+        site.wait(lambda: len(site.notifications) >= count <= len(site.messages),
+                  f"notification {count}", ALL_ALERTS_SECONDS)
+        assert site.notifications[count - 1:] == [
+            dict.fromkeys(firing, "firing") | dict.fromkeys(resolved, "resolved")]
+        message, = site.messages[count - 1:]
+        assert sorted(re.findall(r"^((?:ERROR|Over): \S+) ", message, re.M)) == lines
+
+    for host in rack:
+        host.lose_power()
+    expect_one_more(services, [], [f"ERROR: {each}" for each in services])
+    gamma.stop_program()
+    expect_one_more([*services, "db"], [], ["ERROR: db"])
+    rack[0].regain_power()
+    expect_one_more([*services[1::2], "db"], services[::2],
+                    [f"Over: {each}" for each in services[::2]])
+
+
+def a_pair_of_redis_pages_only_without_a_primary(site: Watched) -> None:
+    site.start("alpha", "beta", "gamma", needs=1)
+    pair = first, second = Redis(site, site.hosts["beta"]), Redis(site, site.hosts["gamma"])
+
+    def start_pair() -> None:
+        first.start()
+        second.start(primary=first)
+
+    def expect_health() -> None:
+        site.wait_for_instances(1, "redis")
+        site.wait_for_instances(1, "redis", "standby")
+        for host in site.hosts.values():
+            site.wait(lambda: host.daemon.run("status")[0] == 0, "a status without problems")
+
+    start_pair()
+    for each in pair:
+        each.register()
+    expect_health()
+    for each in pair:
+        each.host.run("service", "drain", "redis", "--ends-in", "10m", "--reason", "an upgrade")
+    for each in pair:
+        each.stop()
+    site.watch(150)
+    start_pair()
+    for each in pair:
+        each.host.run("service", "restore", "redis")
+    expect_health()
+    site.watch(70)
+    site.expect([], [])
+    first.stop()
+    site.wait(lambda: site.firing and site.messages, "the page", 120)
+    second.promote()
+    site.wait(lambda: not site.firing and len(site.messages) > 1, "the end", 120)
+    site.expect(["GrapevineServiceDown"], ["ERROR: redis ", "Over: redis "])
 
 
 def a_daemon_with_another_token_is_noticed(site: Watched) -> None:
@@ -106,6 +174,8 @@ def an_outage_is_not_over_while_requests_fail(site: Watched) -> None:
 
 SCENARIOS = (a_deploy_pages_nobody, reboots_of_redundant_hosts_page_nobody,
              a_scale_in_of_ephemeral_hosts_pages_nobody, a_dead_rack_is_one_page,
+             twenty_services_are_one_notification_and_a_later_outage_is_another,
+             a_pair_of_redis_pages_only_without_a_primary,
              a_daemon_with_another_token_is_noticed, an_outage_is_not_over_while_requests_fail)
 
 

@@ -1,4 +1,4 @@
-"""An overlay on loopback with the service web, which Prometheus and the webhook example watch."""
+"""An overlay on loopback with the service web, watched as docs/guide/alerts.md says."""
 
 import contextlib
 import http.server
@@ -19,17 +19,19 @@ from daemons import BINARY, PATIENCE, end_with_parent, environment, run, until
 from harness import KEY, Agent
 
 CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
+GUIDE = (CHECKOUT / "docs/guide/alerts.md").read_text()
 # The hosts that the guide scrapes. They also have the webhook.
 WATCHERS = ("alpha", "beta")
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Server(http.server.ThreadingHTTPServer):
-    """Answers GET, and keeps the texts that are posted."""
+    """Answers GET, and keeps what the webhook example and Alertmanager post."""
 
     def __init__(self, address: tuple[str, int]) -> None:
         super().__init__(address, Answerer)
         self.messages: list[str] = []
+        self.notifications: list[dict[str, str]] = []  # For each, the status by service or name.
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def end(self) -> None:
@@ -45,8 +47,13 @@ class Answerer(http.server.BaseHTTPRequestHandler):
         self.end_headers()
 
     def do_POST(self) -> None:
-        body = self.rfile.read(int(self.headers["content-length"]))
-        self.server.messages.append(json.loads(body)["text"])
+        body = json.loads(self.rfile.read(int(self.headers["content-length"])))
+        if "alerts" in body:
+            self.server.notifications.append({
+                each["labels"].get("service", each["labels"]["alertname"]): each["status"]
+                for each in body["alerts"]})
+        else:
+            self.server.messages.append(body["text"])
         self.do_GET()
 
     def log_message(self, format: str, *args: object) -> None:
@@ -65,6 +72,9 @@ class Host:
         self.daemon = Agent("--name", name, "--overlay", "demo", "--key", KEY, *flags)
         self.token_file = self.daemon.folder / "metrics.token"
         self.token_file.write_text(token)
+        self.service_files = self.daemon.folder / "services.d"
+        self.service_files.mkdir(mode=0o700)
+        self.daemon.arguments += ["--services", str(self.service_files)]
         self.daemon.http_bind = f"{self.address}:0"
         # Over loopback a daemon would not ask for the token.
         self.daemon.arguments += ["--http-metrics", "token", "--http-metrics-token-file",
@@ -78,8 +88,8 @@ class Host:
         code, _, errors = self.daemon.run(*words)
         assert code == 0, errors
 
-    def register(self, needs: int) -> None:
-        answer = self.daemon.ask_overlay("PUT", "/services/web", {
+    def register(self, needs: int, service: str = "web") -> None:
+        answer = self.daemon.ask_overlay("PUT", f"/services/{service}", {
             "port": self.program.server_port, "needs": needs,
             "checks": [{"type": "http", "target": self.url}]})
         assert answer.status < 300, answer.text
@@ -102,6 +112,10 @@ class Host:
         self.daemon.process.send_signal(signal.SIGSTOP)
         self.stop_program()
 
+    def regain_power(self) -> None:
+        self.start_program()
+        self.daemon.process.send_signal(signal.SIGCONT)
+
 
 class Watched(contextlib.ExitStack):
     def __init__(self) -> None:
@@ -110,6 +124,7 @@ class Watched(contextlib.ExitStack):
         self.webhook = Server(("127.0.0.1", 0))
         self.callback(self.webhook.end)
         self.messages = self.webhook.messages
+        self.notifications = self.webhook.notifications
         self.hosts: dict[str, Host] = {}
         self.prometheus = ""
         self.firing: list[dict[str, str]] = []
@@ -134,28 +149,44 @@ class Watched(contextlib.ExitStack):
         query = "query?query=instance_overlay:grapevine_members_reached:best"
         self.wait(lambda: len(self.ask(query)["result"]) == len(WATCHERS), "the scrapes")
 
-    def spawn(self, name: str, *command: str | pathlib.Path) -> pathlib.Path:
-        log = self.folder / f"{name}.log"
-        with log.open("w") as file:
+    def spawn(self, name: str, *command: str | pathlib.Path) -> subprocess.Popen[bytes]:
+        with (self.folder / f"{name}.log").open("w") as file:
             process = subprocess.Popen(command, stdout=file, stderr=file, env=environment(),
                                        preexec_fn=end_with_parent)
         self.callback(self.enter_context(process).kill)
-        return log
+        return process
+
+    def listening_address(self, name: str) -> str:
+        log = self.folder / f"{name}.log"
+        found = until(lambda: re.findall(r'"Listening on".* address=(\S+)\s', log.read_text()))
+        assert found, log.read_text()
+        return str(found[0])
+
+    def start_alertmanager(self) -> str:
+        route, = re.findall(r"^```text\n(route:.*?)^```", GUIDE, re.M | re.S)
+        (self.folder / "alertmanager.yml").write_text(
+            f"{route}receivers: [{{name: on-call, webhook_configs: "
+            f"[{{url: 'http://127.0.0.1:{self.webhook.server_port}/'}}]}}]\n")
+        self.spawn("alertmanager", "prometheus-alertmanager",
+                   f"--config.file={self.folder}/alertmanager.yml",
+                   f"--storage.path={self.folder}/alertmanager", "--cluster.listen-address=",
+                   "--web.listen-address=127.0.0.1:0")
+        return self.listening_address("alertmanager")
 
     def start_prometheus(self) -> None:
-        guide = (CHECKOUT / "docs/guide/alerts.md").read_text()
-        text, = re.findall(r"^```text\n(rule_files:.*?)^```", guide, re.M | re.S)
+        text, = re.findall(r"^```text\n(rule_files:.*?)^```", GUIDE, re.M | re.S)
+        text += ("alerting: {alertmanagers: [{static_configs: "
+                 f"[{{targets: ['{self.start_alertmanager()}']}}]}}]}}\n")
         text = text.replace("/usr/share/grapevine", str(CHECKOUT / "packaging"))
         text = text.replace("/etc/prometheus", str(self.folder))
         for name in WATCHERS:
             text = text.replace(f"{name}:9470", self.hosts[name].daemon.http_bind)
         (self.folder / "prometheus.yml").write_text(text)
-        log = self.spawn("prometheus", "prometheus", f"--config.file={self.folder}/prometheus.yml",
-                         f"--storage.tsdb.path={self.folder}/data",
-                         "--web.listen-address=127.0.0.1:0")
+        self.spawn("prometheus", "prometheus", f"--config.file={self.folder}/prometheus.yml",
+                   f"--storage.tsdb.path={self.folder}/data", "--web.listen-address=127.0.0.1:0")
+        log = self.folder / "prometheus.log"
         assert until(lambda: "ready to receive" in log.read_text()), log.read_text()
-        self.prometheus = until(
-            lambda: re.findall(r'"Listening on".* address=(\S+)\s', log.read_text()))[0]
+        self.prometheus = self.listening_address("prometheus")
 
     def start_renderer(self, name: str) -> pathlib.Path:
         """Returns the file that shows that its handler has run."""
@@ -190,10 +221,11 @@ class Watched(contextlib.ExitStack):
             assert time.monotonic() < end, f"waited {seconds} s for {what}"
             self.watch(1)
 
-    def wait_for_instances(self, count: int) -> None:
+    def wait_for_instances(self, count: int, service: str = "web",
+                           state: str = "available") -> None:
         self.wait(lambda: all(
-            host.daemon.ask_overlay("GET", "/status/services/web").json.get("available") == count
-            for host in self.hosts.values()), f"{count} instances")
+            host.daemon.ask_overlay("GET", f"/status/services/{service}").json.get(state) == count
+            for host in self.hosts.values()), f"{count} instances of {service} that are {state}")
 
     def expect(self, alerts: list[str], beginnings: list[str]) -> None:
         """All pages and messages since the start."""
@@ -204,7 +236,8 @@ class Watched(contextlib.ExitStack):
         assert all(map(str.startswith, self.messages, beginnings)), f"expected {beginnings}"
 
     def describe(self) -> str:
-        parts = [f"pages: {self.pages}", f"messages: {self.messages}"]
+        parts = [f"pages: {self.pages}", f"messages: {self.messages}",
+                 f"notifications: {self.notifications}"]
         parts += [f"{log.name}:\n{log.read_text()}" for log in self.folder.glob("render-*.log")]
         if alpha := self.hosts.get("alpha"):
             parts += [alpha.daemon.run(command)[1] for command in ("status", "history")]

@@ -188,7 +188,7 @@ class Admission(Case):
 
         def problems() -> list[str]:
             for name in ("web", "wbe"):
-                Request(reader, f"health/service/{name}").answer()
+                Request(reader, f"health/service/{name}?passing").answer()
             return [each["id"] for each in self.one.ask_overlay("GET", "/status").json["problems"]]
         self.becomes(problems, ["short:web"])
 

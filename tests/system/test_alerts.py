@@ -131,7 +131,7 @@ class Group(RenderTest):
         # It dislikes the word "summary" in a name, but these names are released.
         promtool(self, "check", "metrics", text=text.replace("_summary_", "_renamed_"))
         for metric in set(re.findall(r"(?<!:)grapevine_\w+", RULES.read_text())):
-            # No incident is due yet.
+            # No alert is due yet.
             self.assertEqual(f"# TYPE {metric} " in text, metric != "grapevine_alert", metric)
 
     def all_report(self, service, **expected):

@@ -101,6 +101,32 @@ def test_a_death_is_a_problem_until_it_is_dismissed_and_stays_in_the_history():
               "it says that the history is shorter than the question")
 
 
+def test_planned_work_has_no_critical_alert_until_its_end():
+    with Overlay() as overlay:
+        one, two = overlay.add("one"), overlay.add("two")
+
+        def expect_alerts(expected, what):
+            def ids():
+                report = json.loads(one.run("status", "--json")[1])
+                return [each["id"] for each in report["overlays"][0]["alerts"]]
+            check(until(lambda: ids() == expected), what, ids())
+
+        two.register("db", 5432, "--needs", 1)
+        two.register("thumbnails", 8000, "--ttl", "1h", "--optional")
+        two.register("queue", 8001, "--ttl", "1h", "--role-check", "ttl")
+        two.ok("service", "report", "thumbnails", "--status", "critical")
+        two.ok("service", "report", "queue", "--status", "critical")
+        two.ok("service", "drain", "db", "--ends-in", "1h", "--reason", "a new disk")
+        two.ok("service", "deregister", "db")
+        says(one, "service show queue", "standby")
+        says(one, "status", "1 problem", "thumbnails")
+        expect_alerts([], "an optional service, a standby and a maintenance have no alert")
+        two.ok("service", "drain", "db", "--ends-in", "1s", "--reason", "a new disk")
+        expect_alerts(["service_down:db", "service_short:db"], "after its end it is missed")
+        says(one, "status", "a new disk")
+        check(two.run("service", "drain", "--ends-in", "31d")[0] != OK, "31 days are refused")
+
+
 def test_readiness_says_which_overlay_waits_for_members():
     flags = ["--overlay", "demo", "--key", KEY, "--bind", "127.0.0.1:0", "--wait-for", 2]
     with agents({"alone": flags}) as started:

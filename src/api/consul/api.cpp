@@ -226,6 +226,12 @@ struct Api::State {
             found.services->readers().note(
                 {query.index == 0 ? control::ReaderKind::poller : control::ReaderKind::query,
                  *pending.sender.reader, name, found.index, found.must_wait ? waits : Duration()});
+            // Discovery for monitoring, such as that of Prometheus, reads failing instances too.
+            if (follows != Follows::service || !query.truth("passing").value_or(false)) continue;
+            found.services->readers().note_caller(
+                name, {query.values("tag"), !found.datacenters.asked.empty()},
+                query.index == 0 ? control::Asking::once : control::Asking::standing,
+                found.must_wait ? waits : Duration());
         }
     }
 

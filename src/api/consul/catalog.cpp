@@ -180,10 +180,10 @@ std::vector<const ServiceRow*> chosen_rows(const Call& call, const control::Outl
     return control::Choice(outlook, policy, std::move(rows)).used();
 }
 
-bool may_differ_from_its_checks(const control::ServiceList& list) {
-    return list.has_fallbacks() || std::ranges::any_of(list.rows(), [](const auto& row) {
-               return row->instance.is_unwatched;
-           });
+bool may_differ_from_its_checks(const Call& call, const control::ServiceList& list) {
+    return list.has_fallbacks() || call.lookup().is_probing(list.name()) ||
+           std::ranges::any_of(list.rows(),
+                               [](const auto& row) { return row->instance.is_unwatched; });
 }
 
 /// For clients such as Traefik and Fabio, which read all instances and go by their checks.
@@ -253,7 +253,7 @@ Attempt<void> list_instances(const Call& call, Describe form) {
     };
     for (const std::string& name : names) {
         control::ServiceView view = call.services->find(name);
-        const bool chooses = must_pass || may_differ_from_its_checks(*view.list);
+        const bool chooses = must_pass || may_differ_from_its_checks(call, *view.list);
         const auto outlook = chooses ? call.services->outlook(name) : nullptr;
         if (chooses) view = call.services->find(name);  // Its index may have risen.
         const auto rows = [&] {
@@ -359,7 +359,7 @@ std::map<std::string, Offered> offered_by_host(const Call& call) {
         for (auto& row : call.lookup().find_on(host.id)) offered.rows[row->instance.id] = row;
     }
     for (const control::ServiceSummary& service : call.services->list()) {
-        if (!may_differ_from_its_checks(*call.services->find(service.name).list)) continue;
+        if (!may_differ_from_its_checks(call, *call.services->find(service.name).list)) continue;
         const auto outlook = call.services->outlook(service.name);
         const auto list = call.services->find(service.name).list;
         for (const auto& row : list->rows())

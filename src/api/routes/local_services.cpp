@@ -133,6 +133,11 @@ void add_fields(BodyFields& from, MaintenanceBody& body) {
                                 "for an administrator, and for their own user over the Unix "
                                 "socket. Default: they are not asked.",
                        .max = 24 * 3600 * 1000});
+    from.add_optional("ends_in_ms", body.wanted.ends_in_ms,
+                      {.about = "For this time the instance is not missed, and nobody is paged. It "
+                                "stays drained until it is restored.",
+                       .min = 1,
+                       .max = kMaintenanceMsMax});
 }
 
 }  // namespace
@@ -351,8 +356,10 @@ void handle_show_own(Service& service, const CallPointer& call) {
     const auto host = call->query_value("host");
     if (!host) return answer_own(call)(services->find_own(services->ids_of(id).front()));
     const ByteView payload = as_bytes(id);
-    control::AskQuery ask{
-        std::string(kServiceQuery), Bytes(payload.begin(), payload.end()), {"name=" + *host}};
+    std::vector<std::string> filter{"name=" + *host};
+    if (const auto host_id = call->query_value("host_id")) filter.push_back("id=" + *host_id);
+    control::AskQuery ask{std::string(kServiceQuery), Bytes(payload.begin(), payload.end()),
+                          std::move(filter)};
     const auto look = std::make_shared<RemoteLook>(RemoteLook{call, {}, {}});
     look->query = service.control().query(
         call->path_value("overlay"), std::move(ask),
@@ -527,6 +534,7 @@ Routes local_service_routes() {
               handle_show_own)
             .about("Show a service of this host", "By its id, with its checks and their results.")
             .key("host", "Ask the member with this name about its service instead.")
+            .key("host_id", "With host: the id of that member, if several have its name.")
             .answers<OwnService>(),
     };
 }

@@ -7,6 +7,7 @@
 
 #include "api/asking.hpp"
 #include "api/json/encode.hpp"
+#include "api/reading.hpp"
 #include "api/routes.hpp"
 #include "api/streams/list_read.hpp"
 #include "api/text.hpp"
@@ -44,7 +45,7 @@ void add_fields(AnswerFields& to, const ServiceInstance& instance) {
     to.add("is_available", instance.is_available, {"Requests may go there."});
     to.add_optional("reason", instance.reason, {"Why it is not available."});
     to.add_optional("is_unwatched", instance.is_unwatched,
-                    {"Its daemon is away, so nobody checks it now."});
+                    {"Its daemon is away, so only its readers check it now."});
     to.add("host", instance.host, {"The name of the member on whose host it is."});
     to.add("host_id", instance.host_id);
     to.add("host_status", control::host_status_text(instance.host_status),
@@ -299,10 +300,15 @@ void handle_show_service(Service& service, const CallPointer& call) {
                look_up(filter, *services.find(name).list, outlook.get()).instances.size() >= *count;
     };
     const std::chrono::milliseconds timeout(wait->value_or(*after || *count ? kWaitDefaultMs : 0));
-    const auto note = [who = reader_of(*call), name, is_waiting = after->has_value()](
+    const auto note = [who = reader_of(*call), is_renderer = renderer_of(call->request).has_value(),
+                       name, filter = *filter, is_waiting = after->has_value()](
                           control::Services& services, std::uint64_t index, Duration waits) {
         const auto kind = is_waiting ? control::ReaderKind::query : control::ReaderKind::poller;
         if (who) services.readers().note({kind, *who, name, index, waits});
+        if ((!who && !is_renderer) || !filter.statuses.empty()) return;
+        services.readers().note_caller(
+            name, {filter.tags, filter.is_agreed || filter.policy.has_value()},
+            is_waiting || is_renderer ? control::Asking::standing : control::Asking::once, waits);
     };
     const auto services = services_of(service, *call);
     if (!services) return;

@@ -36,6 +36,19 @@ void add_fields(AnswerFields& to, const control::Alert& alert) {
     to.add_optional("service", alert.service);
 }
 
+void add_fields(AnswerFields& to, const control::CriticalAlert& alert) {
+    to.name("CriticalAlert", "A service or a partition that pages if it stays bad.");
+    to.add("id", alert.id, {"Such as service_down:web."});
+    to.add("kind", alert.kind, {.one_of = {"service_down", "service_short", "partition"}});
+    to.add_optional("service", alert.service);
+    to.add("text", alert.text);
+    to.add("since_ms", alert.since_ms);
+    to.add("is_due", alert.is_due, {"It has lasted long enough, and pages."});
+    to.add_optional("is_testified", alert.is_testified,
+                    {"A host says that its callers get no instance."});
+    to.add_optional("incident", alert.incident, {"The id of the problem that explains it."});
+}
+
 void add_fields(AnswerFields& to, const control::RetiredView& retired) {
     to.name("Retired");
     to.add("hosts", retired.hosts);
@@ -73,6 +86,7 @@ void add_fields(AnswerFields& to, const control::DrainView& drain) {
     to.add_optional("instance", drain.instance);
     to.add("reason", drain.reason);
     to.add("since_ms", drain.since_ms);
+    to.add_optional("until_ms", drain.until_ms, {"Its announced end."});
 }
 
 void add_fields(AnswerFields& to, const control::FailoverView& failover) {
@@ -87,7 +101,8 @@ namespace {
 void add_tally(AnswerFields& to, const control::ServiceTally& tally) {
     to.add("name", tally.name);
     to.add("state", tally.verdict,
-           {.about = "degraded: instances are broken, and enough are left. short: fewer than it "
+           {.about = "degraded: enough instances serve, but others are broken or some callers get "
+                     "none. short: fewer than it "
                      "needs. down: none is available, and it is broken or expected. idle: none is "
                      "available, and none is missed.",
             .one_of = control::kServiceVerdictNames});
@@ -100,6 +115,10 @@ void add_tally(AnswerFields& to, const control::ServiceTally& tally) {
     to.add("flapping", tally.flapping);
     to.add("lost", tally.lost, {"With a dead host."});
     to.add_optional("warning", tally.warning, {"Of the available ones."});
+    to.add_optional("proven", tally.proven,
+                    {"Of the lost ones: this daemon has found that they still work."});
+    to.add_optional("standby", tally.standby, {"Only their role check fails."});
+    to.add_optional("is_optional", tally.is_optional, {"Its loss is never critical."});
 }
 
 }  // namespace
@@ -193,6 +212,7 @@ void add_fields(AnswerFields& to, const StatusAnswer& answer) {
     to.add("available", available);
     to.add("problem_count", static_cast<std::uint64_t>(view.problems.size()));
     to.add("problems", first_of(view.problems), {"At most 200: errors first, then the oldest."});
+    to.add_if(true, "alerts", view.alerts, {"At most 1000: those that are due first."});
     to.add("drains", first_of(view.drains), {"The oldest 200."});
     to.add("failovers", view.failovers, {"Of this host only."});
     to.add("services", view.services);
@@ -337,7 +357,7 @@ Routes status_routes() {
             .answers<control::ServiceDiagnosis>(),
         Route("POST /v1/overlays/{overlay}/status/dismissals", "dismissProblem", Access::publish,
               handle_dismissal)
-            .about("Dismiss a dead member or zone, or a crash",
+            .about("Dismiss a dead member or zone, a crash, or what the callers of this host lack",
                    "A member is retired, and a crashed instance is deregistered.")
             .takes<DismissalBody>()
             .answers<DismissalAnswer>()

@@ -84,9 +84,9 @@ SessionLookup::SessionLookup(control::Control& control, std::shared_ptr<control:
               const auto open = weak.lock();
               open&& lookup.obstacle() ? open->end("overlay_left") : wake();
           })),
-      attachment_(
-          services_->readers().attach({control::ReaderKind::session, wanted_.who, {wanted_.name}},
-                                      [wake = wake_](const control::ListDemand&) { wake(); })) {}
+      attachment_(services_->readers().attach(
+          {control::ReaderKind::session, wanted_.who, {wanted_.name}, {}, {}, {wanted_.tags}},
+          [wake = wake_](const control::ListDemand&) { wake(); })) {}
 
 void SessionLookup::read(std::string& items, std::size_t /*bytes_max*/) {
     const control::ServiceLookup& lookup = services_->lookup();

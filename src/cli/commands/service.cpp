@@ -34,6 +34,10 @@ ServiceOptions::ServiceOptions(Command* command)
       when_silent(command, "--when-silent WHAT",
                   "What readers do while its daemon is silent. Default: ask its port.",
                   Choices{"ask", "prefer", "keep", "drop"}),
+      is_optional(command, "--optional", "The loss of the service is only a warning."),
+      role_check(command, "--role-check NAME",
+                 "This check, such as http, passes only on the primary. Where it fails, the "
+                 "instance is a standby."),
       http(command, "--http PATH", "Check: GET this path answers with 2xx. May be repeated."),
       has_tcp(command, "--tcp", "Check: the port accepts connections."),
       has_grpc(command, "--grpc", "Check: the health service of gRPC says that it is serving."),
@@ -55,6 +59,8 @@ Attempt<json::object> ServiceOptions::body(const std::string& name) const {
     json::object entries = GV_TRY(object_of(*metadata, "write it as --meta path=/api"));
     if (*fails_open) entries[control::kFailOpenKey] = "true";
     if (!when_silent->empty()) entries[control::kWhenSilentKey] = *when_silent;
+    if (*is_optional) entries[control::kOptionalKey] = "true";
+    if (!role_check->empty()) entries[control::kRoleCheckKey] = *role_check;
     if (!entries.empty()) body["metadata"] = std::move(entries);
     const std::int64_t interval_ms = interval.ms();
     const std::int64_t timeout_ms = timeout.ms();
@@ -104,6 +110,8 @@ Texts ServiceOptions::arguments() const {
     if (*is_external) words.emplace_back("--external");
     if (*fails_open) words.emplace_back("--fail-open");
     add("--when-silent", *when_silent);
+    if (*is_optional) words.emplace_back("--optional");
+    add("--role-check", *role_check);
     for (const std::string& path : *http) add("--http", path.empty() ? "/" : path);
     if (*has_tcp) words.emplace_back("--tcp");
     if (*has_grpc) words.emplace_back("--grpc");

@@ -28,6 +28,8 @@ struct ServiceOptions {
     Flag is_external;
     Flag fails_open;
     TextOption when_silent;
+    Flag is_optional;
+    TextOption role_check;
     ListOption http;
     Flag has_tcp;
     Flag has_grpc;

@@ -109,6 +109,10 @@ struct ServiceDrain : ServiceMaintenance {
     using ServiceMaintenance::ServiceMaintenance;
 
     TextOption reason{this, "--reason TEXT", "For other operators."};
+    DurationOption ends_in{this,
+                           "--ends-in",
+                           "Announce a maintenance: nobody is paged for it in this time, as 2h.",
+                           {.min = "1s", .max = "30d"}};
     Deadline timeout{this, "--for", "How long to wait for the readers.", {.preset = "30s"}};
     DurationOption wait{
         this,
@@ -121,6 +125,7 @@ struct ServiceDrain : ServiceMaintenance {
         const std::int64_t wait_ms = timeout.ms();
         json::object body{{"reason", *reason}};
         if (wait.is_given()) body["drain_ms"] = wait.ms();
+        if (ends_in.is_given()) body["ends_in_ms"] = ends_in.ms();
         if (wait.is_given() && timeout.is_given())
             connection.timeout_seconds = seconds_of(*timeout);
         GV_TRY_VOID(for_overlays([&](const Connection& named) -> Attempt<void> {

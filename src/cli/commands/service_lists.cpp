@@ -47,7 +47,12 @@ bool has_failing_checks(const json::value& row) {
 void ask_for_outputs(Remote remote, json::value& row) {
     std::string path = "/local-services/" + percent_encoded(text_at(row, "id"));
     if (!truth_at(row, "is_own")) add_query(path, "host", text_at(row, "host"));
-    if (const auto local = remote.get(path)) {
+    std::string exact_path = path;
+    if (!truth_at(row, "is_own")) add_query(exact_path, "host_id", text_at(row, "host_id"));
+    auto local = remote.get(exact_path);
+    // A daemon before 0.5.0 refuses the id, and asks all hosts with that name.
+    if (!local && local.error().code == ExitCode::failed) local = remote.get(path);
+    if (local) {
         add_check_outputs(row, *local);
     } else {
         add_note(row,

@@ -286,6 +286,7 @@ std::unique_ptr<Job> LocalSystem::ask(const render::Request& request) {
     return std::make_unique<ThreadJob>(on_news_, [this, request](ThreadJob&) -> JobResult {
         Connection named = GV_TRY(as_outcome(connection()));
         named.timeout_seconds += std::chrono::duration<double>(request.wait).count();
+        named.renderer = request.renderer;
         Remote remote(named, console_);
         const std::string target = target_of(request);
         return render::to_json(GV_TRY(as_outcome(

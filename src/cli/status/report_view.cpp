@@ -145,9 +145,12 @@ std::string drain_lines(const Placed& drain, const Paint& paint) {
         drain.text("instance").empty() ? drain.text("service") : drain.text("instance");
     what = what.empty() ? "all of " : what + " on ";
     const std::string reason = drain.text("reason");
-    return wrapped(paint(Style::dim, "drained: "),
-                   fmt::format("{}{}{} since {}{}{}", drain.prefix(), what, drain.text("host"),
-                               since_text(drain), reason.empty() ? "" : ": ", reason));
+    const std::int64_t until_ms = number_at(*drain.item, "until_ms");
+    return wrapped(
+        paint(Style::dim, "drained: "),
+        fmt::format("{}{}{} since {}{}{}{}", drain.prefix(), what, drain.text("host"),
+                    since_text(drain), until_ms == 0 ? "" : " until " + format_date(until_ms),
+                    reason.empty() ? "" : ": ", reason));
 }
 
 }  // namespace

@@ -226,10 +226,13 @@ TEST(ServiceLists, show_asks_a_bounded_number_of_hosts_and_no_dead_one) {
     for (int index = 0; index < 40; ++index) words += "word ";
     for (std::size_t index = 0; index <= kInstancesAskedMax; ++index) {
         const std::string host = fmt::format("h{}", index);
-        missing.push_back(json::object{
-            {"id", "web"}, {"status", "critical"}, {"host", host}, {"host_status", "alive"}});
+        missing.push_back(json::object{{"id", "web"},
+                                       {"status", "critical"},
+                                       {"host", host},
+                                       {"host_id", "0a"},
+                                       {"host_status", "alive"}});
         if (index == 0) continue;
-        daemon.demo("local-services/web?host=" + host,
+        daemon.demo("local-services/web?host=" + host + "&host_id=0a",
                     R"({"checks":[{"status":"passing","output":"fine"},
                         {"status":"critical","output":")" +
                         words + R"(\nlast\u001b"}]})");

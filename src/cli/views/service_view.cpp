@@ -19,7 +19,7 @@ std::string show_service_state(const json::value& state, const Paint& paint) {
     if (word.empty()) return {};
     std::string counts;
     for (const char* key :
-         {"crashed", "failing", "flapping", "lost", "warning", "starting", "drained"}) {
+         {"crashed", "failing", "flapping", "lost", "warning", "starting", "drained", "standby"}) {
         if (number_at(state, key) == 0) continue;
         counts += fmt::format("{}{} {}", counts.empty() ? ": " : ", ", number_at(state, key), key);
     }
@@ -50,6 +50,7 @@ std::string show_instance_status(const json::value& status, const Paint& paint) 
                        {"warning", Style::warning},
                        {"unchecked", Style::warning},
                        {"starting", Style::dim},
+                       {"standby", Style::dim},
                        {"maintenance", Style::dim}},
                       Style::bad)(status, paint);
 }
@@ -109,6 +110,8 @@ json::array instance_rows(const json::value& answer, const json::value& state) {
         if (truth_at(row, "is_unwatched") && text_at(row, "status") == "passing")
             row.as_object()["status"] = "unchecked";
         const auto known = states.extract({text_at(row, "host_id"), text_at(row, "id")});
+        if (known && text_at(*known.mapped(), "state") == "standby")
+            row.as_object()["status"] = "standby";
         const std::string note = known ? state_note(*known.mapped()) : "";
         set_note(row, note.empty() ? safe_lines(text_at(row, "reason")) : note);
     }

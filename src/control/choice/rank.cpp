@@ -23,7 +23,8 @@ Rank rank_while_port_accepts(const Evidence& one) {
     const bool passes = one.check == Check::passes || one.check == Check::identifies;
     if (one.check == Check::not_found || (!passes && may_be_another_program(one))) return Rank::out;
     if (one.report != Report::passing) return passes ? Rank::reopened : rank_by_report(one);
-    if (one.check == Check::fails) return Rank::failing_from_here;
+    if (one.check == Check::fails)
+        return one.wishes.has_role_check ? Rank::out : Rank::failing_from_here;
     if (one.has_break && one.check != Check::identifies)
         return one.check == Check::pending ? Rank::unverified : Rank::reopened;
     const bool counts_as_available = one.daemon <= Daemon::in_grace || one.is_cut_off ||
@@ -67,6 +68,16 @@ Rank rank_of(const Evidence& evidence) {
             break;
     }
     return Rank::out;
+}
+
+bool is_reached(const Evidence& evidence) {
+    return evidence.port == Port::accepts ||
+           (evidence.port < Port::accepts && evidence.daemon <= Daemon::in_grace);
+}
+
+bool is_proven(const Evidence& evidence, bool has_daemon_ended) {
+    if (evidence.port != Port::accepts || rank_of(evidence) > Rank::reserve) return false;
+    return evidence.check == Check::none ? has_daemon_ended : evidence.check != Check::pending;
 }
 
 Evidence evidence_in(const ServiceRow& row) {

@@ -79,6 +79,13 @@ enum class Rank : std::uint8_t {
 
 [[nodiscard]] Rank rank_of(const Evidence& evidence);
 
+/// Whether a request would arrive at the instance: its host answers this one, or its port does.
+[[nodiscard]] bool is_reached(const Evidence& evidence);
+
+/// Whether an instance whose daemon is silent is known to work, so that nobody is paged for it. An
+/// open port alone shows that only if the daemon has ended, because a frozen machine has one too.
+[[nodiscard]] bool is_proven(const Evidence& evidence, bool has_daemon_ended);
+
 /// What the agreed list alone says. An instance of a silent daemon is gone without more evidence.
 [[nodiscard]] Evidence evidence_in(const ServiceRow& row);
 

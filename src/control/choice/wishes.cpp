@@ -6,17 +6,24 @@
 
 namespace grapevine::control {
 
+std::string_view role_check_of(const Labels& metadata) {
+    for (const auto& [key, value] : metadata) {
+        if (key == kRoleCheckKey) return value;
+    }
+    return {};
+}
+
 Outcome<Wishes> read_wishes(const Labels& metadata) {
     constexpr std::array<std::string_view, 4> kWords = {"ask", "prefer", "keep", "drop"};
-    Wishes wishes;
+    Wishes wishes{.has_role_check = !role_check_of(metadata).empty()};
     for (const auto& [key, value] : metadata) {
         const auto wrong = [&](const char* cure) {
             return refuse(Refusal::Code::invalid, fmt::format("{} cannot be \"{}\"", key, value),
                           cure, "metadata");
         };
-        if (key == kFailOpenKey) {
+        if (key == kFailOpenKey || key == kOptionalKey) {
             if (value != "true" && value != "false") return wrong("write true or false");
-            wishes.fails_open = value == "true";
+            (key == kFailOpenKey ? wishes.fails_open : wishes.is_optional) = value == "true";
         } else if (key == kWhenSilentKey) {
             const auto word = std::ranges::find(kWords, value);
             if (word == kWords.end()) return wrong("write ask, prefer, keep or drop");

@@ -51,6 +51,7 @@ public:
 
     bool is_settled() const override { return has_settled; }
     bool is_partial() const override { return false; }
+    bool is_probing(const std::string&) const override { return false; }
     bool knows(const std::string&) const override { return has_settled; }
     std::optional<Refusal> obstacle() const override { return stopped_by; }
     ServiceIndexes indexes() const override { return present; }
@@ -149,6 +150,10 @@ public:
     void has_list(Number, const std::string&, std::uint64_t, const std::string&) override {}
     void has_dropped(Number, const std::string&, MemberId, const std::string&) override {}
     void note(const PassingReader&) override {}
+    void note_caller(const std::string& name, CallerWish wish, Asking, Duration) override {
+        callers.emplace_back(name, std::move(wish));
+    }
+    std::vector<std::pair<std::string, CallerWish>> callers;
     void survey(ReaderQuestion question, Reply<ReadersView> reply) override {
         reply(ReadersView{question.name, {{.who = "curl", .host = "host-1"}}});
     }

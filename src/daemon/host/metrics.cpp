@@ -106,17 +106,34 @@ void add_problems(MetricRegistry& registry, const control::StatusView& status) {
              {"severity", std::string(to_string(problem.severity))}},
             static_cast<double>(problem.since_ms) / 1000);
     }
+}
+
+void add_alerts(MetricRegistry& registry, const control::StatusView& status) {
+    // Not `service`, which is a common label of targets, and would be replaced by it.
+    const auto labels_of = [&](const std::string& id, control::AlertKind kind,
+                               const std::string& service) {
+        return Labels{{"overlay", status.overlay},
+                      {"incident", with_visible_controls(id)},
+                      {"alert", std::string(to_string(kind))},
+                      {"subject", with_visible_controls(service)}};
+    };
+    const auto add_alert = [&](const Labels& labels) {
+        add(registry, "grapevine_alert", "1 while somebody should be paged", labels, 1);
+    };
+    for (const control::CriticalAlert& alert : status.alerts) {
+        Labels labels = labels_of(alert.id, alert.kind, alert.service);
+        add(registry, "grapevine_alert_since_seconds",
+            "Since when a service or a partition is bad, also before it pages", labels,
+            static_cast<double>(alert.since_ms) / 1000);
+        if (alert.is_testified) labels.emplace("testimony", "true");
+        if (alert.is_due) add_alert(labels);
+    }
     for (const control::ProblemView& problem :
          status.problems | std::views::filter(&control::ProblemView::is_due) |
              std::views::take(kProblemsMax)) {
         for (const control::Alert& alert : problem.alerts) {
-            // Not `service`, which is a common label of targets, and would be replaced by it.
-            add(registry, "grapevine_alert", "1 while an incident should page",
-                {{"overlay", status.overlay},
-                 {"incident", with_visible_controls(problem.id)},
-                 {"alert", std::string(to_string(alert.kind))},
-                 {"subject", with_visible_controls(alert.service)}},
-                1);
+            if (alert.kind > control::AlertKind::partition)
+                add_alert(labels_of(problem.id, alert.kind, alert.service));
         }
     }
 }
@@ -151,13 +168,10 @@ void add_services(MetricRegistry& registry, const control::StatusView& status) {
                 labels({}), static_cast<double>(tally.needs));
         }
         const std::vector<std::pair<std::string, std::uint64_t>> counts = {
-            {"available", tally.available},
-            {"starting", tally.starting},
-            {"drained", tally.drained},
-            {"failing", tally.failing},
-            {"crashed", tally.crashed},
-            {"flapping", tally.flapping},
-            {"lost", tally.lost}};
+            {"available", tally.available}, {"starting", tally.starting},
+            {"drained", tally.drained},     {"failing", tally.failing},
+            {"crashed", tally.crashed},     {"flapping", tally.flapping},
+            {"lost", tally.lost},           {"standby", tally.standby}};
         for (const auto& [name, count] : counts) {
             if (count == 0 && name != "available") continue;
             add(registry, "grapevine_service_state_instances", "Instances of a service by status",
@@ -201,6 +215,7 @@ std::string render_metrics(const std::vector<control::OverlayView>& views,
     for (const control::OverlayView& view : views) add_overlay(registry, view);
     for (const control::StatusView& status : statuses) {
         add_problems(registry, status);
+        add_alerts(registry, status);
         add_services(registry, status);
     }
     return exposition_of(registry);

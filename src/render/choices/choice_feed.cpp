@@ -56,7 +56,9 @@ void ChoiceFeed::advance(Context& context) {
             take(context, choice, poll, *result);
         }
         if (poll.asking || !context.moment.has_come(poll.ask_at)) continue;
-        poll.asking = context.system.ask(request_for(choice, poll.index));
+        Request request = request_for(choice, poll.index);
+        request.renderer = context.options.reporter;
+        poll.asking = context.system.ask(request);
         poll.ask_at = context.moment.now + kChoicePause;
     }
 }

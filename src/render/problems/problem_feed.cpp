@@ -17,7 +17,7 @@ void ProblemFeed::advance(Context& context) {
         asking_.reset();
         if (*result) {
             const json::value status = json_or_null(**result);
-            context.view.put_problems(items_at(status, "problems"));
+            context.view.put_problems(status);
             index_ = to_json(value_at(status, "index"));
         } else {
             Refusal why = result->error();

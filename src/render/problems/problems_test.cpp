@@ -189,14 +189,71 @@ TEST_F(DueProblems, neither_an_isolated_host_nor_a_full_list_ends_one) {
     EXPECT_EQ(reported(), Texts{"removed x"});
 }
 
+/// The daemons are those of 0.5.0, and one incident explains all their alerts.
+struct DueAlerts : DueProblems {
+    DueAlerts() {
+        alerts.emplace();
+        add_host("b");
+        start();
+        set_due("service_down");
+    }
+    void set_alerts(const Texts& due, const Texts& pending = {}) {
+        alerts.emplace();
+        for (const Texts* ids : {&due, &pending}) {
+            for (const std::string& id : *ids)
+                alerts->push_back(
+                    json::object{{"id", id}, {"is_due", ids == &due}, {"incident", "x"}});
+        }
+    }
+};
+
+TEST_F(DueAlerts, each_begins_and_ends_under_its_own_name) {
+    set_alerts({"db", "web"});
+    run(1min);
+    EXPECT_EQ(hosts.front().runs.size() + hosts.back().runs.size(), 1U);
+    EXPECT_EQ(reported(), (Texts{"added db", "added web"}));
+    set_alerts({"queue", "web"});
+    EXPECT_EQ(reported(), (Texts{"added queue", "removed db"}));
+    set_alerts({}, {"web"});
+    EXPECT_EQ(reported(), Texts{"removed queue"});
+    set_due("member_dead");
+    EXPECT_EQ(reported(), Texts{"added x"});
+}
+
+TEST_F(DueAlerts, a_new_host_repeats_no_post_and_ends_what_others_have_posted) {
+    set_alerts({"db", "web"});
+    ASSERT_EQ(reported().size(), 2U);
+    for (Host& each : hosts) {
+        each.renderer.reset();
+        set_member(each.name, "dead");
+    }
+    Host& added = add_host("c");
+    added.config = host.config;
+    added.config.handlers.front().is_run_at_start = true;
+    set_alerts({"queue", "web"});
+    added.start_renderer();
+    EXPECT_EQ(reported(), (Texts{"added queue", "removed db"}));
+}
+
+TEST(DueList, is_shared_without_texts_or_not_at_all_if_it_is_too_large) {
+    const auto shared = [](std::size_t id_bytes, std::size_t text_bytes) {
+        const json::object row{{"id", std::string(id_bytes, 'i')},
+                               {"text", std::string(text_bytes, 't')}};
+        return shared_form(json::object{{"p", json::array(100, row)}});
+    };
+    EXPECT_TRUE(shared(10, 100).contains("ttt"));
+    EXPECT_FALSE(shared(10, 1000).contains("ttt"));
+    EXPECT_EQ(shared(1000, 10), "");
+}
+
 TEST(DueList, keeps_a_limited_number_of_rows) {
     json::array reported;
-    for (std::size_t index = 0; index <= kProblemsMax; ++index)
+    for (std::size_t index = 0; index <= kAlertsMax; ++index)
         reported.push_back(json::object{{"id", to_json(index)}});
-    EXPECT_EQ(with_unfinished({}, reported, View(), Contact::fresh).size(), kProblemsMax);
+    EXPECT_EQ(DueList().with_unfinished({}, reported, Contact::fresh).size(), kAlertsMax);
     json::array list;
     add_undelivered(list, reported, {});
-    EXPECT_EQ(list.size(), kProblemsMax);
+    EXPECT_EQ(list.size(), kAlertsMax);
 }
 
 }  // namespace

@@ -141,18 +141,22 @@ EvidenceCollector::Collected EvidenceCollector::collect(Instant now,
 void EvidenceCollector::collect_heard(Instant now, const Subject& one, Collected& collected) {
     const control::ServiceInstance& instance = one.row.instance;
     catalogue_.set_break(one.host_id, one.instance.number, /*has_break=*/false);
-    if (!instance.is_available) return;
     Evidence evidence{.report = control::evidence_in(one.row).report,
                       .wishes = control::wishes_of(instance.metadata)};
     const bool has_ended = one.findings.has_refused && one.findings.is_tcp;
     const bool fails_check =
         one.findings.check == CheckAnswer::fails || one.findings.check == CheckAnswer::not_found;
+    // A daemon that has just returned does not know yet what its program has done meanwhile.
+    const bool knows_better = instance.is_available ? has_ended || fails_check
+                                                    : one.findings.check == CheckAnswer::passes;
     const Instant trusted_at = one.findings.unheard_at + kReturnPatience;
-    if ((has_ended || fails_check) && now < trusted_at) {
-        if (!has_ended) evidence.daemon = Evidence::Daemon::in_grace;
+    if (knows_better && now < trusted_at) {
+        if (!has_ended || !instance.is_available) evidence.daemon = Evidence::Daemon::in_grace;
         collected.valid_until = std::min(collected.valid_until, trusted_at);
         add_probes(one, evidence, collected);
         evidence.has_break = has_ended;
+    } else if (!instance.is_available) {
+        return;
     } else if (std::ranges::binary_search(translated_, one.host_id) && !instance.has_own_address &&
                instance.port != 0 && reserve_time_ != Duration::zero() &&
                evidence.wishes.when_silent <= control::WhenSilent::prefer) {
@@ -209,9 +213,10 @@ void EvidenceCollector::add_probes(const Subject& one, Evidence& evidence, Colle
     if (evidence.port == Evidence::Port::refuses && !is_tcp &&
         evidence.daemon != Evidence::Daemon::silent) {
         evidence.port = Evidence::Port::unasked;
-        // A daemon that has crashed has not named its ports of TCP, and may have taken the program
-        // with it.
-        if (instance.is_unwatched && !one.host.statuses.is_restarting)
+        // A daemon that has crashed or hangs has not named its ports of TCP, and cannot report the
+        // end of the program.
+        if ((instance.is_unwatched || instance.host_status == control::MemberStatus::suspect) &&
+            !one.host.statuses.is_restarting)
             evidence.daemon = Evidence::Daemon::in_doubt;
     }
     if (published.check) target.check = runnable(*published.check, one.row);

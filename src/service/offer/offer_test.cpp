@@ -1,10 +1,9 @@
 #include <fmt/core.h>
-#include <functional>
 #include <gtest/gtest.h>
 
 #include "service/address_finder.hpp"
 #include "service/offer/off_hosts.hpp"
-#include "service/selector.hpp"
+#include "service/offer/testing.hpp"
 
 namespace grapevine::service::offer_test {
 namespace {
@@ -12,134 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 using enum control::MemberStatus;
 
-/// This is host 1, and reads "web". Host 9 has no instance. The port of an instance is the number
-/// of its host. It accepts, and its check passes, unless `ports` and `checks` say otherwise.
-struct OfferTest : testing::Test {
-    Instant now{1s};
-    std::optional<Catalogue> kept{std::in_place, WallTime{1'000'000}};
-    Catalogue& catalogue = *kept;
-    std::optional<Selector> running{std::in_place, catalogue};
-    Selector& selector = *running;
-    std::map<std::uint64_t, PortAnswer> ports;
-    std::map<std::uint64_t, CheckAnswer> checks;
-    std::optional<PublishedCheck> check;  ///< Of the instances that are added.
-    std::function<void(PublishedInstance&)> adjust = [](PublishedInstance&) {};
-    std::multimap<Instant, Probes::Ask> under_way;
-    std::vector<Instant> probes;
-    std::vector<Instant> checks_run;
-
-    OfferTest() {
-        catalogue.set_self(MemberId(1));
-        catalogue.settle(now);
-        become({1, 9}, alive);
-    }
-    /// Only the stored hosts survive. The instances of `hosts` are read from the map again.
-    void restart(const std::vector<int>& hosts) {
-        const ServiceStore store("test", {});
-        storage::Batch batch;
-        for (const auto& [host, stored] : catalogue.take_unsaved())
-            store.save({now}, host, stored, batch);
-        ServiceStore::Buckets buckets;
-        for (const storage::Write& write : batch.writes) {
-            if (write.value) buckets.hosts.push_back({write.key, *write.value});
-        }
-        under_way.clear();
-        running.reset();
-        kept.emplace(WallTime{2'000'000}, store.load({now}, buckets).hosts);
-        running.emplace(catalogue);
-        catalogue.set_self(MemberId(1));
-        publish(hosts);
-        become({1, 9}, alive);
-        become(hosts, dead);
-        catalogue.settle(now);
-    }
-    void check_path(const std::string& path) {
-        check = {.is_only = true, .path = path, .interval_ms = 2000, .timeout_ms = 1000};
-    }
-    void cut_off() { selector.take_paths(now, {.unanswered_for = 3s}); }
-    static Endpoint address(int network, int host) {
-        return Endpoint::parse(fmt::format("10.{}.{}.{}:9471", network, host / 256, host % 256))
-            .value();
-    }
-    static MemberId id(int host) { return MemberId(static_cast<std::uint64_t>(host)); }
-    void become(const std::vector<int>& hosts, control::MemberStatus status, int at = 0) {
-        for (const int host : hosts) {
-            const int place = at == 0 ? host : at;
-            catalogue.take_member(now, {id(host),
-                                        std::to_string(host),
-                                        status,
-                                        0,
-                                        {address(0, place), address(1, place)}});
-        }
-    }
-    void report(int host, PublishedStatuses statuses = {}, Status status = Status::passing) {
-        statuses.add(0, status);
-        catalogue.take_entry(now, {{id(host), EntryKind::statuses}, encode(statuses).value()});
-    }
-    void add(const std::vector<int>& hosts, const control::Labels& metadata = {},
-             const std::string& tag = "any") {
-        become(hosts, alive);
-        publish(hosts, metadata, tag);
-    }
-    void publish(const std::vector<int>& hosts, const control::Labels& metadata = {},
-                 const std::string& tag = "any") {
-        for (const int host : hosts) {
-            PublishedInstance instance{.name = "web",
-                                       .address = "",
-                                       .port = static_cast<std::uint16_t>(host),
-                                       .tags = {tag},
-                                       .metadata = metadata,
-                                       .is_tcp = check.has_value(),
-                                       .check = check};
-            adjust(instance);
-            catalogue.take_entry(
-                now, {{id(host), EntryKind::instance, "web"}, encode(instance).value()});
-            report(host);
-        }
-    }
-    void step() {
-        now += 50ms;
-        catalogue.advance(now);
-        (void)selector.read(now, "web");
-        while (!under_way.empty() && under_way.begin()->first <= now) {
-            const Probes::Ask ask = under_way.extract(under_way.begin()).mapped();
-            if (ask.check) selector.take_answer(now, ask, checks[ask.port]);
-            if (!ask.check) selector.take_answer(now, ask, ports[ask.port]);
-        }
-        selector.advance(now);
-        while (const auto action = selector.poll()) {
-            const auto* const ask = std::get_if<Probes::Ask>(&*action);
-            if (ask == nullptr) continue;
-            (ask->check ? checks_run : probes).push_back(now);
-            const bool is_silent = ports[ask->port] == PortAnswer::silent;
-            under_way.emplace(is_silent ? now + kProbeTimeout : now, *ask);
-        }
-        catalogue.check_invariants();
-        selector.check_invariants();
-    }
-    /// The hosts in the list that all hosts agree on.
-    std::string listed() {
-        std::string hosts;
-        for (const auto& row : catalogue.find("web")->rows())
-            hosts += row->instance.is_available ? row->instance.host : "";
-        return hosts;
-    }
-    /// The hosts that get requests after this time.
-    std::string used(Duration after = 500ms, const std::string& policy = "all") {
-        for (const Instant end = now + after; now < end;) step();
-        const auto outlook = selector.read(now, "web");
-        const auto list = catalogue.find("web");
-        std::vector<const control::ServiceRow*> rows;
-        for (const auto& row : list->rows()) rows.push_back(row.get());
-        const control::Choice choice(*outlook, control::Policy::parse(policy, "").value(), rows);
-        std::string hosts;
-        for (const auto* row : choice.used()) {
-            EXPECT_TRUE(row->instance.is_available && row->host->is_up);
-            hosts += row->instance.host;
-        }
-        return hosts;
-    }
-};
+struct OfferTest : testing::Test, offer_testing::Reader {};
 
 TEST_F(OfferTest, a_calm_overlay_makes_no_probe_and_a_suspicion_does) {
     add({2, 3});
@@ -347,6 +219,8 @@ TEST_F(OfferTest, a_refusal_after_an_unannounced_end_leaves_a_last_resort_that_m
     ports[2] = PortAnswer::refuses;
     selector.take_paths(now, {{{.host = id(2), .is_overdue = true}, {id(3)}}});
     EXPECT_EQ(used(), "23") << "its daemon is only slow";
+    become({2}, control::MemberStatus::suspect);
+    EXPECT_EQ(used(), "3");
     control::MemberView crashed{id(2), "2", dead, 0, {address(0, 2), address(1, 2)}};
     crashed.is_refused = true;
     catalogue.take_member(now, crashed);
@@ -495,6 +369,17 @@ TEST_F(OfferTest, an_instance_that_was_failing_returns_only_if_its_published_che
     report(2, {.has_notes = true, .failing = {0}}, Status::critical);
     catalogue.take_entry(now, {note_name(id(2), note_id), encode(of_host).value()});
     EXPECT_EQ(used(), "") << "a check of its host fails too";
+}
+
+TEST_F(OfferTest, an_instance_that_has_recovered_stays_while_its_returned_daemon_finds_that_out) {
+    check_path("/health");
+    add({2});
+    report(2, {.failing = {0}}, Status::critical);
+    become({2}, dead);
+    EXPECT_EQ(used(), "2");
+    become({2}, alive);
+    EXPECT_EQ(used(0s) + used(14s), "22");
+    EXPECT_EQ(used(2s), "") << "then its daemon is believed";
 }
 
 TEST_F(OfferTest, a_short_restart_costs_no_check_and_many_readers_share_four_a_second) {
@@ -726,6 +611,58 @@ TEST_F(OfferTest, the_first_address_is_given_up_after_three_misses_and_taken_bac
     EXPECT_EQ(after_round({address(1, 2)}), "10.1.0.2");
     EXPECT_EQ(after_round({}), "10.1.0.2");
     EXPECT_EQ(after_round({address(1, 2), address(0, 2)}), "10.0.0.2");
+}
+
+TEST_F(OfferTest, an_open_port_proves_an_instance_only_if_its_daemon_has_ended) {
+    add({2, 3});
+    report(3, {.is_restarting = true});
+    become({2, 3}, dead);
+    EXPECT_EQ(used(kRestartGrace + 1s), "23");
+    EXPECT_EQ(selector.proven(), (std::set<Probes::Key>{{control::id_text(id(3)), "web"}}));
+}
+
+TEST_F(OfferTest, a_check_proves_an_instance_while_it_passes) {
+    check_path("/health");
+    add({2});
+    become({2}, dead);
+    used(2s);
+    EXPECT_EQ(selector.proven().size(), 1U);
+    checks[2] = CheckAnswer::fails;
+    EXPECT_EQ(used(3s), "2");
+    EXPECT_TRUE(selector.proven().empty());
+}
+
+TEST_F(OfferTest, a_primary_whose_role_check_fails_from_here_is_out) {
+    check_path("/primary");
+    add({2}, {{std::string(control::kRoleCheckKey), "http"}});
+    become({2}, dead);
+    EXPECT_EQ(used(2s), "2");
+    checks[2] = CheckAnswer::fails;
+    EXPECT_EQ(used(3s), "");
+}
+
+TEST_F(OfferTest, a_service_that_is_only_inspected_is_probed_and_uses_no_reserve) {
+    is_read = false;
+    check_path("/health");
+    add({2});
+    become({2}, dead);
+    selector.inspect(now, "web");
+    for (const Instant end = now + 10s; now < end;) step();
+    EXPECT_EQ(selector.proven().size(), 1U);
+    EXPECT_TRUE(selector.reserves_in_use(now).empty());
+    is_read = true;
+    used(10s);
+    EXPECT_EQ(selector.reserves_in_use(now).size(), 1U);
+}
+
+TEST_F(OfferTest, inspected_services_take_half_of_the_room_at_most) {
+    for (std::size_t count = 0; count <= kChosenServicesMax / 2; ++count) {
+        const PublishedInstance instance{.name = fmt::format("s{}", count), .address = ""};
+        catalogue.take_entry(
+            now, {{id(9), EntryKind::instance, instance.name}, encode(instance).value()});
+        selector.inspect(now, instance.name);
+    }
+    EXPECT_EQ(selector.names().size(), kChosenServicesMax / 2);
 }
 
 }  // namespace

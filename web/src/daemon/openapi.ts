@@ -687,6 +687,7 @@ export interface components {
         MaintenanceBody: {
             reason?: string;
             drain_ms?: number;
+            ends_in_ms?: number;
         };
         LocalServiceList: {
             services: components["schemas"]["LocalService"][];
@@ -734,7 +735,7 @@ export interface components {
         };
         OverlayProblem: {
             id: string;
-            kind: "member_dead" | "zone_unreachable" | "isolated" | "service_crashed" | "service_failing" | "service_flapping" | "service_short" | "condition" | "service_warning";
+            kind: "member_dead" | "zone_unreachable" | "isolated" | "service_crashed" | "service_failing" | "service_flapping" | "service_short" | "condition" | "service_warning" | "service_unserved";
             severity: "warning" | "error";
             text: string;
             reason: string;
@@ -751,6 +752,16 @@ export interface components {
             is_due?: boolean;
             alerts?: components["schemas"]["Alert"][];
         };
+        CriticalAlert: {
+            id: string;
+            kind: "service_down" | "service_short" | "partition";
+            service?: string;
+            text: string;
+            since_ms: number;
+            is_due: boolean;
+            is_testified?: boolean;
+            incident?: string;
+        };
         Drain: {
             host: string;
             host_id: string;
@@ -758,6 +769,7 @@ export interface components {
             instance?: string;
             reason: string;
             since_ms: number;
+            until_ms?: number;
         };
         Failover: {
             service: string;
@@ -776,6 +788,9 @@ export interface components {
             flapping: number;
             lost: number;
             warning?: number;
+            proven?: number;
+            standby?: number;
+            is_optional?: boolean;
         };
         OverlayStatus: {
             overlay: string;
@@ -791,6 +806,7 @@ export interface components {
             available: number;
             problem_count: number;
             problems: components["schemas"]["OverlayProblem"][];
+            alerts?: components["schemas"]["CriticalAlert"][];
             drains: components["schemas"]["Drain"][];
             failovers: components["schemas"]["Failover"][];
             services: components["schemas"]["ServiceState"][];
@@ -800,7 +816,7 @@ export interface components {
             host_id: string;
             instance: string;
             zone?: string;
-            state: "passing" | "warning" | "starting" | "drained" | "stopping" | "failing" | "crashed" | "flapping" | "lost" | "stopped";
+            state: "passing" | "warning" | "starting" | "drained" | "stopping" | "failing" | "crashed" | "flapping" | "lost" | "stopped" | "standby";
             reason?: string;
             since_ms: number;
         };
@@ -816,6 +832,9 @@ export interface components {
             flapping: number;
             lost: number;
             warning?: number;
+            proven?: number;
+            standby?: number;
+            is_optional?: boolean;
             instances: components["schemas"]["InstanceState"][];
         };
         DismissalBody: {
@@ -1368,6 +1387,7 @@ export type ProblemDetail = components['schemas']['ProblemDetail'];
 export type Consequence = components['schemas']['Consequence'];
 export type Alert = components['schemas']['Alert'];
 export type OverlayProblem = components['schemas']['OverlayProblem'];
+export type CriticalAlert = components['schemas']['CriticalAlert'];
 export type Drain = components['schemas']['Drain'];
 export type Failover = components['schemas']['Failover'];
 export type ServiceState = components['schemas']['ServiceState'];

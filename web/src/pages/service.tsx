@@ -83,7 +83,7 @@ function Instance({ store, row, isWanted }: { store: OverlayStore; row: Row; isW
       <Since store={store} at_ms={row.since_ms} />
       {row.reason !== undefined && <p class="wrap">{row.reason}</p>}
       {listed?.choice !== undefined && <p class="wrap quiet">{listed.isAvoided ? "Avoided" : "Used"} by this host: {listed.choice}</p>}
-      {listed?.is_unwatched === true && <p>Its daemon has ended, so nobody checks it now.</p>}
+      {listed?.is_unwatched === true && <p>Its daemon has ended, so only its readers check it now.</p>}
       {listed !== undefined && state !== "lost" && state !== "stopped" && listed.is_unwatched !== true && (
         <Checks store={store} instance={listed} isWanted={isWanted} />
       )}

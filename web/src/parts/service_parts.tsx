@@ -19,7 +19,7 @@ export function stateOf({ state, warning = 0 }: ServiceState): (typeof kServiceS
 }
 
 function totalOf(service: ServiceState): number {
-  return kOthers.reduce((sum, state) => sum + service[state], service.available);
+  return kOthers.reduce((sum, state) => sum + service[state], service.available + (service.standby ?? 0));
 }
 
 /** For sorting: the worst first, then by name. */
@@ -35,6 +35,7 @@ export function availableText(service: ServiceState): string {
 /** "2 failing, 1 drained, needs 3"; empty if there is nothing to say. */
 export function othersText(service: ServiceState): string {
   const others = kOthers.filter((state) => service[state] > 0).map((state) => `${service[state]} ${state}`);
+  if ((service.standby ?? 0) > 0) others.push(`${service.standby} standby`);
   if ((service.warning ?? 0) > 0) others.push(`${service.warning} with a warning`);
   if (totalOf(service) === 0 && service.state === "down") others.push("expected");
   return [...others, ...(service.needs > 0 ? [`needs ${service.needs}`] : [])].join(", ");

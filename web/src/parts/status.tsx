@@ -13,7 +13,7 @@ export const kTones: Record<State, Tone> = {
   suspect: "warning", warning: "warning", flapping: "warning", degraded: "warning",
   dead: "error", critical: "error", failing: "error", crashed: "error", lost: "error", short: "error", down: "error",
   drained: "paused", maintenance: "paused",
-  left: "info", starting: "info", stopping: "info", stopped: "info", idle: "info",
+  left: "info", starting: "info", stopping: "info", stopped: "info", standby: "info", idle: "info",
 };
 
 /** `label` is for a mark that has no word beside it. */
